@@ -19,6 +19,7 @@ from .call import Call
 from .embed.choice import Chosen, Embedders
 from .fields import READING, memql_type, to_map
 from .model.cues import make_cue_index
+from .model.lists import has_lists
 from .model.masking import mask_inputs
 from .operation import OPTIONS, Operation, Parameter
 from .state import State
@@ -141,6 +142,10 @@ class MemoryLayer(State):
                 from .transfer.instruction_files import Files
 
                 follow_withdrawals(call, results, Files(call).note_on)
+            if call.is_by_model and has_lists(context.view):
+                from .search.lists import Lists  # loads NumPy
+
+                Lists(call.guarded).introduce_all(results)
             if operation.writes:
                 make_cue_index(call)
             if call.given is not None and (client := call.client) and not call.is_by_window:

@@ -67,7 +67,7 @@ def document_titles(rows: Rows, nodes: Iterable[int]) -> dict[int, str]:
     titles: dict[int, str] = {}
     for node, *opening in rows(_SINGLE, nodes=list(nodes)):
         heading = heading_in(opening, None)
-        titles[node] = heading.partition(SEPARATOR)[0] if heading else _shortened(opening[0] or "")
+        titles[node] = heading.partition("\n")[0].partition(SEPARATOR)[0] if heading else _shortened(opening[0] or "")
     return titles
 
 

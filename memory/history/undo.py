@@ -51,7 +51,7 @@ _SETTINGS: Final = ("Predicate", POLICY, projects.LABEL)
 """Labels of other nodes that are reverted, unless the transaction also stored memories."""
 _REVIEWED: Final = frozenset(("reviewed", "reviewed_earlier"))
 """Properties that a review sets. They do not keep an earlier change from being undone."""
-_ADDED: Final = OF_CUES | {"distilled_up_to", "sources", "position"}
+_ADDED: Final = OF_CUES | {"distilled_up_to", "sources", "position", "lists", "heading"}
 """Properties that distilling and imports add without a new version. They do not keep storing from being undone."""
 _LINKS: Final = ("ABOUT", "FROM", "SUPERSEDES", "DECIDED", REPEATS, STATED, *RESTS_ON, *map(str.upper, Relation.NAMES))
 """Relationship types that operations add to or remove from existing memories."""

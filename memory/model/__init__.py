@@ -3,6 +3,7 @@
 - ``fields`` declares its properties, and what copying, syncing and showing do with each. ``masking`` follows it.
 - ``conversation`` declares sessions, messages and authors, and ``typed`` finds the typed part of a prompt.
 - ``keys`` identifies what was imported, and ``clippings`` tells a saved page from the person's own note.
+- ``lists`` gives its place in an instruction file.
 - ``status`` works out whether it holds.
 - ``visibility`` says what models may see, and ``lineage`` tells the guard what is hidden along with a memory.
 - ``withdrawals`` says which changes take a claim back, and how the messages that repeat it are marked.

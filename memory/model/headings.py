@@ -2,6 +2,8 @@
 
 It is the first line of the stored text, so it is searched, embedded, masked and synced with it, also in the stores of
 earlier releases. Only a correction that leaves this line out moves it to the property ``heading``.
+
+An item of an instruction file always has that property, where further lines may follow the path; see ``lists``.
 """
 
 from __future__ import annotations
@@ -61,6 +63,8 @@ def own_text(content: str, heading: str | None) -> str:
     for mark in ("\n", SEPARATOR):
         if heading and content.startswith(heading + mark):
             return content[len(heading + mark) :]
+    for line in heading.split("\n") if heading else ():  # an item of an instruction file may have only some of them
+        content = content.removeprefix(f"{line}\n")
     return content
 
 

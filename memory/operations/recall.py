@@ -11,6 +11,7 @@ from ..call import Call
 from ..graph.projects import Current, present_names
 from ..graph.spaces import Further, Searched, searched
 from ..ids import time_of_id
+from ..model.lists import has_lists
 from ..model.visibility import IS_ADMITTED
 from ..operation import Limit, Range, Skip, operation
 from ..recall.stages import recall_stages
@@ -84,6 +85,10 @@ def _given(
         from ..search.sections import with_sections  # loads NumPy
 
         quotes += with_sections(call, found, question, selection)
+    if has_lists(call.context.view):
+        from ..search.sections import with_lists  # loads NumPy
+
+        quotes += with_lists(call, found, is_opened=has_sections and question is None)
     ids = {memory.id for memory in found}
     call.giving([*found, *{quote.id: quote for quote in quotes if quote.id not in ids}.values()])
     return found

@@ -74,7 +74,8 @@ def briefing(
         return Briefing("", [])
     if notice := _postponed(call):
         return Briefing(notice, [])
-    offer, (corpus, workspace) = _offer(call, conversation), _located(call, setting, conversation)
+    corpus, workspace = _located(call, setting, conversation)
+    offer = _offer(call, conversation, workspace)
     _correct(call, corpus, workspace, offer, conversation, budget)
     if not conversation.is_briefed:
         _brief(call, corpus, workspace, offer, budget, setting)
@@ -118,7 +119,8 @@ def remind(
         return Reminder("", [], 0.0)
     if notice := _postponed(call):
         return Reminder(notice, [], 0.0)
-    offer, (corpus, workspace) = _offer(call, conversation), _located(call, setting, conversation)
+    corpus, workspace = _located(call, setting, conversation)
+    offer = _offer(call, conversation, workspace)
     _correct(call, corpus, workspace, offer, conversation)
     if brief and not conversation.is_briefed:
         _brief(call, corpus, workspace, offer, BRIEFING_BYTES, setting)
@@ -138,10 +140,8 @@ def _postponed(call: Call) -> str:
 
 def _for_action(call: Call, setting: Any, conversation: Conversation, trigger: Trigger) -> Reminder:
     """Return the rules and fixes for a tool call, each once, even if a briefing or a prompt had it long ago."""
-    offer, (corpus, workspace) = (
-        _offer(call, Conversation(given=conversation.given_at_calls)),
-        _located(call, setting, conversation),
-    )
+    corpus, workspace = _located(call, setting, conversation)
+    offer = _offer(call, Conversation(given=conversation.given_at_calls), workspace)
     _correct(call, corpus, workspace, offer, conversation)
     corrected = list(offer.told)
     call.recorded |= _add_for_action(call, corpus, workspace, offer, trigger, conversation.given)
@@ -253,16 +253,18 @@ def _located(call: Call, setting: Any, conversation: Conversation) -> tuple[Corp
 
     spaces = spaces_of(call, setting)
     projects, session = present_names(call, setting["current_project"], spaces), setting["session"]
-    left_out = not_to_offer(call, setting["current_project"], is_subagent=bool(setting.get("agent")))
+    stale, loaded = not_to_offer(call, setting["current_project"], is_subagent=bool(setting.get("agent")))
     asks = bool(session) and may_ask(call, is_subagent=bool(setting.get("agent")))
-    workspace = Workspace(spaces, projects, setting["branch"], session, left_out, conversation.compacted_ns, asks)
+    workspace = Workspace(
+        spaces, projects, setting["branch"], session, stale + loaded, conversation.compacted_ns, asks, stale
+    )
     return Corpus(call, spaces, CURRENT), workspace
 
 
-def _offer(call: Call, conversation: Conversation) -> Offer:
+def _offer(call: Call, conversation: Conversation, workspace: Workspace) -> Offer:
     from ..reminding.offer import Offer  # loads NumPy
 
-    return Offer(call, conversation)
+    return Offer(call, conversation, workspace.lists(call))
 
 
 def _handed_over(

@@ -37,6 +37,16 @@ def identity(label: str, value: Any, space: Any) -> Any:
     return (value, space) if label in _PER_SPACE and space and isinstance(space, str) else value
 
 
+class ItemList(TypedDict):
+    """Items of a document that are read together."""
+
+    heading: Annotated[str, "The headings above them, and the lines with which each begins."]
+    context: Annotated[list[str], "The keys of the paragraphs that introduce the sections around them."]
+    introduction: Annotated[list[str], "The keys of the paragraphs that introduce them."]
+    items: Annotated[list[str], "Their keys, in order."]
+    is_whole: Annotated[bool, "Whether they are given all together or not at all."]
+
+
 class _File(TypedDict, total=False):
     path: Annotated[str | None, "The file that it was read from."]
     former: Annotated[
@@ -46,6 +56,7 @@ class _File(TypedDict, total=False):
     part: Annotated[str | None, "The place of a document with an `id` in its source, which is the same everywhere."]
     earlier: Annotated[dict[str, Any], "By an item's key: the key, space, time and session that other options gave it."]
     kind: Annotated[str | None, "notes, clipping (others wrote it), instructions, or group (a chat read as a note)."]
+    lists: Annotated[list[ItemList] | None, "The lists of an instruction file."]
     moved_from: Annotated[str | None, "The space in which earlier releases stored its items; empty for the default."]
 
 

@@ -9,7 +9,7 @@ import numpy as np
 
 from memoradb.core.columns import IntArray
 from memoradb.core.pieces import checked
-from memoradb.storage.view import Direction, Element
+from memoradb.storage.view import Direction, Element, GraphView
 
 from ..call import Call
 from ..model.headings import SEPARATOR, heading_of, own_text
@@ -40,7 +40,7 @@ def outline(call: Call, corpus: Corpus, filters: list[Filter], session: int, sou
     view = corpus.view
     members = _in_order(corpus, view.far_ends(np.array([session]), ("IN_SESSION",), Direction.IN))
     members = _of_one_file(corpus, members, source)
-    places, slots = _with_replacements(corpus, members)
+    places, slots = with_replacements(view, members)
     rows = passing(corpus.rows_of(slots)[1], [*filters, lambda rows: ~have_lapsed(corpus, call, rows)])
     is_given = np.isin(slots, corpus.version.slots.take(rows)) & are_admitted(view, slots)
     places, slots = places.compress(is_given), slots.compress(is_given)
@@ -95,11 +95,16 @@ def _in_order(corpus: Corpus, members: IntArray) -> IntArray:
     return members.take(np.lexsort((np.array(ids, np.str_), numbers)))
 
 
-def _with_replacements(corpus: Corpus, members: IntArray) -> tuple[IntArray, IntArray]:
-    """Return the members and all that supersedes them: the ascending place of each one's member, and its slot."""
+def with_replacements(
+    view: GraphView, members: IntArray, direction: Direction = Direction.IN
+) -> tuple[IntArray, IntArray]:
+    """Return the members and all that supersedes them: the ascending place of each one's member, and its slot.
+
+    In the other ``direction``, return what they supersede.
+    """
     places, slots = [np.arange(len(members))], [members]
     while len(slots[-1]) and len(slots) <= _REPLACEMENTS_MAX:
-        later = corpus.view.expand(slots[-1], ("SUPERSEDES",), Direction.IN)
+        later = view.expand(slots[-1], ("SUPERSEDES",), direction)
         nodes, first = np.unique(later.node, return_index=True)
         is_new = ~np.isin(nodes, np.concatenate(slots))
         places.append(places[-1].take(later.source_position.take(first)).compress(is_new))

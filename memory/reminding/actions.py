@@ -127,10 +127,10 @@ def add_named_rules(
     rules = whole(call, chosen, "")
     later = later_words(call, corpus, rules, may_stand)
     following = {word.id for words in later.values() for word in words}
-    until_bytes = min(offer.size_bytes + RULES_BYTES, until_bytes)
+    rules_bytes = min(offer.size_bytes + RULES_BYTES, until_bytes)
     for rule in sorted(rules, key=lambda rule: rule.id in later):
         if rule.id not in following:
-            offer.add_rule(_RULES, rule, later.get(rule.id, ()), until_bytes)
+            offer.add_rule(_RULES, rule, later, rules_bytes, list_bytes=until_bytes)
     return "; ".join(dict.fromkeys(named_commands)), list(dict.fromkeys(named_files))
 
 

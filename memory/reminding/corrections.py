@@ -18,6 +18,7 @@ from typing import Any, Final
 from zlib import crc32
 
 import numpy as np
+from msgspec.structs import replace
 
 from memoradb.storage.view import Element
 
@@ -33,7 +34,7 @@ from ..recall.own_session import working_session
 from ..schema import CURRENT
 from ..search.hits import HIT, Found, whole
 from ..search.lines import Entry, Line, Notice
-from .offer import Offer, Reason, Workspace, shown
+from .offer import Offer, Reason, Workspace, masked, shown
 
 _CHANGED: Final = Reason("that these memories, given earlier, have changed", "corrects what it was given")
 _ERASED: Final = Known(holds=False)
@@ -72,6 +73,7 @@ class Corrections:
     def __init__(self, call: Call, corpus: Corpus, workspace: Workspace, known: dict[str, Known]) -> None:
         self._call, self._corpus, self._workspace, self._known = call, corpus, workspace, dict(known)
         self._states = states_of(call, self._known)
+        self._lists = workspace.lists(call)
 
     def add_to(self, offer: Offer, until_bytes: int) -> bool:
         """Add the corrections that fit. Return whether those were all."""
@@ -92,7 +94,7 @@ class Corrections:
         if state.holds and not known.has_other_text(state):
             return [self._notice(id, "holds again")]
         if state.holds and (memory := self._read(slot)):
-            return [] if offer.has_line_of(id) else [shown(Line(memory, memory.content, ("corrected",)))]
+            return [] if offer.has_line_of(id) else [self._line(memory, "corrected")]
         later = self._read(self._successor(slot)) if slot >= 0 else None
         if later is None:
             return [self._notice(id, "withdrawn")]
@@ -100,7 +102,12 @@ class Corrections:
         # If the session knows that one too, it is corrected in its own turn.
         if later.id in self._known or offer.has_line_of(later.id):
             return [notice]
-        return [notice, shown(Line(later, later.content, ("new",)))]
+        return [notice, self._line(later, "new")]
+
+    def _line(self, memory: Found, mark: str) -> Line:
+        """Quote a new text. The session has had the rest of its list, if it is in one."""
+        line = shown(Line(memory, memory.content, (mark,)))
+        return masked(replace(line, text=self._lists.introduced(memory.id, line.text)))
 
     def _notice(self, id: str, what: str) -> Notice:
         thread = self._known[id].thread

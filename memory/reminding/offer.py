@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import islice, pairwise
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -14,9 +14,24 @@ from memoradb.core.repository import Place
 from ..activity.conversations import Conversation
 from ..call import Call
 from ..model.headings import own_text
-from ..search.budget import LINE_BYTES_MAX, PARTIAL, cut_to_fit, in_turns, lines_of
+from ..search.budget import LINE_BYTES_MAX, cut_to_fit, in_turns, lines_of
 from ..search.hits import Found
-from ..search.lines import CLOSING, CUT, OPENING, Entry, Excerpt, Form, Line, Record, remark_line, size_bytes
+from ..search.lines import (
+    CLOSING,
+    CUT,
+    LIST_LEFT_OUT,
+    OPENING,
+    PARTIAL,
+    Entry,
+    Excerpt,
+    Form,
+    Line,
+    Notice,
+    Record,
+    remark_line,
+    size_bytes,
+)
+from ..search.lists import Lists
 from ..text.secrets import without_secrets
 
 if TYPE_CHECKING:
@@ -43,11 +58,17 @@ class Workspace(NamedTuple):
     """When the model last lost the earlier turns of its session."""
     asks: bool = False
     """Whether the model is asked to store rules."""
+    stale: Sequence[int] = ()
+    """Those of ``left_out`` that their files have lost. The others still complete a list."""
 
     @property
     def is_repository(self) -> bool:
         """Whether the project is a git repository, and not a plain folder."""
         return Place(tuple(self.projects), self.branch or "").is_repository
+
+    def lists(self, call: Call) -> Lists:
+        """Return the lists of instruction files, as they may be offered here."""
+        return Lists(call, is_discreet=self.is_repository, stale=self.stale)
 
     def offers(self, corpus: Corpus, rows: IntArray) -> BoolArray:
         """Return a mask of the passages that may be offered here unasked, as far as their place decides that."""
@@ -92,8 +113,8 @@ class Reason(NamedTuple):
 class Offer:
     """One text for a model. It has no memory that the conversation has had, and no secret."""
 
-    def __init__(self, call: Call, conversation: Conversation) -> None:
-        self._call, self._conversation = call, conversation
+    def __init__(self, call: Call, conversation: Conversation, lists: Lists) -> None:
+        self._call, self._conversation, self._lists = call, conversation, lists
         self._records: dict[str, Record | None] = {}
         """By their headings, in order. A remark is a heading without a record."""
         self._given: dict[str, str] = {}
@@ -154,10 +175,31 @@ class Offer:
                 later = memory.followed_by
                 if later and (later in earlier or later not in self._given):
                     line = replace(line, memory=replace(memory, outdated_by=memory.outdated_by or later))
-                part = [shown(own) for own in part_for(line)]
+                part = part_for(line)
                 heading = in_dialogue if in_dialogue and part and part[0].place and part[0].place.role else reason
-                count += self.add_new(heading, part, until_bytes)
+                entries = self.in_lists(part)
+                if self.add_new(heading, entries, until_bytes):
+                    count += 1
+                else:
+                    self._name_lists(heading, entries, until_bytes)
         return count
+
+    def in_lists(self, lines: Sequence[Line]) -> list[Entry]:
+        """Return lines as they are ``shown``. One from an instruction file comes in its list, and is not cut."""
+        entries: list[Entry] = []
+        own = {line.memory.id for line in lines}
+        for entry in self._lists.around(map(shown, lines)):
+            if isinstance(entry, Excerpt):
+                entries.append(_masked_section(entry))
+            elif entry.memory.id in own or not self.has_line_of(entry.memory.id):
+                entries.append(masked(entry))
+        return entries
+
+    def _name_lists(self, reason: Reason, entries: Sequence[Entry], until_bytes: float) -> None:
+        """Tell the model how to read the lists among some entries that did not fit."""
+        for entry in entries:
+            if isinstance(entry, Excerpt):
+                self.add_entries(reason, [Notice(entry.memories[0].id, LIST_LEFT_OUT)], until_bytes)
 
     def add_threads(self, reason: Reason, threads: Iterable[Iterable[list[Line]]], until_bytes: int) -> int:
         """Add the parts of some threads in turns. Return how many threads the model has not had yet."""
@@ -177,13 +219,22 @@ class Offer:
         added = (part for part in parts if self.add_new(reason, part, until_bytes))
         list(islice(added, max(0, count_max)))
 
-    def add_rule(self, reason: Reason, rule: Found, later: Sequence[Found], until_bytes: float) -> bool:
-        """Add a memory, but only together with the ``later`` ones that may overrule it. Return whether it was added."""
-        lines = [Line(rule, rule.content)]
-        lines += (Line(new, new.content, (f"later, may overrule {old.id}",)) for old, new in pairwise((rule, *later)))
+    def add_rule(
+        self, reason: Reason, rule: Found, later: Mapping[str, Sequence[Found]], until_bytes: float, list_bytes: int = 0
+    ) -> bool:
+        """Add a memory, but only together with the ``later`` ones that may overrule it. Return whether it was added.
+
+        One that comes with its list may fill the text up to ``list_bytes``, if that is more.
+        """
+        lines = [Line(rule, rule.content), *_overruling(rule, later)]
         while lines and self.has_given(lines[0].memory):  # the latest word is repeated rather than left out
             del lines[0]
-        return self.add_new(reason, [shown(line) for line in lines], until_bytes)
+        entries = self.in_lists(lines)
+        for excerpt in [entry for entry in entries if isinstance(entry, Excerpt)]:
+            until_bytes = max(until_bytes, list_bytes)
+            for member in excerpt.memories:
+                entries += self.in_lists(_overruling(member, later))
+        return self.add_new(reason, entries, until_bytes)
 
     def add_correction(self, reason: Reason, id: str, entries: Sequence[Entry], until_bytes: int) -> bool:
         """Say what has become of a memory that the model has had. Return whether that fitted."""
@@ -253,6 +304,11 @@ class Offer:
             lines += record.lines() if record else [heading]
         self._call.why, self._call.given_bytes = self._why, sum(map(size_bytes, lines))
         return "\n".join(lines), [id for id, _ in given]
+
+
+def _overruling(rule: Found, later: Mapping[str, Sequence[Found]]) -> list[Line]:
+    pairs = pairwise((rule, *later.get(rule.id, ())))
+    return [Line(new, new.content, (f"later, may overrule {old.id}",)) for old, new in pairs]
 
 
 def _said(memory: Found) -> str:

@@ -39,6 +39,8 @@ JUDGED_MAX: Final = 300
 """The most texts that are read to find a part's rules, and the most for each word that may tell who the user is."""
 COMPARED_MAX, PINNED_MAX = 60, 100
 """The most memories of a part, and the most pinned ones, that are read and compared. The rest are only counted."""
+LINE_BYTES_MIN: Final = 25
+"""The length of a line with an id and hardly any text."""
 RULES_MAX: Final = 300
 """The most rules that are listed."""
 DOUBLING_DAYS: Final = 30
@@ -67,12 +69,12 @@ class Part(NamedTuple):
     memories: list[Found]
     important: set[str]
     """The ids of those of more than medium importance."""
-    further: int
-    """The number of memories that belong to the part, but are not among ``memories``. Repeats do not count."""
+    further: Collection[str]
+    """The ids of the memories that belong to the part, but are not among ``memories``. Repeats do not count."""
     spare: Collection[str] = ()
     """The ids of those that get only the room that all others leave."""
     imported: Collection[str] = ()
-    """The ids of those from an assistant's own files. They fill no room that is left, as such files are long."""
+    """The ids of those from an assistant's own files."""
     rules: Collection[str] = ()
     """The ids of the project's preferences and decisions. They get room before all other further lines."""
 
@@ -81,10 +83,14 @@ class Standing:
     """Reads the parts. A memory is in the first one that is asked for and has it.
 
     Masks have an entry for each memory, and a *place* is an index into them. With ``approved_only``, what a model
-    distilled counts only once the user has approved or pinned it.
+    distilled counts only once the user has approved or pinned it. Of the imported lines, as many are read as
+    ``budget_bytes`` could hold.
     """
 
-    def __init__(self, call: Call, corpus: Corpus, workspace: Workspace, approved_only: bool) -> None:
+    def __init__(
+        self, call: Call, corpus: Corpus, workspace: Workspace, approved_only: bool, budget_bytes: int = 0
+    ) -> None:
+        self._imported_max = budget_bytes // LINE_BYTES_MIN
         self._call, self._corpus = call, corpus
         rows = workspace.standing(corpus, corpus.index.rows_with("part", (0,)))
         self._rows = rows = rows.compress(~have_lapsed(corpus, call, rows))
@@ -136,7 +142,7 @@ class Standing:
         memories = list(self._read(places[:PINNED_MAX]).values())
         later = self._later(memories)
         marked = [replace(memory, outdated_by=later.get(memory.id)) for memory in memories]
-        return Part(without_repeats(marked), set(), len(places[PINNED_MAX:]))
+        return Part(without_repeats(marked), set(), self._ids(places[PINNED_MAX:]))
 
     def due(self) -> Part:
         """Return what falls on the coming days, soonest first, the open intentions, and last the weekly routines."""
@@ -215,12 +221,15 @@ class Standing:
         """Read the best of some places, without what is outdated or repeated. ``days`` are due days, by node."""
         places = np.concatenate(groups)
         places = places.take(np.sort(np.unique(places, return_index=True)[1]))
-        current = self._current(self._read(places[:COMPARED_MAX]))
+        is_read = self._is_imported.take(places)
+        is_read &= is_read.cumsum() <= self._imported_max
+        is_read[:COMPARED_MAX] = True
+        current = self._current(self._read(places.compress(is_read)))
         if days is not None:  # the later word on an appointment may be that there is none
             due = set(places.tolist())
             current = {place: memory for place, memory in current.items() if place in due}
-        unread = places[COMPARED_MAX:]
-        further = int(np.count_nonzero(~np.isin(unread, list(current))))
+        unread = places.compress(~is_read)
+        further = self._ids(unread.compress(~np.isin(unread, list(current))))
         self._is_free[places] = self._is_free[list(current)] = False
         important = {memory.id for place, memory in current.items() if self._is_important[place]}
         spare = {memory.id for place, memory in current.items() if is_spare is not None and is_spare[place]}
@@ -230,7 +239,8 @@ class Standing:
             return Part(without_repeats(memories), important, further, spare, imported)
         rules = {memory.id for place, memory in current.items() if self._is_rule[place] and not self._is_general[place]}
         learned = {memory.id for place, memory in current.items() if self._is_learned[place]}
-        ordinary = {memory.id for memory in current.values() if not is_strict(memory.content)} - important - learned
+        ordinary = {memory.id for memory in current.values() if not is_strict(memory.content)}
+        ordinary -= important | learned | imported
         return Part(without_repeats(list(current.values()), ordinary), important, further, spare, imported, rules)
 
     def _current(self, memories: dict[int, Found]) -> dict[int, Found]:
@@ -292,6 +302,9 @@ class Standing:
         rows = [row for row in self._call.rows(_READ, nodes=nodes) if isinstance(row[-1], str)] if nodes else []
         found = {row[0]: memory for row, memory in zip(rows, whole(self._call, rows, ""), strict=True)}
         return {place: found[node] for place, node in zip(places.tolist(), nodes, strict=True) if node in found}
+
+    def _ids(self, places: IntArray) -> list[Any]:
+        return self._corpus.property(self._rows.take(places), "id").values()
 
     def _have(self, key: str, *values: object) -> BoolArray:
         """Return a mask of the memories whose property has one of some values, or any if none is given."""

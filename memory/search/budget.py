@@ -20,11 +20,10 @@ from ..provenance.derivation import read, slots_of
 from ..recall.messages import Messages
 from ..threads.excerpts import around, shortened
 from .hits import Found
-from .lines import CUT, Line, Place
+from .lines import CUT, PARTIAL, Line, Place
 
 LINE_BYTES_MAX: Final = 1_150
 """The length up to which a record comes whole although only a passage matched. The hook cuts a longer line."""
-PARTIAL: Final = "partial"
 
 _Item = TypeVar("_Item")
 

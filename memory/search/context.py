@@ -20,9 +20,10 @@ from ..schema import CLEAR_FIT, CURRENT
 from ..selection import spaces_of
 from ..threads.finding import UNPREPARED, Finder
 from ..threads.turns import Turns
-from .budget import LINE_BYTES_MAX, PARTIAL, cut_to_fit, in_turns, lines_of
+from .budget import LINE_BYTES_MAX, cut_to_fit, in_turns, lines_of
 from .hits import Context, Found, find, pinned
-from .lines import CLOSING, CONTEXT_OPENING, SHORT_HEADING, Excerpt, Form, Line, Record
+from .lines import CLOSING, CONTEXT_OPENING, LIST_LEFT_OUT, PARTIAL, SHORT_HEADING, Excerpt, Form, Line, Notice, Record
+from .lists import Lists
 from .sections import Budget, Sections
 
 _HEADING: Final = f"{CONTEXT_OPENING} about this{CLOSING}"
@@ -67,7 +68,7 @@ def context_of(call: Call, task: str, words_max: int, fit_min: float | None, sel
     if words_max < _HEADING_WORDS_MIN:
         heading = SHORT_HEADING
     record = Record(heading, Form(with_ids=call.is_by_model, here=here or ()), _words)
-    filling = _Filling(record, _finder(call, selection, spaces, here), task, words_max)
+    filling = _Filling(record, _finder(call, selection, spaces, here), Lists(call), task, words_max)
     lines = lines_of(call, matches[:1], max(LINE_BYTES_MAX, words_max * _WORD_BYTES_MAX // 3))
     lines, pins = lines + lines_of(call, matches[1:]), lines_of(call, always)
     if any(memory.heading for memory in matches):
@@ -85,8 +86,9 @@ def context_of(call: Call, task: str, words_max: int, fit_min: float | None, sel
 class _Filling:
     """Adds the lines for a task to a record, within ``words_max``."""
 
-    def __init__(self, record: Record, finder: Finder, task: str, words_max: int) -> None:
+    def __init__(self, record: Record, finder: Finder, lists: Lists, task: str, words_max: int) -> None:
         self._record, self._finder, self._task, self._words_max = record, finder, task, words_max
+        self._lists = lists
 
     def with_lines(self, matches: Sequence[Line], pins: Sequence[Line]) -> None:
         """Add the matches and the pinned memories, and the threads that clearly match."""
@@ -111,7 +113,7 @@ class _Filling:
             close = [line for line in singles if line.memory.match >= best.memory.match / 2]
             self._add(close, record.size + (words_max - record.size) // 3)
         else:
-            trial = _Filling(record.copy(), self._finder, self._task, words_max)
+            trial = _Filling(record.copy(), self._finder, self._lists, self._task, words_max)
             trial.with_lines(matches, pins)
             fitting = {memory.id for memory in trial._record.memories}
             self.with_lines([line for line in singles if line.memory.id in fitting], pins)
@@ -137,17 +139,23 @@ class _Filling:
         return []
 
     def _add_best(self, matches: Sequence[Line]) -> None:
-        """Add the best match that may be given, and cut it if it does not fit."""
+        """Add the best match that may be given, and cut it if it does not fit. A list is never cut."""
         record, words_max = self._record, self._words_max
         parts = (self._finder.part_for(line, self._task, is_needed=True) for line in matches)
-        if part := next(filter(None, parts), None):
+        if not (part := next(filter(None, parts), None)):
+            return
+        entries = self._lists.around(part)
+        lines = [entry for entry in entries if isinstance(entry, Line)]
+        if len(lines) == len(entries) == len(part):
             weight = self._finder.weight(self._task)
-            record.add(cut_to_fit(part, lambda lines: record.size_with(lines) <= words_max, weight), words_max)
+            record.add(cut_to_fit(lines, lambda lines: record.size_with(lines) <= words_max, weight), words_max)
+        elif not record.add(entries, words_max):
+            record.add([Notice(part[0].memory.id, LIST_LEFT_OUT)], words_max)
 
     def _add(self, lines: Sequence[Line], until: int) -> None:
         for line in lines:
             if self._record.size_with([line]) <= until:  # reading its turn costs more than this
-                self._record.add(self._finder.part_for(line, self._task), until)
+                self._record.add(self._lists.around(self._finder.part_for(line, self._task)), until)
 
 
 def _is_fair(best: Found) -> bool:

@@ -17,7 +17,7 @@ string, so it cannot forge a line of its own.
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from itertools import pairwise
 from typing import Final, Literal, NamedTuple, TypeAlias
 
@@ -30,6 +30,7 @@ from memoradb.core.temporal import DateTime
 
 from ..model.conversation import FOREIGN_SOURCES
 from ..model.headings import SEPARATOR, own_text
+from ..model.lists import ListId
 from ..schema import CURRENT, MEDIUM, TRUST
 from .hits import Found
 
@@ -44,6 +45,8 @@ SHORT_HEADING: Final = f"Remembered{CLOSING}"
 POSTPONED: Final = "that changes from another machine are being applied; memories follow with the next prompt"
 CUT: Final = "..."
 """Stands for text, or for messages, that are left out."""
+PARTIAL: Final = "partial"
+LIST_LEFT_OUT: Final = "is in a list that did not fit; recall this id"
 
 _TOPIC: Final = "about"
 _INDENT: Final = "  "
@@ -61,7 +64,7 @@ _HEADING: Final = rf"(?:{OPENING}|{CONTEXT_OPENING})[^\n]{{1,400}}?{CLOSING[:-1]
 _STRING: Final = r'"(?:[^"\\\n]|\\.)*+"'
 _QUOTE: Final = rf"(?:(?:{_PLAIN_NAME.pattern}|{_STRING}): )?{_STRING}(?:, (?:all|partial:) \d[^\[\n]*?)?"
 _ENTRY: Final = rf"(?:- |(?=[^\n]*: \")){_QUOTE}(?: \[.*\])?"
-_NOTICE: Final = r"- \[\S+ (?:withdrawn|holds again|replaced by \S+)(?:; quoted in \S+)?\]"
+_NOTICE: Final = rf"- \[\S+ (?:withdrawn|holds again|{LIST_LEFT_OUT}|replaced by \S+)(?:; quoted in \S+)?\]"
 _LINE: Final = rf"[> \t]*+(?:{_ENTRY}|{_NOTICE}|{_STRING}:|\d{{4}}-\d\d-\d\d:|\.{{3}})"
 _FURTHER: Final = rf"(?:[ \t]*+\r?\n{_LINE}(?=[ \t]*\r?$))*"
 _OWN_TEXT: Final = re.compile(
@@ -148,7 +151,7 @@ class Line(Struct, frozen=True):
 
 
 class Excerpt(NamedTuple):
-    """All or some items of a note's section."""
+    """All or some items of a note's section, or of a list in an instruction file."""
 
     heading: str
     items: dict[int, Found]
@@ -156,10 +159,28 @@ class Excerpt(NamedTuple):
     total: int
     matches: list[Found]
     """The ranked memories that are in the section, best first."""
+    list_id: ListId | None = None
+    introduction: Sequence[Found] = ()
+    """The paragraphs that ``heading`` quotes."""
+    context: Sequence[Found] = ()
+    """The paragraphs that introduce the sections around it. They get lines of their own."""
+    marks: Mapping[str, tuple[str, ...]] = {}
+    """Further marks of some items, by their ids."""
 
     @property
     def memories(self) -> list[Found]:
-        return list(self.items.values())
+        return [*self.introduction, *self.items.values()]
+
+    @property
+    def is_single(self) -> bool:
+        """Whether one memory is all of it."""
+        return self.total == 1 and not self.introduction
+
+    def joined(self, other: Excerpt) -> Excerpt:
+        """Return one excerpt for two parts of a list."""
+        return self._replace(
+            items=dict(sorted((other.items | self.items).items())), marks={**self.marks, **other.marks}
+        )
 
     def below(self, item: Found) -> str:
         """Return the headings between that of the section and an item."""
@@ -173,7 +194,8 @@ class Excerpt(NamedTuple):
         if len(self.items) < self.total:
             extent = f"partial: {len(self.items)} of {self.total} items"
             extent += "; recall an id to read on" if form.with_ids else ""
-        lines = [f"{_speaker(first)}{quoted(self.heading)}, {extent}{_bracketed(shared)}"]
+        ids = [memory.id for memory in self.introduction if form.with_ids]
+        lines = [f"{_speaker(first)}{quoted(self.heading)}, {extent}{_bracketed([*ids, *shared])}"]
         above, last = "", 0
         for number, item in self.items.items():
             if number > last + 1:
@@ -181,6 +203,7 @@ class Excerpt(NamedTuple):
             if (below := self.below(item)) != above:
                 lines.append(f"{_INDENT}{quoted(below or self.heading)}:")
             own = [mark for mark in _marks(item, form) if mark not in shared]
+            own += self.marks.get(item.id, ())
             lines.append(f"{_INDENT}- {quoted(item.content)}{_bracketed([item.id, *own] if form.with_ids else own)}")
             above, last = below, number
         return "\n".join(lines)
@@ -224,6 +247,11 @@ class Record:
         """The memories that it quotes, in the order in which they were added."""
         return [memory for entry in self._entries.values() for memory in entry.memories]
 
+    @property
+    def entries(self) -> list[Entry]:
+        """Its entries, in the order in which they were added."""
+        return list(self._entries.values())
+
     def copy(self) -> Record:
         """Return a record with the same entries."""
         copy = Record(self._heading, self._form, self._measure)
@@ -249,9 +277,14 @@ class Record:
         """Return the new ``size``, and by their keys the entries as they would stand, and the size of each."""
         joined: dict[str, Entry] = {}
         for entry in entries:
-            key = entry.memory.id if isinstance(entry, Line) else entry.formatted(Form())
-            known = joined.get(key, self._entries.get(key))
-            joined[key] = known.joined(entry) if isinstance(known, Line) and isinstance(entry, Line) else entry
+            key = _key_of(entry)
+            match joined.get(key, self._entries.get(key)), entry:
+                case Line() as known, Line() as line:
+                    joined[key] = known.joined(line)
+                case Excerpt() as known, Excerpt() as excerpt:
+                    joined[key] = known.joined(excerpt)
+                case _:
+                    joined[key] = entry
         sizes = {key: self._size_of(entry) for key, entry in joined.items()}
         size = self.size + sum(own - self._sizes.get(key, 0) for key, own in sizes.items())
         size += sum(self._measure(f"{day}:") for day in set(map(_day_of, joined.values())) - self._days if day)
@@ -284,6 +317,13 @@ class Record:
                 if (place := _place_of(entry)) and place.follows != before.memories[0].id:
                     yield _GAP
                 yield f"{_INDENT}{entry.formatted(self._form, is_first=False)}"
+
+
+def _key_of(entry: Entry) -> str:
+    """Return what is equal for entries that a record joins."""
+    if isinstance(entry, Excerpt) and entry.list_id:
+        return str(entry.list_id)
+    return entry.memory.id if isinstance(entry, Line) else entry.formatted(Form())
 
 
 def _place_of(entry: Entry) -> Place | None:

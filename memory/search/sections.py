@@ -28,6 +28,7 @@ from ..recall.ranking import Hit
 from ..schema import CURRENT
 from .hits import Found, Section, SectionItem, shown
 from .lines import Excerpt
+from .lists import Lists
 
 RECALL_BYTES: Final = 8_000
 """The length of all sections of one recall. With the matches, they fit one reply to a model."""
@@ -92,6 +93,47 @@ def with_sections(call: Call, found: list[Found], question: str | None, selectio
         best.section = Section(excerpt.heading, items, excerpt.total - len(items))
         given += excerpt.items.values()
     return given
+
+
+def with_lists(call: Call, found: list[Found], is_opened: bool) -> list[Found]:
+    """Set ``section`` in the best result of each list of an instruction file. Return the memories in them.
+
+    A list that does not fit has no items, unless it ``is_opened`` by an id: then it is read on from there.
+    """
+    lists, given, left_bytes = Lists(call), dict[str, Found](), RECALL_BYTES
+    for memory in found:
+        excerpts = lists.of(memory)
+        if not excerpts:
+            continue
+        excerpt = excerpts[0]
+        if excerpt.is_single and not excerpt.context:
+            continue
+        if any(item.id in given for item in excerpt.items.values()):
+            continue
+        heading = "\n".join([*(outer.content for outer in excerpt.context), excerpt.heading])
+        left_bytes -= line_bytes(heading)
+        items = excerpt.items
+        if sum(line_bytes(item.content) for item in items.values()) > left_bytes:
+            items = _from_match(excerpt, left_bytes) if is_opened else {}
+        left_bytes -= sum(line_bytes(item.content) for item in items.values())
+        listed = [
+            SectionItem(item.id, item.content, number, outdated_by=item.outdated_by) for number, item in items.items()
+        ]
+        memory.section = Section(heading, listed, excerpt.total - len(items))
+        given |= {quoted.id: quoted for quoted in (*excerpt.context, *excerpt.introduction, *items.values())}
+    return list(given.values())
+
+
+def _from_match(excerpt: Excerpt, left_bytes: int) -> dict[int, Found]:
+    """Return the items that fit, from the match on; all from the first if the introduction matched."""
+    start = next((number for number, item in excerpt.items.items() if item.id == excerpt.matches[0].id), 1)
+    items: dict[int, Found] = {}
+    for number, item in excerpt.items.items():
+        if number >= start:
+            left_bytes -= line_bytes(item.content)
+            if left_bytes >= 0:
+                items[number] = item
+    return items
 
 
 class Sections:

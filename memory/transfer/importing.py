@@ -37,6 +37,7 @@ from .enlisting import add_entries, bring_back, record_source
 from .erased import file_of, leave_out_erased
 from .held import Held, Key, held_under, key_of
 from .kinds import declare_kinds
+from .listing import record_lists
 from .note_sessions import separate_notes
 from .ordering import number_items
 from .rereading import move_earlier, refresh, reread
@@ -146,6 +147,8 @@ def adopt_documents(call: Call, documents: Sequence[Any], source: Origin | None)
     revisions.write()
     declare_kinds(call, accepted)
     number_items(call, accepted)
+    for document in accepted:
+        record_lists(call, document, source)
     if source and items:
         record_source(call, source, next(iter(items.values()))["space"])
         add_entries(call, [(memory, entries[key]) for key in items for memory in _imported(held.get(key, []))])

@@ -25,6 +25,7 @@ from ..model.headings import SEPARATOR
 from ..recall.cache import stamp_of
 from ..text.redacting import without_private
 from .assistant_homes import Homes
+from .includes import with_included
 from .loaded_files import Loader
 
 FILE_BYTES_MAX: Final = 4 << 20
@@ -162,6 +163,11 @@ class _Known:
             known = self._files[path] = stamp, _read(path) if is_readable else None
         return known[1]
 
+    def with_included(self, path: str) -> list[str]:
+        """Return a path, and those of the existing files that its file includes."""
+        _, *included = with_included(path, self.raw)
+        return [path, *filter(os.path.isfile, included)]
+
     def raw(self, path: Path) -> str:
         """Return the characters of a file, or none if it cannot be read."""
         text = self.text(str(path))
@@ -183,24 +189,38 @@ def _read(path: str) -> _Text | None:
     return None if "\0" in text else _Text(text)
 
 
-def not_to_offer(call: Call, projects: Sequence[str] | str | None, is_subagent: bool) -> list[int]:
-    """Return the nodes of the imported lines that their files no longer have, or that the client loads itself."""
-    known = call.state.cache(_Known)
+class LeftOut(NamedTuple):
+    """The nodes of the imported lines that are not offered."""
+
+    stale: list[int]
+    """Those that their files no longer have."""
+    loaded: list[int]
+    """Those that the client loads itself."""
+
+
+def not_to_offer(call: Call, projects: Sequence[str] | str | None, is_subagent: bool) -> LeftOut:
+    """Compare the imported lines with their files, and with those that the client loads."""
+    known, left_out = call.state.cache(_Known), LeftOut([], [])
     if not (call.context.caller.may_see_files and (lines := known.lines(call))):
-        return []
+        return left_out
     loaded = _loaded(call, known, [projects] if isinstance(projects, str) else projects or (), is_subagent)
-    texts = {path: known.text(path) for path in _paths_of(lines)}
-    nodes: list[int] = []
+    texts = {path: list(map(known.text, known.with_included(path))) for path in _paths_of(lines)}
     for line in lines:
         # What a person has corrected or confirmed no longer depends on its file.
-        is_stale = line.is_untouched and not any(_may_have(texts[path], line.content) for path in line.paths)
-        if is_stale or loaded.has(line.content):
-            nodes.append(line.node)
-    return nodes
+        if line.is_untouched and not any(_may_have(texts[path], line.content) for path in line.paths):
+            left_out.stale.append(line.node)
+        elif loaded.has(line.content):
+            left_out.loaded.append(line.node)
+    return left_out
 
 
-def _may_have(text: _Text | None, content: str) -> bool:
-    return text is None or text.has(content)
+def files_read_with(path: str) -> list[str]:
+    """Return the real path of an instruction file, and those of the files that it may include."""
+    return with_included(path, _Known().raw)
+
+
+def _may_have(texts: list[_Text | None], content: str) -> bool:
+    return any(text is None or text.has(content) for text in texts)
 
 
 def _paths_of(lines: Iterable[_Line]) -> set[str]:
@@ -231,8 +251,11 @@ class Files:
     def _origins(self) -> dict[str, list[str]]:
         """The files that each imported text came from."""
         origins: dict[str, list[str]] = {}
-        for line in self._known.lines(self._call):
-            origins.setdefault(line.content, []).extend(line.paths)
+        lines = self._known.lines(self._call)
+        files = {path: self._known.with_included(path) for path in _paths_of(lines)}
+        for line in lines:
+            for path in line.paths:
+                origins.setdefault(line.content, []).extend(files[path])
         return origins
 
     @cached_property

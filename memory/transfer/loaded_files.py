@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from .assistant_homes import Homes, slug_of
+from .includes import is_markdown, mentions
 
 CLAUDE_INDEX_LINES: Final = 200
 CLAUDE_INDEX_BYTES: Final = 25_000
@@ -23,8 +24,6 @@ CODEX_PROJECT_BYTES: Final = 32 << 10
 CODEX_SUMMARY_BYTES: Final = 5_000
 """Codex cuts the middle out of a long summary of its memories, so only the start is certain."""
 
-_IMPORT: Final = re.compile(r"(?<!\S)@(\S+\.md)\b")
-_CODE: Final = re.compile(r"```.*?```|`[^`\n]*`", re.DOTALL)
 _FOR_PATHS: Final = re.compile(r"---\s*\n(?:(?!---).*\n)*?paths:")
 _CLAUDE_MEMORY_OFF: Final = re.compile(r'"autoMemoryEnabled"\s*:\s*false|"CLAUDE_CODE_DISABLE_AUTO_MEMORY"\s*:\s*"1"')
 _CODEX_MEMORY_ON: Final = re.compile(r"^\s*(?:features\.)?memories\s*=\s*true", re.MULTILINE)
@@ -109,7 +108,7 @@ class Loader(NamedTuple):
             path = waiting.pop()
             if (text := self.read(path)) and (real := os.path.realpath(path)) not in texts:
                 texts[real] = text
-                names = _IMPORT.findall(_CODE.sub("", text)) if "@" in text else ()
+                names = filter(is_markdown, mentions(text))
                 waiting += (path.parent / os.path.expanduser(name) for name in names)
         return list(texts.values())
 

@@ -165,7 +165,7 @@ def brief(found: dict[str, Any], projects: Collection[str], with_why: bool = Fal
     if found.get("heading") and own_text(found["content"], found["heading"]) == found["content"]:
         short["heading"] = found["heading"]
     if section := found.get("section"):
-        if any(item["id"] == found["id"] for item in section["items"]):
+        if any(item["id"] == found["id"] for item in section["items"]) or _introduces(found, section):
             short = {name: value for name, value in short.items() if name not in _IN_SECTION}
         short |= _brief_section(section)
     with_why = with_why or found.get("why") in (EARLIER, LATER)
@@ -184,5 +184,12 @@ def _brief_section(section: dict[str, Any]) -> dict[str, Any]:
 
 def outside_sections(results: list[dict[str, Any]]) -> list[int]:
     """Return the places of the brief results that no other one has among its items."""
-    listed = {item["id"] for result in results for item in result.get("items", ())}
+    sections = [result for result in results if "items" in result]
+    listed = {item["id"] for section in sections for item in section["items"]}
+    listed.update(result["id"] for result in results if any(_introduces(result, section) for section in sections))
     return [place for place, result in enumerate(results) if "items" in result or result["id"] not in listed]
+
+
+def _introduces(result: dict[str, Any], section: dict[str, Any]) -> bool:
+    """Return whether the heading of a section quotes all of a result."""
+    return "content" in result and set(result["content"].split("\n")) <= set(section["heading"].split("\n"))

@@ -119,6 +119,22 @@ def test_a_followed_file_reaches_other_clients_and_its_lines_end_with_it(machine
     assert machine.current() == {TABS}
 
 
+@pytest.mark.slow
+def test_an_included_file_is_followed_too(machine):
+    rules = put(machine.home / ".claude/CLAUDE.md", f"{TABS}\n\n@style.md")
+    machine.install("--follow")
+    for text in (JEST, HOST):
+        put(rules.with_name("style.md"), text)
+        assert machine.current() == {TABS, text}
+    assert HOST in machine.told("codex") and not machine.told("claude-code")
+
+
+def test_a_list_stays_whole_although_the_client_loads_one_of_its_items(machine):
+    import_source(machine.db, put(machine.repository / "CLAUDE.md", f"# Rules\n- {TABS}\n- {JEST}"))
+    put(machine.repository / "AGENTS.md", f"# Rules\n- {TABS}")
+    assert "all 2 items" in machine.told("codex")
+
+
 def test_a_line_that_a_repository_has_lost_is_not_given_and_its_new_lines_are_not_read(machine):
     kept = f"# Rules\r\n* {TABS} <!-- why -->\r\n* Log in with password=Xk29fjq0Zp81 first\r\n"
     rules = put(machine.repository / "CLAUDE.md", f"{kept}* Never run `npm publish`\r\n* {JEST}\r\n")

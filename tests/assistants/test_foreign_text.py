@@ -19,7 +19,7 @@ from memoradb.memql.options import Options
 from tests.cli.command import memoradb as cli
 from tests.exchange.foreign import FOREIGN, OWN, OWN_BY_STRUCTURE, PRIVATE, order, write
 from tests.memory.distilling.scripted import fact, serving
-from tests.released.running import LAST_RELEASE, release_environment, release_process
+from tests.released.running import LAST_RELEASE, RELEASE_0_3, release_environment, release_process
 from tests.waiting import eventually
 
 from .claude_sessions import Client, home  # noqa: F401 - a fixture
@@ -175,7 +175,7 @@ def test_a_distilled_quote_is_the_users_only_if_they_typed_it(place, monkeypatch
     assert orders(standing(place, place.repository("alpha"))) == {"typed"}
 
 
-# --- the last release
+# --- release 0.3.0
 
 OLD_WRITING = f"""
 import memoradb
@@ -202,7 +202,7 @@ def kinds(db):
 def old(tmp_path_factory):
     folder = tmp_path_factory.mktemp("old")
     write(folder / "files", FOREIGN | {"own.md": OWN["own.md"], "mac.html": OWN_BY_STRUCTURE["mac.html"]} | PRIVATE)
-    options = {"env": release_environment(LAST_RELEASE, folder), "cwd": folder, "check": True}
+    options = {"env": release_environment(RELEASE_0_3, folder), "cwd": folder, "check": True}
     subprocess.run([sys.executable, "-c", OLD_WRITING], **options)
     subprocess.run([sys.executable, "-m", "memoradb", "memory", "export", "export.jsonl", "--data", "old"], **options)
     return folder
@@ -210,7 +210,7 @@ def old(tmp_path_factory):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("way", ["opened", "exported", "synced"])
-def test_what_the_last_release_stored_is_read_as_if_it_came_today(place, old, way, monkeypatch):
+def test_what_an_earlier_release_stored_is_read_as_if_it_came_today(place, old, way, monkeypatch):
     monkeypatch.setenv("MEMORADB_SYNC", "manual")
     if way == "opened":
         place.db.close()
@@ -251,9 +251,9 @@ def test_a_holder_of_the_last_release_takes_an_import(tmp_path):
 
 
 @pytest.mark.slow
-def test_the_client_of_the_last_release_imports_into_a_holder_of_today(place, old):
+def test_the_client_of_an_earlier_release_imports_into_a_holder_of_today(place, old):
     command = [sys.executable, "-m", "memoradb", "memory", "import", str(old / "files"), "--data", place.store]
-    subprocess.run(command, env=release_environment(LAST_RELEASE, place.path), check=True, capture_output=True)
+    subprocess.run(command, env=release_environment(RELEASE_0_3, place.path), check=True, capture_output=True)
     found = kinds(place.db)
     assert found.pop("own") == "notes" and set(found.values()) == {"clipping"}
 

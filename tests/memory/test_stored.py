@@ -1,27 +1,39 @@
-"""The conversations, notes and sources that a release has stored are all there. See ``stored/README.md``."""
+"""The conversations, rules, notes and sources that a release has stored are all there. See ``stored/README.md``."""
 
 import json
 import tarfile
+from datetime import UTC, datetime
 
 import pytest
 
 import memoradb
 from memoradb.assistants.hook.capture import capture
+from memoradb.core.clock import ManualClock
 from memoradb.exchange.importing import import_source
 from memoradb.server.hook.events import parse
 from memoradb.storage.opening.check import check
 from tests.exchange.source_files import write_all
 from tests.memory.stored import write as sample
+from tests.memory.stored import write_rules
 from tests.traces import traces
 
 RECORDED = json.loads((sample.HERE / "0b76467-conversations.json").read_text("utf-8"))
 
 
+def unpacked(name, folder):
+    with tarfile.open(sample.HERE / f"{name}.tar.gz") as archive:
+        archive.extractall(folder)
+    return folder / "store"
+
+
 @pytest.fixture
 def store(tmp_path):
-    with tarfile.open(sample.HERE / "0b76467-conversations.tar.gz") as archive:
-        archive.extractall(tmp_path)
-    return tmp_path / "store"
+    return unpacked("0b76467-conversations", tmp_path)
+
+
+@pytest.fixture
+def with_rules(tmp_path):
+    return unpacked(write_rules.NAME, tmp_path)
 
 
 def test_it_has_all_that_it_had(store):
@@ -50,3 +62,25 @@ def test_capturing_and_importing_it_again_adds_nothing(store, tmp_path):
             import_source(db, files / name, dates="day-first", me="Ana")
         texts = db.execute("MATCH (m:Memory) RETURN m.content AS text ORDER BY m.id").column("text")
     assert texts == [text for _, text, *_ in RECORDED["memories"]]
+
+
+def test_rules_repeats_instruction_files_and_commits_are_all_there_with_their_history(with_rules):
+    recorded = json.loads((sample.HERE / f"{write_rules.NAME}.json").read_text("utf-8"))
+    for _ in range(2):  # the first opening may write
+        with memoradb.open(with_rules) as db:
+            assert write_rules.answers(db) == recorded["answers"]
+            assert write_rules.history(db, len(recorded["history"])) == recorded["history"]
+    assert check(str(with_rules)).ok and not traces(with_rules, [sample.ERASED])
+
+
+def test_rules_corrections_and_commits_still_reach_an_assistant(with_rules):
+    soon_after = ManualClock(int(datetime(2027, 1, 1, tzinfo=UTC).timestamp()) * 10**9)
+    with memoradb.open(with_rules, clock=soon_after) as db:
+        briefing = db.memory.briefing(current_project=sample.PROJECT, branch="main").text
+        in_force = [rule for rule in write_rules.RULES.values() if rule in briefing]
+        assert in_force == ["Open pull requests as drafts", "Indent with four spaces"]
+        assert db.memory.learn(current_project=sample.PROJECT).prompts == 1
+        assert "6655" in db.memory.context("Which port does staging listen on?").text
+        assert "Tuesdays" not in db.memory.context("When do backups run?").text
+        assert sample.WITHHELD not in db.memory.context("Who is the buyer?").text
+        assert "midnight" in db.memory.context("Why retry the mooring feed?", project=sample.PROJECT).text

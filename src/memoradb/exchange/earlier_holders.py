@@ -1,4 +1,4 @@
-"""Use a store whose holder or server is of 0.3.0, which lacks some procedures and the model of a conversation."""
+"""Use a store whose holder or server is of an earlier release, which lacks some procedures and fields."""
 
 from __future__ import annotations
 
@@ -6,12 +6,15 @@ from typing import Any, Final, TypeVar
 
 from memoradb.core.errors import ArgumentError, MemQLError
 from memoradb.memory.attribute import HasMemory
-from memoradb.memory.model.conversation import Kind, Part, as_item
+from memoradb.memory.model.conversation import Part, as_item
 from memoradb.memory.operation import Operation
-from memoradb.memory.operations.transfer import Document, adopt
+from memoradb.memory.operations.transfer import adopt
 
 T = TypeVar("T")
 U = TypeVar("U")
+
+LATER_FIELDS: Final = ("kind", "lists")
+"""The fields of a document that 0.4.0 and 0.5.0 added."""
 
 _CAPTURE: Final = """\
 CALL () { CALL memory.storeAll($items, {keep_secrets: true}) YIELD id RETURN count(*) AS stored }
@@ -26,7 +29,7 @@ MATCH (s:Session {id: $session}) SET s.turn = $turn, s.turn_offset = $offset"""
 def capture_without_procedure(
     database: HasMemory, session: str, items: list[dict[str, Any]], turn: str | None, offset: int | None
 ) -> None:
-    """Do what ``memory.capture`` does, as far as that release can record it."""
+    """Do what ``memory.capture`` does, as far as 0.3.0 can record it."""
     replies = [
         {name: item.get(name) for name in ("key", "branch", "changed", "answers")}
         for item in items
@@ -36,9 +39,9 @@ def capture_without_procedure(
     database.execute(_CAPTURE, {"items": list(map(as_item, items)), "replies": replies, **progress})
 
 
-def takes_kinds(database: HasMemory) -> bool:
-    """Return whether ``adopt`` takes the ``kind`` of a document. That release refuses the fields that it lacks."""
-    empty = Document(items=[], title=None, id=None, revised=None, kind=Kind.NOTES.value)
+def takes_field(database: HasMemory, name: str) -> bool:
+    """Return whether ``adopt`` takes one of ``LATER_FIELDS``. A release refuses the fields that it lacks."""
+    empty = {"items": [], "title": None, "id": None, "revised": None, name: None}
     try:
         database.memory.run(adopt, {"documents": [empty]})
     except ArgumentError:

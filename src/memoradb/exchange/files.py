@@ -71,7 +71,7 @@ def files_of(path: Path, stack: ExitStack, report: Report) -> list[File]:
     if path.is_dir():
         each = (archives.files(one) if _is_archive(one) else [one] for one in _walk(path, report))
         return list(chain.from_iterable(each))
-    file = _on_disk(path, path.name, is_named=True)
+    file = on_disk(path, path.name, is_named=True)
     # A pipe can be read only once.
     if path.is_file() and (_is_archive(file) or (not path.name.lower().endswith(_DOCUMENTS) and _is_zip(path))):
         return archives.files(file)
@@ -110,7 +110,8 @@ def _name(text: str) -> PurePosixPath:
     return PurePosixPath(normalize("NFC", text.replace("\\", "/")))  # macOS decomposes accents
 
 
-def _on_disk(path: Path, name: str, is_named: bool = False) -> File:
+def on_disk(path: Path, name: str, is_named: bool = False) -> File:
+    """Describe a file that is in no archive."""
     stat = path.stat()
     chunks = partial(_chunks, partial(path.open, "rb"), stat.st_size)
     name = os.fsencode(name).decode(errors="surrogateescape")  # whatever the locale
@@ -123,7 +124,7 @@ def _walk(root: Path, report: Report) -> Iterator[File]:
         for name in (*sorted(filter(_is_visible, names)), *folders):
             path = Path(folder, name)
             if os.path.isfile(path):
-                yield _on_disk(path, str(path.relative_to(root)))
+                yield on_disk(path, str(path.relative_to(root)))
             elif name not in folders or os.path.islink(path):
                 report.skipped.add("linked folders, broken links and special files", name)
 

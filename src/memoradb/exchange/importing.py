@@ -10,7 +10,7 @@ import re
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, suppress
 from copy import deepcopy
-from functools import cached_property
+from functools import cache, cached_property, partial
 from pathlib import Path
 from typing import Any, Final
 
@@ -37,7 +37,7 @@ from memoradb.memory.operations.transfer import (
 from . import json_lines
 from .capturing import Capture, find_erased, hide_stored
 from .commits import end_rewritten
-from .earlier_holders import takes_kinds
+from .earlier_holders import LATER_FIELDS, takes_field
 from .files import File
 from .formats.documents import Reading
 from .formats.written_times import ORDERS
@@ -96,6 +96,7 @@ class Import:
     def __init__(self, db: HasMemory, reading: Reading, progress: Callable[[str, float], None]) -> None:
         self._reading, self._report, self._progress = reading, reading.report, progress
         self._db = db
+        self._takes_field = cache(partial(takes_field, db))
         self._entries: set[str] = set()
         """The ids of the documents that were read from ``Reading.collections``."""
         self._names: dict[bytes, tuple[Node, bool]] = {}
@@ -176,10 +177,6 @@ class Import:
     def _has_erased(self) -> bool:
         return find_erased(self._db, []).has_erased
 
-    @cached_property
-    def _takes_kinds(self) -> bool:
-        return takes_kinds(self._db)
-
     def _ends_of(self, all_links: list[Links]) -> list[Node]:
         """Return the nodes that were held back for these links."""
         ends = (end for one in all_links for end in (one["start"], *(link[1:3] for link in one["links"])))
@@ -196,8 +193,9 @@ class Import:
             self._source.place(document)
             is_note = document.get("kind") not in (None, Kind.INSTRUCTIONS)
             self._unplaced += sum(not item.get("project") for item in items if is_note or _is_message(item))
-            if "kind" in document and not self._takes_kinds:
-                del document["kind"]
+            for name in LATER_FIELDS:
+                if name in document and not self._takes_field(name):
+                    del document[name]
             if not document["id"]:
                 document.setdefault("path", self._reading.origin)
             elif self._reading.origin in self._reading.collections:

@@ -29,6 +29,7 @@ from .formats.documents import Reading, digest
 from .formats.markup import NOTION_ID, PLACEHOLDER, with_code_marked
 from .formats.outlines import parts, pieces
 from .markdown import is_export
+from .rule_files import RuleFile
 
 FORMAT_NAMES: Final = (
     "Markdown, Obsidian, Logseq and Notion notes",
@@ -69,7 +70,8 @@ class Notes:
         self._reading, self._report, self._worked_in = reading, reading.report, worked_in
         self._vault = notes.Vault(files, reading)
         self._personal = {str(path.resolve()) for path in history.personal_files()}
-        self._root, self._files, self._templates_at = path.resolve(), files, cache(_templates_at)
+        self._root, self._templates_at = path.resolve(), cache(_templates_at)
+        self._origins = {file.origin for file in files}
         self._overviews = {
             file.name.with_name(name)
             for file in files
@@ -115,7 +117,8 @@ class Notes:
             self._report.skipped.add(ELSEWHERE)
         else:  # like a session, it keeps the name of a folder that is gone
             project = place_of(folder).project if os.path.isdir(folder) else folder
-            yield self._vault.read_rules(file, text, project=project, type="preference" if is_personal else None)
+            type = "preference" if is_personal else None
+            yield RuleFile(self._vault, self._reading, self._origins, project=project, type=type).read(file, text)
 
     def read_binary(self, file: File, as_formerly: bool = False) -> Iterator[Document]:
         """Convert a file with one of ``BINARY_SUFFIXES``, or report why that is impossible."""
@@ -152,7 +155,7 @@ class Notes:
         ``entries`` has the ids of the notes and events that their exports still have.
         """
         ids, keys = list(self._emptied), sorted(self._former - self._keys)
-        space, missing, origins = self._reading.space, list[str](), {file.origin for file in self._files}
+        space, missing, origins = self._reading.space, list[str](), self._origins
         for one in db.memory.run(adopted, {"space": space}) if self._reading.end_deleted else ():
             if one.path and one.path.endswith(_ENTRY):
                 export = unquote(one.path.removesuffix(_ENTRY), errors="surrogateescape")

@@ -14,10 +14,12 @@ from tests.exchange.source_files import write_all
 
 FIRST_FORMATS = ["vault", "users.json", "graph.jsonl", "chatgpt.json", "claude.json", "letta.json", "project.json"]
 LATER_FORMATS = ["chat.txt", "mail.mbox", "table.csv", "messages.json", "telegram.json", "session.jsonl", "page.html"]
+ALL_FORMATS = [*FIRST_FORMATS, *LATER_FORMATS, "manual.pdf", "plan.docx", "slack"]
 IMPORTED = {
     "14e83bd": FIRST_FORMATS,
     "4312983": FIRST_FORMATS + LATER_FORMATS,
-    "0b76467": [*FIRST_FORMATS, *LATER_FORMATS, "manual.pdf", "plan.docx", "slack"],
+    "0b76467": ALL_FORMATS,
+    "145c3a2": ALL_FORMATS,
 }
 RETRACTED = ("She rows", "to cats", "Bring the oars", "In Sweden")
 ERASED = ("wombat", "quokka", "numbat")

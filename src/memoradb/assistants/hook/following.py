@@ -61,6 +61,7 @@ def follow(listed: str) -> Report:
     """Read the files that have changed since a watch list was written, and write it anew."""
     from memoradb.exchange.following import deleted_before, read_changed
     from memoradb.exchange.formats.documents import Reading
+    from memoradb.memory.transfer.instruction_files import files_read_with
 
     try:
         consent = msgspec.json.decode(Path(_consent_beside(listed)).read_bytes(), type=Consent)
@@ -71,11 +72,14 @@ def follow(listed: str) -> Report:
     homes, before = Homes.here(), stamps_in(listed)
     # Stamps come before listing and reading, so that what is written meanwhile counts as a change.
     now = _stamps_of_places(homes)
-    files: set[str] = set()
+    files, changed = set[str](), set[str]()
     for file in homes.files():
-        files.add(real := os.path.realpath(file))
+        real = os.path.realpath(file)
         now[str(file)] = now[real] = stamp(real)
-    changed = {path for path in files if now[path] != before.get(path)}
+        for path in files_read_with(real):
+            files.add(path)
+            if now.setdefault(path, stamp(path)) != before.get(path):
+                changed.add(real)
     gone = {path for path in before.keys() - files if path.endswith(".md") and before[path] not in ("", now.get(path))}
     reading = Reading(space=consent.space or None, has_folder=consent.scope.has)
     if changed or gone:

@@ -7,6 +7,7 @@ The readers of JSON records are listed in ``FORMATS``.
 
 For notes, ``markup`` removes what is not text, ``outlines`` splits the rest into items, and ``days`` dates journal
 pages. ``pages`` extracts the text of PDF, Word and HTML files, with ``word_parts``, ``equations`` and ``main_text``.
+``rules`` splits the assistants' instruction files.
 """
 
 from __future__ import annotations

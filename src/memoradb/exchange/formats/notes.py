@@ -11,7 +11,6 @@ header.
 from __future__ import annotations
 
 import re
-from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from datetime import datetime
@@ -27,12 +26,11 @@ from memoradb.memory.model.clippings import CLIPPED_TAG, names_origin
 from memoradb.memory.model.conversation import Kind
 from memoradb.memory.model.keys import import_key
 from memoradb.memory.operations.transfer import Document
-from memoradb.memory.text.normalising import fold
+from memoradb.memory.transfer.includes import MARKDOWN_SUFFIXES
 
 from ..decoding import decode
 from ..files import READ_ERRORS, File
 from ..report import Report
-from ..typed_text import without_private
 from . import basic_memory
 from .chats import is_chat
 from .days import YEAR_LAST, day_in
@@ -41,7 +39,7 @@ from .markup import NOTION_ID, REMOVED, without_markup
 from .outlines import PATH_MAX, TEXT_MAX, Piece, parts, pieces, without_false_headings
 from .paragraphs import numbered_paragraphs, paragraphs, with_line_feeds
 
-SUFFIXES: Final = (".md", ".markdown", ".mdx")
+SUFFIXES: Final = MARKDOWN_SUFFIXES
 NAME_MAX: Final = 200
 """Characters of a title that names an entity."""
 
@@ -63,12 +61,6 @@ _SETTING: Final = re.compile(
 )
 """Fields of front matter that only an editor needs, and those left without a value."""
 _INTERPRETED: Final = ("title", "tags", "tag", "date", "created")
-_NO_RULE: Final = re.compile(
-    r"(?s:<!--.*?-->)|^@\S+$|^[-*] \[[^]\n]*\]\([\w./-]+\.md\).*|(?s:^## What's in Memory$.*)"
-    r"|\n(?=\n(?:\*\*(?:Why|How to apply)\b| +\S))",
-    re.MULTILINE,
-)
-"""Comments, pointers to other files, and the blank line between a rule and its explanation."""
 
 
 class Vault:
@@ -98,10 +90,10 @@ class Vault:
         return document
 
     def _read(self, file: File, text: str, is_template: bool, is_plain: bool) -> Document:
-        fields, head, body = self._front_matter(text, _INTERPRETED, self._reading.report)
+        fields, head, body = self.front_matter(text, _INTERPRETED, self._reading.report)
         former = _former(file, fields, head + body)
         if is_template:
-            return self._document(file, [], former.values(), Kind.NOTES)
+            return self.document(file, [], former.values(), Kind.NOTES)
         is_clipped = names_origin(head) or names_origin(_opening_fields(body))
         if properties := _PAGE_PROPERTIES.match(body):
             for key, value in _INTERPRETED_PROPERTY.findall(properties[0]):
@@ -139,7 +131,7 @@ class Vault:
                     options = basic_memory.meaning_of(title[:NAME_MAX], part, concepts)
                 items.append((self.item(file, content, at, about, **options), keys))
         kind = Kind.CLIPPING if is_clipped or CLIPPED_TAG in map(str.casefold, tags) else Kind.NOTES
-        return self._document(file, items, former.values(), Kind.GROUP if is_chat(text, needs_times=True) else kind)
+        return self.document(file, items, former.values(), Kind.GROUP if is_chat(text, needs_times=True) else kind)
 
     def item(self, file: File, content: str, at: Any, about: Iterable[str], **options: Any) -> dict[str, Any]:
         """Build an item of a note or document. A time without a zone is left for the store to place in its own."""
@@ -148,9 +140,10 @@ class Vault:
         item = self._reading.item("note", content, file.modified, session=session, about=names, **options)
         return item | {"at": at} if at else item
 
-    def _document(
+    def document(
         self, file: File, items: list[tuple[dict[str, Any], set[str]]], former: Iterable[str], kind: Kind
     ) -> Document:
+        """Build a document from items, each with the ``former`` keys that it replaces."""
         successors: dict[str, list[str]] = {key: [] for key in former}
         for item, keys in items:
             for key in sorted(keys):
@@ -216,31 +209,18 @@ class Vault:
             with suppress(UnicodeError, *READ_ERRORS):  # reported in the file's own turn
                 text = "".join(decode(file.chunks(), self._reading.encoding, "", Report()))
                 if _BLOCK_ID.search(text):
-                    fields, head, body = self._front_matter(text, _INTERPRETED, Report())
+                    fields, head, body = self.front_matter(text, _INTERPRETED, Report())
                     former, body = _former(file, fields, head + body), "\n" * head.count("\n") + body
                     blocks |= _identified(body, former)
         return blocks
 
-    def read_rules(self, file: File, text: str, **options: Any) -> Document:
-        """Convert an assistant's memory file."""
-        fields, _, body = self._front_matter(text, ("name", "paths"), self._reading.report)
-        rules = paragraphs(", ".join(fields["name"] + fields["paths"]), _as_rules(body), split_lists=True)
-        fields, head, body = self._front_matter(text, _INTERPRETED, Report())
-        by_line, former = defaultdict[str, set[str]](set), list[str]()
-        for paragraph in paragraphs(" ".join(fields["title"]) or file.name.stem, head + body):
-            former.append(key := _key(paragraph))
-            for line in _words_by_line(_as_rules(paragraph.partition("\n")[2])):
-                by_line[line].add(key)
-        items = [
-            (
-                self._reading.item("rule", rule, file.modified, **options),
-                {key for line in _words_by_line(rule) for key in by_line[line]},
-            )
-            for rule in rules
-        ]
-        return self._document(file, items, former, Kind.INSTRUCTIONS)
+    def former_paragraphs(self, file: File, text: str) -> dict[str, str]:
+        """Return the paragraphs that earlier releases stored of a note, by their keys."""
+        fields, head, body = self.front_matter(text, _INTERPRETED, Report())
+        found = paragraphs(" ".join(fields["title"]) or file.name.stem, head + body)
+        return {_key(paragraph): paragraph for paragraph in found}
 
-    def _front_matter(self, text: str, names: Sequence[str], report: Report) -> tuple[dict[str, list[str]], str, str]:
+    def front_matter(self, text: str, names: Sequence[str], report: Report) -> tuple[dict[str, list[str]], str, str]:
         """Return the named fields, the lines of the other fields, and the text after them."""
         text = normalize("NFC", with_line_feeds(text.rstrip("\0\x1a")))
         fields: dict[str, list[str]] = {name: [] for name in names}
@@ -314,11 +294,3 @@ def _identified(body: str, former: dict[int, str]) -> dict[str, tuple[str, set[s
         if found := _BLOCK_ID.search(line):
             blocks[found[1]] = text, keys
     return blocks
-
-
-def _as_rules(text: str) -> str:
-    return _NO_RULE.sub("", without_private(text))
-
-
-def _words_by_line(text: str) -> Iterator[str]:
-    return filter(None, (fold(line.lstrip("-*+ \t")) for line in text.split("\n") if "```" not in line))
