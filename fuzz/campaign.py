@@ -10,8 +10,8 @@ from __future__ import annotations
 
 import itertools
 import time
-from collections.abc import Collection, Iterator
-from contextlib import closing
+from collections.abc import Callable, Collection, Iterator
+from contextlib import closing, suppress
 from dataclasses import dataclass, field
 from hashlib import sha256
 from pathlib import Path
@@ -58,9 +58,10 @@ REGRESSIONS: Final = Path(__file__).parent / "regressions"
 class Settings:
     """The options of a campaign.
 
-    ``smallest`` and ``largest`` bound the node count of a graph. ``timeout_seconds`` limits the whole campaign.
+    ``smallest`` and ``largest`` bound the node count of a graph. ``timeout_seconds`` limits the time for new cases.
     ``modes`` names the oracles to run. If ``save_dir`` is set, findings are saved there as scripts.
     ``engine`` is the address of a Spark Connect server, which the ``tables`` campaign then uses instead of DuckDB.
+    ``interrupts`` gets the report so far before each case, and ends the campaign by returning True.
     """
 
     iterations: int = 200
@@ -71,6 +72,7 @@ class Settings:
     save_dir: Path | None = None
     seed: int = 0
     engine: str | None = None
+    interrupts: Callable[[Report], bool] = lambda _: False
 
     def check(self) -> None:
         """Raise ConfigurationError if the size range is empty or a mode is unknown."""
@@ -91,6 +93,12 @@ class Report:
     findings: list[tuple[Script, Finding]] = field(default_factory=list)
     saved: list[Path] = field(default_factory=list)
     seconds: float = 0.0
+    started: float = field(default_factory=time.monotonic)
+
+    def timed(self) -> Report:
+        """Bring ``seconds`` up to date, and return the report."""
+        self.seconds = time.monotonic() - self.started
+        return self
 
     @property
     def rows_share(self) -> float:
@@ -131,6 +139,12 @@ class Report:
             self.saved.append(path)
 
 
+def _must_stop(settings: Settings, report: Report) -> bool:
+    """Return whether a campaign is interrupted or out of time."""
+    is_late = settings.timeout_seconds is not None and report.timed().seconds > settings.timeout_seconds
+    return settings.interrupts(report) or is_late
+
+
 # --- stress ------------------------------------------------------------------
 
 
@@ -138,12 +152,11 @@ def stress(settings: Settings) -> Report:
     """Run cases from a seeded generator, which is much faster than Hypothesis."""
     settings.check()
     report = Report("stress", settings.seed)
-    started = time.monotonic()
     bench: Bench | None = None
     graph = GraphSpec((), ())
     try:
         for i in range(settings.iterations):
-            if settings.timeout_seconds is not None and time.monotonic() - started > settings.timeout_seconds:
+            if _must_stop(settings, report) or len(report.findings) >= FINDINGS_MAX:
                 break
             if i % QUERIES_PER_GRAPH == 0 or bench is None:
                 draw = RandomDraw(f"graph {settings.seed} {i // QUERIES_PER_GRAPH}")
@@ -160,17 +173,14 @@ def stress(settings: Settings) -> Report:
             modes = _modes(settings.modes, i, query)
             finding = examine(bench, query, modes, report.tally)
             if finding is not None:
-                small, query, finding = _smaller(graph, query, draw.decisions, modes, finding)
+                small, query, finding = _smaller(settings, report, graph, query, draw.decisions, modes, finding)
                 report.add(small.statement(), query, finding, settings.save_dir)
                 bench.close()
                 bench = Bench(graph.statement())
-                if len(report.findings) >= FINDINGS_MAX:
-                    break
     finally:
         if bench is not None:
             bench.close()
-    report.seconds = time.monotonic() - started
-    return report
+    return report.timed()
 
 
 def _modes(wanted: Collection[str], i: int, query: Query) -> list[str]:
@@ -189,20 +199,21 @@ def _modes(wanted: Collection[str], i: int, query: Query) -> list[str]:
 
 
 def _smaller(
+    settings: Settings,
+    report: Report,
     graph: GraphSpec,
     query: Query,
     decisions: list[int],
     modes: Collection[str],
     finding: Finding,
     lowerable: bool = False,
-    engine: str | None = None,
 ) -> tuple[GraphSpec, Query, Finding]:
-    """Shrink a failing case and return it with its finding."""
+    """Shrink a failing case and return it with its finding. After an interrupt, return it as it is."""
     if finding.oracle in modes:  # the other oracles would only slow down each attempt
         modes = (finding.oracle,)
 
     def found(graph: GraphSpec, query: Query) -> Finding | None:
-        bench = Bench(graph.statement(), sql_engine=engine)
+        bench = Bench(graph.statement(), sql_engine=settings.engine)
         try:
             now = examine(bench, query, modes)
         finally:
@@ -213,10 +224,18 @@ def _smaller(
         same = now.oracle != "crash" or now.found.split("(")[0] == finding.found.split("(")[0]
         return now if same else None
 
+    def still_fails(graph: GraphSpec, query: Query) -> bool:
+        if settings.interrupts(report):
+            raise _Stopped
+        return found(graph, query) is not None
+
     if found(graph, query) is None:
         return graph, query, finding
     attempts = ATTEMPTS // 5 if finding.oracle == "tables" else ATTEMPTS  # each exports its graph
-    small, less = shrink(graph, decisions, lambda g, q: found(g, q) is not None, attempts, lowerable)
+    try:
+        small, less = shrink(graph, decisions, still_fails, attempts, lowerable)
+    except _Stopped:
+        return graph, query, finding
     return small, less, found(small, less) or finding
 
 
@@ -232,16 +251,15 @@ def tables(settings: Settings) -> Report:
     settings.check()
     for module in ("pyarrow", "sqlglot", "pyspark" if settings.engine else "duckdb"):
         import_extra(module, "spark" if module == "pyspark" else "tables", "Fuzzing on tables")
-    report, started = Report("tables", settings.seed), time.monotonic()
+    report = Report("tables", settings.seed)
     tally, modes = report.tally, ("tables",)
 
     def is_done() -> bool:
-        report.seconds = time.monotonic() - started
         return (
             tally.on_tables[RAN] >= settings.iterations
             or tally.queries >= GENERATED_PER_RUN_MAX * settings.iterations
             or len(report.findings) >= FINDINGS_MAX
-            or (settings.timeout_seconds is not None and report.seconds > settings.timeout_seconds)
+            or _must_stop(settings, report)
         )
 
     for number in itertools.takewhile(lambda _: not is_done(), itertools.count(1)):
@@ -254,10 +272,10 @@ def tables(settings: Settings) -> Report:
                 query = generate_query(draw, lowerable)
                 if not query.writes and (finding := examine(bench, query, modes, tally)) is not None:
                     small, query, finding = _smaller(
-                        graph, query, draw.decisions, modes, finding, lowerable, settings.engine
+                        settings, report, graph, query, draw.decisions, modes, finding, lowerable
                     )
                     report.add(small.statement(), query, finding, settings.save_dir)
-    return report
+    return report.timed()
 
 
 # --- imports -----------------------------------------------------------------
@@ -265,10 +283,9 @@ def tables(settings: Settings) -> Report:
 
 def imports(settings: Settings) -> Report:
     """Run statements that write for each of many rows, at once and one by one."""
-    report, started = Report("imports", settings.seed), time.monotonic()
+    report = Report("imports", settings.seed)
     for number in range(settings.iterations):
-        is_late = settings.timeout_seconds is not None and report.seconds > settings.timeout_seconds
-        if is_late or len(report.findings) >= FINDINGS_MAX:
+        if _must_stop(settings, report) or len(report.findings) >= FINDINGS_MAX:
             break
         draw = RandomDraw(f"import {settings.seed + number}")
         graph, schema = generate_base(draw)
@@ -276,8 +293,7 @@ def imports(settings: Settings) -> Report:
         report.tally.queries += 1
         if (finding := one_by_one(graph, schema, query)) is not None:
             report.add(graph, query, finding, settings.save_dir)
-        report.seconds = time.monotonic() - started
-    return report
+    return report.timed()
 
 
 # --- quick -------------------------------------------------------------------
@@ -298,7 +314,6 @@ def quick(settings: Settings) -> Report:
     from .strategies.given import graphs, queries, values
 
     report = Report("quick", settings.seed)
-    started = time.monotonic()
     last: list[tuple[str, Query, Finding]] = []
 
     @with_seed(settings.seed)
@@ -312,8 +327,9 @@ def quick(settings: Settings) -> Report:
     )
     @given(graphs(settings.smallest, settings.largest), queries(), values())
     def campaign(graph: GraphSpec, query: Query, value: Any) -> None:
-        if settings.timeout_seconds is not None and time.monotonic() - started > settings.timeout_seconds:
-            return
+        is_shrinking = bool(last)  # which the time limit does not cut short, as in the other campaigns
+        if settings.interrupts(report) or (not is_shrinking and _must_stop(settings, report)):
+            raise _Stopped
         finding = encoded(value)
         if finding is None:
             modes = _modes(settings.modes, report.tally.queries, query)
@@ -326,12 +342,11 @@ def quick(settings: Settings) -> Report:
             last[:] = [(graph.statement(), query, finding)]
             raise _Found(finding.text())
 
-    try:
+    with suppress(_Found, _Stopped):
         campaign()
-    except _Found:
+    if last:
         report.add(*last[0], settings.save_dir)
-    report.seconds = time.monotonic() - started
-    return report
+    return report.timed()
 
 
 def _all(checks: Any) -> list[Any]:
@@ -341,6 +356,10 @@ def _all(checks: Any) -> list[Any]:
 
 class _Found(AssertionError):
     """Signals a failing case to Hypothesis."""
+
+
+class _Stopped(BaseException):
+    """Ends generating or shrinking early. Hypothesis would take an ``Exception`` or ``SystemExit`` for a failure."""
 
 
 # --- scripts -----------------------------------------------------------------
@@ -365,13 +384,11 @@ def regression(settings: Settings) -> Report:
     """Replay every script in ``save_dir``, or the bundled regressions if it is not set."""
     settings.check()
     report = Report("regression", settings.seed)
-    started = time.monotonic()
     for path in scripts_in(settings.save_dir or REGRESSIONS):
-        if settings.timeout_seconds is not None and time.monotonic() - started > settings.timeout_seconds:
+        if _must_stop(settings, report):
             break
         script, finding = replay(path, settings.modes, report.tally)
         if finding is not None:
             report.add(script.graph, script.query, finding, None)
             report.saved.append(path)
-    report.seconds = time.monotonic() - started
-    return report
+    return report.timed()

@@ -37,6 +37,10 @@ class Failure:
             f"memoradb fuzz cluster --seed {self.scenario.seed} --seeds 1{' --storage' * self.scenario.storage}{kept}"
         )
 
+    def text(self) -> str:
+        """Format the error and the command for the terminal."""
+        return f"FAILED {self.error}\n  {self.command}"
+
 
 @dataclass(slots=True)
 class Tally:
@@ -88,9 +92,11 @@ def run(case: Scenario, recorder: Recorder | None = None) -> tuple[Cluster, str 
     return cluster, None
 
 
-def campaign(cases: Iterable[Scenario], ends: Callable[[], bool] = lambda: False) -> Iterator[Tally]:
+def campaign(
+    cases: Iterable[Scenario], ends: Callable[[], bool] = lambda: False, tally: Tally | None = None
+) -> Iterator[Tally]:
     """Run scenarios until ``ends`` returns True, yielding the tally after each."""
-    tally = Tally()
+    tally = tally or Tally()
     for case in cases:
         if ends():
             return
@@ -106,7 +112,9 @@ def campaign(cases: Iterable[Scenario], ends: Callable[[], bool] = lambda: False
         tally.faults.update(cluster.faults)
         tally.marks.update(cluster.marks)
         if error is not None:
-            tally.failures.append(shrink(cluster.scenario, error))
+            # Shrinking takes minutes, and an interrupt meanwhile must not lose the failure.
+            tally.failures.append(Failure(cluster.scenario, None, error))
+            tally.failures[-1] = shrink(cluster.scenario, error)
         yield tally
 
 

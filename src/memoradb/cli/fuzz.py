@@ -2,14 +2,20 @@
 
 from __future__ import annotations
 
-import sys
+from collections.abc import Callable
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 import click
+from click.core import ParameterSource
+
+from .fuzz_watch import Status, Watch
 
 if TYPE_CHECKING:
     from memoradb.fuzz.campaign import Report, Settings
+
+QUICK_SECONDS: Final = 60.0
+"""The default time limit of ``quick``. A count alone does not bound the time: one case can cost as much as thirty."""
 
 
 @click.group()
@@ -17,7 +23,9 @@ def fuzz() -> None:
     """Test the database with generated graphs and queries.
 
     Each result is compared with a simple reference interpreter, and with runs under options that must not change it.
-    Exits with status 1 if there are findings.
+    Progress goes to standard error. Ctrl-C or SIGTERM ends a campaign early, with its tally so far.
+
+    Exits with status 1 if there are findings, and otherwise with 130 after Ctrl-C and 143 after SIGTERM.
     """
 
 
@@ -61,26 +69,49 @@ def _options(iterations: int | None, modes: bool = True) -> Any:
     return decorate
 
 
-def _settings(modes: tuple[str, ...], timeout: float | None, **given: Any) -> Settings:
-    from memoradb.fuzz.campaign import Settings
+def _run(
+    campaign: Callable[[Settings], Report],
+    timeout: float | None,
+    modes: tuple[str, ...] = (),
+    coverage: bool = True,
+    **given: Any,
+) -> None:
+    """Run a campaign of queries with the options of its command."""
+    from memoradb.fuzz.campaign import Report, Settings
     from memoradb.fuzz.examine import MODES
+    from memoradb.fuzz.oracles.on_tables import RAN
 
-    return Settings(modes=modes or MODES, timeout_seconds=timeout, **given)
+    report = Report(campaign.__name__, given["seed"])
+    total = f" of {given['iterations']}" if "iterations" in given else ""
 
+    def interrupts(current: Report) -> bool:
+        nonlocal report
+        report = current
+        return watch.is_interrupted
 
-def _end(report: Report, coverage: bool = True) -> None:
-    click.echo(report.text(coverage))
-    sys.exit(1 if report.findings else 0)
+    def status() -> Status:
+        done = report.tally.on_tables[RAN] if report.name == "tables" else report.tally.queries
+        return Status(f"{done}{total} queries", report.timed().text(coverage), len(report.findings))
+
+    watch = Watch(status)
+    settings = Settings(modes=modes or MODES, timeout_seconds=timeout, interrupts=interrupts, **given)
+    watch.run(lambda: campaign(settings))
 
 
 @fuzz.command()
 @_options(200)
 @click.option("--coverage", is_flag=True, help="Also count how often each clause, function and rule was used.")
-def quick(coverage: bool, **given: Any) -> None:
-    """Generate cases with Hypothesis and check each with every oracle."""
+def quick(**given: Any) -> None:
+    """Generate cases with Hypothesis and check each with every oracle.
+
+    Stops after a minute, unless you give --iterations or --timeout.
+    """
     from memoradb.fuzz.campaign import quick as campaign
 
-    _end(campaign(_settings(**given)), coverage)
+    has_default_count = click.get_current_context().get_parameter_source("iterations") is ParameterSource.DEFAULT
+    if has_default_count and given["timeout"] is None:
+        given["timeout"] = QUICK_SECONDS
+    _run(campaign, **given)
 
 
 @fuzz.command()
@@ -89,7 +120,7 @@ def stress(**given: Any) -> None:
     """Run many cases from a fast generator and report language coverage."""
     from memoradb.fuzz.campaign import stress as campaign
 
-    _end(campaign(_settings(**given)))
+    _run(campaign, **given)
 
 
 @fuzz.command()
@@ -102,7 +133,7 @@ def tables(**given: Any) -> None:
     """
     from memoradb.fuzz.campaign import tables as campaign
 
-    _end(campaign(_settings((), **given)))
+    _run(campaign, **given)
 
 
 @fuzz.command()
@@ -111,7 +142,7 @@ def regression(**given: Any) -> None:
     """Replay the scripts in --save-dir, or MemoraDB's own regression scripts."""
     from memoradb.fuzz.campaign import regression as campaign
 
-    _end(campaign(_settings(**given)), coverage=False)
+    _run(campaign, coverage=False, **given)
 
 
 @fuzz.command()
@@ -119,11 +150,22 @@ def regression(**given: Any) -> None:
 def replay(file: Path) -> None:
     """Run one saved script through every oracle."""
     from memoradb.fuzz.campaign import replay as run
+    from memoradb.fuzz.examine import Tally
 
-    script, finding = run(file)
-    click.echo(script.text())
-    click.echo("Nothing found." if finding is None else f"FOUND by {finding.oracle}: {finding.text()}")
-    sys.exit(0 if finding is None else 1)
+    tally = Tally()
+    outcome: Status | None = None
+
+    def check() -> None:
+        nonlocal outcome
+        script, finding = run(file, tally=tally)
+        verdict = "Nothing found." if finding is None else f"FOUND by {finding.oracle}: {finding.text()}"
+        outcome = Status("finished", f"{script.text()}\n{verdict}", int(finding is not None))
+
+    def status() -> Status:
+        progress = f"{tally.comparisons} comparisons"
+        return outcome or Status(progress, f"Nothing found in the first {progress}.", 0)
+
+    Watch(status).run(check)
 
 
 @fuzz.command()
@@ -150,7 +192,7 @@ def cluster(
     import itertools
     import time
 
-    from memoradb.fuzz.simulator.campaign import campaign, tell
+    from memoradb.fuzz.simulator.campaign import Tally, campaign, tell
     from memoradb.fuzz.simulator.scenario import scenario
 
     if seeds is None and hours is None:
@@ -161,18 +203,27 @@ def cluster(
         kept = () if keep == "none" else tuple(map(int, keep.split(",")))
         cases = (case.keeping(kept) for case in cases)
     until = None if hours is None else time.monotonic() + hours * 3600
-    told = time.monotonic()
-    tally, failures = None, 0
-    for tally in campaign(cases, lambda: until is not None and time.monotonic() >= until):
-        for failure in tally.failures[failures:]:
-            files = ", ".join(map(str, tell(failure, save_dir)))
-            click.echo(f"FAILED {failure.error}\n  {failure.command}\n  {files}")
-        failures = len(tally.failures)
-        if time.monotonic() - told > 60:
-            told = time.monotonic()
-            click.echo(tally.text(), err=True)
-    if tally is not None:
-        click.echo(tally.text())
-        if tally.missing:
-            click.echo(f"never occurred: {', '.join(tally.missing)}")
-    sys.exit(1 if failures else 0)
+    total = "" if seeds is None else f" of {seeds}"
+    tally = Tally()
+    printed = 0
+
+    def must_stop() -> bool:
+        return watch.is_interrupted or (until is not None and time.monotonic() >= until)
+
+    def simulate() -> None:
+        nonlocal printed
+        for _ in campaign(cases, must_stop, tally):
+            for failure in tally.failures[printed:]:
+                files = ", ".join(map(str, tell(failure, save_dir)))
+                click.echo(f"{failure.text()}\n  {files}")
+                printed += 1
+
+    def status() -> Status:
+        lines = [failure.text() for failure in tally.failures[printed:]]
+        lines.append(tally.text())
+        if tally.seeds and tally.missing:
+            lines.append(f"never occurred: {', '.join(tally.missing)}")
+        return Status(f"{tally.seeds}{total} seeds", "\n".join(lines), len(tally.failures))
+
+    watch = Watch(status)
+    watch.run(simulate)
