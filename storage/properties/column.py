@@ -71,7 +71,7 @@ from .forms import (
 )
 from .overwrites import Overwrites, replaced
 from .pieced import DecodedCache, PiecedList
-from .pieces import encoded, encoded_pieces
+from .pieces import are_null, encoded, encoded_pieces
 from .undo import UndoLog
 from .vector_heap import HeapPin, VectorHeap
 
@@ -89,6 +89,9 @@ STRING_OVERHEAD_BYTES = 12
 
 RUN_MIN = 64
 """Minimum number of slots worth testing for contiguity."""
+
+MISFIT_SEARCH_MIN = 512
+"""Number of slots above which the misfits are searched among them, instead of looking up each slot without a value."""
 
 WHOLE_SHARE = 32
 """Scan the whole null mask if it is under this multiple of the requested slots: sequential reads are cheaper."""
@@ -161,6 +164,22 @@ class PropertyColumn(ReadLater):
             return self.overwrites.patched(column, slots, position)
         return column
 
+    def is_null_in(self, start: int, stop: int, position: int) -> bool:
+        """Return whether a range of slots is certain to have no value as of ``position``. Copies no values."""
+        has_vectors = self.vectors is not None and start < self.vectors.length
+        is_null = not has_vectors and self._form_is_null_in(start, min(stop, self.length))
+        return is_null and self.last_change <= position  # checked last, like the undo
+
+    def _form_is_null_in(self, start: int, stop: int) -> bool:
+        if start >= stop:
+            return True
+        state = self.state
+        if isinstance(state.data, PiecedList):
+            return state.data.is_null_in(start, stop)
+        if state.form is Form.LIST:
+            return are_null(state.data[start:stop])
+        return not state.misfits and not state.present[start:stop].any()
+
     def item(self, slot: int, position: int) -> Value:
         """Return the value at ``slot`` as of log position ``position``."""
         value = self.newest(slot)
@@ -220,6 +239,8 @@ class PropertyColumn(ReadLater):
         if there is None or not state.misfits:
             return plain
         missing = ~there if beyond is None else ~there & ~beyond
+        if len(slots) > max(len(state.misfits), MISFIT_SEARCH_MIN):
+            missing &= np.isin(slots, np.fromiter(state.misfits.copy(), np.int64))
         found = ((i, state.misfits.get(int(slots[i]))) for i in np.flatnonzero(missing).tolist())
         return replaced(plain, {i: value for i, value in found if value is not None})
 

@@ -20,7 +20,7 @@ from memoradb.core.limits import DECODED_CACHE_BYTES
 from memoradb.core.values import Value
 
 from ..disk.section import Section
-from .pieces import PIECE, decoded
+from .pieces import PIECE, are_null, decoded, encoded_nulls
 
 DecodedCache: TypeAlias = Cache[tuple[object, int], list[Value]]
 """A cache of decoded pieces, keyed by (list identity, piece number)."""
@@ -99,6 +99,20 @@ class PiecedList:
                 found[i] = fresh[slot - held] if slot < stop else None
         return found
 
+    def is_null_in(self, start: int, stop: int) -> bool:
+        """Return whether a range is certain to have only nulls, without decoding it."""
+        held = self._held
+        if not are_null(self._fresh[max(start - held, 0) : max(stop - held, 0)]):
+            return False
+        if start >= held:
+            return True
+        nulls = encoded_nulls(self._step)
+        for number in range(start // self._step, (min(stop, held) - 1) // self._step + 1):
+            piece = self._encoded(number)
+            if len(piece) != len(nulls) or piece.tobytes() != nulls:
+                return False
+        return not self._changed or self._changed.keys().isdisjoint(range(start, stop))
+
     def __setitem__(self, index: int | slice, value: Any) -> None:
         if isinstance(index, slice):
             for slot, item in zip(range(*index.indices(len(self))), value, strict=True):
@@ -139,6 +153,11 @@ class PiecedList:
         return self._cache.get_or_load((self._name, number), lambda: self._decoded(number))
 
     def _decoded(self, number: int) -> tuple[list[Value], int]:
+        piece = self._encoded(number)
+        values = decoded(piece)
+        return values, len(piece) + VALUE_BYTES * len(values)
+
+    def _encoded(self, number: int) -> NDArray[Any]:
         chunk, piece = divmod(number, self._pieces)
         view = self._views[chunk]
         if view is None:
@@ -147,5 +166,4 @@ class PiecedList:
             begins = np.concatenate([np.zeros(1, np.int64), np.cumsum(sizes)])
             view = self._views[chunk] = (begins, arrays["values"])
         start, stop = view[0][piece : piece + 2].tolist()
-        values = decoded(view[1][start:stop])
-        return values, stop - start + VALUE_BYTES * len(values)
+        return view[1][start:stop]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import cache
 from typing import Any, Final
 
 import numpy as np
@@ -18,6 +19,17 @@ PIECE: Final = 512
 def encoded(items: list[Value]) -> NDArray[np.uint8]:
     """Encode values as a byte array."""
     return np.frombuffer(encode_column(ListColumn(items)), np.uint8)
+
+
+@cache
+def encoded_nulls(count: int) -> bytes:
+    """Return the encoding of a piece that has only nulls."""
+    return encode_column(ListColumn([None] * count))
+
+
+def are_null(items: list[Value]) -> bool:
+    """Return whether all items are null. Comparing lists stops at the first that is not."""
+    return items == [None] * len(items)
 
 
 def decoded(data: NDArray[Any]) -> list[Value]:

@@ -37,6 +37,10 @@ from .graph_store import GraphStore
 
 _NONE = np.zeros(0, np.int64)
 
+SCAN_ROWS_MIN: Final = 256
+SCAN_GAP_MAX: Final = 8
+"""The fewest slots, and their largest mean distance, for which a column is tested for any value in their range."""
+
 LABELS_AT_ONCE_MIN: Final = 64
 """Minimum number of nodes for which labels are read per label instead of per node."""
 
@@ -419,7 +423,12 @@ class Elements:
 
     def _gathered(self, element: Element, slots: IntArray) -> Iterator[tuple[str, Column, BoolArray | None]]:
         """Yield each key that any of the elements has, its values, and a mask of its owners (None for all)."""
+        # Most keys belong to a few labels or types, and so are absent from most batches of a scan.
+        start, stop = (int(slots.min()), int(slots.max()) + 1) if len(slots) >= SCAN_ROWS_MIN else (0, 0)
+        is_scan = 0 <= start < stop <= start + SCAN_GAP_MAX * len(slots)
         for key, column in self.store.columns[element].copy().items():
+            if is_scan and column.is_null_in(start, stop, self.position):
+                continue
             values = column.gather(slots, self.position)
             nulls = values.nulls()
             if nulls is None or not nulls.all():
