@@ -1,21 +1,35 @@
-"""``apoc.meta.*``: the shape of the data. Counts are exact; properties come from evenly spaced nodes of each label."""
+"""``apoc.meta.*``: the shape of the data. Every element is read, unless the caller asks for a sample."""
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 import numpy as np
+from pyroaring import BitMap
 
+from memoradb.core.arrays import distinct, slots_of
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import IntArray
-from memoradb.core.pieces import slices
 from memoradb.core.semantics import type_name
 from memoradb.core.values import Value
+from memoradb.storage.graph.bitmaps import bitmap_of
 from memoradb.storage.view import Direction, Element, GraphView, IndexKind
 
 from ..exec.runtime.context import Context
 from ..kernels.grouping import rows_by_code
+from ..procedures.census import (
+    ANY_LABEL,
+    Group,
+    by_labels,
+    by_pattern,
+    by_type,
+    census,
+    group_sizes,
+    label_pairs,
+    per_label,
+)
 from ..procedures.schema import java_class
 from .declare import Map, first_option, function, option, procedure
 from .elements import slots, virtual_node, virtual_relationship
@@ -29,8 +43,6 @@ _TYPES: Final = {
     "LOCAL TIME": "LOCAL_TIME",
     "BYTES": "LIST",
 }
-_ELEMENTS_AT_ONCE: Final = 256
-"""The number of elements whose properties are read in one step."""
 _OBSERVED: Final = (
     "propertyName STRING?, propertyTypes LIST?, mandatory BOOLEAN, propertyObservations INTEGER, "
     "totalObservations INTEGER"
@@ -84,9 +96,33 @@ def _chosen(names: Value, config: Map | None, what: str) -> list[str]:
     return [name for name in names if (not wanted or name in wanted) and name not in unwanted]
 
 
-def _sample(view: GraphView, label: str, config: Map | None) -> IntArray:
-    nodes, size = slots(view.nodes_with_label(label)), option(config, "sample", "INTEGER", 1000)
-    return nodes[:: max(len(nodes) // size, 1) if size > 0 else 1]
+def _sample(view: GraphView, label: str, config: Map | None) -> BitMap:
+    """Return the nodes of a label: all, or evenly spaced ones if the option ``sample`` asks for fewer."""
+    nodes, size = view.nodes_with_label(label), option(config, "sample", "INTEGER", -1)
+    return bitmap_of(slots_of(nodes)[:: len(nodes) // size]) if 0 < size < len(nodes) else nodes
+
+
+def _sampled_nodes(view: GraphView, config: Map | None) -> IntArray:
+    """Return the nodes that the options select. A sample has only nodes with labels."""
+    if option(config, "sample", "INTEGER", -1) > 0 or _listed(config, "labels", "includeLabels"):
+        nodes = BitMap()
+        for label in _chosen(view.labels(), config, "Labels"):
+            nodes |= _sample(view, label, config)
+    else:
+        nodes = view.nodes()
+    for label in _listed(config, "excludes", "excludeLabels"):
+        nodes = nodes - view.nodes_with_label(label)
+    return slots_of(nodes)
+
+
+def _outgoing(view: GraphView, nodes: IntArray, types: Sequence[str]) -> IntArray:
+    """Return the sorted relationships of these types that start at the nodes."""
+    if not types:
+        return slots(())
+    if len(nodes) * len(types) < view.relationship_count():  # expanding looks at each node for each type
+        return np.sort(view.expand(nodes, types, Direction.OUT).relationship)
+    links = view.relationships(types)
+    return links[np.isin(view.endpoints(links)[0], nodes)]
 
 
 def _labels(view: GraphView, nodes: IntArray) -> list[str]:
@@ -94,19 +130,22 @@ def _labels(view: GraphView, nodes: IntArray) -> list[str]:
     return list(dict.fromkeys(label for code in dict.fromkeys(codes.tolist()) for label in sets[code]))
 
 
-def _patterns(context: Context, links: IntArray) -> Iterator[tuple[tuple[str, ...], tuple[str, ...], IntArray]]:
-    """Group relationships by the labels of their starts and of their ends."""
-    context.check()
-    (starts, start_sets), (ends, end_sets) = (
-        context.view.labels_of(x).normalised() for x in context.view.endpoints(links)
-    )
-    for group in rows_by_code(starts * len(end_sets) + ends)[0] if len(links) else ():
-        yield start_sets[starts[group[0]]], end_sets[ends[group[0]]], links[group]
-
-
-def _properties(view: GraphView, element: Element, some: IntArray) -> Iterator[tuple[str, Value]]:
-    for part in slices(some, _ELEMENTS_AT_ONCE):  # pyright: ignore[reportArgumentType]
-        yield from (entry for properties in view.property_maps(element, part) for entry in properties.items())
+def _connections(view: GraphView, links: IntArray, samples: dict[str, BitMap]) -> Iterator[tuple[str, str, Map]]:
+    """Yield each label and type with which some of the relationships start, and its entries in ``apoc.meta.data``."""
+    type_codes, type_of = by_type(view)(links)
+    for rows in rows_by_code(type_codes)[0] if len(links) else ():
+        type = type_of(type_codes.item(rows.item(0)))
+        all_starts, all_ends = view.endpoints(links[rows])
+        having = bitmap_of(all_starts)
+        for label, sample in samples.items():
+            if not sample.intersect(having):
+                continue
+            check_cancelled()
+            starts = slots_of(sample & having)
+            ends = all_ends[np.isin(all_starts, starts)]
+            count, out, into = len(starts), len(ends), int(view.degrees(starts, [type], Direction.IN).sum())
+            entries = {"count": count, "left": out // count, "right": into // count, "out": out, "in": into}
+            yield label, type, entries | {"array": out > count, "other": _labels(view, distinct(ends))}
 
 
 def _rules(view: GraphView, element: Element, labels: Value, key: str) -> Map:
@@ -126,35 +165,31 @@ def _data(context: Context, config: Map | None) -> list[Map]:
         row = {"elementType": element.value.lower(), "label": label, "property": key, **entries}
         found[row["elementType"], label, key, "type" in entries] = {n: one for n, (_, one) in _DATA.items()} | row
 
-    def add_properties(element: Element, label: str, some: IntArray) -> None:
-        for key, value in _properties(view, element, some):
-            if (element.value.lower(), label, key, True) not in found:
+    def add_properties(element: Element, groups: dict[str, Group]) -> None:
+        for label, group in groups.items():
+            for key, kinds in group.properties.items():
                 # Neo4j 5 has no vectors, and LangChain and LlamaIndex fail on a type that they do not know.
-                kind = _kind(value).replace("VECTOR", "LIST")
+                kind = max(kinds, key=kinds.__getitem__).replace("VECTOR", "LIST")
                 entries = _rules(view, element, [label], key) | {"type": kind, "array": kind == "LIST"}
                 if entries["unique"] and element is _NODE:
-                    entries["otherLabels"] = [other for other in _labels(view, some) if other != label]
+                    labels = _labels(view, slots_of(samples[label]))
+                    entries["otherLabels"] = [other for other in labels if other != label]
                 add(element, label, key, entries)
 
-    for label in view.labels():
-        nodes = _sample(view, label, config)
-        for type in view.relationship_types():
-            context.check()
-            if len(starts := nodes[(degrees := view.degrees(nodes, [type], Direction.OUT)) > 0]):
-                links, count = view.expand(starts, [type], Direction.OUT), len(starts)
-                out, into = int(degrees.sum()), int(view.degrees(starts, [type], Direction.IN).sum())
-                entries = {"count": count, "left": out // count, "right": into // count, "out": out, "in": into}
-                entries |= {"array": bool(degrees.max() > 1), "other": _labels(view, links.node)}
-                add(_NODE, label, type, entries)
-                add(_RELATIONSHIP, type, label, entries)
-                add_properties(_RELATIONSHIP, type, links.relationship)
-        add_properties(_NODE, label, nodes)
+    samples = {label: _sample(view, label, config) for label in view.labels()}
+    nodes = _sampled_nodes(view, {"sample": option(config, "sample", "INTEGER", -1)})  # no other option applies
+    links = _outgoing(view, nodes, view.relationship_types())
+    for label, type, entries in _connections(view, links, samples):
+        add(_NODE, label, type, entries)
+        add(_RELATIONSHIP, type, label, entries)
+    add_properties(_RELATIONSHIP, census(view, _RELATIONSHIP, links, by_type(view), _kind))
+    add_properties(_NODE, per_label(census(view, _NODE, nodes, by_labels(view), _kind)))
     return sorted(found.values(), key=lambda row: (row["elementType"] == "node", row["label"]))
 
 
 procedure(
     f"meta.data(config MAP?) {', '.join(f'{name} {declared}' for name, (declared, _) in _DATA.items())}",
-    "Describe the properties and relationships of each label and type. `sample` nodes of a label are read; -1 is all.",
+    "Describe the properties and relationships of each label and type. `sample` limits the nodes read per label.",
     lambda context, config=None: ([row[name] for name in _DATA] for row in _data(context, config)),
 )
 
@@ -162,10 +197,9 @@ procedure(
 def _counts(context: Context) -> tuple[Map, Map, Counter[tuple[str, str, str]]]:
     """Count nodes by label, relationships by type, and those by start label, type and end label; "" is any label."""
     view, types, patterns = context.view, {}, Counter[tuple[str, str, str]]()
-    for type in view.relationship_types():
-        for starts, ends, links in _patterns(context, view.relationships([type])):
-            patterns.update({(start, type, end): len(links) for start in ("", *starts) for end in ("", *ends)})
-            types[type] = patterns["", type, ""]
+    for type, pairs in label_pairs(view).items():
+        patterns.update({(start, type, end): count for (start, end), count in pairs.items()})
+        types[type] = pairs[ANY_LABEL, ANY_LABEL]
     return {label: count for label in view.labels() if (count := len(view.nodes_with_label(label)))}, types, patterns
 
 
@@ -232,23 +266,12 @@ def _graph(context: Context, config: Map | None = None) -> Iterator[Value]:
     yield [*nodes.values()], links
 
 
-def _observed(view: GraphView, element: Element, labels: Value, some: IntArray, total: int) -> Iterator[Value]:
+def _observed(view: GraphView, element: Element, labels: Value, group: Group, total: int) -> Iterator[Value]:
     """Yield the ``_OBSERVED`` outputs for each property of some elements, or one row if they have none."""
-    classes: dict[str, Counter[str]] = {}
-    for key, value in _properties(view, element, some):
-        classes.setdefault(key, Counter())[java_class(value)] += 1
-    for key, seen in classes.items():
+    for key, seen in group.properties.items():
         yield key, sorted(seen), _rules(view, element, labels, key)["existence"], seen.total(), total
-    if not classes:
+    if not group.properties:
         yield None, None, False, 0, total
-
-
-def _sampled_nodes(view: GraphView, config: Map | None) -> IntArray:
-    samples = [_sample(view, label, config) for label in _chosen(view.labels(), config, "Labels")]
-    nodes = np.unique(np.concatenate([slots(()), *samples]))
-    for label in _listed(config, "excludes", "excludeLabels"):
-        nodes = nodes[~view.has_label(nodes, label)]
-    return nodes
 
 
 @procedure(f"meta.nodeTypeProperties(config MAP?) nodeType STRING, nodeLabels LIST, {_OBSERVED}")
@@ -259,21 +282,25 @@ def _node_types(context: Context, config: Map | None = None) -> Iterator[Value]:
     if len(types) < len(view.relationship_types()):  # leave out nodes whose relationships are all unwanted
         wanted = view.degrees(nodes, types, Direction.BOTH) > 0 if types else False
         nodes = nodes[wanted | (view.degrees(nodes, None, Direction.BOTH) == 0)]
-    codes, sets = view.labels_of(nodes).normalised()
-    for group in rows_by_code(codes)[0] if len(nodes) else ():
-        labels, some = list(sets[codes[group[0]]]), nodes[group]
-        for row in _observed(view, _NODE, labels, some, len(some)):
-            yield "".join(f":`{label}`" for label in labels), labels, *row
+    for labels, group in sorted(census(view, _NODE, nodes, by_labels(view), java_class).items()):
+        if labels or group.properties:
+            for row in _observed(view, _NODE, labels, group, group.count):
+                yield "".join(f":`{label}`" for label in labels), list(labels), *row
 
 
 @procedure(
     f"meta.relTypeProperties(config MAP?) relType STRING, sourceNodeLabels LIST, targetNodeLabels LIST, {_OBSERVED}"
 )
 def _relationship_types(context: Context, config: Map | None = None) -> Iterator[Value]:
-    """Describe the properties of each type between two sets of labels, from `maxRels` relationships."""
-    view, most = context.view, option(config, "maxRels", "INTEGER", 100)
-    nodes = _sampled_nodes(view, config)
-    for type in _chosen(view.relationship_types(), config, "Rels"):
-        for starts, ends, links in _patterns(context, view.expand(nodes, [type], Direction.OUT).relationship):
-            for row in _observed(view, _RELATIONSHIP, [type], links[:most] if most >= 0 else links, len(links)):
-                yield f":`{type}`", list(starts), list(ends), *row
+    """Describe the properties of each type between two sets of labels. `maxRels` limits the relationships read."""
+    view, most = context.view, option(config, "maxRels", "INTEGER", -1)
+    links = _outgoing(view, _sampled_nodes(view, config), _chosen(view.relationship_types(), config, "Rels"))
+    grouping = by_pattern(view)
+    totals = group_sizes(links, grouping)
+    if most >= 0:
+        codes, _ = grouping(links)
+        links = np.sort(np.concatenate([links[rows[:most]] for rows in rows_by_code(codes)[0]]))
+    groups = census(view, _RELATIONSHIP, links, grouping, java_class)
+    for pattern, total in sorted(totals.items()):
+        for row in _observed(view, _RELATIONSHIP, [pattern.type], groups.get(pattern, Group()), total):
+            yield f":`{pattern.type}`", list(pattern.start), list(pattern.end), *row

@@ -4,6 +4,7 @@
 - ``builtin``: loads the built-in procedures, and defines those for the catalog and administration.
 - ``history``, ``indexes``, ``paths``, ``schema``, ``statistics``, ``system``, ``transactions``, ``vectors``: the other
   built-in procedures.
+- ``census``: the exact counts of labels, types and properties behind ``schema`` and ``apoc.meta``.
 - ``outline``: the text of ``db.schema.outline``.
 - ``weighted_search``: the Dijkstra, A* and Yen algorithms behind ``paths``.
 

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
-from itertools import islice
-from typing import Any, Final
+from collections import Counter
+from collections.abc import Iterator, Mapping
+from typing import Final
 
-from memoradb.storage.view import GraphView, Statistics
+from memoradb.storage.view import GraphView
 
 from ..syntax.print_expressions import print_map_key, print_name, print_property_key
+from .census import ANY_LABEL, Group, Labels, label_pairs
 
 ENDS_MAX: Final = 12
 """Maximum label pairs listed per relationship type."""
@@ -17,24 +18,23 @@ NAME_MAX: Final = 300
 """Characters shown of a name, so that one name cannot crowd out the rest."""
 
 
-def schema_lines(view: GraphView, node_types: Iterable[Mapping[str, Any]]) -> Iterator[str]:
-    """Describe labels, relationship types and indexes, given the rows of ``db.schema.nodeTypeProperties``."""
+def schema_lines(view: GraphView, nodes: Mapping[Labels, Group], relationships: Mapping[str, Group]) -> Iterator[str]:
+    """Describe labels, relationship types and indexes, given the census of each label and type."""
     yield "# Nodes"
-    properties: dict[str, list[str]] = {}
-    for row in node_types:
-        if (name := row["propertyName"]) is not None:
-            shown = f"{_shown(print_property_key(name))}: {'|'.join(row['propertyTypes'])}"
-            properties.setdefault(row["nodeLabels"][0], []).append(shown)
-    labels = {label: _shown(print_map_key(label)) for label in view.labels()}
-    for label, shown in labels.items():
-        count = view.statistics.nodes_with_label(label)
-        yield f"(:{shown}) {count} nodes {{{', '.join(properties.get(label, []))}}}"
+    for labels, group in nodes.items():
+        yield f"({''.join(map(_with_colon, labels))}) {group.count} nodes {_properties(group)}"
     yield "\n# Relationships"
+    pairs_by_type = label_pairs(view)
     for type in view.relationship_types():
-        shown = _shown(print_map_key(type))
-        pairs = islice(label_pairs(view.statistics, type, list(labels)), ENDS_MAX)
-        ends = (f"(:{labels[source]})-[:{shown}]->(:{labels[target]})" for source, target in pairs)
-        yield f"[:{shown}] {view.statistics.relationships(type)}: {', '.join(ends)}"
+        shown, counts = _with_colon(type), pairs_by_type.get(type, Counter())
+        pairs = sorted(pair for pair in counts if ANY_LABEL not in pair)[:ENDS_MAX]
+        ends = (f"({_with_colon(source)})-[{shown}]->({_with_colon(target)})" for source, target in pairs)
+        yield f"[{shown}] {counts[ANY_LABEL, ANY_LABEL]}: {', '.join(ends)}"
+    with_properties = [type for type, group in relationships.items() if group.properties]
+    if with_properties:
+        yield "\n# Relationship properties"
+    for type in with_properties:
+        yield f"[{_with_colon(type)}] {_properties(relationships[type])}"
     yield "\n# Indexes"
     for index in view.indexes():
         of = "|".join(_shown(print_map_key(label)) for label in index.labels)
@@ -42,18 +42,19 @@ def schema_lines(view: GraphView, node_types: Iterable[Mapping[str, Any]]) -> It
         yield f"{index.kind.value} {_shown(print_name(index.name))} on {of} ({keys})"
 
 
+def _with_colon(name: str) -> str:
+    return f":{_shown(print_map_key(name))}"
+
+
+def _properties(group: Group) -> str:
+    entries = []
+    for key, types in sorted(group.properties.items()):
+        entries.append(f"{_shown(print_property_key(key))}: {'|'.join(sorted(types))}")
+    return f"{{{', '.join(entries)}}}"
+
+
 def _shown(name: str) -> str:
     """Shorten a printed name and escape its invisible characters, so that it cannot forge or hide text."""
     if len(name) > NAME_MAX:
         name = f"`{name[1:NAME_MAX].rstrip('`')}...`" if name[0] == "`" else f"{name[:NAME_MAX]}..."
     return "".join(c if c.isprintable() else f"\\u{ord(c):04x}" if c <= "\uffff" else f"\\U{ord(c):08x}" for c in name)
-
-
-def label_pairs(statistics: Statistics, type: str, labels: list[str]) -> Iterator[tuple[str, str]]:
-    """Yield the (source, target) label pairs connected by relationships of ``type``."""
-    sources = [label for label in labels if statistics.relationships_between(label, type, None)]
-    targets = [label for label in labels if statistics.relationships_between(None, type, label)]
-    for source in sources:
-        for target in targets:
-            if statistics.relationships_between(source, type, target):
-                yield source, target

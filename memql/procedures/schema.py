@@ -2,24 +2,20 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Callable, Iterator
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Final
 
-import numpy as np
-
+from memoradb.core.arrays import slots_of
 from memoradb.core.semantics import type_name
 from memoradb.core.values import Node, Relationship, Value
-from memoradb.storage.view import Element
+from memoradb.storage.view import Element, GraphView
 
-from ..kernels.grouping import rows_by_code
 from ..plan.schema_rows import create_statement
+from .census import ANY_LABEL, Group, Labels, TypeNamer, by_labels, by_type, census, label_pairs, per_label
 from .registry import Rows, procedure
 
 if TYPE_CHECKING:
     from ..exec.runtime.context import Context
 
-SAMPLE: Final = 1_000
 _PROPERTY: Final = [("propertyName", "STRING?"), ("propertyTypes", "LIST?"), ("mandatory", "BOOLEAN")]
 _CLASSES: Final = {
     "INTEGER": "Long",
@@ -45,10 +41,11 @@ def java_class(value: Value) -> str:
 
 @procedure("db.schema.outline", outputs=[("line", "STRING")])
 def _outline(context: Context) -> Rows:
-    """Describe the labels, relationship types and indexes in lines of text."""
+    """Describe the labels, relationship types, properties and indexes in lines of text."""
     from .outline import schema_lines
 
-    return ({"line": line} for line in schema_lines(context.view, _by_label(context)))
+    view = context.view
+    return ({"line": line} for line in schema_lines(view, _of_each_label(view), _of_each_type(view, type_name)))
 
 
 @procedure(
@@ -56,14 +53,10 @@ def _outline(context: Context) -> Rows:
 )
 def _patterns(context: Context) -> Rows:
     """List which labels each relationship type connects, and how often."""
-    from .outline import label_pairs
-
-    counts, labels = context.view.statistics, list(context.view.labels())
-    for type in context.view.relationship_types():
-        for source, target in label_pairs(counts, type, labels):
-            context.check()
-            count = counts.relationships_between(source, type, target)
-            yield {"source": source, "type": type, "target": target, "count": count}
+    for type, pairs in label_pairs(context.view).items():
+        for (source, target), count in sorted(pairs.items()):
+            if ANY_LABEL not in (source, target):
+                yield {"source": source, "type": type, "target": target, "count": count}
 
 
 @procedure("db.schema.visualization", outputs=[("nodes", "LIST"), ("relationships", "LIST")])
@@ -86,49 +79,46 @@ def _visualization(context: Context) -> Rows:
 
 @procedure("db.schema.nodeTypeProperties", outputs=[("nodeType", "STRING"), ("nodeLabels", "LIST"), *_PROPERTY])
 def _node_types(context: Context) -> Rows:
-    """List the properties of each label and their types, based on a sample of its nodes.
+    """List every property in use for each label, with its types. `nodeLabels` is empty for nodes without a label.
 
     Over Bolt, the rows are those of Neo4j 5: for each set of labels, and with types such as `Long` and `StringArray`.
     """
-    return _by_set_of_labels(context) if context.caller.protocol == "bolt" else _by_label(context)
-
-
-def _by_label(context: Context) -> Rows:
-    for label in context.view.labels():
-        for row in _properties(context, Element.NODE, context.view.nodes_with_label(label), type_name):
-            yield {"nodeType": f":`{label}`", "nodeLabels": [label], **row}
-
-
-def _by_set_of_labels(context: Context) -> Rows:
-    nodes = np.asarray(context.view.nodes().to_array(), np.int64)
-    codes, sets = context.view.labels_of(nodes).normalised()
-    for group in rows_by_code(codes)[0] if len(nodes) else ():
-        labels = sets[codes[group[0]]]
-        for row in _properties(context, Element.NODE, nodes[group], java_class):
+    view = context.view
+    groups = _of_each_label_set(view, java_class) if context.caller.protocol == "bolt" else _of_each_label(view)
+    for labels, group in groups.items():
+        for row in _property_rows(group):
             yield {"nodeType": "".join(f":`{label}`" for label in labels), "nodeLabels": [*labels], **row}
 
 
 @procedure("db.schema.relTypeProperties", outputs=[("relType", "STRING"), *_PROPERTY])
 def _relationship_types(context: Context) -> Rows:
-    """List the properties of each relationship type and their types, based on a sample. Over Bolt, as in Neo4j 5."""
-    name_of = java_class if context.caller.protocol == "bolt" else type_name
-    for type in context.view.relationship_types():
-        for row in _properties(context, Element.RELATIONSHIP, context.view.relationships([type]), name_of):
+    """List every property in use for each relationship type, with its types. Over Bolt, as in Neo4j 5."""
+    name_type = java_class if context.caller.protocol == "bolt" else type_name
+    for type, group in _of_each_type(context.view, name_type).items():
+        for row in _property_rows(group):
             yield {"relType": f":`{type}`", **row}
 
 
-def _properties(
-    context: Context, element: Element, slots: Any, name_of: Callable[[Value], str]
-) -> Iterator[dict[str, Any]]:
-    """Describe the properties of some elements. One is mandatory if all were looked at, and all have it."""
-    kinds: dict[str, set[str]] = {}
-    counts = Counter[str]()
-    for slot in list(slots[:SAMPLE]):
-        context.check()
-        for key, value in context.view.properties(element, int(slot)).items():
-            kinds.setdefault(key, set()).add(name_of(value))
-            counts[key] += 1
-    for key in sorted(kinds):
-        yield {"propertyName": key, "propertyTypes": sorted(kinds[key]), "mandatory": counts[key] == len(slots)}
-    if len(slots) and not kinds:
+def _of_each_label_set(view: GraphView, name_type: TypeNamer) -> dict[Labels, Group]:
+    return dict(sorted(census(view, Element.NODE, slots_of(view.nodes()), by_labels(view), name_type).items()))
+
+
+def _of_each_label(view: GraphView) -> dict[Labels, Group]:
+    """Take the census of each single label, and last of the nodes without one if they have properties."""
+    of_sets = _of_each_label_set(view, type_name)
+    groups: dict[Labels, Group] = {(label,): group for label, group in sorted(per_label(of_sets).items())}
+    if () in of_sets and of_sets[()].properties:
+        groups[()] = of_sets[()]
+    return groups
+
+
+def _of_each_type(view: GraphView, name_type: TypeNamer) -> dict[str, Group]:
+    return dict(sorted(census(view, Element.RELATIONSHIP, view.relationships(), by_type(view), name_type).items()))
+
+
+def _property_rows(group: Group) -> Rows:
+    """Describe the properties of some elements. One is mandatory if all have it."""
+    for key, types in sorted(group.properties.items()):
+        yield {"propertyName": key, "propertyTypes": sorted(types), "mandatory": types.total() == group.count}
+    if not group.properties:
         yield {"propertyName": None, "propertyTypes": None, "mandatory": False}

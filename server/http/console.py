@@ -159,7 +159,11 @@ def _diagram(access: Access) -> dict[str, Any]:
         name: {"name": name, "written": print_map_key(name), "total": total, "properties": []}
         for total, name in sorted(counted, reverse=True)[:NODES_MAX]
     }
-    for _, (label,), key, types, _ in access.execute("CALL db.schema.nodeTypeProperties()"):
+    properties = access.execute(
+        "CALL db.schema.nodeTypeProperties() YIELD nodeLabels, propertyName, propertyTypes "
+        "RETURN nodeLabels[0], propertyName, propertyTypes"
+    )
+    for label, key, types in properties:
         if key is not None and label in labels:
             labels[label]["properties"].append([key, " or ".join(types)])
     patterns = access.execute(
