@@ -39,8 +39,8 @@ OF_THE_LIBRARIES = (
     "tests/storage/text/test_analyzer.py",
 )
 """A file for each library's use. MEMORADB_TEST_VERSIONS names others, such as ``tests`` for all."""
-SAMPLE_OF_THE_LIBRARIES = ("-k", "not (test_depth.py or 14e83bd or 4312983)")
-"""Outside the soak, the lowest versions leave out deep statements, and the data of two releases in the middle."""
+SAMPLE_OF_THE_LIBRARIES = ("-k", "not (test_depth.py or 14e83bd or 4312983 or 0b76467)")
+"""Outside the soak, the lowest versions leave out deep statements, and the data of the releases in the middle."""
 
 
 def interpreter(version: str) -> str | Path:

@@ -64,6 +64,7 @@ def test_capturing_and_importing_it_again_adds_nothing(store, tmp_path):
     assert texts == [text for _, text, *_ in RECORDED["memories"]]
 
 
+@pytest.mark.slow
 def test_rules_repeats_instruction_files_and_commits_are_all_there_with_their_history(with_rules):
     recorded = json.loads((sample.HERE / f"{write_rules.NAME}.json").read_text("utf-8"))
     for _ in range(2):  # the first opening may write

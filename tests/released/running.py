@@ -12,7 +12,9 @@ import pytest
 
 from tests.docs.doc_runner import ROOT
 
-LAST_RELEASE = "0b76467"
+LAST_RELEASE = "145c3a2"
+RELEASE_0_3 = "0b76467"
+"""The last release that wrote the old forms which the upgrades of 0.4.0 bring up to date."""
 _SERVE = """
 import json, sys, memoradb
 with memoradb.open("old") as db:

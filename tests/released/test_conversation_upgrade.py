@@ -1,4 +1,4 @@
-"""The conversations that the last release stored are read as if they came in today."""
+"""The conversations that release 0.3.0 stored are read as if they came in today."""
 
 import json
 import os
@@ -17,7 +17,7 @@ from memoradb.exchange.transcripts import Message, Turn
 from memoradb.memory.operations.remind import remind
 from memoradb.memql.options import Options
 from memoradb.storage.engine import Engine
-from tests.released.running import LAST_RELEASE, release_environment, release_process
+from tests.released.running import LAST_RELEASE, RELEASE_0_3, release_environment, release_process
 
 pytestmark = pytest.mark.slow
 
@@ -58,7 +58,7 @@ UPGRADED = [
 @pytest.fixture(scope="module")
 def written(tmp_path_factory):
     folder = tmp_path_factory.mktemp("written")
-    options = {"env": release_environment(LAST_RELEASE, folder), "cwd": folder, "capture_output": True, "check": True}
+    options = {"env": release_environment(RELEASE_0_3, folder), "cwd": folder, "capture_output": True, "check": True}
     position = json.loads(subprocess.run([sys.executable, "-c", WRITING], **options).stdout)
     subprocess.run([sys.executable, "-m", "memoradb", "memory", "export", "export.jsonl", "--data", "store"], **options)
     return folder, position
@@ -136,7 +136,7 @@ def test_a_group_with_a_machine_of_the_release_converges(store, tmp_path, monkey
     monkeypatch.setenv("MEMORADB_SYNC", "manual")
     monkeypatch.chdir(tmp_path)
     shutil.copytree(store, "old")
-    with release_process(LAST_RELEASE, tmp_path) as old, memoradb.open(store) as new:
+    with release_process(RELEASE_0_3, tmp_path) as old, memoradb.open(store) as new:
         old("db.sync.init('target')")
         new.sync.join("target")
         settle()
@@ -162,7 +162,7 @@ def test_what_a_client_of_the_release_captures_is_upgraded_at_once(tmp_path):
     capturing = """[__import__("memoradb.exchange.capturing").exchange.capturing.Capture(db, "s", is_here=False).store(
         memoradb.exchange.transcripts.turns((0, {{"type": role, "uuid": text, "message": {{"content": text}}}})
         for role, text in zip(("user", "assistant"), {})))]""".replace("\n", "")
-    with memoradb.open(tmp_path / "old") as holder, release_process(LAST_RELEASE, tmp_path) as old:
+    with memoradb.open(tmp_path / "old") as holder, release_process(RELEASE_0_3, tmp_path) as old:
         old(capturing.format([QUESTION, PLAN]))
         old(capturing.format([REFUSAL, "Changed."]))
         assert [message for _, message, *_ in marks(holder)] == ["prompt", "reply"] * 2

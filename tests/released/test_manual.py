@@ -12,7 +12,7 @@ from tests.docs.doc_blocks import parse_page, read_page
 from tests.docs.doc_rendering import agrees
 from tests.docs.doc_runner import ROOT, PageRun
 
-RELEASES = ("14e83bd", "4312983", "0b76467")
+RELEASES = ("14e83bd", "4312983", "0b76467", "145c3a2")
 _PATHS = re.compile(r"\bfrom (memoradb[\w.]*) import ([\w, ]+)|(?:`|import )(memoradb(?:\.\w+)+)(?=[`(\s])")
 _FILES = (".json", ".toml", ".mcpb", ".yaml", ".service")
 PRINTS_OTHERWISE = {

@@ -47,7 +47,7 @@ def test_both_converge_and_new_fields_pass_through_the_old_one(old, tmp_path):
         imported = [memory for memory in first.values() if memory["sources"]]
         assert any(memory["position"] is not None for memory in imported)
 
-        old(f"db.memory.update({cued!r}, 'Cy cannot eat walnuts'), db.memory.erase(text='Quokka 0')")
+        old(f"db.memory.update({cued!r}, importance=5), db.memory.erase(text='Quokka 0')")
         old(f"db.memory.update({imported[0]['id']!r}, importance=5)")
         old(f"db.memory.update({first['Quokka 3']['id']!r}, 'By the old one')")
         new.memory.update(first["Quokka 3"]["id"], "By the new one")
@@ -55,7 +55,7 @@ def test_both_converge_and_new_fields_pass_through_the_old_one(old, tmp_path):
         new.execute("MATCH (m:Memory {content: 'Quokka 2'}) DETACH DELETE m")
         second = settle(new, old)
         assert len(second) == len(imported) + 3 and all(memory in second.values() for memory in imported)
-        assert second["Cy cannot eat walnuts"]["cues"] == "nuts, allergy"
+        assert second["Cy cannot eat cashews"]["cues"] == "nuts, allergy"
         assert not new.memory.erase(text="Quokka 0", dry_run=True).total
         assert not old("db.memory.erase(text='Quokka 1', dry_run=True).total")
 

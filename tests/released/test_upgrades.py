@@ -1,4 +1,4 @@
-"""What the last release stored is brought up to date once, and that is nobody's edit."""
+"""What release 0.3.0 stored is brought up to date once, and that is nobody's edit."""
 
 import json
 import os
@@ -18,7 +18,7 @@ from memoradb.memory.upgrades import running
 from memoradb.storage.engine import Engine
 from tests.cli.command import memoradb as command
 from tests.ports import free_port
-from tests.released.running import LAST_RELEASE, release_environment, release_process
+from tests.released.running import RELEASE_0_3, release_environment, release_process
 from tests.waiting import eventually
 
 pytestmark = pytest.mark.slow
@@ -65,7 +65,7 @@ VERSIONS = "MATCH (m:Memory) RETURN m.id, m.version ORDER BY m.id"
 @pytest.fixture(scope="module")
 def written(tmp_path_factory):
     folder = tmp_path_factory.mktemp("written")
-    options = {"env": release_environment(LAST_RELEASE, folder), "cwd": folder, "capture_output": True, "check": True}
+    options = {"env": release_environment(RELEASE_0_3, folder), "cwd": folder, "capture_output": True, "check": True}
     ids, transaction = json.loads(subprocess.run([sys.executable, "-c", WRITING], **options).stdout)
     subprocess.run([sys.executable, "-m", "memoradb", "memory", "export", "export.jsonl", "--data", "store"], **options)
     return folder, ids, transaction
@@ -205,7 +205,7 @@ def test_a_machine_of_the_release_hears_nothing_of_an_upgrade(store, ids, tmp_pa
     monkeypatch.setenv("MEMORADB_SYNC", "manual")
     monkeypatch.chdir(tmp_path)
     shutil.copytree(store, "old")
-    with release_process(LAST_RELEASE, tmp_path) as old, memoradb.open(store) as new:
+    with release_process(RELEASE_0_3, tmp_path) as old, memoradb.open(store) as new:
         # The two copies meet after one was upgraded, and the other corrected.
         old(f"db.memory.update({ids['held']!r}, 'I got a booth for March 22', mode='correct'), db.sync.init('target')")
         new.sync.join("target")

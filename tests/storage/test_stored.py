@@ -16,12 +16,12 @@ from tests.cli.command import memoradb as command
 from tests.end_to_end.processes import Ports, served
 from tests.ports import free_port
 from tests.storage.archives import about, ask, unpack
-from tests.storage.stored import sample_users
+from tests.storage.stored import sample_types, sample_users
 from tests.storage.stored.sample_database import dump
 from tests.storage.stored.sample_memories import KEY
 from tests.traces import traces
 
-WITH_MEMORIES = pytest.mark.parametrize("release", ["14e83bd", "4312983", "0b76467"])
+WITH_MEMORIES = pytest.mark.parametrize("release", ["14e83bd", "4312983", "0b76467", "145c3a2"])
 
 
 @pytest.mark.parametrize("name", ["67932ab-closed", "67932ab-killed"])
@@ -33,6 +33,15 @@ def test_a_database_of_an_earlier_version_has_all_that_it_had(name, tmp_path):
     assert json.loads((directory / "memoradb.json").read_bytes())["format"] == FORMAT
     assert list((directory / "nodes").glob("property-*-vectors-1-*")), "the embeddings are packed"
     assert check(str(directory)).ok
+
+
+@pytest.mark.slow
+def test_a_graph_with_many_types_and_deletions_has_every_state_that_it_had(tmp_path):
+    expected = unpack("145c3a2-types", tmp_path)
+    for _ in range(2):  # from the release's checkpoint and log, then from today's checkpoint
+        with memoradb.open(tmp_path / "db", create=False) as db:
+            assert list(sample_types.answers(db)) == expected
+    assert check(str(tmp_path / "db")).ok
 
 
 def test_an_encrypted_database_opens_with_its_key(tmp_path, monkeypatch):
@@ -50,7 +59,9 @@ def test_a_database_with_redacted_records_and_a_pending_erasure_is_purged(tmp_pa
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", ["67932ab-killed", "14e83bd-closed", "4312983-closed", "0b76467-closed"])
+@pytest.mark.parametrize(
+    "name", ["67932ab-killed", "14e83bd-closed", "4312983-closed", "0b76467-closed", "145c3a2-closed"]
+)
 def test_a_database_of_an_earlier_version_can_be_erased_from(name, tmp_path):
     unpack(name, tmp_path)
     (directory,) = {path.parent for path in tmp_path.rglob("log") if path.is_dir()}
