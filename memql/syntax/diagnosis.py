@@ -161,6 +161,13 @@ def unexpected(text: str, tokens: Sequence[Token], token: Any, expected: set[str
             hint="Run the statements one after the other.",
             gqlstatus="42I15",
         )
+    if token.type in ("DOTDOT", "INT") and {"STAR", "RSQB"} <= expected and "PLUS" not in expected:
+        return MemQLSyntaxError(
+            f"Unexpected `{shortened(token.value)}`.",
+            span=where,
+            hint="The length of a relationship begins with a star, as in -[:KNOWS*1..3]->.",
+            detail="InvalidRelationshipPattern",
+        )
     detail = "InvalidRelationshipPattern" if _in_relationship(tokens, place) else "UnexpectedSyntax"
     status = "42I49" if token.type == "BANG" and text.startswith("!=", token.start_pos) else None
     hint = _habit(text, tokens, place, expected) or hint

@@ -150,7 +150,7 @@ def tokenize(text: str) -> list[Token]:
             value = found.group()
             append(Token(OPERATORS[value], value, position, stop))
         elif kind == "NUMBER":
-            append(_number(found.group(), position, stop))
+            append(_number(text, position, stop))
         elif kind != "SKIP":
             assert kind is not None
             append(Token(kind, found.group(), position, stop))
@@ -169,16 +169,22 @@ _INTEGER: Final = r"(?!.*?__)(?:0[xX](?!_)[0-9a-fA-F_]++|0[oO](?!_)[0-7_]++|\d[\
 _FLOAT: Final = r"(?:\d[\d_]*+)?\.\d[\d_]*+(?:[eE][+-]?\d++)?|\d[\d_]*+[eE][+-]?\d++"
 
 
-def _number(value: str, start: int, stop: int) -> Token:
+def _number(text: str, start: int, stop: int) -> Token:
+    value = text[start:stop]
     if value.isdecimal() or re.fullmatch(_INTEGER, value):
         return Token("INT", value, start, stop)
     if re.fullmatch(_FLOAT, value):
         return Token("FLOAT", value, start, stop)
-    hint = None
-    if value[0].isdigit() and not value[1:2].isdigit() and value.isalnum() and value[:2].lower() not in ("0x", "0o"):
-        hint = f"A name that begins with a digit stands between backticks: `{shortened(value)}`."
+    span = Span(start, stop)
+    hint = f"A name that begins with a digit stands between backticks: `{shortened(value)}`."
+    if re.match(r"\s*:(?!:)", text[stop:]):  # a key or a variable stands before a colon, but never a number
+        raise MemQLSyntaxError(f"Unexpected `{shortened(value)}`.", span=span, hint=hint, detail="UnexpectedSyntax")
+    is_like_name = value.isalnum() and not value[1:2].isdigit() and value[:2].lower() not in ("0x", "0o")
     raise MemQLSyntaxError(
-        f"`{shortened(value)}` is not a number.", span=Span(start, stop), hint=hint, detail="InvalidNumberLiteral"
+        f"`{shortened(value)}` is not a number.",
+        span=span,
+        hint=hint if is_like_name else None,
+        detail="InvalidNumberLiteral",
     )
 
 

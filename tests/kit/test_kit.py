@@ -33,4 +33,4 @@ def test_every_scenario_passes_strictly(names):
         for turn, opener in enumerate(openers):
             failed += [f"{line} with {opener}" for line in failures(kit_scenarios()[turn :: len(openers)], opener)]
     assert not failed, "\n".join(failed[:20])
-    assert len(kit_scenarios()) > 3_000
+    assert len(kit_scenarios()) == 3_897
