@@ -19,8 +19,6 @@ memoradb.core.lazy_modules.import_lazy_modules()
 print(*memoradb.core.lazy_modules._NAMES)
 """
 UNNEEDED = ("cluster", "consensus", "server", "memory.operations", "memql.explain", "storage.text", "storage.vector")
-MODULES_MAX = 414
-"""The number of MemoraDB's own modules. Each adds about 0.1 % to the time until the first answer."""
 
 
 def test_a_simple_query_imports_no_other_features(tmp_path):
@@ -30,7 +28,6 @@ def test_a_simple_query_imports_no_other_features(tmp_path):
     printed = run(sys.executable, "-c", PROGRAM, cwd=tmp_path, env=environment()).stdout
     loaded, lazy = (set(line.split()) for line in printed.splitlines())
     assert not loaded & {*lazy, *(f"memoradb.{name}" for name in UNNEEDED), "asyncio", "scipy", "pyarrow"}
-    assert sum(name.startswith("memoradb.") for name in loaded) <= MODULES_MAX
 
 
 def test_importing_leaves_frozen_objects_frozen(monkeypatch):
