@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Hashable
 
 from msgspec import Struct, field
 
@@ -11,19 +11,25 @@ from ..plan.expr import Expr
 from ..plan.nodes import Aggregate
 from ..syntax import ast_expr as e
 from ..syntax.walk import walk
-from .scope import BoundVariable
+from .scope import Scope
 
 AGGREGATES = frozenset(
     ("count", "sum", "avg", "min", "max", "collect", "percentilecont", "percentiledisc", "stdev", "stdevp")
 )
 
+SUBQUERIES = (e.SubqueryExpression, e.PatternComprehension, e.PatternExpression)
+"""The expressions that have rows of their own."""
+
 
 class Aggregation(Struct):
     """Binding state of an aggregating projection: its grouping keys and the aggregates found so far."""
 
-    keys: Mapping[e.Expression, BoundVariable]
-    found: dict[str, Aggregate] = field(default_factory=dict)
-    """Keyed by the ``repr`` of the call, which distinguishes 1, 1.0 and true."""
+    rows: Scope
+    """The scope of the rows that are grouped, in which the arguments of aggregates are bound."""
+    keys: frozenset[str]
+    """The columns that have one value in each group, and may be read outside of aggregates."""
+    found: dict[Hashable, Aggregate] = field(default_factory=dict)
+    """Keyed by the resolved call."""
     is_complete: bool = False
     """The items are bound. An aggregate in ORDER BY then refers to one of them, even if it is volatile."""
     effects: dict[str, Expr] = field(default_factory=dict)
@@ -39,7 +45,4 @@ def is_aggregate(name: str) -> bool:
 
 def contains_aggregate(expr: e.Expression) -> bool:
     """Return whether ``expr`` calls an aggregate function outside of subqueries."""
-    return any(type(x) is e.FunctionCall and is_aggregate(x.name) for x in walk(expr, _OF_THEIR_OWN))
-
-
-_OF_THEIR_OWN = (e.SubqueryExpression, e.PatternComprehension, e.PatternExpression)
+    return any(type(x) is e.FunctionCall and is_aggregate(x.name) for x in walk(expr, SUBQUERIES))

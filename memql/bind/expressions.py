@@ -23,7 +23,7 @@ from ..types import Type, literal_type, require
 from .aggregation import Aggregation, contains_aggregate
 from .catalog import Catalog
 from .functions import FunctionBinder
-from .iteration import IterationBinder, is_local, let
+from .iteration import IterationBinder, let
 from .labels import label_condition
 from .scope import CSV_PLACE, Names, Scope
 
@@ -64,9 +64,6 @@ class ExpressionBinder:
     ) -> Bound:
         """Return the bound expression and its static type. ``predicate`` allows a pattern to be used as a boolean."""
         check_cancelled()
-        if aggregation is not None and isinstance(expr, (e.Variable, e.Property)):
-            if (variable := aggregation.keys.get(expr)) is not None:
-                return b.Variable(variable.column), variable.type
         match expr:
             case e.Literal():
                 return self._literal(expr)
@@ -75,7 +72,7 @@ class ExpressionBinder:
                 return b.Parameter(name), self._parameter_types.get(name, Type.ANY)
             case e.Variable(name):
                 variable = scope.need(name, expr.span, is_value=True)
-                if aggregation is not None and not is_local(scope, name) and scope.imported.get(name) != variable:
+                if aggregation is not None and variable.column not in aggregation.keys:
                     raise AmbiguousAggregation(
                         f"`{name}` is neither a grouping key nor inside an aggregate.",
                         span=expr.span,
@@ -178,7 +175,7 @@ class ExpressionBinder:
     def _property(
         self, expr: e.Property, subject: e.Expression, key: str, scope: Scope, aggregation: Aggregation | None
     ) -> Bound:
-        if isinstance(subject, e.Variable) and (aggregation is None or subject not in aggregation.keys):
+        if isinstance(subject, e.Variable):
             scope.need(subject.name, subject.span)  # without the advice to quote it: a text has no properties
         target, kind = self.bind(subject, scope, aggregation)
         allowed = Type.ELEMENT | Type.MAP | Type.TEMPORAL | Type.DURATION | Type.POINT

@@ -19,6 +19,7 @@ from ..syntax.suggest import did_you_mean_function
 from ..types import Type, require
 from .aggregation import AGGREGATES, Aggregation, contains_aggregate, is_aggregate
 from .iteration import is_local
+from .resolved import resolve
 from .scope import Scope
 
 if TYPE_CHECKING:
@@ -37,7 +38,7 @@ class FunctionBinder:
     def call(self, expr: e.FunctionCall, scope: Scope, aggregation: Aggregation | None, predicate: bool) -> Bound:
         name = expr.name.lower()
         if is_aggregate(name):
-            return self.aggregate(expr, name, scope, aggregation)
+            return self.aggregate(expr, name, aggregation)
         if name == "coalesce" and expr.arguments:
             bound = [self._expressions.bind(a, scope, aggregation) for a in expr.arguments]
             kind = Type(0)
@@ -89,7 +90,7 @@ class FunctionBinder:
             self._expressions.actions = frozenset((Action.READ,))
         return b.Call(name, tuple(arguments), expr.span), definition.result
 
-    def aggregate(self, expr: e.FunctionCall, name: str, scope: Scope, aggregation: Aggregation | None) -> Bound:
+    def aggregate(self, expr: e.FunctionCall, name: str, aggregation: Aggregation | None) -> Bound:
         if aggregation is None:
             raise SemanticError(
                 f"The aggregate {expr.name}() cannot stand here.",
@@ -111,7 +112,7 @@ class FunctionBinder:
             )
         arguments = []
         for argument, allowed in zip(expr.arguments, definition.parameters, strict=False):
-            bound, kind = self._expressions.bind(argument, scope)
+            bound, kind = self._expressions.bind(argument, aggregation.rows)
             require(kind, allowed, f"be an argument of {definition.name}()", argument.span)
             if isinstance(bound, b.Call) and bound.function in ("rand", "randomuuid"):
                 raise SemanticError(
@@ -132,9 +133,9 @@ class FunctionBinder:
     def _aggregated(
         self, name: str, arguments: tuple[b.Expr, ...], expr: e.FunctionCall, aggregation: Aggregation
     ) -> b.Variable:
-        call = repr((name, arguments, expr.distinct))
+        call = tuple(resolve(expr, aggregation.rows))
         if call in aggregation.found and not aggregation.is_complete and any(map(is_volatile, arguments)):
-            call += str(len(aggregation.found))  # each draws its own values
+            call += (len(aggregation.found),)  # each draws its own values
         if call not in aggregation.found:
             column = self._expressions.names.fresh(name)
             aggregation.found[call] = Aggregate(column, name, arguments, expr.distinct, expr.span)

@@ -152,6 +152,12 @@ class Scope:
         scope.imported, scope._unlisted = self.imported, self._unlisted
         return scope
 
+    def over(self, outer: Scope) -> Scope:
+        """Return a scope with the variables of both, in which these shadow those of ``outer``."""
+        scope = Scope(outer)
+        scope._variables = dict(self.items())
+        return scope
+
     def of_subquery(self) -> Scope:
         """Return the first scope of a subquery that imports all visible variables."""
         scope = self.copy()

@@ -72,7 +72,7 @@ _COUNTS: Final = ("}", "])")
 class _Walk:
     """The state of one scan. If given, ``edits`` receives (start, end, new length) for each replacement."""
 
-    __slots__ = ("around", "clause", "depth", "edits", "gap", "items", "parameters", "text", "touched")
+    __slots__ = ("around", "clause", "depth", "edits", "gap", "items", "parameters", "projected", "text", "touched")
 
     def __init__(self, text: str, edits: list[tuple[int, int, int]] | None = None) -> None:
         self.text = text
@@ -84,6 +84,8 @@ class _Walk:
         self.items = 0
         """Number of open brackets inside projection items."""
         self.parameters: dict[str, Value] = {}
+        self.projected: set[str] = set()
+        """The literals in the items of WITH. They are not lifted later, since WHERE may repeat an item."""
         self.touched = -1
         """End offset of the last clause keyword; whitespace directly after it is not part of a column name."""
         self.gap = (0, 0)
@@ -151,9 +153,11 @@ class _Walk:
         return found.group()
 
     def _lift(self, found: re.Match[str]) -> str:
-        if self.clause not in _LIFTING:
-            return found.group()
         literal = found.group("literal")
+        if self.clause == "WITH":
+            self.projected.add(literal)
+        if self.clause not in _LIFTING or literal in self.projected:
+            return found.group()
         if literal in _DECISIVE and found.group("operator") and self.text.endswith(_COUNTS, 0, found.start()):
             return found.group()
         if literal[0] in "'\"":

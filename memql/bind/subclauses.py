@@ -1,0 +1,105 @@
+"""Bind the expressions in the ORDER BY and WHERE of a projection.
+
+A name means a projected column if there is one, and otherwise a variable of the input. Inside an aggregate, which
+ranges over the input rows, the input comes first. After grouping or DISTINCT, the input can be read only through the
+values that the projection has computed.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from functools import cached_property
+
+from memoradb.core.errors import AmbiguousAggregation, SemanticError, UndefinedVariable
+
+from ..plan import expr as b
+from ..syntax import ast as a
+from ..syntax import ast_expr as e
+from .aggregation import Aggregation, contains_aggregate
+from .expressions import ExpressionBinder
+from .grouped import Computed, GroupedScope, constant_columns, usable_beside_aggregates
+from .scope import Scope
+
+_NOT_KEPT = "ORDER BY names what the projection does not keep."
+
+
+class SubclauseBinder:
+    """Binds the sort keys and the condition of one projection, which leads from the scope ``before`` to ``after``."""
+
+    def __init__(
+        self,
+        expressions: ExpressionBinder,
+        projection: a.Projection,
+        before: Scope,
+        after: Scope,
+        computed: Sequence[Computed],
+        aggregation: Aggregation | None,
+    ) -> None:
+        self._expressions = expressions
+        self._projection = projection
+        self._before = before
+        self._after = after
+        self._computed = computed
+        self._aggregation = aggregation
+
+    def predicate(self, where: e.Expression) -> b.Expr:
+        """Bind the condition of a WITH."""
+        return self._expressions.predicate(self._substituted(where), self._scope)
+
+    def sort_key(self, expression: e.Expression) -> b.Expr:
+        """Bind an expression of ORDER BY."""
+        if not contains_aggregate(expression):
+            return self._expressions.bind(self._substituted(expression), self._scope)[0]
+        if self._aggregation is None:
+            raise SemanticError(
+                "ORDER BY cannot aggregate where the projection does not.",
+                span=expression.span,
+                detail="InvalidAggregation",
+            )
+        return self._aggregating_key(expression, self._aggregation)
+
+    @cached_property
+    def _scope(self) -> Scope:
+        if self._aggregation is None and not self._projection.distinct:
+            return self._after.over(self._before)
+        return GroupedScope(self._expressions, self._after, self._before, self._computed)
+
+    @cached_property
+    def _scope_beside_aggregates(self) -> GroupedScope:
+        usable = usable_beside_aggregates(self._projection, self._computed)
+        return GroupedScope(self._expressions, self._after.over(self._before), self._before, usable)
+
+    def _substituted(self, expression: e.Expression) -> e.Expression:
+        return self._scope.substitute(expression) if isinstance(self._scope, GroupedScope) else expression
+
+    def _aggregating_key(self, expression: e.Expression, projected: Aggregation) -> b.Expr:
+        """Bind a sort key with aggregates, all of which the projection must have."""
+        scope = self._scope_beside_aggregates
+        kept = constant_columns(self._computed, self._before)
+        aggregation = Aggregation(self._before.over(self._after), kept, dict(projected.found), is_complete=True)
+        try:
+            bound, _ = self._expressions.bind(scope.substitute(expression), scope, aggregation)
+        except AmbiguousAggregation as error:
+            if _lone_lookups(expression):
+                raise UndefinedVariable(_NOT_KEPT, span=error.span, hint=error.hint) from None
+            raise
+        if len(aggregation.found) > len(projected.found):
+            raise UndefinedVariable(
+                "ORDER BY aggregates what the projection does not.",
+                span=expression.span,
+                hint="Project the aggregate with a name, and sort by that.",
+            )
+        if not self._projection.distinct:
+            kept = kept.union(projected.effects, (call.variable for call in projected.found.values()))
+        if not b.free_variables(bound) <= kept:
+            raise UndefinedVariable(_NOT_KEPT, span=expression.span, hint="Project it with a name, and sort by that.")
+        return bound
+
+
+def _lone_lookups(expression: e.Expression) -> bool:
+    """Return whether an operand is a bare variable or property, which the TCK reports as undefined, not ambiguous."""
+    if not isinstance(expression, e.Binary):
+        return False
+    sides = (expression.left, expression.right)
+    has_lookup = any(isinstance(side, (e.Property, e.Variable)) for side in sides)
+    return has_lookup and not any(isinstance(side, e.Binary) for side in sides)
