@@ -14,6 +14,7 @@ from numpy.typing import NDArray
 
 from memoradb.core.columns import Column, IntArray
 from memoradb.core.values import INTEGER_MAX
+from memoradb.core.weights import exact
 
 Part = tuple["IntArray | None", Column, "IntArray | None"]
 
@@ -71,11 +72,11 @@ def listed(codes: IntArray | None, rows: int) -> list[int]:
 
 
 def total_rows(weights: IntArray | None, rows: int) -> int:
-    """Return the sum of a batch's row weights, without overflow."""
+    """Return the sum of a batch's row weights, which may exceed 64 bits; none of them may be saturated."""
     if weights is None:
         return rows
     small = rows > 64 and int(weights.max()) < INTEGER_MAX // rows
-    return int(weights.sum()) if small else sum(weights.tolist())
+    return int(weights.sum()) if small else sum(exact(weights).tolist())
 
 
 def grown(array: NDArray[Any], groups: int, empty: float = 0) -> NDArray[Any]:

@@ -68,6 +68,7 @@ class Sum(Aggregator):
     def __init__(self, mean: bool) -> None:
         super().__init__()
         self._mean = mean
+        self._rows = 0
         self._counts = np.zeros(1, np.int64)
         self._integers = np.zeros(1, np.int64)
         self._bound = 0
@@ -85,15 +86,17 @@ class Sum(Aggregator):
                 setattr(self, name, grown(getattr(self, name), self.groups))
         if not rows:
             return
+        total = total_rows(weights, rows)
+        self._rows = checked(self._rows + total)  # the total over all groups bounds each group's count
         if not self._durations and isinstance(column, TypedColumn) and column.kind in (Kind.INTEGER, Kind.FLOAT):
-            self._add_numbers(codes, column, weights, rows)
+            self._add_numbers(codes, column, weights, total)
             return
         scale = [1] * rows if weights is None else weights.tolist()
         for code, value, weight in zip(listed(codes, rows), column.values(), scale, strict=True):
             self._add(code, value, weight)
 
-    def _add_numbers(self, codes: IntArray | None, column: TypedColumn, weights: IntArray | None, rows: int) -> None:
-        data, total = column.data, total_rows(weights, rows)
+    def _add_numbers(self, codes: IntArray | None, column: TypedColumn, weights: IntArray | None, total: int) -> None:
+        data, rows = column.data, len(column)
         if column.kind == Kind.INTEGER:
             largest = max(abs(int(data.min())), abs(int(data.max())))
             if self._bound + largest * total > INTEGER_MAX:

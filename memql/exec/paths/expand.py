@@ -15,6 +15,7 @@ from memoradb.core.batch import Batch
 from memoradb.core.columns import BoolArray, IntArray, TypedColumn, node_column, ragged_positions, relationship_column
 from memoradb.core.pieces import spend
 from memoradb.core.values import NodeRef, RelationshipRef, Value
+from memoradb.core.weights import multiplied
 from memoradb.storage.view import Direction, Neighbours
 
 from ...plan.pattern import Length
@@ -27,7 +28,6 @@ from ..runtime.traversal import (
     degree_slices,
     expansion_rounds,
     is_plain,
-    multiplied,
     relationship_conflicts,
     weighted_rows,
     with_nodes,

@@ -20,6 +20,7 @@ from memoradb.core.batch import Batch, concat_batches
 from memoradb.core.columns import BoolArray, Column, IntArray, Kind, RaggedColumn, TypedColumn
 from memoradb.core.footprint import batch_bytes
 from memoradb.core.values import RelationshipRef
+from memoradb.core.weights import multiplied, summed
 
 from ...kernels.compile import Evaluator, compile_expression
 from ...plan.expr import Expr
@@ -30,7 +31,7 @@ from ..runtime.deferred_errors import error_last
 from ..runtime.operator import Frame, Operator
 from ..runtime.partitions import LEVELS_MAX, Partitions, key_hashes
 from ..runtime.spill import Spill
-from ..runtime.traversal import degree_slices, element_slots, multiplied, summed
+from ..runtime.traversal import degree_slices, element_slots
 from .hash_table import Table
 
 _HASH: Final = " hash "

@@ -12,6 +12,7 @@ from memoradb.core.columns import BoolArray, IntArray
 from memoradb.core.errors import MemQLSyntaxError
 from memoradb.core.semantics import type_name
 from memoradb.core.values import INTEGER_MAX
+from memoradb.core.weights import SATURATED, narrowed, widened
 
 from ...kernels.compile import compile_expression
 from ...plan.expr import Expr, Literal, Parameter
@@ -64,15 +65,11 @@ class Window:
         if len(self._seen) == 1 and batch.weight is None:
             return self._sliced(batch)
         rows, weights = batch.rows(), batch.weights()
-        if len(self._seen) == 1:
-            total = np.cumsum(weights)
-            before = self._seen[0] + total - weights
-            self._seen[0] += total[-1]
-        else:
-            before = self._counted(rows, weights)
-        after = before + weights
-        high = after if self._end is None else np.minimum(after, self._end)
-        passed: IntArray = high - np.maximum(before, self._skip)
+        before = self._counted(rows, weights)
+        skipped = np.maximum(self._skip - before, 0)
+        passed: IntArray = np.where(weights == SATURATED, SATURATED, weights - skipped)
+        if self._end is not None:
+            passed = np.minimum(passed, self._end - np.maximum(before, self._skip))
         kept = np.flatnonzero(passed > 0)
         if not len(kept):
             return None
@@ -83,22 +80,26 @@ class Window:
     def _sliced(self, batch: Batch) -> Batch | None:
         """Implement ``take`` as a slice, for unweighted rows of a single argument row."""
         before = self._seen.item(0)
-        self._seen[0] = after = before + batch.length
+        after = before + batch.length
+        self._seen[0] = min(after, SATURATED)
         start = max(self._skip - before, 0)
         stop = batch.length if self._end is None or after <= self._end else self._end - before
         return batch.slice(start, stop) if start < stop else None
 
     def _counted(self, rows: IntArray, weights: IntArray) -> IntArray:
         """Return each row's weighted offset within its argument row, and advance the counters."""
+        weights = widened(weights, int(self._seen.max()))
+        seen = self._seen.astype(weights.dtype, copy=False)
         order = np.argsort(rows, kind="stable")
         sorted_rows, sorted_weights = rows.take(order), weights.take(order)
         total = np.cumsum(sorted_weights)
         starts = run_starts(sorted_rows)
         base = np.repeat(total.take(starts) - sorted_weights.take(starts), np.diff(starts, append=len(rows)))
-        before = np.empty(len(rows), np.int64)
-        before[order] = self._seen.take(sorted_rows) + total - sorted_weights - base
-        np.add.at(self._seen, rows, weights)
-        return before
+        before = np.empty_like(weights)
+        before[order] = seen.take(sorted_rows) + total - sorted_weights - base
+        np.add.at(seen, rows, weights)
+        self._seen = narrowed(seen)
+        return narrowed(before)
 
 
 class Limit(Operator):

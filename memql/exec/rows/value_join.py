@@ -20,6 +20,7 @@ from memoradb.core.batch import Batch
 from memoradb.core.columns import Column, ConstantColumn, IntArray
 from memoradb.core.errors import LimitError, MemQLError, TypeMismatch
 from memoradb.core.footprint import batch_bytes
+from memoradb.core.weights import summed
 
 from ...kernels.compile import compile_predicate
 from ...plan.expr import Call, Expr, Variable, conjunction
@@ -27,7 +28,7 @@ from ...plan.printer import show
 from ..runtime.context import Context, Held
 from ..runtime.operator import DEMAND_GROWTH, Demand, Frame
 from ..runtime.partitions import key_hashes
-from ..runtime.traversal import degree_slices, summed
+from ..runtime.traversal import degree_slices
 from .hash_join import Half, HashJoin, hash_column
 
 START_ROWS: Final = 4_096

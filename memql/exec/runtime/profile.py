@@ -8,6 +8,7 @@ from typing import Final
 from msgspec import Struct
 
 from memoradb.core.batch import Batch
+from memoradb.core.weights import widened
 
 from .operator import Operator
 
@@ -91,7 +92,7 @@ class Profile:
                 counter.time_ns += self._clock_ns() - started
                 self.running = above
             counter.batches += 1
-            counter.rows += batch.length if batch.weight is None else int(batch.weight.sum())
+            counter.rows += batch.length if batch.weight is None else int(widened(batch.weight).sum())
             yield batch
 
     def stopwatch(self) -> Callable[[str, int], None]:

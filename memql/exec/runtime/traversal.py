@@ -10,8 +10,7 @@ from typing import TypeAlias
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.core.arithmetic import checked
-from memoradb.core.arrays import distinct, run_starts
+from memoradb.core.arrays import distinct
 from memoradb.core.batch import Batch
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import (
@@ -26,7 +25,8 @@ from memoradb.core.columns import (
 )
 from memoradb.core.errors import TypeMismatch
 from memoradb.core.semantics import type_name
-from memoradb.core.values import INTEGER_MAX, NodeRef, RelationshipRef
+from memoradb.core.values import NodeRef, RelationshipRef
+from memoradb.core.weights import multiplied
 from memoradb.storage.view import Direction, GraphView
 
 from ...kernels.compile import compile_predicate
@@ -119,15 +119,6 @@ def relationship_conflicts(batch: Batch, name: str, relationships: IntArray, pos
     return found
 
 
-def multiplied(weight: IntArray | None, factor: IntArray) -> IntArray | None:
-    """Multiply row weights by ``factor``, checking for overflow. None stands for weights that are all 1."""
-    if weight is None:
-        return factor if (len(factor) and factor[0] != 1) or not (factor == 1).all() else None
-    if len(factor) and int(weight.max()) * int(factor.max()) > (1 << 63) - 1:
-        checked(int(weight.max()) * int(factor.max()))
-    return weight * factor
-
-
 def unweighted(batches: Iterable[Batch], context: Context) -> Iterator[Batch]:
     """Repeat each row by its weight, in batches of bounded size: one row can stand for billions."""
     for batch in batches:
@@ -157,21 +148,6 @@ def _pieces(batch: Batch, rows_max: int) -> Iterator[Batch]:
         out.weight = None
         yield out
         left -= count
-
-
-def summed(values: IntArray, groups: IntArray, count: int) -> IntArray:
-    """Sum ``values`` by group, checking for overflow. ``groups`` must be non-decreasing."""
-    out = np.zeros(count, np.int64)
-    if not len(values):
-        return out
-    if int(values.max()) > INTEGER_MAX // len(values):
-        starts = run_starts(groups)
-        stops = np.append(starts[1:], len(values))
-        for group, a, b in zip(groups.take(starts).tolist(), starts.tolist(), stops.tolist(), strict=True):
-            out[group] = checked(sum(values[a:b].tolist()))
-        return out
-    np.add.at(out, groups, values)
-    return out
 
 
 def is_plain(column: Column) -> bool:

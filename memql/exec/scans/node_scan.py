@@ -9,12 +9,13 @@ import numpy as np
 from memoradb.core.arrays import ascending, run_of
 from memoradb.core.batch import Batch
 from memoradb.core.columns import IntArray, Kind, TypedColumn
+from memoradb.core.weights import multiplied
 
 from ...kernels.compile import label_mask
 from ...plan.expr import LabelTest
 from ..runtime.context import Context
 from ..runtime.operator import DEMAND_GROWTH, Demand, Frame, Operator
-from ..runtime.traversal import labelled, multiplied
+from ..runtime.traversal import labelled
 
 
 class ArgumentScan(Operator):

@@ -16,6 +16,7 @@ from memoradb.core.batch import Batch, concat_batches
 from memoradb.core.columns import Column, ConstantColumn, IntArray, ListColumn, take_or_null
 from memoradb.core.errors import MemQLError
 from memoradb.core.semantics import type_name
+from memoradb.core.weights import multiplied
 
 from ...kernels.compile import compile_expression
 from ...plan.expr import Expr
@@ -24,7 +25,7 @@ from ...plan.printer import show, show_variable
 from ..runtime.context import Context, batch_bytes
 from ..runtime.deferred_errors import prefixed
 from ..runtime.operator import Frame, Operator
-from ..runtime.traversal import multiplied, unweighted
+from ..runtime.traversal import unweighted
 from ..runtime.turns import holds_elements, single_rows
 from .expressions import argument_frame
 from .independence import Independence

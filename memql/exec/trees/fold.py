@@ -12,18 +12,18 @@ from functools import reduce
 
 import numpy as np
 
-from memoradb.core.arithmetic import checked
 from memoradb.core.arrays import is_ascending, slots_of
 from memoradb.core.batch import Batch
 from memoradb.core.columns import IntArray
 from memoradb.core.values import INTEGER_MAX
+from memoradb.core.weights import exact, multiplied, product, summed
 from memoradb.storage.view import Direction
 
 from ...kernels.grouping import firsts, numbered
 from ...plan.tree import TreeEdge, TreeNode, common_types
 from ..runtime.context import Context
 from ..runtime.operator import Frame, Operator
-from ..runtime.traversal import Predicate, degree_slices, multiplied, summed, with_nodes
+from ..runtime.traversal import Predicate, degree_slices, with_nodes
 from .primitives import compile_predicates, satisfying, show_tree
 
 SPARSE_SHARE = 16
@@ -137,7 +137,7 @@ class NodeCounts:
         sums = [self._sum(nodes, edge, end, context) for edge, end in zip(self._node.edges, self._ends, strict=True)]
         paired = {i for pair in self._node.pairs for i in pair}
         factors = [ways for i, ways in enumerate(sums) if i not in paired]
-        factors += [product(sums[i], sums[j]) - self._same(nodes, i, j, context) for i, j in self._node.pairs]
+        factors += [exact(product(sums[i], sums[j])) - self._same(nodes, i, j, context) for i, j in self._node.pairs]
         return reduce(product, factors)
 
     def _sum(self, nodes: IntArray, edge: TreeEdge, end: NodeCounts, context: Context) -> IntArray:
@@ -190,14 +190,3 @@ class NodeCounts:
             ways = product(self._ends[i].of(found.node.take(both), context), self._ends[j].of(far.take(both), context))
             out[start:stop] = summed(ways, found.source_position.take(both), stop - start)
         return out
-
-
-def product(a: IntArray, b: IntArray) -> IntArray:
-    """Multiply element-wise; raise ArithmeticOverflow if a product exceeds 64 bits."""
-    if len(a):
-        highest = int(a.max()) * int(b.max())
-        if highest > INTEGER_MAX:
-            # The two maxima may be in different rows, so check each product.
-            for x, y in zip(a.tolist(), b.tolist(), strict=True):
-                checked(x * y)
-    return a * b

@@ -5,12 +5,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from memoradb.core.errors import ArithmeticOverflow, TypeMismatch
+from memoradb.core.errors import TypeMismatch
 from memoradb.core.values import NodeRef, RelationshipRef
 from memoradb.memql.exec.paths.expand import Expand, ExpandInto, ProjectEndpoints
 from memoradb.memql.exec.paths.shortest_path import ShortestPath
 from memoradb.memql.exec.paths.var_expand import VarLengthExpand
-from memoradb.memql.exec.runtime.traversal import degree_slices, multiplied
+from memoradb.memql.exec.runtime.traversal import degree_slices
 from memoradb.memql.exec.scans.node_scan import ArgumentScan, NodeScan
 from memoradb.memql.plan.pattern import Length
 from memoradb.storage.view import Direction
@@ -167,11 +167,6 @@ def test_bound_relationships_give_their_ends_and_lists_their_walks():
     lists = a_frame(r=[[RelationshipRef(0), RelationshipRef(1)], [RelationshipRef(0), RelationshipRef(0)]])
     walks = ProjectEndpoints(ArgumentScan(("r",)), "r", "a", "b", (), Direction.OUT, Length(1, None))
     assert run(walks, graph, "a", "b", frame=lists) == [(0, NodeRef(0), NodeRef(2))]
-
-
-def test_weights_that_leave_64_bits_are_an_error():
-    with pytest.raises(ArithmeticOverflow):
-        multiplied(np.array([1 << 40]), np.array([1 << 40]))
 
 
 @given(st.lists(st.integers(0, 9), max_size=20), st.integers(1, 12))

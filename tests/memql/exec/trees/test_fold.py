@@ -2,18 +2,16 @@
 
 from collections.abc import Iterator
 
-import numpy as np
 import pytest
 from hypothesis import assume, given, settings
 from hypothesis import strategies as st
 
 import memoradb
-from memoradb.core.errors import ArithmeticOverflow, DivisionByZero
+from memoradb.core.errors import DivisionByZero
 from memoradb.memql.exec.paths.expand import Expand
-from memoradb.memql.exec.runtime.traversal import summed
 from memoradb.memql.exec.scans.node_scan import ArgumentScan, NodeScan
 from memoradb.memql.exec.trees import fold
-from memoradb.memql.exec.trees.fold import Fold, product
+from memoradb.memql.exec.trees.fold import Fold
 from memoradb.memql.explain.lines import physical_lines
 from memoradb.memql.plan.expr import Call, Literal, Property, Variable
 from memoradb.memql.plan.tree import TreeEdge, TreeNode
@@ -150,15 +148,6 @@ def test_what_is_read_or_must_differ_elsewhere_stays():
         assert "Fold" not in operators("MATCH (a)-[:T]->(b)-[:T]->(c)-[:T]->(d) RETURN b, c")
         assert "Fold" not in operators("MATCH (a)-[:T*1..2]->(b) RETURN count(*)")
         assert "Fold" not in operators("MATCH (a) WHERE EXISTS { (a)-[:T]->(b:A) } RETURN a")
-
-
-def test_numbers_of_matches_that_leave_64_bits_are_an_error():
-    with pytest.raises(ArithmeticOverflow):
-        product(np.array([1 << 40]), np.array([1 << 40]))
-    assert product(np.array([1 << 40, 1]), np.array([1, 1 << 40])).tolist() == [1 << 40, 1 << 40]
-    with pytest.raises(ArithmeticOverflow):
-        summed(np.array([1 << 62, 1 << 62]), np.array([0, 0]), 1)
-    assert summed(np.array([1 << 62, 1 << 62]), np.array([0, 2]), 3).tolist() == [1 << 62, 0, 1 << 62]
 
 
 def test_a_condition_that_may_fail_is_asked_only_of_rows_that_come_to_it():
