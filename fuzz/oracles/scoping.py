@@ -6,23 +6,27 @@ rewrite the syntax tree, and only the engine runs the rewritten query.
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
+from functools import partial
+from itertools import islice
 from typing import Any, Final
 
 from msgspec import structs
 
 from memoradb.memql.syntax import ast as a
 from memoradb.memql.syntax import ast_expr as e
-from memoradb.memql.syntax import ast_pattern as p
 from memoradb.memql.syntax.printer import print_query
 from memoradb.memql.syntax.walk import walk
 
 from ..strategies.queries import Query
+from .declarations import NameClash
 from .engine import Bench, Prepared
 from .outcomes import Outcome
+from .renamings import Renamings
 
+_SINGLE_RENAMINGS_MAX: Final = 6
+"""The most variants of one query in which a single variable of a projection shadows another."""
 _EVERYTHING: Final = a.With(a.Projection((), star=True))
 _UNUSED: Final = (
     (e.Literal(0), False),
@@ -44,21 +48,31 @@ def idle_with(bench: Bench, query: Query) -> Iterator[tuple[str, Outcome]]:
 
 
 def renamed(bench: Bench, query: Query) -> Iterator[tuple[str, Outcome]]:
-    """Run the query with a variable renamed: to the name of one that has gone out of scope, or else to a new name."""
+    """Run the query with its variables renamed, wherever that is legal, to the names of other variables."""
     body = _valid_body(bench, query)
-    if body is None or any(map(_returns_all, walk(body))) or not (names := _renamable(body)):
+    if body is None or any(map(_returns_all, walk(body))):
         return  # RETURN * sorts its columns by name
-    old, new = next(_reusable(body, names), (names[0], "renamed"))
+    try:
+        renamings = Renamings(body)
+    except NameClash:  # the query has a form that the resolver is cautious about
+        return
+    namings = [*renamings.reusing(), *islice(renamings.shadowing(), _SINGLE_RENAMINGS_MAX)]
+    variants = [_with_names(body, names) for names in namings]
+    columns = bench.engine(query).columns
+    for text in dict.fromkeys(print_query(variant) for variant in variants if variant != body):
+        outcome = bench.engine(replace(query, text=text))
+        if outcome.error is None:
+            outcome.columns = columns
+        yield f"with other names ({text})", outcome
 
-    def rename(node: Any) -> Any:
-        if isinstance(node, a.ProjectionItem) and node.text == old:
-            return structs.replace(node, text=new)
-        return e.Variable(new) if node == e.Variable(old) else node
 
-    outcome = bench.engine(replace(query, text=print_query(_mapped(body, rename))))
-    if outcome.error is None:
-        outcome.columns = bench.engine(query).columns
-    yield f"with `{old}` renamed to `{new}`", outcome
+def _with_names(node: Any, names: Mapping[int, str]) -> Any:
+    if isinstance(node, e.Variable):
+        return e.Variable(names[id(node)])
+    node = _map_parts(node, partial(_with_names, names=names))
+    if isinstance(node, a.ProjectionItem) and node.alias is None and isinstance(node.expression, e.Variable):
+        return structs.replace(node, text=node.expression.name)
+    return node
 
 
 def _valid_body(bench: Bench, query: Query) -> a.Query | None:
@@ -85,12 +99,16 @@ def _aliased(node: Any) -> Any:
 
 def _mapped(node: Any, rule: Callable[[Any], Any]) -> Any:
     """Apply ``rule`` to each syntax node, leaves first."""
+    return rule(_map_parts(node, partial(_mapped, rule=rule)))
+
+
+def _map_parts(node: Any, function: Callable[[Any], Any]) -> Any:
+    """Copy a syntax node or a tuple, with ``function`` applied to each of its parts."""
     if type(node) is tuple:
-        return tuple(_mapped(item, rule) for item in node)
+        return tuple(map(function, node))
     if not isinstance(node, e.Syntax):
         return node
-    fields = {name: _mapped(getattr(node, name), rule) for name in node.__struct_fields__ if name != "span"}
-    return rule(structs.replace(node, **fields))
+    return structs.replace(node, **{name: function(getattr(node, name)) for name in node.__struct_fields__})
 
 
 def _spaced(node: Any) -> Any:
@@ -123,38 +141,3 @@ def _with_unused(body: a.Query, item: e.Expression, distinct: bool) -> a.Query:
 
 def _returns_all(node: Any) -> bool:
     return isinstance(node, a.Return) and node.projection.star
-
-
-def _renamable(body: a.Query) -> list[str]:
-    """Return the variables that patterns, UNWIND and AS declare, unless their names also serve as keys."""
-    declared: dict[str, None] = {}
-    keys: set[str] = set()
-    for node in walk(body):
-        match node:
-            case p.NodePattern(variable=e.Variable(name)) | p.RelationshipPattern(variable=e.Variable(name)):
-                declared[name] = None
-            case a.Unwind(variable=e.Variable(name)) | a.ProjectionItem(alias=e.Variable(name)):
-                declared[name] = None
-            case e.MapProjectionItem(key=name) | a.YieldItem(name):
-                keys.add(name)
-            case _:
-                pass
-    return [name for name in declared if name not in keys]
-
-
-def _mentions(node: e.Syntax) -> Counter[str]:
-    return Counter(part.name for part in walk(node) if isinstance(part, e.Variable))
-
-
-def _reusable(body: a.Query, names: list[str]) -> Iterator[tuple[str, str]]:
-    """Yield each variable with one that has gone out of scope before its first mention."""
-    total, seen, ended = _mentions(body), Counter[str](), list[str]()
-    for clause in body.clauses if isinstance(body, a.SingleQuery) else ():
-        own = _mentions(clause)
-        yield from ((name, dead) for name in names if own[name] and not seen[name] for dead in ended)
-        if isinstance(clause, a.With) and not clause.projection.star:
-            kept = {item.text if item.alias is None else item.alias.name for item in clause.projection.items}
-            ended += (name for name in names if seen[name] + own[name] == total[name] and name not in kept)
-        for inside in (_mentions(part) for part in walk(clause) if isinstance(part, e.SubqueryExpression)):
-            ended += (name for name in names if inside[name] == total[name])
-        seen += own
