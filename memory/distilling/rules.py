@@ -22,6 +22,7 @@ from ..recall.everyday import FILLER_TERMS
 from ..reminding.offer import Workspace
 from ..reminding.standing import Standing
 from ..schema import CURRENT
+from ..search.lists import Lists
 from ..threads.excerpts import shortened
 from ..threads.recurring import Recurrences
 from ..threads.turns import Turns
@@ -125,10 +126,12 @@ def _rules(call: Call, corpus: Corpus, project: Project, size_bytes: int) -> tup
     removed = [str(text) for (text,) in call.rows(_REMOVED, project=project.name, space=project.space)]
     rules: dict[str, Shown] = {}
     lines = ["Rules in force:"]
-    for rule in redacted(call, project.space, given(call, ids).values()):
+    lists, stored = Lists(call.guarded, is_discreet=True), given(call, ids)
+    introduced = [rule | {"content": lists.introduced(id, rule["content"])} for id, rule in stored.items()]
+    for rule in redacted(call, project.space, introduced):
         line = prompts.line({"id": rule.memory["id"], "text": shortened(rule.text, RULE_CHARACTERS)})
         if rule.text and (size_bytes := size_bytes - len(line.encode()) - 1) >= 0:
-            rules[rule.memory["id"]] = rule
+            rules[rule.memory["id"]] = Shown(stored[rule.memory["id"]], rule.text)
             lines.append(line)
     if not rules:
         lines.append("none")

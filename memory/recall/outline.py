@@ -95,16 +95,11 @@ def _in_order(corpus: Corpus, members: IntArray) -> IntArray:
     return members.take(np.lexsort((np.array(ids, np.str_), numbers)))
 
 
-def with_replacements(
-    view: GraphView, members: IntArray, direction: Direction = Direction.IN
-) -> tuple[IntArray, IntArray]:
-    """Return the members and all that supersedes them: the ascending place of each one's member, and its slot.
-
-    In the other ``direction``, return what they supersede.
-    """
+def with_replacements(view: GraphView, members: IntArray) -> tuple[IntArray, IntArray]:
+    """Return the members and all that supersedes them: the ascending place of each one's member, and its slot."""
     places, slots = [np.arange(len(members))], [members]
     while len(slots[-1]) and len(slots) <= _REPLACEMENTS_MAX:
-        later = view.expand(slots[-1], ("SUPERSEDES",), direction)
+        later = view.expand(slots[-1], ("SUPERSEDES",), Direction.IN)
         nodes, first = np.unique(later.node, return_index=True)
         is_new = ~np.isin(nodes, np.concatenate(slots))
         places.append(places[-1].take(later.source_position.take(first)).compress(is_new))

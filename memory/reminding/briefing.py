@@ -134,6 +134,8 @@ def _add(offer: Offer, standing: Standing, pinned: Part, parts: list[tuple[Reaso
     offer.keep_places([_PINNED, *(reason for reason, _ in parts)])
 
     def add(line: _Line, limit_bytes: float) -> bool:
+        if offer.has_line_of(line.memory.id) and line.memory.id not in later:  # it came with its list
+            return True
         return offer.add_rule(line.reason, line.memory, later, limit_bytes)
 
     start_bytes = offer.size_bytes

@@ -177,11 +177,11 @@ class Offer:
                     line = replace(line, memory=replace(memory, outdated_by=memory.outdated_by or later))
                 part = part_for(line)
                 heading = in_dialogue if in_dialogue and part and part[0].place and part[0].place.role else reason
-                entries = self.in_lists(part)
-                if self.add_new(heading, entries, until_bytes):
+                if self.add_new(heading, self.in_lists(part), until_bytes):
                     count += 1
-                else:
-                    self._name_lists(heading, entries, until_bytes)
+                    continue
+                for excerpt in self._lists.of(memory) or ():
+                    self.add_entries(heading, [Notice(excerpt.memories[0].id, LIST_LEFT_OUT)], until_bytes)
         return count
 
     def in_lists(self, lines: Sequence[Line]) -> list[Entry]:
@@ -194,12 +194,6 @@ class Offer:
             elif entry.memory.id in own or not self.has_line_of(entry.memory.id):
                 entries.append(masked(entry))
         return entries
-
-    def _name_lists(self, reason: Reason, entries: Sequence[Entry], until_bytes: float) -> None:
-        """Tell the model how to read the lists among some entries that did not fit."""
-        for entry in entries:
-            if isinstance(entry, Excerpt):
-                self.add_entries(reason, [Notice(entry.memories[0].id, LIST_LEFT_OUT)], until_bytes)
 
     def add_threads(self, reason: Reason, threads: Iterable[Iterable[list[Line]]], until_bytes: int) -> int:
         """Add the parts of some threads in turns. Return how many threads the model has not had yet."""
@@ -229,6 +223,8 @@ class Offer:
         lines = [Line(rule, rule.content), *_overruling(rule, later)]
         while lines and self.has_given(lines[0].memory):  # the latest word is repeated rather than left out
             del lines[0]
+        if lines and self._lists.least_bytes(lines[0].memory.id) > max(until_bytes, list_bytes) - self.size_bytes:
+            return False  # a long file has many more lists than fit, and reading each would make the hook late
         entries = self.in_lists(lines)
         for excerpt in [entry for entry in entries if isinstance(entry, Excerpt)]:
             until_bytes = max(until_bytes, list_bytes)

@@ -39,8 +39,6 @@ JUDGED_MAX: Final = 300
 """The most texts that are read to find a part's rules, and the most for each word that may tell who the user is."""
 COMPARED_MAX, PINNED_MAX = 60, 100
 """The most memories of a part, and the most pinned ones, that are read and compared. The rest are only counted."""
-LINE_BYTES_MIN: Final = 25
-"""The length of a line with an id and hardly any text."""
 RULES_MAX: Final = 300
 """The most rules that are listed."""
 DOUBLING_DAYS: Final = 30
@@ -90,7 +88,7 @@ class Standing:
     def __init__(
         self, call: Call, corpus: Corpus, workspace: Workspace, approved_only: bool, budget_bytes: int = 0
     ) -> None:
-        self._imported_max = budget_bytes // LINE_BYTES_MIN
+        self._lists, self._budget_bytes = workspace.lists(call), budget_bytes
         self._call, self._corpus = call, corpus
         rows = workspace.standing(corpus, corpus.index.rows_with("part", (0,)))
         self._rows = rows = rows.compress(~have_lapsed(corpus, call, rows))
@@ -221,9 +219,11 @@ class Standing:
         """Read the best of some places, without what is outdated or repeated. ``days`` are due days, by node."""
         places = np.concatenate(groups)
         places = places.take(np.sort(np.unique(places, return_index=True)[1]))
-        is_read = self._is_imported.take(places)
-        is_read &= is_read.cumsum() <= self._imported_max
-        is_read[:COMPARED_MAX] = True
+        is_read = np.arange(len(places)) < COMPARED_MAX
+        if not is_read.all():
+            of_files = self._is_imported.take(places).nonzero()[0]
+            candidates = self._lists.candidates(self._ids(places.take(of_files)), self._budget_bytes)
+            is_read[of_files.take(np.fromiter(candidates, np.int64))] = True
         current = self._current(self._read(places.compress(is_read)))
         if days is not None:  # the later word on an appointment may be that there is none
             due = set(places.tolist())

@@ -139,17 +139,15 @@ class _Filling:
         return []
 
     def _add_best(self, matches: Sequence[Line]) -> None:
-        """Add the best match that may be given, and cut it if it does not fit. A list is never cut."""
+        """Add the best match that may be given, and cut it if it does not fit. Instructions are never cut."""
         record, words_max = self._record, self._words_max
         parts = (self._finder.part_for(line, self._task, is_needed=True) for line in matches)
         if not (part := next(filter(None, parts), None)):
             return
-        entries = self._lists.around(part)
-        lines = [entry for entry in entries if isinstance(entry, Line)]
-        if len(lines) == len(entries) == len(part):
+        if self._lists.of(part[0].memory) is None:
             weight = self._finder.weight(self._task)
-            record.add(cut_to_fit(lines, lambda lines: record.size_with(lines) <= words_max, weight), words_max)
-        elif not record.add(entries, words_max):
+            record.add(cut_to_fit(part, lambda lines: record.size_with(lines) <= words_max, weight), words_max)
+        elif not record.add(self._lists.around(part), words_max):
             record.add([Notice(part[0].memory.id, LIST_LEFT_OUT)], words_max)
 
     def _add(self, lines: Sequence[Line], until: int) -> None:

@@ -46,7 +46,7 @@ POSTPONED: Final = "that changes from another machine are being applied; memorie
 CUT: Final = "..."
 """Stands for text, or for messages, that are left out."""
 PARTIAL: Final = "partial"
-LIST_LEFT_OUT: Final = "is in a list that did not fit; recall this id"
+LIST_LEFT_OUT: Final = "is too long to give whole; recall this id"
 
 _TOPIC: Final = "about"
 _INDENT: Final = "  "

@@ -5,8 +5,8 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Collection, Iterable, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from functools import cached_property
 from typing import Any, Final, NamedTuple
 
@@ -14,14 +14,14 @@ import numpy as np
 from msgspec import Struct
 from msgspec.structs import asdict, force_setattr, replace
 
-from memoradb.storage.view import Direction, Element
+from memoradb.storage.view import Element
 
 from ..call import Call
 from ..model.headings import own_text
 from ..model.lists import ListId, has_lists, positions_in
 from ..model.status import status_then
 from ..model.visibility import are_admitted
-from ..provenance.derivation import read, slots_of
+from ..provenance.derivation import read
 from ..recall.corpus import Corpus, Passage
 from ..recall.later import outdated
 from ..recall.outline import with_replacements
@@ -30,8 +30,15 @@ from ..schema import CURRENT
 from .hits import Found, Section, shown
 from .lines import PARTIAL, Excerpt, Line
 
+_RESERVE: Final = 1.5
+"""The multiple of a budget that candidates fill, since some turn out to be repeated or outdated."""
+_LINE_BYTES_MIN: Final = 25
+"""The length of a line with an id and hardly any text."""
 _UNINTRODUCED: Final = "(A list item that is left out, because the text that introduces it was removed.)"
-_MEMBERS: Final = "MATCH (m:Memory) WHERE m.lists IS NOT NULL RETURN id(m), m.lists ORDER BY m.id"
+_MEMBERS: Final = """\
+MATCH (m:Memory) WHERE m.lists IS NOT NULL
+RETURN id(m), m.id, m.lists, m.status = 'active' AND coalesce(m.valid_to, m.personal) IS NULL,
+  m.content, toStringOrNull(m.heading)"""
 _READ: Final = ("id", "content", "status", "valid_to", "personal")
 
 
@@ -42,6 +49,17 @@ class _Member(NamedTuple):
     is_current: bool
     is_offered: bool
     """False for one that holds, but may not be given here. It leaves a gap."""
+
+
+class _Index(NamedTuple):
+    """What one scan tells of all lists."""
+
+    positions: dict[str, list[tuple[ListId, int]]]
+    """By a memory's id, without its positions as an outer paragraph."""
+    nodes: defaultdict[ListId, list[tuple[int, int]]]
+    """The position and the node of each member."""
+    item_bytes: Counter[ListId]
+    """The length of the texts and ids of the items that are certainly given."""
 
 
 class Lists:
@@ -62,13 +80,11 @@ class Lists:
             marks = tuple(mark for mark in line.marks if mark != PARTIAL)
             for excerpt in excerpts or ():
                 entries += (Line(outer, outer.content) for outer in excerpt.context)
-                if not excerpt.is_single:
-                    entries.append(excerpt._replace(marks={line.memory.id: marks}))
-                elif excerpt.list_id and excerpt.list_id.is_whole:
+                if excerpt.is_single:
                     (item,) = excerpt.items.values()
                     entries.append(replace(line, text=f"{excerpt.heading}\n{item.content}".lstrip("\n"), marks=marks))
                 else:
-                    entries.append(replace(line, memory=replace(line.memory, heading=excerpt.heading or None)))
+                    entries.append(excerpt._replace(marks={line.memory.id: marks}))
         return entries
 
     def of(self, memory: Found) -> list[Excerpt] | None:
@@ -84,6 +100,25 @@ class Lists:
             if not any(_ids(excerpt) <= _ids(longer) for longer in distinct):
                 distinct.append(excerpt)
         return distinct
+
+    def least_bytes(self, id: str) -> int:
+        """Return a lower bound of the room that a memory's list needs, without reading that."""
+        sizes = (self._index.item_bytes[list_id] for list_id, _ in self._positions(id) if list_id.is_whole)
+        return min(sizes, default=0)
+
+    def candidates(self, ids: Iterable[str], budget_bytes: int) -> Iterator[int]:
+        """Yield the places of the first of some ranked memories that are enough to fill a budget with their lists."""
+        left_bytes, counted = _RESERVE * budget_bytes, set[ListId]()
+        for place, id in enumerate(ids):
+            if left_bytes <= 0:
+                return
+            if (size_bytes := self.least_bytes(id)) > budget_bytes:
+                continue
+            lists = {list_id for list_id, _ in self._positions(id) if list_id.is_whole}
+            if not (lists and lists <= counted):
+                left_bytes -= max(size_bytes, _LINE_BYTES_MIN)
+                counted |= lists
+            yield place
 
     def introduced(self, id: str, text: str) -> str:
         """Put what introduces an item before its text, for a result that has no room for the list."""
@@ -113,14 +148,8 @@ class Lists:
                 self.introduce_all(values.values())
 
     def _positions(self, id: str) -> list[tuple[ListId, int]]:
-        """Return the positions of a memory, or of those that it has replaced."""
-        if not has_lists(self._view):
-            return []
-        _, slots = with_replacements(self._view, slots_of(self._call, [id]), Direction.OUT)
-        for _, entries in read(self._call, slots, "lists"):
-            if positions := positions_in(entries):
-                return [(list_id, position) for list_id, position in positions if position >= 0]
-        return []
+        """Return the positions of a memory, or of the one that it has replaced."""
+        return self._index.positions.get(id, [])
 
     def _excerpt(self, id: ListId, match: Found) -> Excerpt | None:
         members: list[_Member] = []
@@ -143,20 +172,34 @@ class Lists:
         return Excerpt(heading, items, len(listed), [match], id, introduction, _context(members)) if items else None
 
     @cached_property
-    def _nodes(self) -> dict[ListId, list[tuple[int, int]]]:
-        """The position and the node of the members of each list."""
-        nodes = defaultdict[ListId, list[tuple[int, int]]](list)
-        rows: list[Any] = self._call.rows(_MEMBERS)
-        for node, entries in rows:
+    def _index(self) -> _Index:
+        index = _Index({}, defaultdict(list), Counter())
+        rows: list[Any] = self._call.rows(_MEMBERS) if has_lists(self._view) else []
+        for node, name, entries, is_certain, content, heading in rows:
+            index.positions[name] = []
             for id, position in positions_in(entries):
-                nodes[id].append((position, node))
-        return nodes
+                index.nodes[id].append((position, node))
+                if position >= 0:
+                    index.positions[name].append((id, position))
+                if position >= id.first_item and is_certain and node not in self._stale:
+                    index.item_bytes[id] += len(f"{own_text(str(content), heading)}{name}".encode())
+        if rows:
+            self._add_replacements(index, {node: name for node, name, *_ in rows})
+        return index
+
+    def _add_replacements(self, index: _Index, names: dict[int, str]) -> None:
+        """Give each memory that has replaced a member its positions. ``names`` has the members' ids by node."""
+        originals = self._view.slots_of_ids(Element.NODE, np.array(list(names), np.int64))
+        places, slots = with_replacements(self._view, originals)
+        replaced = list(names.values())
+        for place, (_, id) in zip(places.tolist(), read(self._call, slots, "id"), strict=True):
+            index.positions.setdefault(id, index.positions[replaced[place]])
 
     def _read(self, id: ListId) -> list[_Member]:
         """Return the members of a list that are not withheld, in order. A replacement follows what it replaces."""
         if id in self._members:
             return self._members[id]
-        call, view, placed = self._call, self._view, sorted(self._nodes[id])
+        call, view, placed = self._call, self._view, sorted(self._index.nodes[id])
         originals = view.slots_of_ids(Element.NODE, np.array([node for _, node in placed], np.int64))
         places, slots = with_replacements(view, originals)
         is_admitted = are_admitted(view, slots)

@@ -64,7 +64,7 @@ class RuleFile:
                 context=keys(listed.context),
                 introduction=keys(listed.introduction),
                 items=together,
-                is_whole=listed.is_whole,
+                is_whole=listed.is_whole or are_unrelated,
             )
 
     def _lists(self, file: File, text: str, including: tuple[str, ...]) -> list[RuleList]:

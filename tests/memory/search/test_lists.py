@@ -120,6 +120,18 @@ def test_a_list_longer_than_the_budget_is_left_out_with_a_message(db, bring):
     assert_once_in_order(tool(db, "recall_memories", id=id_of(db, f"{BAN}.")), BAN, ITEMS[0], "of 61 items")
 
 
+def test_a_long_nested_list_is_not_cut(db, bring):
+    nested = "".join(f"  - table{number} of the staging database is empty\n" for number in range(60))
+    bring(f"- Drop it only if\n{nested}")
+    assert "table59" in db.memory.briefing().text and "table59" in remind(db, QUESTION)
+    assert LIST_LEFT_OUT in db.memory.context(QUESTION, words=100).text
+
+
+def test_a_list_that_cannot_fit_keeps_no_later_line_out(db, bring):
+    bring(f"## Data\n{BAN}.\n{bullets(f'Touch table{number}' for number in range(400))}## Style\nBe brief.")
+    assert db.memory.briefing().ids == [id_of(db, "Be brief.")]
+
+
 TAKING_BACK = {
     "removed": lambda db, text: db.memory.forget(id_of(db, text)),
     "hidden": lambda db, text: tool(db, "forget_memory", ids=[id_of(db, text)]),

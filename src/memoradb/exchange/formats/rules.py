@@ -85,7 +85,7 @@ class RuleList(Struct):
     @property
     def is_whole(self) -> bool:
         """Whether it is given whole or not at all."""
-        return self.is_bound or self.characters <= PLAIN_LIST_MAX
+        return self.is_bound or len(self.items) == 1 or self.characters <= PLAIN_LIST_MAX
 
 
 def former_text(text: str) -> str:
