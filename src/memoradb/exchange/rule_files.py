@@ -98,7 +98,7 @@ class RuleFile:
                         listed.context = [*outer.context, *leading, *listed.context]
                     else:
                         listed.context, listed.introduction = outer.context, leading
-                    listed.heading = f"{outer.heading}\n{listed.heading}".strip("\n")
+                    listed.heading = f"{rule.path}\n{listed.heading}".strip("\n")
                     yield listed
 
     def _include(self, target: str, including: tuple[str, ...], place: str) -> list[RuleList]:

@@ -179,6 +179,14 @@ def test_links_to_files_and_decorators_stay_in_their_list(db, bring):
     assert_once_in_order(db.memory.briefing().text, "Never edit:", "plan.md", "this class", "@frozen", "Ask first")
 
 
+@pytest.mark.parametrize("layout", ["{}\n@style.md", "See @style.md.\n\n{}", "{}\n> Indent with tabs"])
+def test_a_neighbour_of_a_list_does_not_get_its_introduction(db, bring, tmp_path, layout):
+    put(tmp_path / "claude/style.md", "Indent with tabs")
+    bring("## Data\n" + layout.format(f"{BAN}:\n{bullets(ITEMS)}"))
+    (entry,) = (entry for entry in db.memory.briefing().text.split("\n- ") if "with tabs" in entry)
+    assert BAN not in entry
+
+
 def test_an_included_list_has_the_introduction_of_its_include_and_ends_with_it(db, bring, tmp_path):
     bans = put(tmp_path / "claude/parts/bans.md", bullets(ITEMS))
     assert not bring(f"## Data\n{BAN}:\n@parts/bans.md\n").skipped

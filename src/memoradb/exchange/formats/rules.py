@@ -26,8 +26,7 @@ _BOLD_LEVEL: Final = 7
 """The level of a bold line that serves as a heading."""
 _ITEM: Final = re.compile(r"( {0,3})(?:[-*+][ \t\xa0]+|(?=\d{1,3}[.)][ \t\xa0]))")
 _NUMBER: Final = re.compile(r"(\d{1,3})[.)]\s")
-_DISPLAYED: Final = re.compile(r"\s*(?:```|~~~|[|>]|[^\w\s*`\[(\"']{1,3}\s|\(?\w[.)]\s)")
-"""Starts code, a table, a quotation, or a list with bullets that Markdown does not know."""
+_DISPLAYED: Final = re.compile(r"\s*(?:[|>]|[^\w\s*`\[(\"']{1,3}\s|\(?\w[.)]\s)")
 _INCLUDE: Final = re.compile(r"^@\S+$", re.MULTILINE)
 _POINTER: Final = re.compile(r"^[-*] \[[^]\n]*\]\([\w./-]+\.md\).*", re.MULTILINE)
 _NO_RULE: Final = r"(?s:<!--.*?-->)|(?s:^## What's in Memory$.*)|\n(?=\n(?:\*\*(?:Why|How to apply)\b| +\S))"
@@ -40,6 +39,9 @@ class Shape(Enum):
 
     PARAGRAPH = auto()
     ITEM = auto()
+    """A list item, or a code block, which mostly illustrates one."""
+    DISPLAY = auto()
+    """A table, a quotation, or a list with bullets that Markdown does not know."""
     INCLUDE = auto()
     """A line that only names a file, as ``@PATH``. It is not stored."""
 
@@ -131,7 +133,9 @@ def split_rules(title: str, text: str) -> Iterator[Rule]:
 def _shape_of(text: str) -> Shape:
     if _INCLUDE.fullmatch(text):
         return Shape.INCLUDE
-    return Shape.ITEM if _DISPLAYED.match(text) else Shape.PARAGRAPH
+    if FENCE.match(text):
+        return Shape.ITEM
+    return Shape.DISPLAY if _DISPLAYED.match(text) else Shape.PARAGRAPH
 
 
 def _split_items(block: str) -> list[str]:
@@ -166,7 +170,8 @@ def _lists_in(section: list[Rule]) -> list[RuleList]:
     found: list[RuleList] = []
     paragraphs: list[Rule] = []
     for rule in section:
-        if rule.shape is Shape.PARAGRAPH:
+        follows_list = bool(found) and not paragraphs and found[-1].items[-1].shape is Shape.ITEM
+        if rule.shape is Shape.PARAGRAPH or (rule.shape is Shape.DISPLAY and follows_list):  # such as a tip
             paragraphs.append(rule)
             continue
         if found and _continues(found[-1], rule, paragraphs):
@@ -183,6 +188,8 @@ def _continues(listed: RuleList, rule: Rule, between: list[Rule]) -> bool:
     """Return whether a rule belongs to the list before it. Only numbered steps go on after a paragraph."""
     if (number := _NUMBER.match(rule.text)) and int(number[1]) > 1:
         return True
+    if rule.shape is Shape.INCLUDE and listed.items[-1].shape is not Shape.INCLUDE:
+        return False
     return not between and rule.lead in ("", listed.items[-1].lead)
 
 
