@@ -184,13 +184,14 @@ def stress(settings: Settings) -> Report:
 
 
 def _modes(wanted: Collection[str], i: int, query: Query) -> list[str]:
-    """Return the oracles for case ``i``: all cheap ones, the expensive ones in rotation, and ``spill`` if it sorts."""
+    """Return the oracles for case ``i``: all cheap ones, the expensive ones in rotation, and those that suit it."""
     turn = ("batch", "rules", "kernels", "index", "past", "with", "rename", "spill")
     modes = [m for m in wanted if m not in turn and m not in _RARE]
     if turn[i % len(turn)] in wanted:
         modes.append(turn[i % len(turn)])
-    if "spill" in wanted and "spill" not in modes and "ORDER BY" in query.text:
-        modes.append("spill")
+    for mode, clause in (("spill", "ORDER BY"), ("rename", "GROUP BY"), ("rename", "WITH DISTINCT")):
+        if mode in wanted and mode not in modes and clause in query.text:
+            modes.append(mode)
     if "reopen" in wanted and i % REOPEN_EVERY == 0:
         modes.append("reopen")
     if "tables" in wanted and (len(wanted) == 1 or i // QUERIES_PER_GRAPH % 5 == 4):  # one export serves a graph
