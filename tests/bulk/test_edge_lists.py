@@ -77,6 +77,7 @@ def test_shared_values_alone_make_no_edge_list(load, text):
         "source,target,id\nAda,Bo,1\nBo,Cy,2\n",
         "source,target\nAda,Bo\nAda,Cy\n",
         "start,end\n1,2\n2,3\n",
+        "land_code,land,border_code\nSE,Sweden,NO\nNO,Norway,FI\n",
         "winner,loser\nAda,Bo\nBo,Cy\n",
         "1,2,0.5\n2,3,0.5\n",
     ],
@@ -124,12 +125,20 @@ def test_relationships_without_a_type_are_named_after_their_file(db):
         ("web.txt", "1 2\n2 3\n"),
         ("web.txt", "# Pages, links and more\n# Nodes: 3\n# FromNodeId\tToNodeId\n1\t2\n2\t3"),
         ("web.txt", "% asym unweighted\n1\t2\n2\t3\n"),
+        ("web.txt", "# Directed, weighted\n1 2 5\n2 3 1.5E+03\n"),
+        ("web.edges", "1 2 {}\n2 3 {}\n"),
+        ("edges.csv", "1.0,2.0\n2.0,3.0\n"),
         ("web_edges.csv", "1,2,0.5\n2,3,1\n"),
     ],
 )
 def test_an_edge_list_without_a_header_keeps_its_first_row(db, reader, name, text):
     db.import_csv(saved(text, name))
     assert edges(db) == [(1, 2), (2, 3)]
+
+
+@pytest.mark.parametrize("text", ["node1,node2\nnode2,node3\n", "source,target\nsource,a\na,target\n"])
+def test_nodes_that_are_named_like_columns_neither_add_nor_lose_an_edge(db, text):
+    assert db.import_csv(saved(text, "edges.csv")).relationships == 2
 
 
 def test_the_one_shared_value_may_come_last(db, load):

@@ -7,6 +7,7 @@ column of each error.
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
@@ -73,7 +74,7 @@ class CsvGroup:
             return False
         if path not in links.undecided:
             return self.relationships
-        if (edges.is_typical and len(links.undecided) == 1) or names_edges(self.names[0]):
+        if (edges.is_typical and len(links.undecided) == 1) or names_edges(os.path.basename(path)):
             return True
         way = wording.option("relationships", f"{type_for(self.names[0])}={path}")
         note(f"{path}: the first row is read as the header; if the file is an edge list without one, add {way}")

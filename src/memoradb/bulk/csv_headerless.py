@@ -13,6 +13,9 @@ from .endpoint_names import named_pairs
 _DELIMITERS: Final = ",;\t| "
 _COLUMNS_MAX: Final = 4
 """Two endpoints, a weight and a time. A wider file of numbers is more likely a matrix."""
+_COMMENT: Final = re.compile(r"\s*(?:[#%]|```|$)")
+_WHOLE_NUMBER: Final = re.compile(r"-?\d+(?:\.0)?")
+_OF_A_GRAPH: Final = re.compile(r"(?i)\b(?:(?:un)?directed|edges|a?sym)\b")
 _ATTRIBUTE: Final = re.compile(r"[-+]?[\d.]+(?:[eE][-+]?\d+)?|\{\}")
 """A weight, a time, or the empty attributes of NetworkX."""
 
@@ -26,7 +29,7 @@ class Headerless:
     delimiter: str
     first_row: Sequence[str]
     is_typical: bool
-    """Whether it is two columns of shared numbers with white space between them, as hardly any other table is."""
+    """Whether the columns share ids, and a comment or the form (two numbers and white space) points to a graph."""
 
     @property
     def columns(self) -> list[str]:
@@ -42,7 +45,7 @@ def headerless_edges(lines: Sequence[str], delimiter: str | None) -> Headerless 
     """
     if lines[0].startswith("%%MatrixMarket"):  # its first row is the size of the matrix
         return None
-    comments = len(list(takewhile(lambda line: line.strip()[:1] in ("", "#", "%"), lines)))
+    comments = len(list(takewhile(_COMMENT.match, lines)))
     texts = [line.rstrip("\r") for line in lines[comments:] if line.strip()]
     mark = next((mark for mark in delimiter or _DELIMITERS if texts and mark in texts[0]), None)
     if mark is None:
@@ -56,10 +59,13 @@ def headerless_edges(lines: Sequence[str], delimiter: str | None) -> Headerless 
     if 2 * (len(rows) + 1) <= len(texts) or not rows:
         return None
     ids = {cell for row in rows for cell in row[:2]}
-    are_numbers = all(map(str.isdecimal, (*first[:2], *rows[0][:2])))
-    is_data = are_numbers or (not ids.isdisjoint(first[:2]) and not named_pairs(first))
+    are_numbers = all(map(_WHOLE_NUMBER.fullmatch, (*first[:2], *rows[0][:2])))
+    # A network may have a node called `source`, but `n1` that recurs is a node and no column name.
+    are_names = bool(named_pairs(first)) and not any(map(str.isdigit, first[0]))
+    is_data = are_numbers or (not ids.isdisjoint(first[:2]) and not are_names)
     share_ids = not {row[0] for row in (first, *rows)}.isdisjoint(row[1] for row in (first, *rows))
-    is_typical = mark.isspace() and len(first) == 2 and are_numbers and share_ids
+    is_described = any(map(_OF_A_GRAPH.search, lines[:comments]))
+    is_typical = share_ids and (is_described or (mark.isspace() and len(first) == 2 and are_numbers))
     return Headerless(comments, mark, first, is_typical) if is_data else None
 
 

@@ -64,7 +64,7 @@ def named_pairs(names: Sequence[str]) -> list[Pair]:
     columns = {_words(name): place for place, name in enumerate(names)}
     ranks: dict[Pair, tuple[bool, ...]] = {}
     for words in columns:
-        if not _ATTRIBUTES.isdisjoint(words):
+        if not _ATTRIBUTES.isdisjoint(words) or all(map(str.isdigit, words)):
             continue
         for at in range(len(words)):
             rest = {*words[:at], *words[at + 1 :]}

@@ -38,7 +38,7 @@ _FRACTION: Final = re.compile(r"-?\d+[.,]0*[1-9]\d*")
 
 
 def candidates(table: Table) -> list[Pair]:
-    """Return the pairs of columns that could be endpoints: those with such names, or else the first two."""
+    """Return the pairs of columns that could be endpoints: those with such names, or else the first and one like it."""
     stored = [place for place, field in enumerate(table.header.fields) if field.role is Role.PROPERTY]
     pairs: list[Pair] = []
     for pair in named_pairs(table.names):
@@ -48,7 +48,10 @@ def candidates(table: Table) -> list[Pair]:
             pairs.append(pair)
     if pairs or len(stored) < 2:
         return sorted(pairs, key=lambda pair: not pair.allows_numbers)
-    return [Pair((stored[0], stored[1]), is_named=False)]
+    first, *later = stored
+    ending = words_of(table.names[first])[-1:]
+    alike = (place for place in later if words_of(table.names[place])[-1:] == ending)
+    return [Pair((first, next(alike, later[0])), is_named=False)]
 
 
 def own_id(table: Table, pair: Pair, others: Sequence[Table] = ()) -> str | None:
@@ -104,7 +107,7 @@ def holds_measures(table: Table, pair: Pair) -> bool:
     patterns = [_TIME]
     if pair.may_be_range:
         patterns.append(_FRACTION)
-        rows = list(zip(*(table.preview[place] for place in pair.places), strict=False))
+        rows = list(zip(*(table.preview(place) for place in pair.places), strict=False))
         backwards = sum(isinstance(start, int) and isinstance(end, int) and start > end for start, end in rows)
         if backwards <= _TYPOS_MAX * len(rows):
             patterns.append(_TIME_AS_NUMBER)
@@ -117,14 +120,14 @@ def holds_numbers(table: Table, pair: Pair) -> bool:
 
 
 def _mostly(table: Table, places: Sequence[int], *patterns: re.Pattern[str]) -> bool:
-    texts = {str(key).strip() for place in places for key in table.preview[place] if _is_value(key)}
+    texts = {str(key).strip() for place in places for key in table.preview(place) if _is_value(key)}
     matching = {text for pattern in patterns for text in filter(pattern.fullmatch, texts)}
     return 2 * len(matching) > len(texts)
 
 
 def share_values(table: Table, pair: Pair) -> bool:
     """Return whether some value occurs in both columns. Only explicit names justify reading beyond the first rows."""
-    starts, ends = ({*table.preview[place]} for place in pair.places)
+    starts, ends = ({*table.preview(place)} for place in pair.places)
     if any(map(_is_value, starts & ends)):
         return True
     for start_keys, end_keys in table.key_pairs(pair.places) if pair.is_explicit else ():

@@ -89,7 +89,7 @@ class JsonTable:
         """The first records, as at most one part."""
         rest = iter(self.records())
         first = list(islice(rest, 1))
-        self._begun.append(chain(first, rest))
+        self._begun.append(chain(iter(first), rest))  # an iterator releases the part once it is read
         return [replace(part, texts=part.texts[:PREVIEW_ROWS], lines=part.lines[:PREVIEW_ROWS]) for part in first]
 
     def _checked(self) -> Iterator[Records]:

@@ -91,18 +91,20 @@ class Table:
         return found
 
     @cached_property
-    def preview(self) -> dict[int, list[Key | None]]:
-        """The values of each column in the first rows, as ids."""
-        places = [i for i, one in enumerate(self.header.fields) if one.role is Role.PROPERTY]
-        found: dict[int, list[Key | None]] = {place: [] for place in range(len(self.names))}
-        for place, column in self._first_part(places, is_preview=True).items():
-            values = column.take(np.arange(min(len(column), PREVIEW_ROWS))).values()
-            found[int(place)] = Keys.of_texts([None if value is None else _as_id(value) for value in values]).listed()
-        return found
+    def _first_rows(self) -> dict[str, Column]:
+        places = {i for i, one in enumerate(self.header.fields) if one.role is Role.PROPERTY}
+        return self._first_part(places, is_preview=True)
+
+    def preview(self, place: int) -> list[Key | None]:
+        """Return a column's values in the first rows, as ids. A list is no id."""
+        if (column := self._first_rows.get(str(place))) is None:
+            return []
+        values = column.take(np.arange(min(len(column), PREVIEW_ROWS))).values()
+        return Keys.of_texts([None if isinstance(value, list | None) else _as_id(value) for value in values]).listed()
 
     def seems_unique(self, place: int) -> bool:
         """Return whether a column tells nearly all of the first rows apart."""
-        keys = self.preview[place]
+        keys = self.preview(place)
         return len({*keys} - {None}) >= _NEARLY_ALL * len(keys) > 0
 
     def key_pairs(self, places: Sequence[int]) -> Iterator[tuple[Keys, Keys]]:

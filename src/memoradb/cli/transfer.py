@@ -364,7 +364,8 @@ def _format_of(paths: list[str], default: str | None = None) -> str:
         return "parquet"
     if len(found) != 1:
         shown = f"several formats: {', '.join(sorted(found))}" if found else "no format"
-        example = f", as in --format {min(found)}" if found else ""
+        likely = min(found, default=default)
+        example = f", as in --format {likely}" if likely else ""
         raise click.UsageError(f"The names of the files tell {shown}; --format says which it is{example}.")
     return found.pop()
 
