@@ -1,21 +1,6 @@
 """The part of ``serde`` that encodes single values. It does not load NumPy, so that clients start quickly.
 
-A value is a tag byte and its content. A *varint* has seven bits per byte, least significant first, with the high bit
-set if more bytes follow. An *int* is a zigzag-encoded varint, and a *text* a varint length followed by UTF-8. Floats
-are little-endian. Clients of the wire protocol meet these tags:
-
-    5       string with lone surrogates     text
-    16      date                            int days since 1970-01-01
-    17      local time                      varint nanoseconds of the day
-    18      zoned time                      as 17, then int offset in seconds
-    19      local datetime                  int days, varint nanoseconds of the day
-    20      zoned datetime                  as 19 in local time, then int offset in seconds, text zone name or empty
-    21      duration                        int months, int days, int seconds, int nanoseconds
-    22      point                           varint SRID, two or three 8-byte floats
-    23      vector                          varint count, 4-byte floats
-    24, 25  list of floats                  varint count, 4-byte or 8-byte floats
-
-Tags 23 to 25 hold 1 to 4,096 finite numbers.
+A value is a tag byte and its content. ``docs/operations/wire-protocol.md`` specifies the tags that clients meet.
 """
 
 # Narrowing a Value to list or dict leaves its element type unknown, which strict mode would report at every use.

@@ -1,10 +1,4 @@
-"""Frames of the wire protocol.
-
-    length  4   bytes of payload, unsigned and big-endian; at most FRAME_BYTES_MAX
-    crc32c  4   CRC-32C (Castagnoli) of the type byte followed by the payload, big-endian
-    version 1   of the protocol, which is 1
-    type    1   what the payload is
-    payload     MessagePack
+"""Frames of the wire protocol, as ``docs/operations/wire-protocol.md`` specifies them.
 
 Sans-IO: bytes in, frames out.
 """

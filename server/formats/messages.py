@@ -1,17 +1,7 @@
 """Messages of the wire protocol, and the MessagePack encoding of values.
 
 Types that MessagePack lacks are extensions. HTTP uses the same encoding when a client requests MessagePack.
-
-    1   node            MessagePack list: id, labels, properties, element id
-    2   relationship    MessagePack list: id, type, start id, end id, properties, element id
-    3   path            MessagePack list: list of nodes, list of relationships
-    4   other values    a tag byte and its content; ``core.serde_values`` lists the tags
-    5   map             MessagePack list of pairs, if a key is not valid Unicode
-
-Only a peer that has set ``packed_lists`` gets lists of floats as extension 4.
-
-``Rows`` has a pair of form and data for each column. The forms "i" and "f" are bytes: 8-byte signed integers or floats,
-little-endian, without nulls. The form "v" is a list of values. A column's form can change between messages.
+``docs/operations/wire-protocol.md`` specifies the messages, the extensions and the forms of columns.
 """
 
 from __future__ import annotations
