@@ -17,7 +17,7 @@ import pytest
 
 import memoradb
 from tests.docs.doc_blocks import read_page
-from tests.docs.doc_rendering import agrees
+from tests.docs.doc_rendering import agrees, result_text
 from tests.end_to_end.checkout import clean_environment, copy_checkout
 from tests.end_to_end.processes import READY, Ports, Process, running
 
@@ -54,7 +54,7 @@ def paste_examples(checkout: Path, ports: Ports) -> None:
         text = block.text.replace("8080", str(ports.http)).replace("7688", str(ports.wire))
         if block.language == "memql":
             with memoradb.connect(ports.wire_url) as client:
-                assert client.execute(text).rows
+                assert block.result is not None and agrees(block.result.text, result_text(client.execute(text)), False)
             continue
         if block.language == "python":
             text = f"python -qi <<'END'\n{text}\n\nEND"
