@@ -1,7 +1,8 @@
 """Locates the third-party test data that this repository does not include.
 
-Each data set has an environment variable and a default folder beside the checkout. If the default folder is missing,
-its tests are skipped with download instructions. If the variable is set they always run, so a wrong path fails.
+Each data set has an environment variable and a default folder beside the checkout. The openCypher TCK and the Raft
+traces are first looked for where ``make data`` clones them. If a data set is missing, its tests are skipped with
+download instructions. They fail instead if its variable is set, or if ``CI`` is set and ``make data`` provides it.
 """
 
 from __future__ import annotations
@@ -12,6 +13,8 @@ from pathlib import Path
 
 import pytest
 
+from bench import datasets
+
 
 @dataclass(frozen=True)
 class ExternalData:
@@ -19,14 +22,22 @@ class ExternalData:
     default: str
     """Path relative to the parent folder of the checkout."""
     source: str
+    cloned: Path | None = None
+    """Where ``make data`` puts it."""
 
     @property
     def path(self) -> Path:
-        return Path(os.environ.get(self.variable) or Path(__file__).parents[2] / self.default).resolve()
+        if chosen := os.environ.get(self.variable):
+            return Path(chosen).resolve()
+        beside = (Path(__file__).parents[2] / self.default).resolve()
+        if self.cloned and (self.cloned.exists() or not beside.exists()):
+            return self.cloned
+        return beside
 
     @property
     def is_missing(self) -> bool:
-        return not os.environ.get(self.variable) and not self.path.exists()
+        is_expected = os.environ.get(self.variable) or (self.cloned and os.environ.get("CI"))
+        return not is_expected and not self.path.exists()
 
     @property
     def instructions(self) -> str:
@@ -39,10 +50,13 @@ class ExternalData:
 
 
 OPENCYPHER_KIT = ExternalData(
-    "OPENCYPHER_KIT", "shared/tck", "the folder tck of https://github.com/opencypher/openCypher, commit 677cbaf"
+    "OPENCYPHER_KIT", "shared/tck", "a copy of the TCK, or run `make data ONLY=tck`", datasets.FOLDER / "tck" / "tck"
 )
 RAFT_TRACES = ExternalData(
-    "RAFT_TRACES", "shared/raft-traces", "a checkout of https://github.com/etcd-io/raft, commit cdfbeed"
+    "RAFT_TRACES",
+    "shared/raft-traces",
+    "a checkout of etcd-io/raft, or run `make data ONLY=raft`",
+    datasets.FOLDER / "raft",
 )
 AGENT_MEMORY_KIT = ExternalData(
     "AGENT_MEMORY_KIT",

@@ -16,12 +16,15 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from bench.datasets import SOURCES
 from memoradb.exchange.records import json_object
 
 COMMITS = {
-    "first team": "394f81fab87f71aa8938d91ff7a067c524ff344b",
+    "first team": SOURCES["entire"].commit,
     "second team": "63679d4764ce74bb41f8e5794f6183d43ea9ee88",
 }
+TRANSCRIPT_BYTES_LIMIT = 4 * 2**20
+"""The published results lack transcripts of this size or more, so a complete clone must leave them out too."""
 
 
 class Session(NamedTuple):
@@ -60,7 +63,8 @@ def _sessions(clone: str, commit: str) -> list[Session]:
     blobs = set[tuple[int, str]]()
     for line in _git(clone, "ls-tree", "-rl", commit).decode().splitlines():
         _, _, blob, size, path = line.split(maxsplit=4)
-        if path.endswith("/full.jsonl") and size.isdigit():  # a partial clone lacks some files
+        is_present = size.isdigit()  # a partial clone lacks some files
+        if path.endswith("/full.jsonl") and is_present and int(size) < TRANSCRIPT_BYTES_LIMIT:
             blobs.add((int(size), blob))
     found, ids = dict[str, Session](), set[str]()
     for _, blob in sorted(blobs, reverse=True):

@@ -20,10 +20,8 @@ from hashlib import sha256
 from itertools import chain
 from typing import Any
 
+from bench.datasets import SOURCES
 from bench.parts import read_from_clone
-
-HIPPORAG_COMMIT = "b144c46df14cabe5f5822d8caded4bec5f709461"
-"""Later commits lack the samples."""
 
 
 @dataclass
@@ -131,7 +129,7 @@ def _leaves(ids: Any) -> Iterator[Any]:
 
 def hotpotqa(clone: str) -> list[Conversation]:
     """A hundred questions that need two paragraphs (Yang et al. 2018), with the paragraphs of all of them."""
-    asked = json.loads(read_from_clone(clone, "data/hotpotqa_train.json", HIPPORAG_COMMIT))
+    asked = json.loads(read_from_clone(clone, "data/hotpotqa_train.json", SOURCES["hipporag"].commit))
     texts = {title: "".join(sentences) for question in asked for title, sentences in question["context"]}
     found = Conversation([_note(title, text) for title, text in texts.items()])
     for question in asked:
@@ -141,7 +139,7 @@ def hotpotqa(clone: str) -> list[Conversation]:
 
 def musique(clone: str) -> list[Conversation]:
     """A hundred questions that need two to four paragraphs (Trivedi et al. 2022), likewise."""
-    asked = json.loads(read_from_clone(clone, "data/musique_train.json", HIPPORAG_COMMIT))
+    asked = json.loads(read_from_clone(clone, "data/musique_train.json", SOURCES["hipporag"].commit))
     texts = dict.fromkeys((one["title"], one["paragraph_text"]) for question in asked for one in question["paragraphs"])
     found = Conversation([_note(title, text) for title, text in texts])
     for question in asked:

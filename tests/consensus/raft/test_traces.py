@@ -1,6 +1,6 @@
 """Replay etcd's Raft test traces against our core, comparing every message, vote and commit in order.
 
-The files are read from the folder in ``RAFT_TRACES``, or from beside this checkout. Each is compared twice: without log
+``make data ONLY=raft`` clones the files, and ``tests/external.py`` locates them. Each is compared twice: without log
 lines, to check the protocol, and with them, byte for byte.
 """
 
