@@ -35,7 +35,7 @@ BENCHMARKS := $(patsubst bench/%/run.py,bench-%,$(wildcard bench/*/run.py))
 .PHONY: $(BENCHMARKS) run demo-cluster demo-gossip demo-memory docs test test-all test-changed lint types unit soak \
 	check-release mutants test-graphiti test-clients test-langgraph test-conformance test-assistants test-objects \
 	test-spark test-windows bundle check-wheels test-cognee test-memory-kit test-embed test-model pictures sweep \
-	sweep-storage sweep-sharing windows-sample clean help
+	sweep-storage sweep-sharing windows-sample data test-tck figures clean help
 
 # These tests get an environment of their own, with the packages listed here. RUN is its Python.
 packages.test-cognee := -e '.[cognee,test]' pytest-asyncio
@@ -68,6 +68,13 @@ demo-memory: $(VENV)/.base ## Show what an assistant is told over three sessions
 
 docs: $(VENV)/.docs ## Build the manual into build/site
 	@$(BIN)/python docs/build_site.py
+
+data: ## Clone the openCypher TCK, the Raft traces and the benchmark data into .cache/data; ONLY names some: tck,raft
+	@$(PYTHON) -m bench.datasets --only '$(ONLY)'
+
+test-tck: $(VENV)/.test ## Clone the openCypher TCK, and run all its scenarios
+	@$(MAKE) --no-print-directory data ONLY=tck
+	$(TEST_PYTHON) -m pytest -v -m walk tests/kit/test_kit.py
 
 # Tests wait for disks, servers and browsers, so one more worker keeps the processors busy.
 test unit test-changed: WORKERS := 3
@@ -224,7 +231,7 @@ options.copies = --only '$(ONLY)' --scale $(SCALE)
 options.engine = --only '$(ONLY)' --rounds $(ROUNDS)
 options.fleet = $(if $(LOCOMO),--locomo '$(LOCOMO)')
 options.forms = --only '$(ONLY)' --scale $(SCALE) --rounds $(ROUNDS)
-options.manual = --mirror '$(MIRROR)' --eval '$(EVAL)' --stores '$(STORES)' --only '$(ONLY)'
+options.manual = --stores '$(STORES)' --only '$(ONLY)'
 options.memory = --locomo '$(LOCOMO)' --beam '$(BEAM)' --hops '$(HOPS)' --kit '$(KIT)'
 options.public = --ldbc '$(LDBC)' --lsqb '$(LSQB)' --only '$(ONLY)' --scale $(SCALE) --rounds $(ROUNDS)
 options.retrieval = --only '$(ONLY)' --memories $(MEMORIES) --stores '$(STORES)'
@@ -242,8 +249,11 @@ $(BENCHMARKS): bench-%: $(VENV)/.all ## Run a benchmark; `python -m bench` lists
 	$(if $(filter $*,$(ONE_BLAS_THREAD)),OPENBLAS_NUM_THREADS=1 )$(BIN)/python -m bench $* $(options.$*)
 	$(after.$*)
 
-bench-manual: ## Measure and write the figures of docs/performance.md; needs MIRROR and EVAL
+bench-manual: ## Measure and write the tables of docs/performance.md; ONLY names some
 bench-against: ## Compare the speed of this checkout with that of COMMIT
+
+figures: ## Write the saved benchmark results into README.md and docs/performance.md, without measuring
+	@$(PYTHON) -m bench manual pages
 
 pictures: $(VENV)/.all ## Redraw the window's views in docs/images; needs Chromium
 	$(BIN)/python -m tests.window.pictures

@@ -62,7 +62,7 @@ def alternate(works: dict[str, Callable[[], float]], rounds: int = ROUNDS) -> di
     return {name: statistics.median(values) for name, values in found.items()}
 
 
-def _rounded(figure: float) -> float | None:
+def rounded(figure: float) -> float | None:
     """Round to three significant digits. More would be noise, and the docs quote these values."""
     return float(f"{figure:.3g}") if math.isfinite(figure) else None  # JSON has no NaN
 
@@ -89,5 +89,5 @@ def publish(
         )
     if not write:
         return
-    written = [asdict(row) | {n: _rounded(getattr(row, n)) for n in ("measured", "reference", "ratio")} for row in rows]
+    written = [asdict(row) | {n: rounded(getattr(row, n)) for n in ("measured", "reference", "ratio")} for row in rows]
     save(RESULTS / f"{name}.json", written, {"title": title, **(extra or {})}, partial=partial)

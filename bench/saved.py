@@ -30,7 +30,8 @@ def commit() -> str:
 
     try:
         head = git("rev-parse", "--short=8", "HEAD")
-        changed = git("diff", "--name-only", "HEAD", "--", ".", ":!bench/results", ":!docs/performance.md")
+        generated = (":!bench/results", ":!docs/performance.md", ":!README.md")
+        changed = git("diff", "--name-only", "HEAD", "--", ".", *generated)
     except (OSError, subprocess.CalledProcessError):  # a source archive
         return "unknown"
     return f"{head}-dirty" if changed else head
@@ -69,11 +70,7 @@ def save(path: Path, rows: list[Record], details: Record | None = None, *, parti
     earlier = load(path) if partial else {"rows": []}
     if earlier["rows"] and not is_intact(earlier):  # a new digest would hide the edit
         raise SystemExit(f"{path} was edited by hand. Restore it with git, or run the whole benchmark.")
-    write(path, earlier | (details or {}) | {"rows": _merged(earlier["rows"], measured)})
-
-
-def write(path: Path, body: Record) -> None:
-    """Write a whole file, with its digest."""
+    body = earlier | (details or {}) | {"rows": _merged(earlier["rows"], measured)}
     path.parent.mkdir(exist_ok=True)
     path.write_text(json.dumps(sealed(body), indent=1) + "\n", "utf-8")
 

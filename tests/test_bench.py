@@ -32,7 +32,7 @@ def test_a_program_loads_and_describes_itself(name):
 @pytest.mark.parametrize("path", sorted(saved.RESULTS.glob("*.json")), ids=lambda path: path.stem)
 def test_results_are_as_their_command_wrote_them(path):
     body = saved.load(path)
-    rows = body.get("rows", [body])  # the manual's tables come from one run
+    rows = body["rows"]
     assert [row for row in rows if not saved.is_intact(row)] == []
     assert saved.is_intact(body)
     assert all(row["taken"] and row["commit"] and row["machine"] for row in rows)

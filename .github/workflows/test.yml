@@ -32,6 +32,7 @@ jobs:
           sudo apt-get install -qq promtool
           "$CONDA/bin/conda" create -q -y -p "$RUNNER_TEMP/tools" --override-channels -c conda-forge docker-compose seaweedfs=4.18
           echo "$RUNNER_TEMP/tools/bin" >> "$GITHUB_PATH"
+      - run: make data ONLY=tck,raft
       - run: make lint types unit
 
   systems:

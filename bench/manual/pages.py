@@ -1,0 +1,111 @@
+"""Writes the saved results into the tables of README.md and docs/performance.md, without measuring.
+
+    make figures
+
+A page has each table between the comments ``NAME: begin`` and ``NAME: end``.
+"""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+from typing import Any, Final
+
+from bench.parts import ROOT
+from bench.saved import RESULTS, Record, load
+
+README: Final = ROOT / "README.md"
+PERFORMANCE: Final = ROOT / "docs" / "performance.md"
+SAVED: Final = RESULTS / "manual.json"
+
+LABELS: Final = {
+    "memoradb memory recall, beside a holder": "`memory recall`, database open in another process",
+    "memoradb memory recall, alone": "`memory recall`, database closed",
+    "first hook, sessions, without a model, median": "first hook call, no model, median",
+    "first hook, sessions, without a model, gave the reminder": "first hook call, no model, answered in time",
+    "first hook, sessions, English model, median": "first hook call, English model, median",
+    "first hook, sessions, English model, gave the reminder": "first hook call, English model, answered in time",
+    "hook, p50, 10,000 memories": "later hook calls, 10,000 memories, median",
+    "hook, p99, 10,000 memories": "later hook calls, 10,000 memories, 99th percentile",
+    "a new process, until its first reminder": "open the database and find the memories for a first prompt",
+    "a later reminder": "find the memories for a later prompt",
+    "the holder's share of capturing a turn": "save a prompt and its reply, not counting the hook's own process",
+    "the window's counters": "count the memories that the web UI offers for review",
+    "purge of one of 20,000 memories, without the vector graph": "purge one of 20,000 memories, without the HNSW index",
+}
+"""The page's wording for rows that are saved under the name that another benchmark gives them."""
+
+Table = list[list[Any]]
+"""A row of headings, followed by the rows of results."""
+
+
+def _cell(value: Any) -> str:
+    return LABELS.get(value, value) if isinstance(value, str) else f"{value:,g}"
+
+
+def markdown(table: Table) -> str:
+    head, *rows = table
+    return "\n".join(f"| {' | '.join(map(_cell, row))} |" for row in (head, ["---"] * len(head), *rows))
+
+
+def _with_caption(result: Record) -> str:
+    """Return a table with its command, and when and where it was measured."""
+    caption = "Measured by `make bench-manual ONLY={name}` on {taken}, on {machine}.".format(**result)
+    if versions := ", ".join(f"{package} {version}" for package, version in result["versions"].items()):
+        caption += f"\nCompared with {versions}."
+    return f"{markdown(result['table'])}\n\n{caption}"
+
+
+def _summary(tables: dict[str, Table]) -> Table:
+    """Build README's table. Each figure is looked up by the names of its table, row and column."""
+
+    def cell(table: str, row: str, column: str) -> str:
+        head, *rows = tables[table]
+        return _cell({cells[0]: cells for cells in rows}[row][head.index(column)])
+
+    def found(system: str) -> str:
+        return cell("memories", system, "Answering messages in the top ten, %") + "%"
+
+    def query(row: str) -> list[str]:
+        ours, peer, theirs = (cell("queries", row, column) for column in ("MemoraDB, ms", "Peer", "Best peer, ms"))
+        return [f"{ours} ms", f"{peer}: {theirs} ms"]
+
+    def insert(column: str) -> str:
+        return cell("others", "insert of one node, durable", column) + " µs"
+
+    return [
+        ["Benchmark", "MemoraDB", "Compared with"],
+        [
+            "Search long chats (LoCoMo): share of the messages that answer a question found in the top ten results",
+            f"{found('MemoraDB')} ({found('MemoraDB, no model')} without an embedding model)",
+            f"Mem0, vector search only: {found('Mem0')}",
+        ],
+        ["Count all two-hop paths among 100,000 people (embedded, read-only)", *query("count all two-hop paths")],
+        ["Read one node by its key (embedded, read-only)", *query("one node by its key")],
+        ["Insert one node and sync it to disk (embedded)", insert("MemoraDB"), f"SQLite: {insert('Reference')}"],
+    ]
+
+
+def blocks() -> dict[Path, dict[str, str]]:
+    """Return the generated parts of each page, by name."""
+    results = load(SAVED)["rows"]
+    return {
+        PERFORMANCE: {result["name"]: _with_caption(result) for result in results},
+        README: {"figures": markdown(_summary({result["name"]: result["table"] for result in results}))},
+    }
+
+
+def filled(page: Path, parts: dict[str, str]) -> str:
+    """Return the text of a page with each part between its comments."""
+    text = page.read_text("utf-8")
+    for name, part in parts.items():
+        begin, end = f"<!-- {name}: begin -->", f"<!-- {name}: end -->"
+        text, count = re.subn(f"(?s){begin}.*?{end}", f"{begin}\n\n{part}\n\n{end}", text)
+        if not count:
+            raise SystemExit(f"{page} has no place for a table. Add the lines {begin} and {end}.")
+    return text
+
+
+def main() -> None:
+    for page, parts in blocks().items():
+        page.write_text(filled(page, parts), "utf-8")
