@@ -53,7 +53,7 @@ def npm(*arguments: str) -> None:
         command = [str(programs / "node"), str(home / "lib/node_modules/npm/bin/npm-cli.js")]
         path = f"{programs}{os.pathsep}{path}"
     else:
-        sys.exit(f"Building the window needs Node: pip install '{NODE_PACKAGE}'")
+        sys.exit(f"Building the web UI needs Node: pip install '{NODE_PACKAGE}'")
     if subprocess.run([*command, *arguments], cwd=UI, env=os.environ | {"PATH": path}).returncode:
         sys.exit(f"`npm {' '.join(arguments)}` failed in {UI}.")
 
@@ -77,10 +77,10 @@ def write_notices() -> None:
         version = json.loads((folder / "package.json").read_text("utf-8"))["version"]
         text = (folder / licence).read_text("utf-8").partition("# Licenses of bundled dependencies")[0]
         packages.append({"name": name, "version": version, "text": text.strip()})
-    sections = ["MemoraDB's window, the files in this folder, contains code from the following packages."]
+    sections = ["MemoraDB's web UI, the files in this folder, contains code from the following packages."]
     for package in packages:
         if not package.get("text"):
-            sys.exit(f"The window bundles {package['name']}, which has no licence file.")
+            sys.exit(f"The web UI bundles {package['name']}, which has no licence file.")
         sections.append(f"===== {package['name']} {package['version']} =====\n\n{package['text']}")
     NOTICES.write_text("\n\n".join(sections) + "\n", "utf-8")
 

@@ -77,7 +77,7 @@ def test_five_places_hold_every_released_address(db, window) -> None:
         ("briefing?space=work", "Activity", "Briefing"),
         ("facts", "Memories", "Facts"),
         ("concepts/Ada", "Memories", "Topics"),
-        ("insight?by=day", "Activity", "Figures"),
+        ("insight?by=day", "Activity", "Statistics"),
         ("timeline", "Memories", "Timeline"),
     ):
         page.evaluate("address => location.hash = `#/${address}`", address)

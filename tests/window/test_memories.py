@@ -126,8 +126,8 @@ def test_projects_are_filtered_renamed_and_moved_between(db, window, axe):
     page.get_by_role("link", name="Clear").click()
     page.get_by_role("link", name="Test the ledger with make").click()
     more(page, "Move")
-    page.get_by_role("button", name="Holds everywhere").click()
-    expect(page.get_by_text("Moved. It holds everywhere.")).to_be_visible()
+    page.get_by_role("button", name="Applies to all projects").click()
+    expect(page.get_by_text("Moved. It applies to all projects.")).to_be_visible()
     assert [(one.name, one.memories) for one in db.memory.projects()] == [("example.org/ada/shop", 1)]
 
 

@@ -56,7 +56,7 @@ def test_a_wrong_decision_is_traced_to_its_source_and_becomes_stale(db, context,
         page.get_by_role("link", name="Stale 1").click()
         expect(page.get_by_role("article")).to_contain_text("Corrected since")
         axe(page)
-        page.get_by_role("button", name="It still holds").click()
+        page.get_by_role("button", name="It is still valid").click()
         expect(page.get_by_role("heading", name="No decision is stale")).to_be_visible()
         page.get_by_role("button", name="Undo Z").click()
         page.get_by_role("link", name="See why").click()

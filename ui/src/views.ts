@@ -50,7 +50,7 @@ export const places: Place[] = [
     { name: 'activity', label: 'Sessions', key: 'a', load: () => import('./views/activity/Sessions.svelte'), keepsSpace: true },
     { name: 'log', label: 'Log', key: 'l', load: () => import('./views/activity/Log.svelte') },
     { name: 'briefing', label: 'Briefing', key: 'b', load: () => import('./views/briefing/Briefing.svelte'), keepsSpace: true },
-    { name: 'insight', label: 'Figures', key: 'i', load: () => import('./views/lifecycle/Insight.svelte') },
+    { name: 'insight', label: 'Statistics', key: 'i', load: () => import('./views/lifecycle/Insight.svelte') },
   ] },
   { label: 'Console', icon: 'console', views: [
     { name: 'console', label: 'Console', key: 'c', load: () => import('./views/console/Console.svelte') },

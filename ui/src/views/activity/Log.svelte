@@ -73,7 +73,7 @@
     </div>
   </div>
   {#if isSpanOpen}<Span client={filters.client} />{/if}
-  {#if recording === false}<p class="note">New questions are not being recorded.</p>{/if}
+  {#if recording === false}<p class="note">The query log is turned off.</p>{/if}
   {#if trail.error}<p class="error" role="alert">{trail.error.message}</p>{/if}
 </header>
 
@@ -96,7 +96,7 @@
     <Pages {next} />
     <span class="space"></span>
     <button class="quiet" onclick={() => record(!recording)}>
-      {recording ? 'Stop' : 'Resume'} recording questions
+      Turn {recording ? 'off' : 'on'} the query log
     </button>
     <Query text={memql} />
   </footer>

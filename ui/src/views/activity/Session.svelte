@@ -46,7 +46,8 @@
   {#each questions.slice(0, limit).reverse() as question (question.number)}
     <Occasion {question} />
   {:else}
-    {#if read.value}<p class="none">This session is no longer in the record.</p>{:else if !read.error}<Loading />{/if}
+    {#if read.value}<p class="none">This session is no longer in the query log.</p>{:else if !read.error}<Loading
+      />{/if}
   {/each}
   {#if questions.some(({ operation }) => operation === 'briefing' || operation === 'remind')}
     <p class="end"><small>Prompts for which nothing was given are not recorded.</small></p>

@@ -41,7 +41,7 @@
   <h1 class="hidden">What assistants were given</h1>
   <div class={['split', { open: route.id }]}>
     <section aria-label="Sessions">
-      {#if !listed.value?.recording}<p class="note">New questions are not being recorded.</p>{/if}
+      {#if !listed.value?.recording}<p class="note">The query log is turned off.</p>{/if}
       {#if health.captured}<p class="note">Last captured {day(health.captured)}, {clock(health.captured)}.</p>{/if}
       {#if health.late}<p class="note">Late answers to the hook in the last week: {health.late}.</p>{/if}
       <ol>
@@ -74,7 +74,7 @@
       <p>Each session will appear here, with the memories that it was given and why.</p>
       <button class="button" onclick={() => (store.dialog = 'connect')}>Connect an assistant</button>
     {:else}
-      <p>Questions are not being recorded. You can resume that in the <a href={address('log')}>log</a>.</p>
+      <p>The query log is turned off. You can turn it on in the <a href={address('log')}>log</a>.</p>
     {/if}
   </div>
 {:else}<Loading />

@@ -13,7 +13,7 @@
   function onsubmit(event: SubmitEvent) {
     event.preventDefault();
     refusal = undefined;
-    const inputs = { since: instant(since), until: instant(until), client, reason: 'Decided in the window' };
+    const inputs = { since: instant(since), until: instant(until), client, reason: 'Decided in the web UI' };
     change('undoSpan', inputs, 'Undid the changes of that span.', (failure) => (refusal = failure.problem));
   }
 </script>

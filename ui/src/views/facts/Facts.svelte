@@ -10,7 +10,7 @@
   import Row from './Row.svelte';
 
   const ROWS = 30;
-  const WHICH = { 'What holds': undefined, 'What ended': 'ended', Everything: 'all' };
+  const WHICH = { 'Current facts': undefined, 'Past facts': 'ended', Everything: 'all' };
   const FIELDS = [
     ['subject', 'About', 'search', 'Anyone'],
     ['at', 'True on', 'date'],

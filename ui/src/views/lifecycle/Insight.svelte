@@ -49,7 +49,7 @@
     {#if total?.learned}
       {count(total.learned, 'memory was', 'memories were')} learned.
       {#if total.used}Assistants were given {figure(total.used)} of them.
-      {:else}No assistant is on record as having been given one yet.{/if}
+      {:else}The query log shows none sent to an assistant yet.{/if}
     {/if}
   </p>
   <div class="filters" hidden={!total?.learned}>
@@ -95,7 +95,7 @@
     {#if total?.used}
       <p class="none">
         The blue part of a bar is what an assistant was given.
-        {#if recorded_since}The record of that begins on {date(recorded_since)}.{/if}
+        {#if recorded_since}The query log begins on {date(recorded_since)}.{/if}
       </p>{/if}
     {#if groups.length > limit}<button onclick={() => (limit *= 4)}>More rows</button>{/if}
     <Query text={`CALL memory.statistics('${by}', {zone: '${zone}'}) YIELD groups`} />

@@ -10,7 +10,7 @@
   let day = $state('');
 
   const apply = (operation: Operation, inputs: object, summary: string) =>
-    change(operation, { ids: [id], reason: 'Decided in the window', ...inputs }, summary);
+    change(operation, { ids: [id], reason: 'Decided in the web UI', ...inputs }, summary);
   async function expire(event: SubmitEvent) {
     event.preventDefault();
     if (await apply('expire', { at: instant(`${day}T00:00`) }, 'Expiry set.')) day = '';

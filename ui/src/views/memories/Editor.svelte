@@ -26,7 +26,7 @@
       object,
       expected,
       locked: locked || null,
-      reason: reason || 'Corrected in the window',
+      reason: reason || 'Corrected in the web UI',
     };
     const { memory } = found;
     const summary = async () => `Corrected.${await affected(memory)}`;

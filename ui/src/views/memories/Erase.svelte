@@ -35,7 +35,7 @@
     const { selected, done } = erasing;
     step = 'erasing';
     dialog.focus(); // the focused button is about to go, and keys would reach the page behind
-    const { erasure } = await call('erase', { ...selected, reason: 'Erased in the window' });
+    const { erasure } = await call('erase', { ...selected, reason: 'Erased in the web UI' });
     step = erasure ? 'purging' : 'purged';
     done();
     live.edits++;

@@ -62,7 +62,7 @@
   let isRenaming = $state(false);
 
   async function rename(to: string) {
-    const inputs = { name: project, to, reason: 'Decided in the window' };
+    const inputs = { name: project, to, reason: 'Decided in the web UI' };
     const renamed = await change('renameProject', inputs, 'Renamed. Assistants go on finding it.');
     if (renamed) set({ project: renamed.project }, true);
     isRenaming = !renamed;
@@ -169,7 +169,7 @@
       'project',
       'Project',
       'Any project',
-      counted('project', (name) => name || 'Holds everywhere'),
+      counted('project', (name) => name || 'Applies to all projects'),
     )}
     {#if project}<button class="quiet" onclick={() => (isRenaming = !isRenaming)}>Rename…</button>{/if}
   {/if}

@@ -52,7 +52,7 @@
   </div>
 {:else}
   <p class="none">
-    {given.error?.message ?? (given.value ? 'No recorded question was answered with it.' : 'Reading…')}
+    {given.error?.message ?? (given.value ? 'No search in the query log returned it.' : 'Reading…')}
   </p>
 {/each}
 {#if questions.length > limit}<button onclick={() => (limit *= 4)}>Earlier questions</button>{/if}

@@ -40,7 +40,7 @@
     {#each known.value?.projects ?? [] as { name } (name)}<option value={name}></option>{/each}
   </datalist>
   <button>{action}</button>
-  {#if mayBeNone}<button type="button" onclick={() => submit('')}>Holds everywhere</button>{/if}
+  {#if mayBeNone}<button type="button" onclick={() => submit('')}>Applies to all projects</button>{/if}
   <button type="button" class="quiet" onclick={cancel}>Cancel</button>
 </form>
 

@@ -10,6 +10,7 @@
   import { ownText } from './memory';
 
   const FIT_MIN = 0.3;
+  const FIT_STRONG = 0.55;
   const recalled = load(() =>
     call('recall', {
       question: route.params.q,
@@ -26,8 +27,9 @@
 {#if recalled.error?.status}<p class="error" role="alert">{recalled.error.message}</p>
 {:else if found.length}
   <p class="lead fit">
-    The store fits this question to {Math.round(found[0].fit * 100)}%.
-    {#if found[0].fit < FIT_MIN}An assistant gets these too, but is told to doubt them.{/if}
+    {#if found[0].fit >= FIT_STRONG}Strong match.
+    {:else if found[0].fit >= FIT_MIN}Possible match.
+    {:else}Weak match. An assistant gets these results with a warning that they may be irrelevant.{/if}
   </p>
   <ol aria-label="What an assistant would get">
     {#each given as { id, content, why, heading, section }}

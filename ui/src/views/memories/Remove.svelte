@@ -14,7 +14,7 @@
       key: 'w',
       label: 'Wrong',
       mode: 'retract',
-      effect: 'It was never true. It is not learned again, and what it replaced holds again.',
+      effect: 'It was never true. It is not learned again, and any memory it replaced is restored.',
     },
     { key: 'd', label: 'Do not keep', mode: 'hide', effect: 'No assistant can read it any more, even in the history.' },
     { key: 'e', label: 'Erase for good', effect: 'It leaves the history and the files. You first see what would go.' },

@@ -11,7 +11,7 @@
     repeated: 'Said again',
   };
   let { id, wordings }: { id: string; wordings: Wording[] } = $props();
-  const split = (parts?: string) => change('split', { id, parts, reason: 'Decided in the window' }, 'Split.');
+  const split = (parts?: string) => change('split', { id, parts, reason: 'Decided in the web UI' }, 'Split.');
 </script>
 
 <ul aria-label="Wordings">

@@ -75,7 +75,7 @@ export async function affected({ id, space }: Known): Promise<string> {
 function apply(operation: Operation, memories: Known[], inputs: object, done: string, effect = '') {
   const ids = memories.map(({ id }) => id);
   const summary = ids.length > 1 ? `${done}: ${count(ids.length, 'memory', 'memories')}.` : `${done}. ${effect}`;
-  return change(operation, { ids, reason: 'Decided in the window', ...inputs }, async () =>
+  return change(operation, { ids, reason: 'Decided in the web UI', ...inputs }, async () =>
     'mode' in inputs && inputs.mode === 'retract' && ids.length === 1
       ? summary + (await affected(memories[0]))
       : summary,
@@ -107,7 +107,7 @@ export const merge = (memories: Listed[]) =>
 export const moveTo = (memories: Listed[], project: string) =>
   project
     ? apply('move', memories, { project }, 'Moved', 'It is offered only in that project.')
-    : apply('move', memories, { everywhere: true }, 'Moved', 'It holds everywhere.');
+    : apply('move', memories, { everywhere: true }, 'Moved', 'It applies to all projects.');
 export const togglePin = (memories: Listed[]) =>
   memories.every(({ pinned }) => pinned)
     ? apply('pin', memories, { pinned: false }, 'Unpinned')
@@ -121,7 +121,7 @@ export const toggleLock = (memories: Listed[]) =>
 const update = ({ id, version, locked }: Listed, inputs: object, done: string) =>
   change(
     'update',
-    { id, expected: version, locked: locked || null, reason: 'Corrected in the window', ...inputs },
+    { id, expected: version, locked: locked || null, reason: 'Corrected in the web UI', ...inputs },
     done,
   );
 export const setCues = (memory: Listed, cues: string) => update(memory, { cues }, 'Cues corrected.');

@@ -15,4 +15,4 @@ export const PROBLEMS: Record<string, string> = {
 };
 
 export const markChecked = (id: string) =>
-  change('markChecked', { ids: [id], reason: 'It still holds' }, 'Marked as checked.');
+  change('markChecked', { ids: [id], reason: 'It is still valid' }, 'Marked as checked.');

@@ -54,7 +54,7 @@
         <bdi>{asked.client}</bdi>
         {moment(asked.at)}
         {#if asked.question}for <q dir="auto">{asked.question.slice(0, 200)}</q>{/if}
-      {:else if given.value}Nobody on record{/if}
+      {:else if given.value}No assistant in the query log{/if}
     </dd>
   </dl>
   {@render children()}

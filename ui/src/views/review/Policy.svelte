@@ -16,7 +16,7 @@
   const seen = (facet: string) => Object.keys(all.value?.counts?.[facet] ?? {}).filter(Boolean);
   const clients = $derived(seen('client').filter((name) => name !== 'window'));
   const save = (rules: Partial<Policy>) =>
-    change('setPolicy', { ...rules, reason: 'Decided in the window' }, 'Policy saved.');
+    change('setPolicy', { ...rules, reason: 'Decided in the web UI' }, 'Policy saved.');
 
   function saveList(name: List, group: HTMLFieldSetElement) {
     save({ [name]: [...group.querySelectorAll('input')].filter((box) => box.checked).map((box) => box.value) });

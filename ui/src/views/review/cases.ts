@@ -47,7 +47,7 @@ export const KINDS = {
   faded: {
     label: 'Faded',
     question: 'Do you still need this?',
-    why: 'It is old, and no assistant is on record as using it.',
+    why: 'It is old, and the query log shows no assistant using it.',
   },
   due: { label: 'Due', question: 'Is this still right?', why: 'The day set for checking it has come.' },
   duplicate: { label: 'Twice', question: 'Is this the same?', why: 'They are worded much alike.' },

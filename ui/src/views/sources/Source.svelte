@@ -28,7 +28,7 @@
   }
   function remove() {
     plan = undefined;
-    const inputs = { id, reason: 'Removed in the window' };
+    const inputs = { id, reason: 'Removed in the web UI' };
     change('removeSource', inputs, ({ removed }) => `Removed ${count(removed, 'memory', 'memories')}.`);
   }
   function importAgain() {
@@ -53,7 +53,7 @@
       <div class="note waiting" role="alert">
         <p>
           <b>This removes {count(plan.removed, 'memory', 'memories')}.</b>
-          {#if plan.kept}Kept because they were corrected, locked or held: {figure(plan.kept)}.{/if}
+          {#if plan.kept}Kept because they were corrected, locked or on hold: {figure(plan.kept)}.{/if}
           {#if plan.shared}Kept because another source has them: {figure(plan.shared)}.{/if}
           {#if plan.resting}Other memories rest on them, and may become stale.{/if}
           Nothing is erased. Importing {isWhole ? 'it' : 'its source'} again brings it back.

@@ -22,7 +22,7 @@
       .split(',')
       .map((name) => name.trim())
       .filter(Boolean);
-    const inputs = { content, about, ...place, source: 'human_curation', reason: 'Written in the window' };
+    const inputs = { content, about, ...place, source: 'human_curation', reason: 'Written in the web UI' };
     isSaving = true;
     const stored = await change(
       'store',
