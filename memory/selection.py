@@ -33,7 +33,7 @@ class Selection(TypedDict, total=False):
     session: Annotated[str | None, "Only memories from this session."]
     space: Searched
     spaces: Further
-    project: Annotated[str | None, "Only memories of this project; empty for those that hold everywhere."]
+    project: Annotated[str | None, "Only memories of this project; empty for those that apply to all projects."]
     since: Annotated[Moment | None, "Only memories from this time or later."]
     until: Annotated[Moment | None, "Only memories from before this time."]
     importance: Annotated[Grade | int | str | None, "Minimum importance."]

@@ -105,11 +105,9 @@ class Options(TypedDict, total=False):
         _FIXED | Use.REPLACE | Use.SPLIT | Use.RECALL | Use.CLAIM,
     ]
     project: Annotated[
-        str | None, "The project it belongs to; without one, it holds everywhere.", _FIXED | _COPIED | Use.RECALL
+        str | None, "The project it belongs to; without one, it applies to all.", _FIXED | _COPIED | Use.RECALL
     ]
-    everywhere: Annotated[
-        bool | None, "Whether it also holds outside this project, as facts about the user do.", _INPUT
-    ]
+    everywhere: Annotated[bool | None, "Whether it applies to all projects, as facts about the user do.", _INPUT]
     supersedes: Annotated[list[str] | str | None, "Ids of outdated memories that this one replaces.", _INPUT]
     based_on: Annotated[
         list[str] | str | None, "Ids of the memories that this decision or conclusion rests on.", _INPUT

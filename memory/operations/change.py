@@ -171,7 +171,7 @@ def forget(
 ) -> list[Forgotten]:
     """Remove memories, so that they are no longer recalled. If one fails, none is changed.
 
-    They stay in the store and its history. A wrong memory is not stored again, and what it had replaced holds again.
+    They stay in the store and its history. A wrong memory is not stored again, and any memory it replaced is restored.
     One that must not be kept is withheld from every model until a person revives it.
     """
     if ids is None and keep_out is None:

@@ -46,7 +46,7 @@ def merge(
     if len({memory.values.get("space") for memory in memories}) > 1:
         raise ArgumentError("Memories of different spaces cannot be merged.")
     if len({memory.values.get("project") or None for memory in memories}) > 1:
-        hint = "`move` puts them into one project, or makes them hold everywhere."
+        hint = "`move` puts them into one project, or applies them to all projects."
         raise ArgumentError("Memories of different projects cannot be merged.", hint=hint)
     for memory in memories:
         if not memory.is_current:

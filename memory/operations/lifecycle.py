@@ -48,7 +48,9 @@ def expire(
 
 
 @operation(writes=True)
-def hold(call: Call, ids: Ids, *, held: Annotated[bool, "False releases."] = True, reason: Reason = None) -> Marked:
+def hold(
+    call: Call, ids: Ids, *, held: Annotated[bool, "False releases the hold."] = True, reason: Reason = None
+) -> Marked:
     """Keep memories from expiring, fading, and being removed or merged away.
 
     Unlike locked ones, they can be corrected and superseded. An expiry applies again after the release.

@@ -63,7 +63,7 @@ class Filters(TypedDict, total=False):
     client: Annotated[str | None, "Only those that this client stored; empty for an unknown one."]
     source: Annotated[str | None, "Only those of this origin; empty for none."]
     space: Annotated[str | None, "Only those of this space; empty for none."]
-    project: Annotated[str | None, "Only those of this project; empty for those that hold everywhere."]
+    project: Annotated[str | None, "Only those of this project; empty for those that apply to all projects."]
     trust: Annotated[Grade | int | str | None, "Only those with exactly this trust."]
     type: Annotated[MemoryType | str | None, "Only those of this type."]
     about: Annotated[str | None, "Only those about this topic, person or thing."]

@@ -33,7 +33,7 @@ def add(
     *,
     space: Annotated[str | None, "A namespace, such as a user. Searches must name it to find the messages."] = None,
     session: Annotated[str, "A name for the conversation, within its space."] = "chat",
-    project: Annotated[str | None, "Their project; without one, a repository gets them only on request."] = None,
+    project: Annotated[str | None, "Their project. Without one, the hook does not send them in a repository."] = None,
     metadata: Annotated[dict[str, Any] | None, "Your own fields for each new message."] = None,
 ) -> Added:
     """Store what a user and an assistant said, each message once.

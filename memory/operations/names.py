@@ -42,7 +42,7 @@ def join_names(
         if not one.strip():
             raise ArgumentError("A name cannot be empty.")
         if key_of(one) in SELF:
-            raise ArgumentError(f"`{one}` stands for whoever speaks.", hint="Use the speaker's name, or `user`.")
+            raise ArgumentError(f"`{one}` stands for the speaker.", hint="Use the speaker's name, or `user`.")
     return Named(
         list(dict.fromkeys(one for own in _spaces(call, space, name, other) for one in _join(call, own, name, other)))
     )

@@ -51,7 +51,7 @@ def projects(call: Call) -> list[Project]:
 class Moved(Written):
     """The result of ``move`` and ``rename_project``."""
 
-    project: Annotated[str | None, "The project that the memories are in now; none if they hold everywhere."]
+    project: Annotated[str | None, "The project that the memories are in now; none if they apply to all projects."]
     moved: Annotated[int, "Number of memories that were elsewhere."]
     note: Annotated[str | None, "Present if `move` has begun a new project."] = None
 
@@ -71,7 +71,7 @@ def rename_project(
         hint = did_you_mean(name, known) or "`projects` lists them."
         raise ArgumentError(f"There is no project `{name}`.", hint=hint)
     if not new:
-        raise ArgumentError("A project needs a name.", hint="`move` makes memories hold everywhere.")
+        raise ArgumentError("A project needs a name.", hint="`move` makes memories apply to all projects.")
     new = to.strip() if new == old else new  # an earlier name is taken again
     rights, spaces = call.context.caller.spaces, [space for (space,) in call.rows(_SPACES, old=old)]
     spaces = [space for space in spaces if rights is None or space in rights.write] or [written(call, str(spaces[0]))]
@@ -86,10 +86,10 @@ def move(
     ids: Ids,
     *,
     project: Annotated[str | None, "The project to move them to."] = None,
-    everywhere: Annotated[bool, "Make them hold in every project instead."] = False,
+    everywhere: Annotated[bool, "Make them apply to all projects instead."] = False,
     reason: Reason = None,
 ) -> Moved:
-    """Move memories to a project, or make them hold everywhere."""
+    """Move memories to a project, or make them apply to all projects."""
     if bool(project) == everywhere:
         raise ArgumentError("`memory.move` needs either a `project` or `everywhere`.")
     for id in ids:

@@ -130,7 +130,7 @@ def stale(
 
 @operation(writes=True)
 def mark_checked(call: Call, ids: Ids, reason: Reason = None) -> Marked:
-    """Record that stale memories still hold. They become stale again when their evidence changes once more."""
+    """Mark stale memories as still valid. They become stale again when their evidence changes once more."""
     from .provenance_answers import mark_checked
 
     return Marked(mark_checked(call, list(ids)))

@@ -96,10 +96,10 @@ def _numbers_beside(call: Call, number: int) -> set[int]:
 
 @operation()
 def ask_again(call: Call, number: Annotated[int, "The number of a recorded question."]) -> list[Mentioned]:
-    """List the memories that a recorded question would be given now."""
+    """Repeat a search from the query log, and list the memories that it finds now."""
     asked = next(log_of(call).newest(number), None)
     if asked is None or asked.number != number:
-        raise ArgumentError(f"Question {number} is not in the record.")
+        raise ArgumentError(f"Question {number} is not in the query log.")
     if asked.is_blank:
         raise ArgumentError(f"The wording of question {number} has gone with an erasure.")
     if (repeated := REPEATABLE.get(asked.operation)) is None:
@@ -117,7 +117,7 @@ class Recording(Written):
 
 @operation(writes=True, action=Action.SET_MEMORY)
 def record_questions(call: Call, enabled: Annotated[bool, "Whether to record them."]) -> Recording:
-    """Stop or resume recording what clients ask. Questions that are already recorded stay."""
+    """Turn the query log off or on. Existing entries are kept."""
     log_of(call)  # a model may not switch off the record of what it asks
     call.context.origin(reason=f"{'Resumed' if enabled else 'Stopped'} recording questions")
     call.context.writer.put_note(OFF, None if enabled else True)
@@ -127,7 +127,7 @@ def record_questions(call: Call, enabled: Annotated[bool, "Whether to record the
 def log_of(call: Call) -> QuestionLog | VisibleQuestions:
     """Return the record. It holds other clients' prompts, so models may not read it, even in a statement."""
     if call.is_by_model:
-        raise ArgumentError("The record of questions is not available to assistants.", hint="Open `memoradb window`.")
+        raise ArgumentError("The query log is not available to assistants.", hint="Open `memoradb window`.")
     return call.state.question_log
 
 

@@ -29,7 +29,7 @@ class ImportedSource(Struct):
     memories: Annotated[int, "Number of its current memories."]
     removed: Annotated[int, "Number of those that were removed, and return if it is imported again."]
     others: Annotated[int, "Number of those that have ended, were forgotten or wait for approval."]
-    title: Annotated[str, "What the window calls it."] = ""
+    title: Annotated[str, "Its title in the web UI."] = ""
 
 
 class SourceItem(Struct):

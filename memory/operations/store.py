@@ -46,7 +46,7 @@ def store_all(
 ) -> list[Stored]:
     """Store several texts in one transaction. If one fails, none is stored.
 
-    An option holds for each item that lacks its own value; `metadata` is joined field by field.
+    An option applies to each item that lacks its own value; `metadata` is joined field by field.
     Unlike `store`, this searches for similar memories only on request.
     """
     if options.get("key") and len(items) > 1:

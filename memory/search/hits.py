@@ -69,7 +69,7 @@ class Found(msgspec.Struct):
     source: Annotated[str | None, "The origin: how it came to be known."] = None
     trust: Annotated[int, "Reliability of its origin, from 1 to 5."] = 3
     passage: Annotated[list[int], "Start and end offsets of `content`, if it is only part of the text."] = []
-    project: Annotated[str | None, "The project it belongs to; none if it holds everywhere."] = None
+    project: Annotated[str | None, "The project it belongs to; none if it applies to all projects."] = None
     match: Annotated[float, "How well this memory covers the question, from 0 to `fit`."] = 0.0
     metadata: Annotated[dict[str, Any], "Its own fields."] = {}
     outdated_by: Annotated[str | None, "Id of a later memory that perhaps makes this one outdated."] = None

@@ -95,7 +95,7 @@ def _elements(context: Context, value: Value) -> Iterator[Value]:
 
 @function("agg.graph(ANY) MAP", columns=1)
 def _graph(context: Context, values: List) -> Map:
-    """The different `nodes` and `relationships` in elements, paths, lists and maps. A relationship brings its ends."""
+    """The distinct `nodes` and `relationships` in elements, paths, lists and maps, with relationships' endpoints."""
     found = distinct(list(_elements(context, values)))
     return {
         "nodes": [element for element in found if type(element) in (NodeRef, Node)],

@@ -121,7 +121,7 @@ class SearchClause:
         raise SemanticError(
             f"SEARCH cannot look for `{variable.name}`.",
             span=variable.span,
-            hint="Name one node or relationship of this MATCH; of a path with a selector or quantifier, name an end.",
+            hint="Name one node or relationship of this MATCH; with a path selector or quantifier, name an endpoint.",
         )
 
     def _index(self, arm: a.SearchArm) -> IndexDefinition:

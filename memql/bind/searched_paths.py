@@ -187,7 +187,7 @@ class SearchBinder:
         ends = [end.variable.name for end in leaves((self._parts[0], self._parts[-1])) if end.variable is not None]
         if selective and name.name in self._beside and name.name not in ends:
             raise SemanticError(
-                f"A path with a selector shares only its ends with the other patterns of its MATCH, not `{name.name}`.",
+                f"A path with a selector shares only its endpoints with its MATCH's other patterns, not `{name.name}`.",
                 span=name.span,
                 hint="Put the patterns into separate MATCH clauses.",
             )
@@ -264,7 +264,7 @@ def _check(path: SearchedPath, pattern: p.PathPattern) -> None:
     inner = path.variables - set(path.ends)
     if any(b.free_variables(step.predicate) & inner - step.variables for step in path.steps):
         raise SemanticError(
-            "A condition in a quantified part cannot read the other parts of its path, except for the two ends.",
+            "A condition in a quantified part cannot read the other parts of its path, except for its endpoints.",
             span=pattern.span,
             hint="Put the whole path in parentheses, and test the lists there: ((a)-[r]->+(b) WHERE all(x IN r ...)).",
         )

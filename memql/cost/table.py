@@ -54,5 +54,5 @@ def from_json(text: bytes, where: str) -> dict[str, float]:
 
 def _refused(where: str, why: str) -> ConfigurationError:
     return ConfigurationError(
-        f"{where} is no table of costs: {why}.", hint="Delete it, or make it anew with `memoradb calibrate`."
+        f"{where} is no table of costs: {why}.", hint="Delete it, or re-create it with `memoradb calibrate`."
     )

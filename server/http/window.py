@@ -92,7 +92,7 @@ class WindowHandler(Handler):
         origin = self.request.headers.get("Origin")
         if origin is not None and origin.partition("://")[2] != self.request.host:
             hint = "A proxy must pass on the Host header unchanged."
-            raise RemoteProtocolError(f"The window answers to no web page from `{origin}`.", hint=hint)
+            raise RemoteProtocolError(f"The web UI refuses requests from web pages at `{origin}`.", hint=hint)
 
     def authenticate(self) -> None:
         secret = unquote(self.get_cookie(COOKIE) or "")

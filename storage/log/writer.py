@@ -393,7 +393,7 @@ class LogWriter:
             self._failed = error
             raise ReadOnlyDatabase(
                 f"The log could not be made durable: {error.message}",
-                hint="The database takes no more writes. Mend the disk and open it again.",
+                hint="The database takes no more writes. Fix the disk and open it again.",
             ) from error
         self.syncs += 1
 
@@ -434,7 +434,7 @@ class LogWriter:
         if self._failed is not None:
             raise ReadOnlyDatabase(
                 f"The log stopped after an error: {self._failed.message}",
-                hint="Mend the disk and open the database again.",
+                hint="Fix the disk and open the database again.",
             )
 
     def mark(self) -> None:

@@ -60,7 +60,7 @@ def test_no_list_of_commands_is_cut_off_or_has_camel_case():
         if isinstance(command, click.Group):
             shown = memoradb(*path, "--help-all" if path in [(), ("memory",)] else "--help").stdout
             assert not re.search(r"(?m)\w\.\.\.$|^  [a-z]+[A-Z]", shown.partition("\n")[2]), path
-    assert re.search(r"Everyday:\n  install .*\n  memory .*\n  window ", memoradb("help").stdout)
+    assert re.search(r"Everyday:\n  query .*\n  shell .*\n  import .*\n  serve .*\n  install ", memoradb("help").stdout)
     assert "Everyday:\n  store " in memoradb("help", "memory").stdout
 
 
@@ -85,6 +85,14 @@ def test_the_usual_words_work_and_delete_only_points_the_way(tmp_path):
     assert "`memoradb memory revive`?" in memoradb("revive", id).stderr
     assert "retracted" in memoradb("forget", id, "--data", tmp_path).stdout
     assert "`window`?" in memoradb("windw").stderr
+
+
+@pytest.mark.parametrize(
+    ("tried", "meant"), [("uninstall", "install --remove"), ("memory rules", "memory briefing --rules")]
+)
+def test_a_missing_command_points_to_the_option_that_does_its_job(tried, meant):
+    assert f"`memoradb {meant}`" in memoradb(*tried.split()).stderr
+    assert memoradb(*meant.split(), "--help").exit_code == 0
 
 
 def test_the_lists_of_commands_load_no_engine():

@@ -30,6 +30,12 @@ def test_every_form_gives_the_same_messages(text, tmp_path):
         assert ": 0. Already known: 2." in done.stdout
 
 
+def test_only_messages_without_a_project_get_the_hint_to_use_store():
+    assert "`memoradb memory store`" in memoradb("memory", "add", "The server is called heron").stdout
+    reply = memoradb("memory", "add", "We deploy on Mondays", "--project", "shop").stdout
+    assert ": 1. Already known" in reply and "memory store" not in reply
+
+
 def test_a_plain_text_is_the_users():
     memoradb("memory", "add", "[1] I like tea", "--space", "ada")
     assert "said by a person" in memoradb("memory", "recall", "tea", "--space", "ada").stdout

@@ -90,7 +90,7 @@ def parsed(file: File, parse: Callable[[str | None], T]) -> T:
     try:
         return parse(read(file.path))
     except (ValueError, OSError, RecursionError) as error:
-        raise Problem(f"{shown(file.path)} cannot be read: {error}. Mend it, or restore its backup.") from None
+        raise Problem(f"{shown(file.path)} cannot be read: {error}. Fix it, or restore its backup.") from None
 
 
 def option_in(command: list[str], name: str) -> str:

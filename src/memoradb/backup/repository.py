@@ -62,7 +62,7 @@ class Emptied(BackupError):
 
 
 DAMAGE_HINT: Final = (
-    "`memoradb backup repair` mends it from the database. Without the database, try `restore --salvage`."
+    "`memoradb backup repair` repairs it from the database. Without the database, try `restore --salvage`."
 )
 
 

@@ -264,7 +264,7 @@ def check_header(header: Header) -> None:
             start, end, *_ = *(one.name for one in fields if one.name), "COLUMN", "COLUMN"
             raise ArgumentError(
                 f"{where}: a file of relationships needs a column :{role.value}; found {header.shown}.",
-                hint=f'Name the columns of both ends, as in --from "{start}" and --to "{end}".',
+                hint=f'Name the columns of both endpoints, as in --from "{start}" and --to "{end}".',
             )
     if relationships and not header.names and header.place(Role.TYPE) is None:
         raise ArgumentError(

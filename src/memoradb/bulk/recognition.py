@@ -317,7 +317,7 @@ class Recognition:
             holders = sure.get(place) or [other for other in others if holds_nearly_all(other, keys)]
             if not holders:
                 if named in pairs or _usual_ends(table):
-                    self._explain(table, place, others, "it could be an end, but the rows stay nodes")
+                    self._explain(table, place, others, "it could be an endpoint, but the rows stay nodes")
                 return
             labels[place] = f":{holders[0].label if len(holders) == 1 else 'LABEL'}"
         way = _as_ends(table, labels)

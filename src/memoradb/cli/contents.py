@@ -7,32 +7,32 @@ from typing import Final
 
 SECTIONS: Final = {
     "Everyday": {
-        "install": "Give your assistants a memory.",
+        "query": "Run one MemQL statement and print its rows.",
+        "shell": "Run MemQL statements interactively.",
+        "import": "Load tables or a graph from files.",
+        "serve": "Serve a database over HTTP, the wire protocol and MCP.",
+        "install": "Connect your AI assistants to MemoraDB.",
         "memory": "Store, recall, correct, remove and import memories.",
-        "window": "See and correct memories in your browser.",
+        "window": "Open the web UI to browse and correct memories.",
         "doctor": "Check that your assistants can reach their memory.",
-        "sync": "Keep one memory on several machines.",
+        "sync": "Sync memories between your machines.",
         "backup": "Back up a store, even while it is in use.",
     },
     "Graphs and tables": {
-        "import": "Load tables or a graph from files.",
-        "query": "Run one statement and print its rows.",
-        "shell": "Run statements interactively.",
         "export": "Write the graph to files.",
         "tables": "Describe Parquet files as a graph.",
         "sample": "Load a sample graph or sample memories.",
     },
     "Servers": {
-        "serve": "Serve a database over HTTP, the wire protocol and MCP.",
         "mcp": "Serve MCP over standard input and output.",
         "token": "Manage the tokens that clients present.",
         "config": "Show the settings that `serve` would use.",
         "cluster": "Run one database on several machines.",
         "servers": "Show and drain the servers that share a store.",
     },
-    "Looking after a store": {
+    "Maintenance": {
         "status": "Show which process has a store open.",
-        "stop": "End MCP servers, hooks and windows, as before an upgrade.",
+        "stop": "Stop MCP servers, hooks and web UIs before an upgrade.",
         "restore": "Restore a backup into a new directory.",
         "check": "Verify a database's files, or salvage a damaged one.",
         "encrypt": "Encrypt a store.",
@@ -69,12 +69,12 @@ MEMORY_SECTIONS: Final = {
         "read-source": "Read the memories of one source.",
         "remove-source": "Remove the memories of one source.",
     },
-    "Look around": {
+    "Browse": {
         "inspect": "Read a memory with its conversation and neighbours.",
         "browse": "Page through the memories of all spaces.",
         "timeline": "List memories by day and session.",
         "similar": "Find memories like a text or another memory.",
-        "facts": "List the facts that hold now or held at a time.",
+        "facts": "List the facts that are true now or at a given time.",
         "topics": "List the topics: people, things and subjects.",
         "concepts": "Find the memories about some topics.",
         "explore": "List the relationships around a topic.",
@@ -84,10 +84,10 @@ MEMORY_SECTIONS: Final = {
         "briefing": "Show what an assistant is told when a session starts.",
         "context": "Assemble the memories for a task into one text.",
         "activity": "List who stored, changed and asked what.",
-        "questions": "List the questions, and the memories that they got.",
-        "ask-again": "Show what a recorded question would get now.",
+        "questions": "List the searches in the query log, with their results.",
+        "ask-again": "Repeat a search from the query log.",
         "recipients": "List the assistants that were given a memory.",
-        "record-questions": "Stop or resume recording questions.",
+        "record-questions": "Turn the query log off or on.",
         "hook": "Brief and remind an assistant; `install` sets it up.",
     },
     "Tidy up": {
@@ -98,15 +98,15 @@ MEMORY_SECTIONS: Final = {
         "split-name": "Give a name its own topic again.",
         "declare": "Say whether a predicate has one value at a time.",
     },
-    "Keep or let go": {
+    "Retention": {
         "pin": "Include memories in every context.",
         "lock": "Protect memories from changes.",
         "hold": "Keep memories from expiring and fading.",
         "expire": "Set when memories stop being recalled.",
         "lifecycle": "Show a memory's strength, hold and expiry.",
-        "erase": "Erase a selection of memories for good.",
+        "erase": "Permanently erase a selection of memories.",
     },
-    "Go back": {
+    "History and undo": {
         "history": "List how a memory changed.",
         "revive": "Bring removed or replaced memories back into use.",
         "undo-session": "Undo what a session stored.",
@@ -121,10 +121,10 @@ MEMORY_SECTIONS: Final = {
         "set-policy": "Choose which new memories need approval.",
     },
     "Evidence": {
-        "why": "List what a memory rests on.",
-        "impact": "List what rests on a memory.",
+        "why": "List what a memory is based on.",
+        "impact": "List what is based on a memory.",
         "stale": "List decisions whose evidence has changed.",
-        "mark-checked": "Record that stale memories still hold.",
+        "mark-checked": "Mark stale memories as still valid.",
     },
     "Projects and spaces": {
         "projects": "List the projects.",
@@ -152,6 +152,14 @@ ALIASES: Final = {
     **{name: f"memory {name}" for name in _SHORTENED},
     **{alias: f"memory {name}" for alias, name in MEMORY_ALIASES.items()},
 }
+
+_HOW_TO_DELETE: Final = "To delete a memory, run `memoradb memory remove ID`. `memoradb memory list` shows the ids."
+ADVICE: Final = {
+    **dict.fromkeys(("delete", "rm", "del"), _HOW_TO_DELETE),
+    "uninstall": "To disconnect your assistants, run `memoradb install --remove`. Your memories are kept.",
+    "rules": "To list this project's rules, run `memoradb memory briefing --rules`.",
+}
+"""Hints for words that users try as commands, where the most similar command name would mislead."""
 
 EVERYDAY_OPTIONS: Final = {
     "store": ("type", "about", "at", "pinned", "project", "supersedes"),

@@ -7,11 +7,11 @@ from typing import TYPE_CHECKING, Any, ClassVar, Final
 
 import click
 
+from .contents import ADVICE
+
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
 
-_DELETING: Final = ("delete", "rm", "del")
-_HOW_TO_DELETE: Final = "To delete a memory, run `memoradb memory remove ID`. `memoradb memory list` shows the ids."
 SHOWS_ALL: Final = "memoradb.shows_all"
 """The key in a context's ``meta`` that is set while ``--help-all`` is answered."""
 
@@ -90,7 +90,7 @@ class SectionedGroup(click.Group):
         if word in self.aliases:
             args = [*self.aliases[word].split(), *others]
         elif not (ctx.resilient_parsing or word.startswith("-") or self.get_command(ctx, word)):
-            advice = _HOW_TO_DELETE if word in _DELETING else self.suggestion(ctx, word)
+            advice = ADVICE.get(word) or self.suggestion(ctx, word)
             ctx.fail(f"No such command {word!r}. {advice}".strip())
         return super().resolve_command(ctx, args)
 

@@ -91,7 +91,7 @@ class Questions:
         if not (self.is_asking and learner and store.is_local) or store.models.language:
             return None
         cost = (
-            f"{learner.title} can turn your lasting wishes into rules, in the background. It is sent the prompts\n"
+            f"{learner.title} can turn your preferences into rules, in the background. It is sent the prompts\n"
             f"that you typed in any assistant. That costs one request for every 30 to 60 prompts, at most "
             f"{LEARNING_REQUESTS} a day,\nfrom your own plan or account."
         )

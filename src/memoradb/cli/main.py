@@ -56,7 +56,7 @@ _COMPLETION: Final = {
 
 class _Commands(SectionedGroup):
     sections = SECTIONS
-    others = "the commands for graphs and tables, for servers, and for looking after a store"
+    others = "the commands for exporting, clusters, maintenance and fuzzing"
     aliases = ALIASES
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
@@ -77,10 +77,15 @@ class _Commands(SectionedGroup):
 @click.group(cls=_Commands, context_settings={"help_option_names": ["-h", "--help"]})
 @click.version_option(__version__, prog_name="memoradb")
 def commands() -> None:
-    """MemoraDB: long-term memory for AI assistants, in a graph database.
+    """MemoraDB: a graph and vector database, and memory for AI assistants.
 
     \b
-    First steps:
+    Query a graph:
+      memoradb sample people --data demo
+      memoradb query --data demo "MATCH (p:Person) RETURN p.name"
+
+    \b
+    Give your assistants long-term memory:
       memoradb install
       memoradb memory store "Ada lives in Lisbon"
       memoradb memory recall "Where does Ada live?"
@@ -100,9 +105,9 @@ def commands() -> None:
 @click.option("--port", type=click.IntRange(0, 65_535), help="Port on 127.0.0.1. Defaults to the first free from 7690.")
 @click.option("--no-browser", is_flag=True, help="Only print the link.")
 def window(data: str | None, port: int | None, no_browser: bool, remote: Any) -> None:
-    """See and correct memories in your browser.
+    """Open the web UI to browse and correct memories.
 
-    Assistants go on using the store meanwhile. The window stays open until Ctrl-C.
+    The web UI runs until you press Ctrl-C. Assistants can use the store at the same time.
     """
     from memoradb.sharing.store import directory
 
@@ -312,9 +317,9 @@ def calibrate(data: str | None, out: str | None) -> None:
 @commands.command()
 @target_options
 @json_option
-@click.option("--give-up", metavar="NAME", help="Stop receipts of erasures from waiting for a copy that is gone.")
+@click.option("--give-up", metavar="NAME", help="Let erasures complete without this copy, which no longer exists.")
 def status(data: str | None, url: str | None, token: str | None, as_json: bool, give_up: str | None) -> None:
-    """Show which process has a store open, and when each of its copies last followed. With --url, only the copies."""
+    """Show which process has a store open, and when each copy was last updated. With --url, only the copies."""
     from memoradb.sharing.store import directory
 
     from . import copies

@@ -126,10 +126,12 @@ def _show_answer(
     operation: Operation[..., Any], inputs: dict[str, Any], rows: list[dict[str, Any]], execute: Callable[..., Any]
 ) -> None:
     """Print an operation's rows for people."""
-    from .memory_output import LISTS, VIEWS, show_memories
+    from .memory_output import LISTS, VIEWS, show_added, show_memories
 
     if operation.name in LISTS:
         return show_memories(operation.answer(rows), inputs.get("space"), execute)
+    if operation.name == "add":
+        return show_added(operation.answer(rows), inputs.get("project"))
     if operation.name in VIEWS:
         return VIEWS[operation.name](operation.answer(rows))
     from .memory_sources import SOURCE_VIEWS

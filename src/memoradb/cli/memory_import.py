@@ -51,7 +51,7 @@ def _encoding(ctx: click.Context, param: click.Parameter, name: str | None) -> s
 @click.option("--again", metavar="SOURCE", help="Read a source again, by default at its path and with its options.")
 @click.option("--erased", is_flag=True, help="Also import what was erased from this store.")
 @click.option("--space", help="The space to store the memories in.")
-@click.option("--project", help="The project of memories whose source tells none; `.` is that of this folder.")
+@click.option("--project", help="The project of memories whose source names none; `.` is that of this folder.")
 @click.option("--encoding", callback=_encoding, help="The encoding of files that are not Unicode, such as cp1251.")
 @click.option("--me", multiple=True, help="Your name or address in chats and mail. Other speakers get low trust.")
 @click.option(

@@ -241,10 +241,16 @@ def _show_activity(activity: Activity) -> None:
         say("No activity is recorded.")
 
 
-def _show_added(added: Added) -> None:
+def show_added(added: Added, project: str | None) -> None:
+    """Print how many messages were stored, and warn if the hook will not send them in a repository."""
     say(f"Messages added to the session {added.session}: {len(added.ids):,}. Already known: {added.known:,}.")
     if added.masked:
         say(f"Secrets replaced by [secret]: {added.masked:,}.")
+    if added.ids and not project:
+        say(
+            "These chat messages have no --project, so an assistant in a git repository gets them only if it searches. "
+            "To have a fact sent automatically in all projects, use `memoradb memory store`."
+        )
 
 
 def _show_briefing(briefing: Briefing) -> None:
@@ -265,7 +271,7 @@ def _show_moved(moved: Moved) -> None:
     say(
         f"Memories moved to {moved.project}: {moved.moved:,}"
         if moved.project
-        else f"Memories that now hold everywhere: {moved.moved:,}"
+        else f"Memories that now apply to all projects: {moved.moved:,}"
     )
     if moved.note:
         say(moved.note)
@@ -286,7 +292,7 @@ def show_distilling(status: Distilling) -> None:
         tokens = f"an estimated {status.tokens_in:,} tokens in, {status.tokens_out:,} out"
         say(f"So far: {status.requests:,} requests, {tokens}.")
     if status.set_aside:
-        say(f"Set aside after useless answers: {status.set_aside:,}. `memoradb memory distil` tries them again.")
+        say(f"Skipped after unusable answers: {status.set_aside:,}. `memoradb memory distil` tries them again.")
     if status.error:
         say(f"Problem: {status.error}")
     if status.runs:
@@ -308,7 +314,7 @@ def _show_undone_run(undone: UndoneRun) -> None:
     if undone.cues:
         say(f"Memories whose cues were removed: {undone.cues:,}.")
     if undone.kept:
-        say(f"Kept, being locked, held or corrected: {', '.join(undone.kept)}")
+        say(f"Kept because they are locked, on hold or corrected: {', '.join(undone.kept)}")
 
 
 LISTS: Final = ("recall", "recent", "concepts")
@@ -317,7 +323,6 @@ VIEWS: Final[dict[str, Callable[[Any], None]]] = {
     "store": _show_stored,
     "storeAll": _show_all_stored,
     "share": _show_all_stored,
-    "add": _show_added,
     "context": _show_context,
     "activity": _show_activity,
     "joinNames": _show_named,

@@ -36,7 +36,7 @@ def command(
     outdated     It was true or useful, and no longer is.
     wrong        It was never true, and is not learned again.
     do-not-keep  No assistant can read it any more.
-    erase        It goes for good, also from the history.
+    erase        It is deleted permanently, with its history.
 
     `revive` reverses the first three. `list` and `recall` show the ids. To remove a whole import, use `remove-source`,
     and to erase all about a person or with some text, `erase`.

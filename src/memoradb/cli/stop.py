@@ -16,9 +16,9 @@ from .options import data_option
 @click.command()
 @data_option(False, "Only the processes that use this directory.")
 def stop(data: str | None) -> None:
-    """End your MCP servers, hooks and windows, as before an upgrade.
+    """Stop your MCP servers, hooks and web UIs, for example before an upgrade.
 
-    Servers, other commands and a program of yours that holds the store are only listed. The exit status is 1 if any of
+    Servers, other commands and your programs with the store open are only listed. The exit status is 1 if any of
     them still runs.
     """
     from memoradb.sharing import stopping

@@ -100,7 +100,7 @@ def repair(data: str | None, as_json: bool) -> None:
 @store_option()
 @json_option
 def rekey(target: str, key_file: str, data: str | None, as_json: bool) -> None:
-    """Add a key to TARGET, or change it. All files are written anew, and the old key opens none of them."""
+    """Add a key to TARGET, or change it. All files are rewritten, and the old key opens none of them."""
     _round(data, as_json, lambda sync: sync.rekey(target, key_file))
     if not as_json:
         click.echo("On each other machine, run `memoradb sync join` on this target with the new --key-file.")

@@ -41,7 +41,7 @@ def create(
 ) -> None:
     """Describe Parquet files for `query --tables`, without copying them.
 
-    DIRECTORY receives a small manifest. It is empty, or holds an earlier description. Keys and ends are found as by
+    DIRECTORY receives a small manifest. It is empty, or has an earlier description. Keys and endpoints are found as by
     `memoradb import`. All files are read once, to check them; run the command again when they have changed.
 
     \b

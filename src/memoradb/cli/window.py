@@ -53,7 +53,7 @@ def run_window(data: str, port: int | None, opens_browser: bool) -> None:
 
         def announce(_: Contents) -> None:
             link = f"http://{LOOPBACK}:{number}/?token={key()}"
-            click.echo(f"The window on {data}:\n  {link}\nKeep this link to yourself. Ctrl-C closes the window.")
+            click.echo(f"Web UI for {data}:\n  {link}\nKeep this link to yourself. Press Ctrl-C to stop.")
             if opens_browser:
                 _browse(link, private)
 
@@ -65,14 +65,14 @@ def open_remote_window(remote: Remote, opens_browser: bool) -> None:
     """Lead to the window that a server has itself."""
     if not (token := remote.token(os.environ.get("MEMORADB_TOKEN"))):
         hint = "Give --token-file or MEMORADB_TOKEN. A server without tokens prints its link when it starts."
-        raise ConfigurationError("A server's window needs a token.", hint=hint)
+        raise ConfigurationError("A server's web UI needs a token.", hint=hint)
     with remote.connect(token) as database:
         database.execute("RETURN 1")  # report a wrong address or token here
     link = f"{remote.url}/?token={quote(token, safe='')}"
     if not opens_browser:
-        click.echo(f"The window on {remote.url}:\n  {link}\nKeep this link to yourself: it has your token.")
+        click.echo(f"Web UI for {remote.url}:\n  {link}\nKeep this link to yourself: it has your token.")
         return
-    click.echo(f"Opening the window on {remote.url} in your browser.")
+    click.echo(f"Opening the web UI for {remote.url} in your browser.")
     with tempfile.TemporaryDirectory(prefix="memoradb-") as private:
         _browse(link, private)
         time.sleep(BROWSER_SECONDS)
@@ -89,4 +89,4 @@ def _listen(port: int | None) -> socket:
     for number in (*PORTS, 0) if port is None else (port,):
         with suppress(ConfigurationError):
             return listening_socket(LOOPBACK, number)
-    raise ConfigurationError("The window's port is taken or not permitted.", hint="Choose another with --port.")
+    raise ConfigurationError("The web UI's port is taken or not permitted.", hint="Choose another with --port.")

@@ -4,9 +4,9 @@ from typing import Final
 
 REASONS: Final = {
     "outdated": "It was true or useful, and no longer is.",
-    "wrong": "It was never true. It is not learned again, and what it replaced holds again.",
+    "wrong": "It was never true. It is not learned again, and any memory it replaced is restored.",
     "do-not-keep": "No assistant can read it any more. Its text stays in the history.",
-    "erase": "It goes for good, also from the history. This cannot be undone.",
+    "erase": "It is deleted permanently, with its history. This cannot be undone.",
 }
 """The answers to why a memory is removed, and what each does."""
 MODE_OF_REASON: Final = {"outdated": "archive", "wrong": "retract", "do-not-keep": "hide"}

@@ -65,7 +65,7 @@ def test_the_oldest_questions_are_dropped(db, tmp_path, monkeypatch):
         reader(db).recall("ferry")
     assert [q.number for q in db.memory.questions(limit=99)] == list(range(40, 8, -1))
     assert len(list((tmp_path / "questions").iterdir())) == question_log.FILES_MAX
-    with pytest.raises(ArgumentError, match="not in the record"):
+    with pytest.raises(ArgumentError, match="not in the query log"):
         db.memory.askAgain(8)
 
 

@@ -112,7 +112,7 @@ def test_patterns_match_these_paths(db, pattern, expected):
         ("(a)((a)-->(b))+", "bound already"),
         ("((a)-->(b))+(b)", "stands here for a node"),
         ("()-->(m)((a)-->(b) WHERE b.n > m.n)+()", "other parts"),
-        ("ANY ()-->(m)-->(), (m)-->()", "only its ends"),
+        ("ANY ()-->(m)-->(), (m)-->()", "only its endpoints"),
         ("REPEATABLE ELEMENTS (a)-->+(b)", "infinitely many"),
         ("REPEATABLE ELEMENTS ANY (p = (a)-->+(b) WHERE length(p) < 0)", "infinitely many"),
     ],
