@@ -76,7 +76,7 @@ def _summary(tables: dict[str, Table]) -> Table:
     return [
         ["Benchmark", "MemoraDB", "Compared with"],
         [
-            "Search long chats (LoCoMo): share of the messages that answer a question found in the top ten results",
+            "Long chats (LoCoMo): relevant messages among the top ten search results",
             f"{found('MemoraDB')} ({found('MemoraDB, no model')} without an embedding model)",
             f"Mem0, vector search only: {found('Mem0')}",
         ],
