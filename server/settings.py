@@ -124,10 +124,18 @@ _DECLARED: Final = (
     Setting("http_port", _SERVER.http_port, "HTTP port; 0 turns it off.", bounds=_PORT),
     Setting("wire_port", _SERVER.wire_port, "Port of the memoradb:// protocol; 0 turns it off.", bounds=_PORT),
     Setting("mcp_port", _SERVER.mcp_port, "MCP port, served at /mcp; 0 turns it off.", bounds=_PORT),
-    Setting("bolt_port", 7687, "Port for Neo4j's drivers; 0 turns it off. The default may be taken.", bounds=_PORT),
+    Setting(
+        "bolt_port",
+        7687,
+        "Port for Neo4j's drivers; 0 turns it off. If the default port is in use, a free one is chosen.",
+        bounds=_PORT,
+    ),
     Setting("bolt_advertise", None, "Address to which neo4j:// sends drivers for this server.", "HOST:PORT"),
     Setting(
-        "mcp_tools", _SERVER.mcp_tools, "The MCP tool set: standard, core, all or server-memory.", choices=TOOL_SETS
+        "mcp_tools",
+        _SERVER.mcp_tools,
+        "The MCP tool set: standard, core, team, all or server-memory.",
+        choices=TOOL_SETS,
     ),
     Setting("mcp_read_only", _SERVER.mcp_read_only, "Offer only read-only MCP tools."),
     Setting("token", None, "A single token with full access. It has no flag.", is_secret=True),

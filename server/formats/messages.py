@@ -77,7 +77,7 @@ class Run(msgspec.Struct, tag=True):
 
     id: int
     query: str
-    parameters: dict[str, Any] = {}
+    parameters: dict[str, Any] | None = {}
     timeout_ms: int | None = None
     read_only: bool = False
     transaction: int | None = None

@@ -15,7 +15,7 @@ def summary_value(result: StatementResult) -> dict[str, object]:
     value: dict[str, object] = {
         "query_type": summary.query_type,
         "counters": counters,
-        "rows": result.row_count,
+        "rows": result.row_count if result.columns else 0,
         "time_ms": summary.time_ns / 1e6,
         "compile_ms": summary.compile_ns / 1e6,
     }

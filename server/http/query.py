@@ -7,7 +7,7 @@ from contextlib import suppress
 from itertools import chain
 from typing import Final
 
-from memoradb.core.errors import Cancelled, MemoraDBError, RemoteProtocolError
+from memoradb.core.errors import Cancelled, MemoraDBError, ParameterMissing, RemoteProtocolError
 from memoradb.core.values import Value
 from memoradb.memql.result import StatementResult
 
@@ -67,6 +67,8 @@ class QueryHandler(Handler):
         try:
             rest = await self.session.run(request, rows.rest, rows.task)
         except Exception as error:
+            if isinstance(error, ParameterMissing) and (unknown := body.keys() - _FIELDS):
+                error.hint = f"There is no field `{min(map(str, unknown))}`. Send the values in `parameters`."
             if not self._headers_written:
                 raise
             await self._break_off(rows.failure(error) if isinstance(error, MemoraDBError) else b"")

@@ -31,6 +31,11 @@ def test_a_write_is_answered_with_its_counters_and_its_log_position(served: Serv
         "labels_added": 2,
     }
     assert found["summary"]["position"] > 0
+    assert found["summary"]["rows"] == 0
+
+
+def test_misplaced_parameters_get_a_hint_with_their_field(served: Served) -> None:
+    assert "`parameters`" in served.query("RETURN $x", params={"x": 1}).json()["hint"]
 
 
 def test_explain_and_profile_carry_the_plan(served: Served) -> None:

@@ -136,6 +136,12 @@ def test_requests_may_be_pipelined_and_are_answered_in_order(served: Served) -> 
         assert order == [1, 2, 3, 4, 5]
 
 
+def test_null_stands_for_no_parameters(served: Served) -> None:
+    with Talk(served) as talk:
+        talk.send(Run(1, "RETURN 1", None))
+        assert isinstance(talk.receive(), Rows)
+
+
 def test_an_error_ends_the_statement_and_not_the_connection(served: Served) -> None:
     with Talk(served) as talk:
         talk.send(Run(1, "RETURN nothing"), Run(2, "RETURN 2"))
