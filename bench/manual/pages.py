@@ -76,7 +76,7 @@ def _summary(tables: dict[str, Table]) -> Table:
     return [
         ["Benchmark", "MemoraDB", "Compared with"],
         [
-            "Long chats (LoCoMo): relevant messages among the top ten search results",
+            "Long chats (LoCoMo): share of all relevant messages that a top-ten search finds",
             f"{found('MemoraDB')} ({found('MemoraDB, no model')} without an embedding model)",
             f"Mem0, vector search only: {found('Mem0')}",
         ],
