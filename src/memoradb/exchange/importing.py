@@ -58,7 +58,7 @@ _DIFFERING: Final = (
     "memories that differ from the source, and stay as they are here; `memoradb sync` keeps stores equal"
 )
 _UNPLACED: Final = (
-    "chats, mail and notes without a project; in a git repository they are found on request, but not offered unasked"
+    "chats, mail and notes without a project reach an assistant in a git repository only if it searches for them"
 )
 _AGAIN: Final = (
     "To offer all of them in one repository, and then only there, run in it: "
