@@ -90,7 +90,8 @@ def load_users(prefeval_clone: str, locomo_plus_clone: str) -> dict[str, list[Us
 
 def _embed(database: memoradb.Database, model: Choice) -> None:
     """Choose a model, and wait until searches use it."""
-    database.memory.reembed(model.model, revision=model.revision)
+    parameters = {"model": model.model, "revision": model.revision}
+    database.execute("CALL memory.reembed($model, {revision: $revision})", parameters)
     while True:
         ((is_ready, error),) = database.execute("CALL memory.embedder() YIELD ready, error RETURN ready, error").rows
         if error:
