@@ -10,7 +10,7 @@ from tests.harness.tree import ROOT
 def test_it_has_every_suite_of_the_makefile():
     targets = set(re.findall(r"(?m)^([a-z-]+):", (ROOT / "Makefile").read_text("utf-8")))
     suites = {target for target in targets if target.startswith(("test-", "check-", "sweep", "soak"))}
-    assert suites - {"test-changed", "check-release"} | {"docs"} == {suite.target for suite in SUITES}
+    assert suites - {"test-changed", "test-tck", "check-release"} | {"docs"} == {suite.target for suite in SUITES}
 
 
 def test_it_goes_on_with_what_has_not_passed(tmp_path, monkeypatch, capsys):
