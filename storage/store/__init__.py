@@ -5,4 +5,5 @@ writes many at once. Readers use a ``snapshot``, whose nodes and relationships c
 and ``facts`` serve the optimizer, ``index_builder`` builds indexes in the background, and ``state_hash`` compares
 stores. ``prepared`` shortens the time for which a large ``apply`` holds the writer lock. ``requests`` detects retries.
 ``search_indexes`` defers the import of full-text and vector indexes. ``hidden`` finds what a guard hides.
+``elements`` joins ``label_reads``, ``property_reads`` and ``relationship_reads``, which share the state in ``pinned``.
 """

@@ -20,6 +20,7 @@ from ..view import Element, EndsLabelled, Fact, IndexDefinition, IndexKind, Loop
 if TYPE_CHECKING:
     from ..graph.adjacency import AdjacencyState
     from .elements import Elements
+    from .pinned import Pinned
 
 LOOP_PART = 1 << 20
 """Number of relationships scanned per step when searching for self-loops."""
@@ -92,7 +93,7 @@ def _loop_free(type: str, snapshot: Elements) -> bool:
     return not len(loops_of(type, snapshot))
 
 
-def loops_of(type: str, snapshot: Elements) -> BitMap:
+def loops_of(type: str, snapshot: Pinned) -> BitMap:
     """Return the self-loops of a relationship type, including deleted ones.
 
     One scan covers all types and is cached. Later calls scan only the relationships added since.

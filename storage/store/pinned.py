@@ -1,0 +1,64 @@
+"""What a snapshot keeps of the store, so that later commits do not change what it reads."""
+
+from __future__ import annotations
+
+from pyroaring import BitMap
+
+from memoradb.core.columns import BoolArray
+from memoradb.core.errors import SnapshotTooOld
+
+from ..graph.bitmaps import mask_of
+from ..view import (
+    Element,
+    Fact,
+)
+from .graph_store import GraphStore
+
+
+class Pinned:
+    """The slot counts, bitmaps and adjacency of a store at one log position."""
+
+    def __init__(self, store: GraphStore) -> None:
+        self.store = store
+        self.position = store.position
+        self.nodes_top = store.nodes.count
+        self.relationships_top = store.relationships.count
+        self._labels = store.labels.pinned()
+        self._dead_nodes = store.nodes.dead
+        self._dead_relationships = store.relationships.dead
+        self._adjacency = store.adjacency_states()
+        self._indexes = store.indexes
+        self.schema_version = store.schema_version
+        self.generation = store.generation
+        self.notes = store.notes
+        self.counts_by_type = store.live_by_type.pinned()
+        """Number of live relationships per type. Do not modify."""
+        columns = store.columns
+        self._node_keys, self._relationship_keys = len(columns[Element.NODE]), len(columns[Element.RELATIONSHIP])
+        self._masks: dict[str | None, BoolArray] = {}
+        """Cached per-slot masks for batch reads: one per label, and deleted relationships under None."""
+        self._facts: dict[Fact, bool] = {}
+
+    def check_undo(self) -> None:
+        """Raise SnapshotTooOld if needed undo was dropped. Call it after a read, as pruning is concurrent."""
+        if self.position < self.store.undo.horizon:
+            raise SnapshotTooOld(
+                f"The state at position {self.position} is no longer kept: too much was changed since.",
+                hint="Run it again; it will read the newest state.",
+            )
+
+    def _mask(self, name: str | None, bitmap: BitMap, size: int) -> BoolArray:
+        mask = self._masks.get(name)
+        if mask is None:
+            mask = self._masks[name] = mask_of(bitmap, size)
+        return mask
+
+    @property
+    def deleted_nodes(self) -> BitMap:
+        """Slots of the nodes deleted as of this snapshot. Do not modify."""
+        return self._dead_nodes
+
+    @property
+    def deleted_relationships(self) -> BitMap:
+        """Slots of the relationships deleted as of this snapshot. Do not modify."""
+        return self._dead_relationships

@@ -1,0 +1,111 @@
+"""Reads of a snapshot's properties."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+from weakref import ref
+
+import numpy as np
+
+from memoradb.core.cancellation import check_cancelled
+from memoradb.core.columns import BoolArray, Column, ConstantColumn, IntArray
+from memoradb.core.name_sets import NameSets
+from memoradb.core.values import Value
+
+from ..view import (
+    Element,
+)
+from .pinned import Pinned
+
+SCAN_ROWS_MIN: Final = 256
+SCAN_GAP_MAX: Final = 8
+"""The fewest slots, and their largest mean distance, for which a column is tested for any value in their range."""
+
+
+class PropertyReads(Pinned):
+    """The part of a snapshot that reads property columns."""
+
+    def property_keys(self) -> Sequence[str]:
+        return sorted({key for element in Element for key in self.keys_of(element)})
+
+    def keys_of(self, element: Element) -> Sequence[str]:
+        """Return the sorted property keys of nodes or relationships."""
+        # Columns are in creation order, so those added after this snapshot come last.
+        count = self._node_keys if element is Element.NODE else self._relationship_keys
+        return sorted(list(self.store.columns[element])[:count])
+
+    def property(self, element: Element, slots: IntArray, key: str) -> Column:
+        column = self.store.columns[element].get(key)
+        if column is None:
+            return ConstantColumn(None, len(slots))
+        found = column.gather(slots, self.position)
+        self.check_undo()
+        return found
+
+    def item(self, element: Element, slot: int, key: str) -> Value:
+        column = self.store.columns[element].get(key)
+        if column is None:
+            return None
+        value = column.item(slot, self.position)
+        if self.position < self.store.undo.horizon:
+            self.check_undo()
+        return value
+
+    def property_stamp(self, keys: Sequence[str]) -> object | None:
+        """Return a value that two snapshots share only if their common nodes agree in these properties, or None."""
+        stamp: list[object] = []
+        for column in map(self.store.columns[Element.NODE].get, keys):
+            if column is None:
+                stamp.append(None)
+            elif (changed := column.last_change) <= self.position:
+                stamp += ref(column), changed
+            else:
+                return None
+        return stamp
+
+    def last_change(self, keys: Sequence[str]) -> int:
+        """Return the latest log position at which one of these properties of an existing node may have changed."""
+        columns = map(self.store.columns[Element.NODE].get, keys)
+        return max((column.last_change for column in columns if column is not None), default=0)
+
+    def _gathered(self, element: Element, slots: IntArray) -> Iterator[tuple[str, Column, BoolArray | None]]:
+        """Yield each key that any of the elements has, its values, and a mask of its owners (None for all)."""
+        # Most keys belong to a few labels or types, and so are absent from most batches of a scan.
+        start, stop = (int(slots.min()), int(slots.max()) + 1) if len(slots) >= SCAN_ROWS_MIN else (0, 0)
+        is_scan = 0 <= start < stop <= start + SCAN_GAP_MAX * len(slots)
+        for key, column in self.store.columns[element].copy().items():
+            if is_scan and column.is_null_in(start, stop, self.position):
+                continue
+            values = column.gather(slots, self.position)
+            nulls = values.nulls()
+            if nulls is None or not nulls.all():
+                yield key, values, None if nulls is None else ~nulls
+        self.check_undo()
+
+    def all_properties(self, element: Element, slots: IntArray) -> dict[str, Column]:
+        return {key: values for key, values, _ in self._gathered(element, slots)}
+
+    def property_maps(self, element: Element, slots: IntArray) -> list[dict[str, Value]]:
+        maps: list[dict[str, Value]] = [{} for _ in range(len(slots))]
+        for key, values, mask in self._gathered(element, slots):
+            check_cancelled()
+            owners = maps
+            if mask is not None:
+                rows = np.flatnonzero(mask)
+                owners, values = [maps[row] for row in rows.tolist()], values.take(rows)
+            for owner, value in zip(owners, values.values(), strict=True):
+                owner[key] = value
+        return maps
+
+    def key_sets(self, element: Element, slots: IntArray) -> NameSets:
+        return NameSets.of_masks(((key, mask) for key, _, mask in self._gathered(element, slots)), len(slots))
+
+    def properties(self, element: Element, slot: int) -> dict[str, Value]:
+        found = {}
+        for key, column in self.store.columns[element].copy().items():
+            value = column.item(slot, self.position)
+            if value is not None:
+                found[key] = value
+        self.check_undo()
+        return found
