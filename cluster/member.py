@@ -17,7 +17,7 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
-from memoradb.consensus.raft.messages import FORMAT, MIGRATION_FORMAT
+from memoradb.consensus.raft.messages import MIGRATION_FORMAT, UPGRADES_FORMAT
 from memoradb.core.clock import Clock
 from memoradb.core.errors import (
     AuthenticationError,
@@ -203,7 +203,7 @@ class RunningMember:
         return self.replica.status.membership.roster.format >= MIGRATION_FORMAT
 
     def _may_upgrade(self) -> bool:
-        return self.replica.status.membership.roster.format >= FORMAT
+        return self.replica.status.membership.roster.format >= UPGRADES_FORMAT
 
     def delay_handover(self, is_busy: Callable[[], object]) -> None:
         self.replica.busy_checks.append(is_busy)

@@ -149,6 +149,7 @@ class Replica:
         )
         assert self.engine.checkpointer is not None and self.engine.space is not None
         self._checkpointer, self._space = self.engine.checkpointer, self.engine.space
+        self._checkpointer.format = self._log.checkpoint_format
         self.engine.purger.log, self.engine.purger.borrow = self._log, self._log.borrowed
         if background:
             self.engine.start_background()

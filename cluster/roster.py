@@ -13,8 +13,9 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from memoradb.consensus.raft.membership import Change, Configuration
-from memoradb.consensus.raft.messages import FORMAT
+from memoradb.consensus.raft.messages import FORMAT, SPARSE_CHECKPOINT_FORMAT
 from memoradb.core.errors import CorruptionError
+from memoradb.storage.checkpoint import manifest
 
 SPENT_TICKETS_MAX: Final = 64
 """Number of removed members whose tickets are remembered."""
@@ -54,6 +55,11 @@ class Roster(Struct, frozen=True):
     """The tickets of the latest removed members, whose requests to join may still be under way."""
     salt: str = ""
     """What the join token is derived from, with the authority's key. It is empty until the token is changed."""
+
+    @property
+    def checkpoint_format(self) -> int:
+        """The newest format of checkpoints that every member can read."""
+        return manifest.FORMAT if self.format >= SPARSE_CHECKPOINT_FORMAT else manifest.DENSE_FORMAT
 
     def listing(self, number: int, listing: Listing) -> Roster:
         """Return the roster with a member added or updated."""

@@ -16,8 +16,12 @@ from .membership import Configuration
 NOBODY: Final = 0
 """The id that stands for "no member"."""
 
-FORMAT: Final = 4
-"""The latest format that this version supports; see ``consensus.codec``. Upgrades of stored memories wait for it."""
+FORMAT: Final = 5
+"""The latest format that this version supports; see ``consensus.codec``."""
+SPARSE_CHECKPOINT_FORMAT: Final = 5
+"""The first format in which all members can read checkpoints with sparse adjacency and columns."""
+UPGRADES_FORMAT: Final = 4
+"""The format that upgrades of stored memories wait for."""
 MIGRATION_FORMAT: Final = 3
 """The first format with users, erasure, encryption and separate spaces."""
 

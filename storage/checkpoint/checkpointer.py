@@ -37,6 +37,7 @@ from ..log.segment import segment_numbers
 from .contents import Pin, dump, installing
 from .files import Written, write_checkpoint
 from .manifest import (
+    FORMAT,
     KEPT,
     Manifest,
     collect,
@@ -140,6 +141,8 @@ class Checkpointer:
         """
         self.cipher: Cipher | None = None
         """Encrypts the files."""
+        self.format: Callable[[], int] = lambda: FORMAT
+        """Returns the format to write. A cluster keeps an earlier one until it is finalized."""
         self._pause = pause
         self._members = members
         self._store = store
@@ -350,7 +353,7 @@ class Checkpointer:
                 if self._shipping is not None:
                     self._shipping.prepare(self._store)
                 point = self._writer.point_at(self._store.position)
-                pin = Pin(self._store)
+                pin = Pin(self._store, self.format())
                 replay_ns, lacked_index = self._replay_ns, self._lacks_index
                 self._replay_ns, self._lacks_index = 0, False
                 members = self._members()
@@ -417,6 +420,7 @@ class Checkpointer:
             log_bytes=log_bytes,
             members=members,
             cipher=self.cipher,
+            format=pin.format,
         )
 
     def give_way(self) -> None:

@@ -30,6 +30,7 @@ from ..store.requests import RequestTable
 from ..store.search_indexes import is_fulltext, is_vector
 from ..store.snapshot import Snapshot
 from ..view import ERASURES, Element, IndexDefinition, IndexKind, definition_from_value, definition_to_value
+from .manifest import FORMAT
 
 _FOLDERS: Final = {Element.NODE: "nodes", Element.RELATIONSHIP: "edges"}
 _ROWS: Final = "edges/rows"
@@ -40,8 +41,10 @@ _ROWS_A_STEP: Final = 32
 class Pin:
     """The latest state of a store, captured for a checkpoint. Create it under the writer lock."""
 
-    def __init__(self, store: GraphStore) -> None:
+    def __init__(self, store: GraphStore, format: int = FORMAT) -> None:
         self.store = store
+        self.format = format
+        """The format of the checkpoint's manifest, which decides the layout of its sections."""
         self.snapshot: Snapshot = store.pin()
         self.next_ids = {element: store.table(element).next_id for element in Element}
         self.columns = {

@@ -26,8 +26,11 @@ from ..log.groups import GroupState
 from ..log.place import LogPlace
 from .packed import ColdCache, PackedBytes, cold_cache, pack
 
-FORMAT = 3
-FORMATS_READ = (2, FORMAT)
+FORMAT = 4
+DENSE_FORMAT = 3
+"""The last format in which each relationship type and property key has arrays over all slots, and deleted relationships
+stay in the adjacency. Members of a cluster exchange checkpoints, and so write it until all of them can read format 4."""
+FORMATS_READ = (2, DENSE_FORMAT, FORMAT)
 """Format 2 has no vector heaps, and other sections for full-text and vector indexes."""
 KEPT = 2
 """Number of checkpoints kept regardless of retention, so that there is a fallback if the newest is damaged."""

@@ -20,7 +20,7 @@ from memoradb.core.vector_columns import VectorColumn
 from ..checkpoint.beginning import beginning
 from ..checkpoint.contents import Pin, dump
 from ..checkpoint.files import write_checkpoint
-from ..checkpoint.manifest import FOLDERS, collect, manifest_numbers, orphans, readable_manifests
+from ..checkpoint.manifest import DENSE_FORMAT, FOLDERS, collect, manifest_numbers, orphans, readable_manifests
 from ..checkpoint.opener import open_store
 from ..disk.vfs import Vfs
 from ..graph.bitmaps import mask_of
@@ -99,7 +99,8 @@ def scrub_beginning(
     bury_relationships(store, relationships[relationships >= 0])
     nodes = store.nodes.slots_of(np.fromiter(erased.nodes, np.int64))
     bury_nodes(store, nodes[nodes >= 0])
-    write_checkpoint(vfs, path, dump(Pin(scrub(store))), store.uuid, base.place, cipher=cipher, replaces=base)
+    pin = Pin(scrub(store), max(base.format, DENSE_FORMAT))  # a member of an earlier release may still fetch it
+    write_checkpoint(vfs, path, dump(pin), store.uuid, base.place, cipher=cipher, replaces=base, format=pin.format)
     return base.number
 
 
