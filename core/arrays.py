@@ -141,3 +141,14 @@ def is_run(slots: NDArray[np.int64]) -> bool:
     if not len(slots) or slots.item(-1) - slots.item(0) != len(slots) - 1:
         return False
     return (slots.base is _shared and slots.strides == _shared.strides) or is_ascending(slots)
+
+
+def counted(codes: NDArray[Any]) -> list[tuple[int, int]]:
+    """Return each distinct code, ascending, with the number of times that it occurs. Codes must not be negative.
+
+    >>> counted(np.array([5, 1, 5]))
+    [(1, 1), (5, 2)]
+    """
+    counts = np.bincount(codes)
+    found = counts.nonzero()[0]
+    return list(zip(found.tolist(), counts.take(found).tolist(), strict=True))

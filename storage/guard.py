@@ -21,9 +21,10 @@ from memoradb.core.values import Value
 
 from .graph.bitmaps import bitmap_of, contained
 from .index.condition import Condition
-from .store.hidden import Hidden, Lineage, add_counts, hidden_in
+from .store.hidden import Hidden, Lineage, hidden_in
 from .store.snapshot import Snapshot
 from .store.statistics import ViewStatistics
+from .store.visible import Visible, VisibleLabels
 from .view import Direction, Element, Fact, RangeBound, Scored, Statistics
 
 if TYPE_CHECKING:
@@ -61,20 +62,18 @@ def guarded_past(past: Snapshot, present: Snapshot, spaces: Spaces) -> Snapshot:
 
 def _state(plain: Snapshot, hidden: Hidden) -> dict[str, Any]:
     """Return the attributes that differ from the plain snapshot's. They do not refer to it, which would keep undo."""
-    nodes, counts = plain.nodes() - hidden.nodes, hidden.counts.copy()
-    add_counts(counts, plain.type_codes(slots_of(plain.deleted_relationships - hidden.relationships)), -1)
-    by_type = dict(sorted((plain.store.types[code], count) for code, count in counts.items() if count))
-    labels = ((name, members - hidden.nodes) for name, members in sorted(plain.label_sets.items()))
+    dead_nodes = plain.deleted_nodes | hidden.nodes
+    nodes, relationships = plain.nodes_top - len(dead_nodes), plain.relationship_count() - len(hidden.live)
     return {
         "hidden": hidden,
-        "_nodes": nodes,
-        # Sorted, because the order of first use would tell of hidden elements.
-        "_labels": {name: members for name, members in labels if members},
-        "counts_by_type": by_type,
-        "_dead_nodes": plain.deleted_nodes | hidden.nodes,
+        "_nodes": BitMap(range(plain.nodes_top)) - dead_nodes,
+        "_labels": VisibleLabels(plain.label_sets, hidden.nodes),
+        "counts_by_type": Visible(plain.counts_by_type, hidden.counts.__getitem__),
+        "_dead_nodes": dead_nodes,
         "_dead_relationships": plain.deleted_relationships | hidden.relationships,
-        "generation": len(nodes).bit_length() << 8 | sum(by_type.values()).bit_length(),
+        "generation": nodes.bit_length() << 8 | relationships.bit_length(),
         "_masks": {},
+        "_lookups": {},
         "_all_labels": None,
         "_labels_read": 0,
         "_made": {},
@@ -124,25 +123,26 @@ class Guarded(Snapshot):
     # --- names
 
     def keys_of(self, element: Element) -> Sequence[str]:
-        def used() -> list[str]:
-            slots = slots_of(self.nodes()) if element is Element.NODE else self.relationships()
-            return [key for key in self._plain.keys_of(element) if self._is_used(element, key, slots)]
+        return [key for key in self._plain.keys_of(element) if self._has_key(element, key)]
 
-        return self.remembered(element, used)
+    def _has_key(self, element: Element, key: str) -> bool:
+        return super()._has_key(element, key) and self.remembered((element, key), lambda: self._is_used(element, key))
 
-    def _is_used(self, element: Element, key: str, slots: IntArray) -> bool:
-        """Return whether any of ``slots`` has a property. The search goes on where that of an earlier state stopped."""
+    def _is_used(self, element: Element, key: str) -> bool:
+        """Return whether a visible element has a property. The search goes on where an earlier state's stopped."""
+        top = self.nodes_top if element is Element.NODE else self.relationships_top
+        dead = self.deleted_nodes if element is Element.NODE else self.deleted_relationships
         changed = self.store.columns[element][key].last_change
         start, stamp = self.hidden.users.get((element, key), (0, changed))
-        slots = slots[slots.searchsorted(start) :] if stamp == changed else slots
+        rest = BitMap(range(start if stamp == changed else 0, top)) - dead
         first, size, found = 0, 1, False
-        while first < len(slots) and not found:
+        while first < len(rest) and not found:
             check_cancelled()
-            some, first, size = slots[first : first + size], first + size, min(16 * size, BATCH_ROWS)
+            some, first, size = slots_of(rest[first : first + size]), first + size, min(16 * size, BATCH_ROWS)
             nulls = self.property(element, some, key).nulls()
             found = nulls is None or not nulls.all()
             start = some.item(-1) + 1 if not found else some.item(0 if nulls is None else int(nulls.argmin()))
-        if len(slots) and changed <= self.position:
+        if rest and changed <= self.position:
             self.hidden.users[element, key] = start, changed
         return found
 
@@ -205,8 +205,7 @@ class _Statistics(ViewStatistics):
         return self._guarded.generation
 
     def relationships(self, type: str | None = None) -> int:
-        counts = self._guarded.counts_by_type
-        return sum(counts.values()) if type is None else counts.get(type, 0)
+        return self._guarded.relationship_count() if type is None else self._guarded.counts_by_type.get(type, 0)
 
     def _once(self, method: Callable[..., Any], *arguments: object) -> Any:
         return self._guarded.remembered((method.__name__, repr(arguments)), lambda: method(self, *arguments))

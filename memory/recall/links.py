@@ -275,7 +275,7 @@ class Links:
 
     def _to_related(self, slot: int) -> Iterator[_Way]:
         view = self._corpus.view
-        if not set(view.relationship_types()).isdisjoint(_RELATIONS):
+        if any(type in view.relationship_types() for type in _RELATIONS):
             related = view.expand_part(np.array([slot]), _RELATIONS, Direction.BOTH, 0, FOLLOWED_MAX)
             places, rows = self._corpus.rows_of(related.node)
             types = np.array(view.relationship_type(related.relationship), np.object_).take(places)

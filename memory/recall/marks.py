@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 def with_marks(call: Call, corpus: Corpus, hits: list[Hit]) -> list[Hit]:
     """Add the marks to some hits. A model gets one whose claim was overtaken only with its successor."""
-    if {REPEATS, STATED}.isdisjoint(corpus.view.relationship_types()):
+    if not any(type in corpus.view.relationship_types() for type in (REPEATS, STATED)):
         return hits
     repeated = corpus.messages_in(np.array([hit.slot for hit in hits])).taken_back().tolist()
     marked: list[Hit] = []

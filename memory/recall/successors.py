@@ -100,7 +100,7 @@ class Successors:
         self._close, self._count = self._closeness.neighbours, self._closeness.count
         self._asked = None if question is None else frozenset(terms_of(question[:_QUESTION_MAX]))
         self._item = partial(corpus.view.item, Element.NODE)
-        self._keys = frozenset(corpus.view.property_keys())
+        self._keys = corpus.view.property_keys()
         self.sessions: dict[int, int] = {}
         """The slot of the session of each memory, or a negative number. The caller may add those that it knows."""
         self.tied: dict[int, set[int]] = {}

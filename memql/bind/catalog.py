@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import weakref
 from collections.abc import Sequence
-from functools import cached_property
 from typing import Protocol
 
 from memoradb.core.values import Value
@@ -37,15 +36,15 @@ class Catalog(Protocol):
         """Return all index and constraint definitions."""
         ...
 
-    def labels(self) -> frozenset[str]:
+    def labels(self) -> Sequence[str]:
         """Return the labels known to the graph."""
         ...
 
-    def relationship_types(self) -> frozenset[str]:
+    def relationship_types(self) -> Sequence[str]:
         """Return the relationship types known to the graph."""
         ...
 
-    def property_keys(self) -> frozenset[str]:
+    def property_keys(self) -> Sequence[str]:
         """Return the property keys known to the graph."""
         ...
 
@@ -92,19 +91,14 @@ class GraphCatalog:
     def indexes(self) -> Sequence[IndexDefinition]:
         return self._view.indexes()
 
-    @cached_property
-    def _names(self) -> tuple[frozenset[str], frozenset[str], frozenset[str]]:
-        view = self._view
-        return frozenset(view.labels()), frozenset(view.relationship_types()), frozenset(view.property_keys())
+    def labels(self) -> Sequence[str]:
+        return self._view.labels()
 
-    def labels(self) -> frozenset[str]:
-        return self._names[0]
+    def relationship_types(self) -> Sequence[str]:
+        return self._view.relationship_types()
 
-    def relationship_types(self) -> frozenset[str]:
-        return self._names[1]
-
-    def property_keys(self) -> frozenset[str]:
-        return self._names[2]
+    def property_keys(self) -> Sequence[str]:
+        return self._view.property_keys()
 
     def nodes_with_label(self, label: str) -> int:
         return self._view.statistics.nodes_with_label(label)

@@ -7,7 +7,7 @@ syntax, with its replacement.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 from memoradb.core.cancellation import check_cancelled
@@ -197,7 +197,7 @@ class _Reader:
             kind = NotificationKind.UNKNOWN_PROPERTY_KEY
             self._unknown(kind, "node or relationship has the property", key, known, span)
 
-    def _unknown(self, kind: NotificationKind, what: str, name: str, known: frozenset[str], span: Span) -> None:
+    def _unknown(self, kind: NotificationKind, what: str, name: str, known: Sequence[str], span: Span) -> None:
         if (kind, name) not in self.found:
             guess = did_you_mean(name, known)
             description = f"No {what} `{name}`." + (f" {guess}" if guess else "")

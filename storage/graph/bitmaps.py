@@ -45,9 +45,12 @@ def contained(slots: IntArray, bitmap: BitMap) -> BoolArray:
     if not len(bitmap) or not len(slots):
         return np.zeros(len(slots), np.bool_)
     if len(slots) < 64:
-        return np.fromiter((s >= 0 and s in bitmap for s in slots.tolist()), np.bool_, len(slots))
+        return np.array([s >= 0 and s in bitmap for s in slots.tolist()], np.bool_)
     if len(bitmap) > 16 * len(slots):
-        bitmap = bitmap & bitmap_of(slots)
+        wanted = bitmap_of(slots)
+        bitmap = bitmap & wanted
+        if len(bitmap) in (0, len(wanted)):
+            return np.full(len(slots), bool(bitmap))
     return np.isin(slots, slots_of(bitmap))
 
 

@@ -51,18 +51,17 @@ class Runs:
         if self.plain:
             return np.asarray(slots, np.int64)
         run = np.searchsorted(self.slots, slots, side="right") - 1
-        return slots + (self.ids - self.slots).take(run)
+        return slots + (self.ids.take(run) - self.slots.take(run))
 
     def slots_of(self, ids: IntArray, count: int) -> IntArray:
         """Map ids to slots in a table of ``count`` elements. Unknown ids map to -1."""
         if self.plain:
             return np.where((ids >= 0) & (ids < count), ids, -1)
-        first = self.ids if self.order is None else self.ids.take(self.order)
-        place = np.searchsorted(first, ids, side="right") - 1
+        place = self.ids.searchsorted(ids, "right", self.order) - 1
         run = place if self.order is None else self.order.take(place, mode="clip")
         starts = self.slots.take(run, mode="clip")
         found = starts + (ids - self.ids.take(run, mode="clip"))
-        stops = np.append(self.slots[1:], count).take(run, mode="clip")
+        stops = np.where(run < len(self.slots) - 1, self.slots.take(run + 1, mode="clip"), count)
         return np.where((place >= 0) & (found < stops), found, -1)
 
     def slot_of(self, identity: int, count: int) -> int:

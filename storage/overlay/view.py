@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from functools import partial
 from itertools import chain
 from typing import TYPE_CHECKING, Any
 
@@ -10,7 +11,7 @@ import numpy as np
 from numpy.typing import NDArray
 from pyroaring import BitMap
 
-from memoradb.core.arrays import distinct
+from memoradb.core.arrays import distinct, slots_of
 from memoradb.core.columns import (
     BoolArray,
     Column,
@@ -30,6 +31,7 @@ from memoradb.core.values import Value
 from ..graph.bitmaps import bitmap_of, contained
 from ..index.condition import Condition
 from ..properties.overwrites import replaced
+from ..store.names import Names
 from ..store.search_indexes import TextSearches, links
 from ..store.snapshot import Snapshot
 from ..store.statistics import ViewStatistics
@@ -116,18 +118,17 @@ class OverlayView(TextSearches):
         return ViewStatistics(self)
 
     def labels(self) -> Sequence[str]:
-        names = {*self.base.labels(), *self.changes.created_with, *self.changes.labels_added}
-        return sorted(n for n in names if len(self.nodes_with_label(n)))
+        own = (*self.changes.created_with, *self.changes.labels_added)
+        return Names(lambda: chain(self.base.labels(), own), self.nodes_with_label)
 
     def relationship_types(self) -> Sequence[str]:
-        return sorted({*self.base.relationship_types(), *(c.type for c in self.changes.relationships.items)})
+        return _with_names(self.base.relationship_types(), {chunk.type for chunk in self.changes.relationships.items})
 
     def property_keys(self) -> Sequence[str]:
         chunks = (*self.changes.nodes.items, *self.changes.relationships.items)
         own = {key for chunk in chunks for key in chunk.properties}
-        return sorted(
-            {*self.base.property_keys(), *own, *(key for (_, key), patches in self.changes.patches.items() if patches)}
-        )
+        own.update(key for (_, key), patches in self.changes.patches.items() if patches)
+        return _with_names(self.base.property_keys(), own)
 
     # --- nodes
 
@@ -251,9 +252,15 @@ class OverlayView(TextSearches):
     # --- adjacency
 
     def expand(self, sources: IntArray, types: Sequence[str] | None, direction: Direction) -> Neighbours:
+        return self._merged(self.base.expand, sources, types, direction)
+
+    def _merged(
+        self, read: Callable[..., Neighbours], sources: IntArray, types: Sequence[str] | None, direction: Direction
+    ) -> Neighbours:
+        """Return what ``read`` finds in the base, with the transaction's new relationships and without its deleted."""
         known = np.flatnonzero(sources < self.changes.nodes.base)
         whole = len(known) == len(sources)
-        found = self.base.expand(sources if whole else sources.take(known), types, direction)
+        found = read(sources if whole else sources.take(known), types, direction)
         positions = found.source_position if whole else known.take(found.source_position)
         nodes, relationships = found.node, found.relationship
         if self.changes.relationships:
@@ -271,12 +278,19 @@ class OverlayView(TextSearches):
     def far_ends(self, sources: IntArray, types: Sequence[str] | None, direction: Direction) -> IntArray:
         if self._has_base_adjacency:
             return self.base.far_ends(sources, types, direction)
-        return self.expand(sources, types, direction).node
+        if self.changes.dead_relationships:
+            return self.expand(sources, types, direction).node
+        stored = self.base.far_ends(sources.compress(sources < self.changes.nodes.base), types, direction)
+        return np.concatenate([stored, self._adjacency.follow(sources, types, direction)[1]])
 
     def expand_part(
         self, sources: IntArray, types: Sequence[str] | None, direction: Direction, first: int, stop: int
     ) -> Neighbours:
-        return part_of(self.expand(sources, types, direction), first, stop)
+        if self._has_base_adjacency:
+            return self.base.expand_part(sources, types, direction, first, stop)
+        # New relationships follow the stored ones, and each deleted one moves the part by at most one place.
+        read = partial(self.base.expand_part, first=0, stop=stop + len(self.changes.dead_relationships))
+        return part_of(self._merged(read, sources, types, direction), first, stop)
 
     def neighbour_sums(
         self, sources: IntArray, values: NDArray[Number], types: Sequence[str] | None, direction: Direction
@@ -296,15 +310,28 @@ class OverlayView(TextSearches):
     def degrees(self, sources: IntArray, types: Sequence[str] | None, direction: Direction) -> IntArray:
         if self._has_base_adjacency:
             return self.base.degrees(sources, types, direction)
+        counts = self._adjacency.degrees(sources, types, direction)
+        known = np.flatnonzero(sources < self.changes.nodes.base)
+        if len(known):
+            counts[known] += self.base.degrees(sources.take(known), types, direction)
         if not self.changes.dead_relationships:
-            counts = self._adjacency.degrees(sources, types, direction)
-            known = np.flatnonzero(sources < self.changes.nodes.base)
-            if len(known):
-                counts[known] += self.base.degrees(sources.take(known), types, direction)
             return counts
+        if len(self.changes.dead_relationships) < counts.sum():  # read whichever are fewer
+            ends = np.sort(self._deleted_ends(types, direction))
+            return counts - (ends.searchsorted(sources, "right") - ends.searchsorted(sources, "left"))
         nodes = distinct(sources)  # a hub can occur in every row
         found = self.expand(nodes, types, direction)
         return np.bincount(found.source_position, minlength=len(nodes)).take(nodes.searchsorted(sources))
+
+    def _deleted_ends(self, types: Sequence[str] | None, direction: Direction) -> IntArray:
+        """Return a node for each time that an expansion from it would find a relationship that was deleted here."""
+        slots = slots_of(self.changes.dead_relationships)
+        if types is not None:
+            slots = slots.compress([name in types for name in self.relationship_type(slots)])
+        starts, ends = self.endpoints(slots)
+        if direction is Direction.BOTH:
+            return np.concatenate([starts, ends.compress(starts != ends)])
+        return starts if direction is Direction.OUT else ends
 
     def degree_max(self, types: Sequence[str] | None, direction: Direction) -> int | None:
         return self.base.degree_max(types, direction) if self._has_base_adjacency else None
@@ -485,6 +512,10 @@ class OverlayView(TextSearches):
 
 
 _NONE = BitMap()
+
+
+def _with_names(stored: Sequence[str], own: set[str]) -> Names:
+    return Names(lambda: chain(stored, own), lambda name: name in own or name in stored)
 
 
 def _patched(column: Column, slots: IntArray, patches: dict[int, Value]) -> Column:

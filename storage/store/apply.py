@@ -12,7 +12,7 @@ from collections.abc import Mapping
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.core.arrays import distinct, slots_of
+from memoradb.core.arrays import counted, distinct, slots_of
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import Column, IntArray
 from memoradb.core.errors import WriteConflict
@@ -180,7 +180,7 @@ def bury_relationships(store: GraphStore, slots: IntArray) -> None:
     gone = bitmap_of(slots) - store.relationships.dead
     store.relationships.dead = store.relationships.dead | gone
     codes = store.relationships.type_code.take(slots_of(gone))
-    for code, count in enumerate(np.bincount(codes, minlength=len(store.types)).tolist()):
+    for code, count in counted(codes):
         store.live_by_type[store.types[code]] -= count
 
 
@@ -193,9 +193,8 @@ def bury_nodes(store: GraphStore, slots: IntArray) -> None:
     """Mark nodes as deleted and remove their labels. The caller updates the indexes."""
     gone = bitmap_of(slots)
     store.nodes.dead = store.nodes.dead | gone
-    for label, bitmap in store.labels.items():
-        if bitmap.intersect(gone):
-            store.labels[label] = bitmap - gone
+    for label, bitmap in store.labels.among(gone).items():
+        store.labels[label] = bitmap - gone
 
 
 # --- validation

@@ -14,7 +14,7 @@ import weakref
 from collections import deque
 from collections.abc import Callable, Iterable
 from functools import cache
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 from pyroaring import BitMap
@@ -42,6 +42,7 @@ from ..properties.column import PropertyColumn
 from ..properties.pieced import decoded_cache
 from ..properties.undo import UndoLog
 from ..view import Element, IndexDefinition, IndexKind
+from .pinned_dict import LabelSets, PinnedDict
 from .requests import RequestTable
 from .search_indexes import fulltext, mixed, vector_index
 from .statistics import Measured
@@ -60,26 +61,6 @@ RENEW_CHANGES = 512
 
 Rows = tuple[IntArray, list[Column]]
 """Slots and their indexed values, one column per key."""
-
-_Key = TypeVar("_Key")
-_Item = TypeVar("_Item")
-
-
-class PinnedDict(dict[_Key, _Item]):
-    """A dict that caches a copy of itself until the next assignment. Single writer."""
-
-    _copy: dict[_Key, _Item] | None = None
-
-    def __setitem__(self, key: _Key, item: _Item) -> None:
-        super().__setitem__(key, item)
-        self._copy = None
-
-    def pinned(self) -> dict[_Key, _Item]:
-        """Return a shared copy of the current contents. Do not modify it."""
-        found = self._copy
-        if found is None:
-            found = self._copy = dict(self)
-        return found
 
 
 @cache
@@ -104,11 +85,11 @@ class GraphStore:
         """Returns what the guard hides along with a node. A function, since most databases never load it."""
         self.nodes = ElementTable()
         self.relationships = RelationshipTable()
-        self.labels: PinnedDict[str, BitMap] = PinnedDict()
+        self.labels = LabelSets()
         self.types: list[str] = []
         self.type_codes: dict[str, int] = {}
         self.adjacency: dict[str, Adjacency] = {}
-        self.live_by_type: PinnedDict[str, int] = PinnedDict()
+        self.live_by_type: PinnedDict[int] = PinnedDict()
         self.undo = UndoLog()
         self.decoded = decoded_cache()
         """Cache of decoded values from file-backed columns."""

@@ -5,6 +5,7 @@ The result for one snapshot is extended to the next, so a commit costs a reader 
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
@@ -12,7 +13,7 @@ import numpy as np
 from msgspec import Struct, field
 from pyroaring import BitMap
 
-from memoradb.core.arrays import slots_of
+from memoradb.core.arrays import counted, slots_of
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import BoolArray, Column, ConstantColumn, IntArray, StringColumn
 from memoradb.core.limits import BATCH_ROWS
@@ -53,8 +54,10 @@ class Hidden(Struct):
     """The nodes with ``withheld: true``, if these are hidden."""
     nodes: BitMap = field(default_factory=BitMap)
     relationships: BitMap = field(default_factory=BitMap)
-    counts: dict[int, int] = field(default_factory=dict)
-    """The number of visible relationships by type code, live or not."""
+    live: BitMap = field(default_factory=BitMap)
+    """The hidden relationships that are not deleted."""
+    counts: Counter[str] = field(default_factory=Counter)
+    """Their number by type."""
     family: object = field(default_factory=object)
     """Shared by all results that agree on the elements that they have in common."""
     users: dict[tuple[Element, str], tuple[int, Any]] = field(default_factory=dict)
@@ -99,21 +102,25 @@ def hidden_in(
         nodes |= lineage.with_foreign(plain, foreign)
     if below(nodes, known.nodes_top) != known.nodes:
         known = Hidden()
-    relationships, counts = known.relationships.copy(), known.counts.copy()
+    relationships = known.relationships.copy()
     for slots in _batches(known.relationships_top, plain.relationships_top):
         starts, ends = plain.endpoints(slots)
         is_hidden = contained(starts, nodes) | contained(ends, nodes)
         relationships |= bitmap_of(slots.compress(is_hidden))
-        add_counts(counts, plain.type_codes(slots.compress(~is_hidden)), 1)
-    tops = plain.nodes_top, plain.relationships_top
-    return Hidden(stamp, *tops, foreign, flagged, nodes, relationships, counts, known.family, known.users.copy())
+    live = relationships - plain.deleted_relationships
+    tops, counts = (plain.nodes_top, plain.relationships_top), _counts(plain, live, known)
+    return Hidden(stamp, *tops, foreign, flagged, nodes, relationships, live, counts, known.family, known.users.copy())
 
 
-def add_counts(counts: dict[int, int], codes: IntArray, sign: int) -> None:
-    """Add or subtract the number of times that each type code occurs."""
-    for code, count in enumerate(np.bincount(codes).tolist()):
-        if count:
-            counts[code] = counts.get(code, 0) + sign * count
+def _counts(plain: Snapshot, live: BitMap, known: Hidden) -> Counter[str]:
+    """Count some relationships by type, from how they differ from those that ``known`` has counted."""
+    if live == known.live:
+        return known.counts
+    counts = known.counts.copy()
+    for sign, slots in ((1, live - known.live), (-1, known.live - live)):
+        for code, count in counted(plain.type_codes(slots_of(slots))):
+            counts[plain.store.types[code]] += sign * count
+    return counts
 
 
 def _withheld(plain: Snapshot, slots: IntArray) -> IntArray:

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from typing import Final
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Final
 
 import numpy as np
 from numpy.typing import NDArray
@@ -15,13 +15,18 @@ from memoradb.core.limits import BATCH_ROWS
 from memoradb.core.name_sets import NameSets
 
 from ..graph.bitmaps import bitmap_of, contained
-from .pinned import Pinned
+from .names import Names
+from .pinned import MASK_SLOTS_PER_LOOKUP, Pinned
+
+if TYPE_CHECKING:
+    from .pinned_dict import LabelSets
+    from .visible import VisibleLabels
 
 LABELS_AT_ONCE_MIN: Final = 64
 """Minimum number of nodes for which labels are read per label instead of per node."""
 
 LABEL_MASKS_MAX: Final = 60
-"""Maximum number of labels in the graph for which reading all labels caches a mask of each."""
+"""Maximum number of labels within a batch's range of slots for which reading all labels caches a mask of each."""
 
 
 class LabelReads(Pinned):
@@ -32,10 +37,10 @@ class LabelReads(Pinned):
     """The ``NameSets`` of all slots, built once ``_labels_read`` exceeds their number, if there are few sets."""
 
     def labels(self) -> Sequence[str]:
-        return sorted(n for n, b in self._labels.items() if len(b))
+        return Names(self._labels.keys, self._labels.get)
 
     @property
-    def label_sets(self) -> Mapping[str, BitMap]:
+    def label_sets(self) -> LabelSets | VisibleLabels:
         """The node bitmap of every label ever used, in order of first use. Do not modify."""
         return self._labels
 
@@ -49,23 +54,25 @@ class LabelReads(Pinned):
             return np.zeros(len(slots), np.bool_)
         if len(slots) < 64:
             return contained(slots, bitmap)
-        return self._mask(label, bitmap, self.nodes_top).take(slots)
+        return self._members(label, bitmap, self.nodes_top, slots)
 
     def node_labels(self, slot: int) -> tuple[str, ...]:
-        return tuple(n for n, b in self._labels.items() if slot in b)
+        return self._labels.of_node(slot)
 
     def label_changes(self, since: LabelReads) -> dict[str, BitMap]:
         """Return, for each label, the nodes that gained or lost it since an older snapshot."""
         before, found = since._labels, {}
-        for name, nodes in self._labels.items():
-            known = before.get(name)
+        for name in self._labels.changed_since(before):
+            known, nodes = before.get(name), self._labels[name]
             if known is not nodes:  # bitmaps are copy-on-write, so the same object means no change
                 found[name] = nodes if known is None else nodes ^ known
         return found
 
     def labels_of(self, slots: IntArray) -> NameSets:
         if len(slots) < LABELS_AT_ONCE_MIN:
-            return NameSets.of_rows(map(self.node_labels, slots.tolist()))
+            few = slots.tolist()
+            near = self._labels.among(BitMap(few)).items()
+            return NameSets.of_rows([tuple([name for name, nodes in near if slot in nodes]) for slot in few])
         before = self._labels_read
         self._labels_read += len(slots)
         if before <= self.nodes_top < before + len(slots):
@@ -88,11 +95,12 @@ class LabelReads(Pinned):
         return codes, list(known)
 
     def _label_sets(self, slots: IntArray) -> NameSets:
-        if len(self._labels) <= LABEL_MASKS_MAX:
-            span = BitMap(range(int(slots.min()), int(slots.max()) + 1))
-            near = ((name, span.issubset(nodes)) for name, nodes in self._labels.items() if nodes.intersect(span))
-            masks = ((name, None if covers else self.has_label(slots, name)) for name, covers in near)
+        span = BitMap(range(int(slots.min()), int(slots.max()) + 1))
+        is_sparse = len(slots) * MASK_SLOTS_PER_LOOKUP < len(span)
+        wanted = bitmap_of(slots) if is_sparse else span
+        near = self._labels.among(wanted).items()
+        if len(near) <= LABEL_MASKS_MAX:
+            masks = ((name, None if wanted.issubset(nodes) else self.has_label(slots, name)) for name, nodes in near)
         else:
-            wanted = bitmap_of(slots)
-            masks = ((name, contained(slots, nodes & wanted)) for name, nodes in self._labels.items())
+            masks = ((name, contained(slots, nodes & wanted)) for name, nodes in near)
         return NameSets.of_masks(masks, len(slots))

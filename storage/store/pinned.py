@@ -2,17 +2,26 @@
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING, Final
+
 from pyroaring import BitMap
 
-from memoradb.core.columns import BoolArray
+from memoradb.core.columns import BoolArray, IntArray
 from memoradb.core.errors import SnapshotTooOld
 
-from ..graph.bitmaps import mask_of
+from ..graph.bitmaps import contained, mask_of
 from ..view import (
     Element,
     Fact,
 )
 from .graph_store import GraphStore
+
+if TYPE_CHECKING:
+    from .pinned_dict import LabelSets
+    from .visible import VisibleLabels
+
+MASK_SLOTS_PER_LOOKUP: Final = 32
+"""A mask of about this many slots is built in the time that it takes to look one slot up in a bitmap."""
 
 
 class Pinned:
@@ -23,7 +32,7 @@ class Pinned:
         self.position = store.position
         self.nodes_top = store.nodes.count
         self.relationships_top = store.relationships.count
-        self._labels = store.labels.pinned()
+        self._labels: LabelSets | VisibleLabels = store.labels.pinned()
         self._dead_nodes = store.nodes.dead
         self._dead_relationships = store.relationships.dead
         self._adjacency = store.adjacency_states()
@@ -37,6 +46,8 @@ class Pinned:
         self._node_keys, self._relationship_keys = len(columns[Element.NODE]), len(columns[Element.RELATIONSHIP])
         self._masks: dict[str | None, BoolArray] = {}
         """Cached per-slot masks for batch reads: one per label, and deleted relationships under None."""
+        self._lookups: dict[str | None, int] = {}
+        """The slots that were looked up in each bitmap that has no mask yet."""
         self._facts: dict[Fact, bool] = {}
 
     def check_undo(self) -> None:
@@ -46,6 +57,14 @@ class Pinned:
                 f"The state at position {self.position} is no longer kept: too much was changed since.",
                 hint="Run it again; it will read the newest state.",
             )
+
+    def _members(self, name: str | None, bitmap: BitMap, size: int, slots: IntArray) -> BoolArray:
+        """Return which ``slots`` are in a bitmap. Its mask is built only once the lookups have cost as much."""
+        if name not in self._masks:
+            lookups = self._lookups[name] = self._lookups.get(name, 0) + len(slots)
+            if lookups * MASK_SLOTS_PER_LOOKUP < size:
+                return contained(slots, bitmap)
+        return self._mask(name, bitmap, size).take(slots)
 
     def _mask(self, name: str | None, bitmap: BitMap, size: int) -> BoolArray:
         mask = self._masks.get(name)

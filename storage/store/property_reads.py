@@ -16,6 +16,7 @@ from memoradb.core.values import Value
 from ..view import (
     Element,
 )
+from .names import Names
 from .pinned import Pinned
 
 SCAN_ROWS_MIN: Final = 256
@@ -27,7 +28,15 @@ class PropertyReads(Pinned):
     """The part of a snapshot that reads property columns."""
 
     def property_keys(self) -> Sequence[str]:
-        return sorted({key for element in Element for key in self.keys_of(element)})
+        return Names(
+            lambda: (*self.keys_of(Element.NODE), *self.keys_of(Element.RELATIONSHIP)),
+            lambda key: self._has_key(Element.NODE, key) or self._has_key(Element.RELATIONSHIP, key),
+        )
+
+    def _has_key(self, element: Element, key: str) -> bool:
+        columns = self.store.columns[element]
+        count = self._node_keys if element is Element.NODE else self._relationship_keys
+        return key in columns and (len(columns) == count or key not in list(columns)[count:])
 
     def keys_of(self, element: Element) -> Sequence[str]:
         """Return the sorted property keys of nodes or relationships."""

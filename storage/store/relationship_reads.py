@@ -23,6 +23,7 @@ from ..view import (
     sums_of,
 )
 from .facts import loops_of
+from .names import Names
 from .pinned import Pinned
 
 _NONE = np.zeros(0, np.int64)
@@ -32,7 +33,7 @@ class RelationshipReads(Pinned):
     """The part of a snapshot that reads the relationship table and the adjacency."""
 
     def relationship_types(self) -> Sequence[str]:
-        return sorted(self._adjacency)
+        return Names(self.counts_by_type.keys, self.counts_by_type.__contains__)
 
     def type_codes(self, slots: IntArray) -> NDArray[Any]:
         """Return the type code of each relationship."""
@@ -67,7 +68,7 @@ class RelationshipReads(Pinned):
         dead = self._dead_relationships
         if len(relationships) < 64:
             return ~contained(relationships, dead)
-        return ~self._mask(None, dead, self.relationships_top).take(relationships)
+        return ~self._members(None, dead, self.relationships_top, relationships)
 
     def relationship_type(self, slots: IntArray) -> list[str]:
         types = self.store.types

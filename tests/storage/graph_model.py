@@ -9,7 +9,7 @@ import numpy as np
 
 from memoradb.core.semantics import equals
 from memoradb.core.values import Value
-from memoradb.storage.view import Direction, Element, GraphView, RangeBound
+from memoradb.storage.view import Direction, Element, GraphView, RangeBound, part_of
 
 
 @dataclass
@@ -82,7 +82,13 @@ def check_relationships(view: GraphView, model: Model, slots: np.ndarray, by_slo
         expected = model.relationships[identity]
         assert (type, by_slot[source], by_slot[target]) == (expected.type, expected.source, expected.target)
         assert same(view.properties(Element.RELATIONSHIP, slot), expected.properties)
-    for types in (None, ("R",), ("S", "R"), ("none",)):
+    used = {relationship.type for relationship in model.relationships.values()}
+    assert all(type in view.relationship_types() for type in used)
+    rare = sorted(used.difference(TYPES))
+    choices = [None, ("R",), ("S", "R"), ("none",)]
+    if rare:
+        choices += [rare[-1:], ("S", *rare[:3])]
+    for types in choices:
         kept = {i: r for i, r in model.relationships.items() if types is None or r.type in types}
         for direction in Direction:
             expected_rows = sorted(ends(kept, direction))
@@ -96,6 +102,9 @@ def check_relationships(view: GraphView, model: Model, slots: np.ndarray, by_slo
                 strict=True,
             )
             assert sorted(got) == expected_rows
+            part = view.expand_part(slots, types, direction, 1, 3)
+            assert part.relationship.tolist() == part_of(neighbours, 1, 3).relationship.tolist()
+            assert set(view.far_ends(slots, types, direction).tolist()) == set(neighbours.node.tolist())
             degrees = view.degrees(slots, types, direction).tolist()
             assert degrees == [sum(row[0] == by_slot[s] for row in expected_rows) for s in slots.tolist()]
             for slot in slots.tolist()[:6]:
