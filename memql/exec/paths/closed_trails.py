@@ -13,10 +13,12 @@ from typing import TypeAlias
 
 import numpy as np
 
+from memoradb.core.arrays import distinct
 from memoradb.core.columns import IntArray
 from memoradb.storage.view import Direction
 
 from ..runtime.context import Context
+from ..runtime.scratch import Scratch
 from ..runtime.traversal import degree_slices
 
 Allowed: TypeAlias = Callable[[IntArray, IntArray], IntArray]
@@ -36,8 +38,8 @@ def _is_closed(
 ) -> bool:
     view, top = context.view, context.view.nodes_top
     high = top + 1 if high is None else high
-    branch, depth = np.full(top, -1, np.int64), np.full(top, -1, np.int64)
-    depth[start] = 0
+    branches, depths = Scratch(top, np.int32), Scratch(top, np.int32)
+    branch, depth = branches.array, depths.array  # the depth is 0 at the start and at nodes that were not reached
     nodes, hops, shortest = np.array([start], np.int64), 0, high + 1
     # Any cycle found from this level on has at least 2 * hops relationships.
     while len(nodes) and 2 * hops < min(shortest, high + 1):
@@ -59,16 +61,14 @@ def _is_closed(
             known = np.flatnonzero((depth.take(far) > 0) & (branch.take(far) != mine))
             if len(known):
                 shortest = min(shortest, hops + int(depth.take(far.take(known)).min()))
-            fresh = np.flatnonzero(depth.take(far) < 0)
+            fresh = np.flatnonzero((depth.take(far) == 0) & (far != start))
             far, mine = far.take(fresh), mine.take(fresh)
-            branch[far] = mine  # if several branches reach a node, the last write wins
-            depth[far] = hops
+            branches.put(far, mine)  # if several branches reach a node, the last write wins
+            depths.put(far, hops)
             other = np.flatnonzero(branch.take(far) != mine)
             if len(other):
                 shortest = min(shortest, 2 * hops)
             if len(far):
-                one = np.zeros(top, np.bool_)
-                one[far] = True
-                reached.append(np.flatnonzero(one))
+                reached.append(distinct(far))
         nodes = np.concatenate(reached) if reached else np.zeros(0, np.int64)
     return shortest <= high

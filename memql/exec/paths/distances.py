@@ -10,13 +10,13 @@ from math import inf
 from typing import Final
 
 import numpy as np
-from numpy.typing import NDArray
 
 from memoradb.core.arrays import distinct
 from memoradb.core.batch import Batch
 from memoradb.core.columns import BoolArray, IntArray
 
 from ..runtime.context import Context, Held
+from ..runtime.scratch import Scratch
 from .automaton import Automaton, Walks
 
 UNREACHABLE: Final = (1 << 31) - 1
@@ -41,8 +41,8 @@ class Distances:
         self.automaton, self.batch, self.ends = automaton, batch, ends
         self.top = context.view.nodes_top
         self._context, self._memory, self._prefix = context, memory, prefix
-        self._known: dict[int, NDArray[np.int32]] = {}
-        """For each state, two rows by key: the distance and the fewest loops, as UNREACHABLE minus the value."""
+        self._known: dict[int, Scratch] = {}
+        """For each state, two entries per key: the distance and the fewest loops, as UNREACHABLE minus the value."""
         self._starts = [np.zeros(0, np.int64)]
         self._waiting = {(0, -automaton.final, 0): [np.arange(len(ends)) * self.top + ends]}
         """The keys to visit, by (distance, negated state, loops), which is also the order of the visits."""
@@ -55,7 +55,7 @@ class Distances:
         """Return the distance of each key, or a lower bound if the search has not reached it yet."""
         if state not in self._known:
             return np.full(len(keys), self._radius, np.int64)
-        return np.minimum(UNREACHABLE - self._known[state][0].take(keys).astype(np.int64), self._radius)
+        return np.minimum(UNREACHABLE - self._known[state].array.take(2 * keys).astype(np.int64), self._radius)
 
     def starts(self) -> IntArray:
         """Finish the search and return the keys from which the whole pattern can be walked."""
@@ -75,8 +75,8 @@ class Distances:
             state = -negated
             keys = self._unvisited(state, loops, distinct(np.concatenate(self._waiting.pop(first))))
             known = self._known[state]
-            known[0, keys] = np.maximum(known[0].take(keys), UNREACHABLE - distance)
-            known[1, keys] = UNREACHABLE - loops
+            known.put(2 * keys, np.maximum(known.array.take(2 * keys), UNREACHABLE - distance))
+            known.put(2 * keys + 1, UNREACHABLE - loops)
             if not state:
                 self._starts.append(keys)
             searches, nodes = np.divmod(keys, self.top)
@@ -96,8 +96,8 @@ class Distances:
         """Keep the keys that are new, or have more of a bounded loop left than at any earlier visit."""
         if state not in self._known:
             self._memory.add(8 * len(self.ends) * self.top)
-            self._known[state] = np.zeros((2, len(self.ends) * self.top), np.int32)
-        return keys.compress(self._known[state][1].take(keys) < UNREACHABLE - loops)
+            self._known[state] = Scratch(2 * len(self.ends) * self.top, np.int32)
+        return keys.compress(self._known[state].array.take(2 * keys + 1) < UNREACHABLE - loops)
 
     def _avoids(self, moves: Walks, prefix: Walks) -> BoolArray:
         keep = np.ones(len(moves), np.bool_)

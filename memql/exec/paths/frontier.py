@@ -19,6 +19,8 @@ from numpy.typing import NDArray
 from memoradb.core.arrays import distinct
 from memoradb.core.columns import IntArray
 
+from ..runtime.scratch import Scratch
+
 SORTED_SHARE: Final = 64
 """Deduplicate by sorting if the new keys number less than 1/64 of the array; otherwise scan the array."""
 
@@ -28,10 +30,11 @@ _SEEN, _NEW = 1, 2
 class Marks:
     """A set of visited keys in ``range(size)``. A key is a node slot, offset by search if the set is shared."""
 
-    __slots__ = ("_marks",)
+    __slots__ = ("_marks", "_scratch")
 
     def __init__(self, size: int) -> None:
-        self._marks: NDArray[np.uint8] = np.zeros(size, np.uint8)
+        self._scratch = Scratch(size, np.uint8)
+        self._marks: NDArray[np.uint8] = self._scratch.array
 
     @property
     def bytes(self) -> int:
@@ -51,14 +54,14 @@ class Marks:
         if len(fresh) * SORTED_SHARE < len(marks):
             fresh = distinct(fresh)
         else:
-            marks[fresh] = _NEW
+            self._scratch.put(fresh, _NEW)
             fresh = np.flatnonzero(marks == _NEW)
-        marks[fresh] = _SEEN
+        self._scratch.put(fresh, _SEEN)
         return fresh
 
     def see(self, keys: IntArray) -> None:
         """Mark ``keys`` as visited."""
-        self._marks[keys] = _SEEN
+        self._scratch.put(keys, _SEEN)
 
     def forget(self, keys: IntArray) -> None:
         """Mark ``keys`` as unvisited."""

@@ -33,6 +33,7 @@ from memoradb.storage.view import Direction
 from ...plan.expr import Expr
 from ..runtime.context import Context
 from ..runtime.operator import Frame, Operator
+from ..runtime.scratch import Scratch
 from ..runtime.traversal import HopTest, arrow, hop_test, labelled, with_nodes
 from .bidirectional import Bidirectional
 from .breadth_first import BreadthFirst
@@ -300,14 +301,14 @@ class _Group:
         keys = number * top + ends.take(self._rows)
         order = np.argsort(keys, kind="stable")
         keys, rows = keys.take(order), self._rows.take(order)
-        wanted = np.zeros(self.searches * top, np.bool_)
-        wanted[keys] = True
+        wanted = Scratch(self.searches * top, np.bool_)
+        wanted.put(keys, True)
         # Rows can share an endpoint, so count the distinct endpoints that each search has yet to find.
         left = np.bincount(distinct(keys) // top, minlength=self.searches)
         search = self._search()
         for found_by, nodes in search.found():
             met = found_by * top + nodes
-            met = met.compress(wanted.take(met))
+            met = met.compress(wanted.array.take(met))
             if not len(met):
                 continue
             left -= np.bincount(met // top, minlength=self.searches)

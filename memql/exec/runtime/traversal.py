@@ -33,6 +33,7 @@ from ...kernels.compile import compile_predicate
 from ...plan.expr import Expr, free_variables
 from .context import Context
 from .operator import DEMAND_GROWTH
+from .scratch import Scratch
 
 Predicate: TypeAlias = Callable[[Batch, Context], IntArray]
 """A compiled predicate, which returns the positions of the matching rows of a batch."""
@@ -225,16 +226,15 @@ class LabelledDegrees:
         self._types = types or None
         self._direction = direction
         self._labels = labels
-        self._known = np.full(1024, -1, np.int64)
+        self._known: Scratch | None = None
+        """Each count plus one, by slot."""
 
     def of(self, sources: IntArray, context: Context) -> IntArray:
         """Return the count for each node in ``sources``."""
-        top = int(sources.max()) + 1 if len(sources) else 0
-        if top > len(self._known):
-            grown = np.full(max(top, 2 * len(self._known)), -1, np.int64)
-            grown[: len(self._known)] = self._known
-            self._known = grown
-        fresh = distinct(sources.compress(self._known.take(sources) < 0))
+        known, top = self._known, context.view.nodes_top
+        if known is None or top > len(known.array):  # the statement may have created nodes
+            known = self._known = Scratch(top if known is None else 2 * top, np.int32)
+        fresh = distinct(sources.compress(known.array.take(sources) == 0))
         if len(fresh):
             degrees = context.view.degrees(fresh, self._types, self._direction)
             for start, stop in degree_slices(degrees, 4 * context.expand_rows_max):
@@ -244,8 +244,8 @@ class LabelledDegrees:
                 keep = np.ones(len(found.node), np.bool_)
                 for label in self._labels:
                     keep &= context.view.has_label(found.node, label)
-                self._known[part] = np.bincount(found.source_position.compress(keep), minlength=len(part))
-        return self._known.take(sources)
+                known.put(part, np.bincount(found.source_position.compress(keep), minlength=len(part)) + 1)
+        return np.subtract(known.array.take(sources), 1, dtype=np.int64)
 
 
 def arrow(
