@@ -236,6 +236,7 @@ options.memory = --locomo '$(LOCOMO)' --beam '$(BEAM)' --hops '$(HOPS)' --kit '$
 options.public = --ldbc '$(LDBC)' --lsqb '$(LSQB)' --only '$(ONLY)' --scale $(SCALE) --rounds $(ROUNDS)
 options.retrieval = --only '$(ONLY)' --memories $(MEMORIES) --stores '$(STORES)'
 options.served = --only '$(ONLY)'
+options.small = --only '$(ONLY)' --scale $(SCALE)
 options.social = --persons $(PERSONS) --engines $(ENGINES)
 options.storage = --only '$(ONLY)'
 options.window = --memories $(MEMORIES) --stores '$(STORES)'

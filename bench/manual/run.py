@@ -30,6 +30,9 @@ from bench.parts import PEER_PACKAGES, ROOT, require_peers
 from bench.public.run import ENGINES, ratio
 from bench.report import ROUNDS, rounded
 from bench.saved import RESULTS, load, save
+from bench.small.run import cell_name
+from bench.small.sizes import MEASURES
+from bench.small.table import CONDITIONS, STATEMENTS
 
 from . import pages
 from .contexts import coverage
@@ -210,6 +213,25 @@ def years(kept: str) -> Table:
     return [["", "150,000 memories", "3,000 memories", "Unit"], *reversed(table)]
 
 
+def small() -> Table:
+    """Measure short statements, as the ratio of each hard case to its easy one."""
+    rows = _rows_of("small", ["small", "--only", ",".join(CONDITIONS)])
+    table: Table = [["", "Plain graph, ms", *CONDITIONS]]
+    for name in STATEMENTS:
+        ratios = [round(rows[cell_name(name, condition)]["ratio"], 1) for condition in CONDITIONS]
+        table.append([name, rows[cell_name(name, "nodes")]["reference"], *ratios])
+    return table
+
+
+def sizes() -> Table:
+    """Measure short statements, memory and disk space on larger graphs."""
+    rows = _rows_of("small", ["small", "--only", ",".join(MEASURES)])
+    cells = {cell_name(name, condition) for name in STATEMENTS for condition in CONDITIONS}
+    fields = ("name", "measured", "reference", "unit", "reference_name", "ratio")
+    table = [[row[field] for field in fields] for name, row in rows.items() if name not in cells]
+    return [["", "Measured", "Reference", "Unit", "The reference is", "Ratio"], *reversed(table)]
+
+
 def others() -> Table:
     """Measure a durable insert, a bulk load and a purge."""
     return _beside_references((name, arguments.split(), shown) for name, (arguments, shown) in OTHERS.items())
@@ -225,6 +247,8 @@ def main() -> None:
         "years": lambda: years(options.stores),
         "public": public,
         "queries": queries,
+        "small": small,
+        "sizes": sizes,
         "memories": lambda: memories(locomo(clone("locomo"))),
         "others": others,
         "evidence": evidence,

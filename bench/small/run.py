@@ -1,0 +1,63 @@
+"""Times short statements under conditions that should not change their cost.
+
+Easy and hard cases alternate, and each figure is the median of five samples. Commits do not wait for the disk.
+"""
+
+from __future__ import annotations
+
+import argparse
+import statistics
+import tempfile
+from collections.abc import Iterator, Sequence
+from functools import partial
+from pathlib import Path
+from typing import Final
+
+from bench.report import Row, alternate, publish
+
+from .sizes import MEASURES, RUNS, milliseconds
+from .table import CONDITIONS, RATIO_MAX, STATEMENTS, Case, Databases, Statement
+
+PEOPLE: Final = 20_000
+
+
+def _sample(databases: Databases, statement: Statement, case: Case) -> float:
+    times = []
+    for _ in range(RUNS):
+        with databases.prepared(statement, case) as run:
+            times.append(milliseconds(run))
+    return statistics.median(times)
+
+
+def cell_name(statement: str, condition: str) -> str:
+    return f"{statement} / {condition}"
+
+
+def cells(folder: Path, scale: float, conditions: Sequence[str]) -> Iterator[Row]:
+    """Time every statement under some conditions."""
+    cases = {repr(case): case for condition in conditions for case in CONDITIONS[condition]}
+    with Databases(folder, int(PEOPLE * scale)) as databases:
+        for name, statement in STATEMENTS.items():
+            times = alternate({key: partial(_sample, databases, statement, case) for key, case in cases.items()})
+            for condition in conditions:
+                easy, hard = CONDITIONS[condition]
+                yield Row(cell_name(name, condition), times[repr(hard)], times[repr(easy)], "easy case", "ms")
+
+
+def main() -> None:
+    known = [*CONDITIONS, *MEASURES]
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--only", default="", help=f"some of these, with commas: {', '.join(known)}")
+    parser.add_argument("--scale", type=float, default=1.0, help="multiplies the sizes; only a run at 1 is saved")
+    options = parser.parse_args()
+    chosen = options.only.replace(",", " ").split() or known
+    if not set(chosen).issubset(known):
+        parser.error(f"--only takes {', '.join(known)}.")
+    measures = [partial(cells, conditions=[name for name in chosen if name in CONDITIONS])]
+    measures += [MEASURES[name] for name in chosen if name in MEASURES]
+    rows: list[Row] = []
+    for measure in measures:
+        with tempfile.TemporaryDirectory() as folder:
+            rows += measure(Path(folder), options.scale)
+    publish("small", "Small statements", rows, write=options.scale == 1, partial=bool(options.only))
+    print(f"\n{sum(row.ratio > RATIO_MAX for row in rows)} of {len(rows)} ratios are above {RATIO_MAX}.")
