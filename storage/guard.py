@@ -90,7 +90,6 @@ class Guarded(Snapshot):
     def __init__(self, plain: Snapshot, spaces: Spaces, state: dict[str, Any]) -> None:
         self.__dict__ |= plain.__dict__ | state
         self._plain, self.spaces = plain, spaces
-        self._adjacency = {name: self._adjacency[name] for name in self.counts_by_type}
 
     @property
     def plain(self) -> Snapshot:

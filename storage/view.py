@@ -199,9 +199,13 @@ class EndsLabelled(Struct, frozen=True):
 
 
 class LoopFree(Struct, frozen=True):
-    """No relationship of ``type`` starts and ends at one node."""
+    """No relationship of ``type`` starts and ends at one node. None stands for all types."""
 
-    type: str
+    type: str | None
+
+
+LISTED_TYPES_MAX: Final = 32
+"""The most relationship types that the optimizer treats one by one, where a pattern does not name them."""
 
 
 class OnlyTypes(Struct, frozen=True):

@@ -7,6 +7,7 @@ from typing import Final
 
 from memoradb.core.values import Value
 from memoradb.storage.view import (
+    LISTED_TYPES_MAX,
     Direction,
     EndsLabelled,
     Fact,
@@ -133,9 +134,9 @@ class PlanningCatalog:
         return True
 
     def all_types(self) -> tuple[str, ...]:
-        """Return every relationship type, and make the plan depend on that fact; empty if facts are not used."""
+        """Return every relationship type, and make the plan depend on that fact; empty if they are too many."""
         types = tuple(self.view.relationship_types())
-        return types if self.fact(OnlyTypes(types)) else ()
+        return types if len(types) <= LISTED_TYPES_MAX and self.fact(OnlyTypes(types)) else ()
 
     def selectivity(self, graph: PatternGraph) -> Selectivity:
         """Return an estimator for the variables of ``graph`` and its input columns."""

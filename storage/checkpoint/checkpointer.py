@@ -243,7 +243,7 @@ class Checkpointer:
         A failed checkpoint does not affect the commit. It is counted and retried after another interval of log growth.
         """
         if self._thread is not None:
-            if self.due() or self._fold_is_due():
+            if self.due() or self._store.is_fold_due:
                 self._wanted.set()
             if self._shipping is not None:
                 self._shipping.throttle(self._has_long_tail)
@@ -257,9 +257,6 @@ class Checkpointer:
         """
         self._is_urgent = True
         self._wanted.set()
-
-    def _fold_is_due(self) -> bool:
-        return any(adjacency.is_due() for adjacency in self._store.adjacency.values())
 
     def _try(self) -> None:
         try:
@@ -449,9 +446,10 @@ class Checkpointer:
     def _fold(self, at_rest: bool) -> None:
         """Merge large adjacency deltas into new bases."""
         store = self._store
-        for adjacency in list(store.adjacency.values()):
-            if not adjacency.is_due(at_rest):
-                continue
+        store.is_fold_due = False
+        adjacencies = list(store.adjacency.values())
+        due = [one for one in adjacencies if one.is_due(at_rest) or one.is_wasteful(store.nodes.count)]
+        for adjacency in due:
             made = None
             for step in adjacency.folded(store.nodes.count):
                 made = step
@@ -459,7 +457,9 @@ class Checkpointer:
             if made is not None:
                 with self._lock:
                     adjacency.install(made)
-                    store.refresh()
+        if due:
+            with self._lock:
+                store.refresh()
 
     def _forget(self) -> None:
         """Delete what the retention policy no longer needs, and compress files used only for history."""

@@ -21,7 +21,6 @@ from memoradb.core.errors import CorruptionError
 from memoradb.core.serde import decode, encode
 
 from ..disk.section import Section, chunks_of
-from ..graph.adjacency import Adjacency, fresh_section
 from ..graph.slots import RelationshipTable
 from ..index.rebuilt import RebuiltIndex
 from ..properties.column import PropertyColumn
@@ -30,6 +29,7 @@ from ..store.requests import RequestTable
 from ..store.search_indexes import is_fulltext, is_vector
 from ..store.snapshot import Snapshot
 from ..view import ERASURES, Element, IndexDefinition, IndexKind, definition_from_value, definition_to_value
+from .adjacency import AdjacencyPin, load_adjacency
 from .manifest import FORMAT
 
 _FOLDERS: Final = {Element.NODE: "nodes", Element.RELATIONSHIP: "edges"}
@@ -52,10 +52,10 @@ class Pin:
             for element in Element
             for key, column in store.columns[element].items()
         }
-        self.types = [(type, store.adjacency[type], store.live_by_type[type]) for type in store.types]
+        self.types = store.live_by_type.pinned()
         self.indexes = dict(store.indexes)
         self.requests = [] if store.requests is None else store.requests.dump()
-        self.bases = dict(store.adjacency_states())
+        self.adjacency = AdjacencyPin(self.snapshot)
 
     def names(self) -> Iterator[tuple[str, PropertyColumn]]:
         """Yield each property column with the name prefix of its sections."""
@@ -91,14 +91,8 @@ def dump(pin: Pin) -> Iterator[Section]:
     labels = {str(i): _bits(bitmap) for i, bitmap in enumerate(snapshot.label_sets.values())}
     yield Section("nodes/labels", labels, {"names": list(snapshot.label_sets)})
     code = store.relationships.type_code.dtype.str
-    live = [live for _, _, live in pin.types]
-    yield Section("edges/types", {}, {"types": [type for type, _, _ in pin.types], "live": live, "code": code})
-    for i, (type, adjacency, _) in enumerate(pin.types):
-        base = pin.bases[type]
-        yield adjacency.dump(f"edges/adjacency-{i}", base)
-        fresh = fresh_section(f"edges/fresh-{i}", base, snapshot.relationships_top)
-        if fresh is not None:
-            yield fresh
+    yield Section("edges/types", {}, {"types": list(pin.types), "live": list(pin.types.values()), "code": code})
+    yield from pin.adjacency.dump(pin.format)
     definitions = [definition_to_value(index.definition) for index in pin.indexes.values()]
     about: dict[str, Any] = {"definitions": definitions, "uuid": store.uuid, "position": snapshot.position}
     yield Section("nodes/indexes", {}, about)
@@ -123,8 +117,7 @@ def installing(pin: Pin, sections: Mapping[str, Section], is_short: bool = False
     rows = [sections[f"{_ROWS}-{chunk}"] for chunk in chunks_of(pin.snapshot.relationships_top)]
     for first in range(0, len(rows), _ROWS_A_STEP):
         yield partial(store.relationships.installed, rows, first, first + _ROWS_A_STEP)
-    for i, (type, adjacency, _) in enumerate(pin.types):
-        yield partial(adjacency.installed, pin.bases[type], sections[f"edges/adjacency-{i}"])
+    yield from pin.adjacency.installing(sections)
     for i, index in enumerate(pin.indexes.values()):
         if is_fulltext(index):
             yield partial(index.installed, sections, _index_section(index.definition, i))
@@ -172,9 +165,8 @@ def _load(sections: dict[str, Section], postpones: bool = False) -> GraphStore:
     store.types = list(types["types"])
     store.type_codes = {type: i for i, type in enumerate(store.types)}
     for i, type in enumerate(store.types):
-        adjacency = store.adjacency[type] = Adjacency()
-        adjacency.load(sections[f"edges/adjacency-{i}"], sections.get(f"edges/fresh-{i}"))
         store.live_by_type[type] = types["live"][i]
+    load_adjacency(store, sections)
     for i, definition in enumerate(map(definition_from_value, indexes["definitions"])):
         index = store.indexes[definition.name] = store.make_index(definition)
         if isinstance(index, RebuiltIndex) or is_fulltext(index):

@@ -28,8 +28,10 @@ from .packed import ColdCache, PackedBytes, cold_cache, pack
 
 FORMAT = 4
 DENSE_FORMAT = 3
-"""The last format in which each relationship type and property key has arrays over all slots, and deleted relationships
-stay in the adjacency. Members of a cluster exchange checkpoints, and so write it until all of them can read format 4."""
+"""The last format in which each relationship type and property key has arrays over all slots.
+
+Members of a cluster exchange checkpoints, and so write it until all of them can read format 4.
+"""
 FORMATS_READ = (2, DENSE_FORMAT, FORMAT)
 """Format 2 has no vector heaps, and other sections for full-text and vector indexes."""
 KEPT = 2

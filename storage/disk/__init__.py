@@ -6,5 +6,6 @@ Start with ``vfs``: the ``Vfs`` protocol, through which the engine does all its 
 - ``section`` defines the named groups of arrays that checkpoints write and load lazily.
 - ``cipher`` encrypts payloads and files.
 - ``holds`` lets any process keep files from being removed.
+- ``bundle`` stores many small sections in one file.
 - ``file_format`` reports files of an unsupported format version.
 """

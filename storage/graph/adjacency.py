@@ -1,31 +1,40 @@
 """The adjacency of one relationship type: an immutable CSR base, an append-only delta and cached neighbour sets.
 
 Each node's relationships are in slot order in the base. A snapshot sees a relationship if its slot is below the
-snapshot's slot count and it was not deleted by then. ``fold`` merges the delta into a new base, while readers keep the
-state they started with.
+snapshot's slot count and it was not deleted by then. ``fold`` builds a new base with the delta's relationships and
+without the deleted ones. Only later snapshots get it, while readers keep the state they started with.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Final
+from typing import Any, Final, TypeAlias
 
 import numpy as np
 from msgspec import Struct, field
 from msgspec.structs import replace
-from numpy.typing import NDArray
 from pyroaring import BitMap
 
 from memoradb.core.columns import IntArray
 from memoradb.core.limits import DELTA_EDGES_MAX
 
 from ..disk.section import Section
-from .bitmaps import bitmap_of
-from .csr import EMPTY_CSR, Csr, fold_csr
+from .bitmaps import bitmap_of, contained
+from .csr import DENSE_ROWS_MAX, EMPTY_CSR, Building, Csr, Int32Array, fold_csr, without
 from .delta import Delta
+from .sparse_csr import SparseCsr, build_sparse
+
+Triple: TypeAlias = tuple[Int32Array, Int32Array, Int32Array]
+"""One end, the other end and the slot of some relationships."""
 
 SET_BYTES: Final = 400
 """Fixed overhead of a cached neighbour set."""
+
+EARLY_FOLD_MIN: Final = 1_024
+"""The fewest deletions, or additions at one node, that bring a merge forward. Fewer slow no read down noticeably."""
+
+FOLD_SHARE: Final = 8
+"""A merge rewrites the whole base, and so waits until one in this many of its relationships has changed."""
 
 
 class NeighbourSet(Struct, frozen=True):
@@ -42,12 +51,12 @@ class AdjacencyState(Struct):
     incoming: Csr = EMPTY_CSR
     delta: Delta = field(default_factory=Delta)
     top: int = 0
-    """One above the highest relationship slot in the base."""
+    """One above the highest relationship slot that was merged into the base."""
     size: int = 0
     """Number of relationships in the base."""
     sets: dict[tuple[int, bool], NeighbourSet] = field(default_factory=dict)
     """Cached neighbour sets of the base, keyed by (node, outgoing)."""
-    facts: dict[object, object] = field(default_factory=dict)
+    facts: dict[object, Any] = field(default_factory=dict)
     """Results about the base cached by ``store.facts`` and ``store.statistics``."""
 
     @property
@@ -57,6 +66,15 @@ class AdjacencyState(Struct):
         csr = self.outgoing.memory_bytes + self.incoming.memory_bytes
         return csr + self.delta.memory_bytes + of_set * len(self.sets)
 
+    @property
+    def is_sparse(self) -> bool:
+        """Whether the base has rows only for some nodes."""
+        return isinstance(self.outgoing, SparseCsr)
+
+    def count_below(self, top: int) -> int:
+        """Count the relationships, even deleted ones, below a slot that is at least ``self.top``."""
+        return self.size + self.delta.count_below(top)
+
     def follow(self, sources: IntArray, outgoing: bool) -> tuple[IntArray, IntArray, IntArray]:
         """Return ordered (source position, neighbour, relationship) arrays, including deleted ones."""
         found = (self.outgoing if outgoing else self.incoming).follow(sources)
@@ -65,6 +83,10 @@ class AdjacencyState(Struct):
         more = self.delta.walk(sources, outgoing)
         if not len(more[0]):
             return found
+        if len(sources) == 1:  # the base's relationships are sorted and come first
+            order = more[2].argsort()
+            nodes = np.concatenate([found[1], more[1].take(order)])
+            return np.zeros(len(nodes), np.int64), nodes, np.concatenate([found[2], more[2].take(order)])
         positions, nodes, relationships = (np.concatenate(pair) for pair in zip(found, more, strict=True))
         order = (positions << 32 | relationships).argsort(kind="stable")  # fast on sorted runs
         return positions.take(order), nodes.take(order), relationships.take(order)
@@ -92,6 +114,14 @@ class AdjacencyState(Struct):
         return known.nodes | BitMap(keep) if keep else known.nodes
 
 
+class Merge(Struct, frozen=True):
+    """A new state, with the delta that it replaces and the deleted relationships that it has left out."""
+
+    state: AdjacencyState
+    replaced: Delta
+    reclaimed: BitMap
+
+
 class Adjacency:
     """The adjacency of one relationship type. Supports one writer and concurrent readers."""
 
@@ -101,47 +131,65 @@ class Adjacency:
         """The checkpoint section that stores the base, if any."""
 
     def append(self, sources: IntArray, targets: IntArray, relationships: IntArray, nodes: int = 0) -> None:
-        """Add relationships in slot order. Large batches go directly into a new base with ``nodes`` rows."""
+        """Add relationships in slot order. Large batches go directly into a new base for ``nodes`` nodes."""
         new = (sources.astype(np.int32), targets.astype(np.int32), relationships.astype(np.int32))
         if len(relationships) <= DELTA_EDGES_MAX:
             self.state.delta.append(*new)
             return
-        *_, made = _merged(self.state, _joined(self.state.delta.edges(), new), nodes)
+        *_, made = merged(self.state, _joined(self.state.delta.edges(), new), nodes, BitMap())
         assert made is not None
+        made.delta.deleted = self.state.delta.deleted
         self.state, self._origin = made, None
 
     def append_one(self, source: int, target: int, relationship: int) -> None:
         """Add a single relationship to the delta."""
         self.state.delta.append_one(source, target, relationship)
 
+    def delete(self, relationships: IntArray) -> None:
+        """Note deleted relationships, which the next base will leave out."""
+        delta = self.state.delta
+        delta.deleted = delta.deleted | bitmap_of(relationships)
+
     def is_due(self, at_rest: bool = False) -> bool:
         """Return whether the delta is large enough to merge. ``at_rest`` (idle) lowers the threshold."""
         state = self.state
-        count = state.delta.count
-        return count > DELTA_EDGES_MAX or (at_rest and count * 8 > state.size)
+        delta, changes = state.delta, state.delta.changes
+        if changes > DELTA_EDGES_MAX or (at_rest and changes * FOLD_SHARE > state.size):
+            return True
+        # Readers must skip each deleted relationship, and cannot read just the beginning of a hub's list.
+        burden = max(changes - delta.count, delta.outgoing.longest, delta.incoming.longest)
+        return burden > EARLY_FOLD_MIN and burden * FOLD_SHARE > state.size + delta.count
+
+    def is_wasteful(self, nodes: int) -> bool:
+        """Return whether the base has a row for each node although the type is rare, as earlier formats have it."""
+        return not self.state.is_sparse and 0 < 2 * DENSE_ROWS_MAX * self.state.size < nodes
 
     def fold(self, nodes: int) -> None:
-        """Merge the delta into a new base with ``nodes`` rows. Writer only."""
-        *_, made = self.folded(nodes)
-        if made is not None:
-            self.install(made)
+        """Merge the delta into a new base for ``nodes`` nodes. Writer only."""
+        *_, merge = self.folded(nodes)
+        if merge is not None:
+            self.install(merge)
 
-    def folded(self, nodes: int) -> Iterator[AdjacencyState | None]:
-        """Merge the delta incrementally, yielding None after each step and finally the new state.
+    def folded(self, nodes: int) -> Iterator[Merge | None]:
+        """Merge the delta incrementally, yielding None after each step and finally the result.
 
-        The writer may run concurrently. If the delta is empty, only None is yielded.
+        The writer may run concurrently. If there is nothing to gain, only None is yielded.
         """
         state = self.state
         yield None
-        if state.delta.count:
-            yield from _merged(state, state.delta.edges(), nodes)
+        if state.delta.changes or self.is_wasteful(nodes):
+            deleted = state.delta.deleted  # read first, so that the edges include all of these
+            for step in merged(state, state.delta.edges(), nodes, deleted):
+                yield None if step is None else Merge(step, state.delta, deleted)
 
-    def install(self, state: AdjacencyState) -> None:
-        """Switch to a merged state, carrying over the relationships added during the merge. Writer only."""
-        delta = self.state.delta
-        done = int(np.searchsorted(delta.relationship[: delta.count], state.top))
-        rest = slice(done, delta.count)
+    def install(self, merge: Merge) -> None:
+        """Switch to a merged state, carrying over the changes made during the merge. Writer only."""
+        state, delta = merge.state, self.state.delta
+        if delta is not merge.replaced:
+            return  # the writer has built a newer base meanwhile, with relationships that this one lacks
+        rest = slice(delta.count_below(state.top), delta.count)
         state.delta.append(delta.source[rest], delta.target[rest], delta.relationship[rest])
+        state.delta.deleted = delta.deleted - merge.reclaimed
         self.state = state
         self._origin = None
 
@@ -150,30 +198,39 @@ class Adjacency:
     def dump(self, name: str, state: AdjacencyState) -> Section:
         """Return the checkpoint section for the base of ``state``, reusing the previous one if unchanged."""
         origin = self._origin
-        if origin is not None and origin.name == name and origin.metadata["top"] == state.top:
+        if origin is not None and origin.name == name and origin.metadata == _metadata(state):
             return origin
-        arrays = {**state.outgoing.arrays("out_"), **state.incoming.arrays("in_")}
-        return Section(name, arrays, {"top": state.top, "count": state.size})
+        return Section(name, {**state.outgoing.arrays("out_"), **state.incoming.arrays("in_")}, _metadata(state))
 
     def installed(self, state: AdjacencyState, section: Section) -> None:
         """Map the base from its new checkpoint file, unless it has been replaced since. Writer only."""
         now = self.state
-        if self._origin is section or now.top != state.top:
+        if self._origin is section or now.delta is not state.delta or section.metadata != _metadata(now):
             return
-        csr = (Csr.mapped(section.arrays, "out_"), Csr.mapped(section.arrays, "in_"))
-        self.state = replace(now, outgoing=csr[0], incoming=csr[1])
+        outgoing, incoming = _mapped(section)
+        self.state = replace(now, outgoing=outgoing, incoming=incoming)
         self._origin = section
 
     def load(self, section: Section, fresh: Section | None) -> None:
         """Restore the base lazily from ``section``, and the delta from ``fresh``."""
-        arrays, self._origin = section.arrays, section
-        csr = (Csr.mapped(arrays, "out_"), Csr.mapped(arrays, "in_"))
-        self.state = AdjacencyState(*csr, Delta(), section.metadata["top"], section.metadata["count"])
+        top, size = section.metadata["top"], section.metadata["count"]
+        self.state, self._origin = AdjacencyState(*_mapped(section), Delta(size), top, size), section
         if fresh is not None:
             self.state.delta.append(*(fresh.arrays[name] for name in FRESH))
 
 
-Triple = tuple[NDArray[np.int32], NDArray[np.int32], NDArray[np.int32]]
+def _metadata(state: AdjacencyState) -> dict[str, int]:
+    """Return what tells the bases of one type apart."""
+    metadata = {"top": state.top, "count": state.size}
+    if state.is_sparse:
+        metadata["sparse"] = True
+    return metadata
+
+
+def _mapped(section: Section) -> tuple[Csr, Csr]:
+    kind = SparseCsr if section.metadata.get("sparse") else Csr
+    return kind.mapped(section.arrays, "out_"), kind.mapped(section.arrays, "in_")
+
 
 FRESH = ("source", "target", "relationship")
 """Names of the delta's arrays in a checkpoint."""
@@ -182,22 +239,41 @@ FRESH = ("source", "target", "relationship")
 def fresh_section(name: str, state: AdjacencyState, top: int) -> Section | None:
     """Return a checkpoint section for the delta's relationships below ``top``, or None if there are none."""
     edges = state.delta.edges()
-    count = int(np.searchsorted(edges[2], top))
+    count = state.delta.count_below(top)
     return Section(name, {n: a[:count] for n, a in zip(FRESH, edges, strict=True)}) if count else None
 
 
-def _merged(state: AdjacencyState, new: Triple, nodes: int) -> Iterator[AdjacencyState | None]:
-    sources, targets, slots = new
-    rows = max(nodes, int(sources.max()) + 1, int(targets.max()) + 1)
-    outgoing = incoming = None
-    for step in fold_csr(state.outgoing, sources, targets, slots, rows):
-        outgoing = step
-        yield None
-    for step in fold_csr(state.incoming, targets, sources, slots, rows):
-        incoming = step
-        yield None
-    assert outgoing is not None and incoming is not None
-    yield AdjacencyState(outgoing, incoming, Delta(), int(slots[-1]) + 1, state.size + len(slots))
+def merged(state: AdjacencyState, new: Triple, nodes: int, deleted: BitMap) -> Iterator[AdjacencyState | None]:
+    """Add ``new`` to the base and remove ``deleted``, yielding None after each step and finally the new state."""
+    top = int(new[2][-1]) + 1 if len(new[2]) else state.top
+    size = state.size + len(new[2]) - len(deleted)
+    sources, targets, slots = _living(new, deleted)
+    rows = max(nodes, int(sources.max(initial=0)) + 1, int(targets.max(initial=0)) + 1)
+    rows = max(rows, state.outgoing.neighbours_top, state.incoming.neighbours_top)
+    dense_rows = rows if rows <= DENSE_ROWS_MAX * size else None
+    outgoing = yield from _merged_csr(state.outgoing, (sources, targets, slots), deleted, dense_rows)
+    incoming = yield from _merged_csr(state.incoming, (targets, sources, slots), deleted, dense_rows)
+    assert len(outgoing.node) == len(incoming.node) == size, "the delta lists only deletions of what the state has"
+    yield AdjacencyState(outgoing, incoming, Delta(size), top, size)
+
+
+def _merged_csr(base: Csr, new: Triple, deleted: BitMap, dense_rows: int | None) -> Building:
+    """Merge one direction, into a sparse CSR if ``dense_rows`` is None."""
+    if dense_rows is None or isinstance(base, SparseCsr):  # the rows get other numbers, so start from nothing
+        base, new = EMPTY_CSR, _joined(_living((base.keys(), base.node, base.relationship), deleted), new)
+    elif deleted:
+        base = yield from without(base, deleted)
+    if dense_rows is None:
+        return (yield from build_sparse(*new))
+    return (yield from fold_csr(base, *new, dense_rows))
+
+
+def _living(edges: Triple, deleted: BitMap) -> Triple:
+    if not deleted:
+        return edges
+    near, far, slots = edges
+    kept = np.flatnonzero(~contained(slots.astype(np.int64), deleted))
+    return near.take(kept), far.take(kept), slots.take(kept)
 
 
 def _joined(first: Triple, second: Triple) -> Triple:

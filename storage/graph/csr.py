@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Generator, Mapping
 from functools import partial
-from typing import Any, TypeAlias
+from typing import Any, ClassVar, TypeAlias
 
 import numpy as np
 from numpy.typing import NDArray
+from pyroaring import BitMap
 
 from memoradb.core.arrays import ascending
 from memoradb.core.columns import IntArray
@@ -15,13 +16,17 @@ from memoradb.core.footprint import array_bytes
 from memoradb.core.regions import allocate
 
 from ..disk.section import ReadLater, unverified
-from .row_gather import gather_rows
+from .bitmaps import mask_of
+from .row_gather import gather_rows, gather_rows_slowly
 
 Int32Array = NDArray[np.int32]
 
 Offsets: TypeAlias = NDArray[np.int32 | np.int64]
 
-PARTS = ("offsets", "node", "relationship")
+NO_SLOTS: Int32Array = np.zeros(0, np.int32)
+
+DENSE_ROWS_MAX = 16
+"""Nodes per relationship up to which a type has arrays over all nodes. That bounds them to 64 bytes a relationship."""
 
 FOLD_EDGES = 1 << 17
 """Number of relationships merged per step, which takes a few milliseconds."""
@@ -37,6 +42,8 @@ class Csr(ReadLater):
     holds its neighbours.
     """
 
+    PARTS: ClassVar[tuple[str, ...]] = ("offsets", "node", "relationship")
+
     offsets: Offsets
     """Row boundaries, as int32 unless they need 64 bits."""
     node: Int32Array
@@ -50,34 +57,54 @@ class Csr(ReadLater):
         self.node = self.node_estimate = node
         self.relationship = relationship
 
-    @staticmethod
-    def mapped(arrays: Mapping[str, NDArray[Any]], prefix: str) -> Csr:
+    @classmethod
+    def mapped(cls, arrays: Mapping[str, NDArray[Any]], prefix: str) -> Csr:
         """Create a CSR whose arrays are loaded on first use."""
-        csr = Csr.__new__(Csr)
+        csr = cls.__new__(cls)
         csr.read_later(
-            **{part: partial(arrays.__getitem__, prefix + part) for part in PARTS},
+            **{part: partial(arrays.__getitem__, prefix + part) for part in cls.PARTS},
             node_estimate=partial(unverified, arrays, prefix + "node"),
         )
         return csr
 
     def arrays(self, prefix: str) -> dict[str, NDArray[Any]]:
         """Return the arrays under the names that ``mapped`` expects."""
-        return {prefix + part: getattr(self, part) for part in PARTS}
+        return {prefix + part: getattr(self, part) for part in self.PARTS}
 
     @property
     def memory_bytes(self) -> int:
         """Memory used by the arrays, excluding mapped files."""
-        held = (self.__dict__.get(part) for part in PARTS)
+        held = (self.__dict__.get(part) for part in self.PARTS)
         return array_bytes(*(array for array in held if array is not None))
 
     @property
     def rows(self) -> int:
-        """The number of rows, one per node slot."""
+        """The number of rows."""
         return len(self.offsets) - 1
 
+    @property
+    def neighbours_top(self) -> int:
+        """An exclusive upper bound on the values in ``node``."""
+        return self.rows
+
+    def rows_of(self, nodes: IntArray) -> IntArray:
+        """Return the row of each node. That of a node without relationships may be beyond the last."""
+        return nodes
+
+    def nodes_of(self, rows: IntArray) -> IntArray:
+        """Return the node of each row."""
+        return rows
+
     def keys(self) -> Int32Array:
-        """Return the row number of each relationship."""
-        return np.repeat(np.arange(self.rows, dtype=np.int32), np.diff(self.offsets))
+        """Return the node in whose row each relationship is."""
+        degrees = np.diff(self.offsets)
+        rows = np.flatnonzero(degrees)
+        return self.nodes_of(rows).astype(np.int32).repeat(degrees.take(rows))
+
+    def count_in(self, nodes: range) -> int:
+        """Return the sum of the degrees of consecutive nodes."""
+        first, stop = self.offsets.take((nodes.start, nodes.stop), mode="clip").tolist()
+        return stop - first
 
     def row(self, node: int) -> slice:
         """Return the slice of the arrays that holds a node's relationships."""
@@ -94,19 +121,28 @@ class Csr(ReadLater):
 
     def degrees(self, sources: IntArray) -> IntArray:
         """Return the degree of each source."""
-        rows = self.rows
-        if not rows:
-            return np.zeros(len(sources), np.int64)
-        if not len(sources) or int(sources.max()) < rows:
-            return (self.offsets.take(sources + 1) - self.offsets.take(sources)).astype(np.int64)
-        inside = np.minimum(sources, rows - 1)
-        found = self.offsets.take(inside + 1) - self.offsets.take(inside)
-        return np.where(sources < rows, found, 0).astype(np.int64)
+        return self.row_lengths(self.rows_of(sources))
+
+    def row_lengths(self, rows: IntArray) -> IntArray:
+        """Return the length of each row; 0 for those beyond the last."""
+        return (self.offsets.take(rows + 1, mode="clip") - self.offsets.take(rows, mode="clip")).astype(np.int64)
+
+    def part(self, sources: IntArray, first: int, stop: int) -> tuple[IntArray, IntArray, IntArray]:
+        """Return what ``follow`` does, but only the slice ``[first:stop]`` of each source's relationships."""
+        if len(sources) == 1:
+            row = self.row(sources.item(0))
+            return self._of_one_source(slice(row.start + first, min(row.start + stop, row.stop)))
+        rows = self.rows_of(sources)
+        starts = self.offsets.take(rows, mode="clip").astype(np.int64) + first
+        counts = np.maximum(np.minimum(self.offsets.take(rows + 1, mode="clip") - starts, stop - first), 0)
+        positions = ascending(0, len(sources)).repeat(counts)
+        return positions, *gather_rows_slowly(self.node, self.relationship, starts, counts.cumsum())
 
     def ends(self, sources: IntArray) -> IntArray:
         """Return only the neighbour array of ``follow``."""
         if len(sources) == 1:
             return self.node[self.row(int(sources[0]))].astype(np.int64)
+        sources = self.rows_of(sources)
         if len(sources) and int(sources.max()) >= self.rows:
             sources = sources.compress(sources < self.rows)
         starts = self.offsets.take(sources).astype(np.int64)
@@ -119,14 +155,17 @@ class Csr(ReadLater):
     def follow(self, sources: IntArray) -> tuple[IntArray, IntArray, IntArray]:
         """Return (source position, neighbour, relationship) arrays for the sources, in order."""
         if len(sources) == 1:
-            row = self.row(int(sources[0]))
-            nodes, relationships = self.node[row].astype(np.int64), self.relationship[row].astype(np.int64)
-            return np.zeros(len(nodes), np.int64), nodes, relationships
+            return self._of_one_source(self.row(sources.item(0)))
+        sources = self.rows_of(sources)
         if len(sources) and int(sources.max()) >= self.rows:
             inside = np.flatnonzero(sources < self.rows)
             positions, nodes, relationships = self._follow(sources.take(inside))
             return inside.take(positions), nodes, relationships
         return self._follow(sources)
+
+    def _of_one_source(self, row: slice) -> tuple[IntArray, IntArray, IntArray]:
+        nodes, relationships = self.node[row].astype(np.int64), self.relationship[row].astype(np.int64)
+        return np.zeros(len(nodes), np.int64), nodes, relationships
 
     def _follow(self, sources: IntArray) -> tuple[IntArray, IntArray, IntArray]:
         starts = self.offsets.take(sources).astype(np.int64)
@@ -140,10 +179,12 @@ class Csr(ReadLater):
         return positions, *gather_rows(self.offsets, self.node, self.relationship, sources, starts, ends)
 
 
-def fold_csr(
-    base: Csr, keys: Int32Array, nodes: Int32Array, relationships: Int32Array, rows: int
-) -> Iterator[Csr | None]:
-    """Merge relationships into ``base``, yielding None after each step and finally the new CSR.
+Building: TypeAlias = Generator[None, None, Csr]
+"""A computation that yields after each short step, and returns a CSR."""
+
+
+def fold_csr(base: Csr, keys: Int32Array, nodes: Int32Array, relationships: Int32Array, rows: int) -> Building:
+    """Merge relationships into ``base``, which has a row for each node.
 
     The new slots must be higher than all slots in ``base``. The merge is stable, and works on one range of rows at a
     time to keep steps short.
@@ -184,7 +225,24 @@ def fold_csr(
             node[into][places], relationship[into][places] = nodes.take(picked), relationships.take(picked)
         first = stop
         yield None
-    yield Csr(offsets, node, relationship)
+    return Csr(offsets, node, relationship)
+
+
+def without(base: Csr, deleted: BitMap) -> Building:
+    """Remove relationships from a CSR with a row for each node."""
+    is_deleted = mask_of(deleted, deleted.max() + 2)  # higher slots are clipped to the final False
+    node, relationship = allocate(len(base.node), np.int32), allocate(len(base.node), np.int32)
+    gaps, count = [np.zeros(0, np.int64)], 0
+    for start in range(0, len(base.node), FOLD_EDGES):
+        part = slice(start, start + FOLD_EDGES)
+        goes = is_deleted.take(base.relationship[part], mode="clip")
+        gaps.append(np.flatnonzero(goes) + start)
+        into = slice(count, count + len(goes) - len(gaps[-1]))
+        node[into], relationship[into] = base.node[part][~goes], base.relationship[part][~goes]
+        count = into.stop
+        yield None
+    offsets = base.offsets - np.concatenate(gaps).searchsorted(base.offsets)
+    return Csr(offsets, node[:count], relationship[:count])
 
 
 def _sorted(keys: Int32Array) -> tuple[Int32Array, IntArray]:
@@ -206,4 +264,4 @@ def _sorted(keys: Int32Array) -> tuple[Int32Array, IntArray]:
     return ordered, pairs
 
 
-EMPTY_CSR = Csr(np.zeros(1, np.int32), np.zeros(0, np.int32), np.zeros(0, np.int32))
+EMPTY_CSR = Csr(np.zeros(1, np.int32), NO_SLOTS, NO_SLOTS)

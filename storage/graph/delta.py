@@ -1,111 +1,63 @@
-"""The adjacency delta: relationships added since the base was built, as linked lists in int32 arrays.
-
-``head[node]`` is a node's newest edge and ``next[edge]`` its predecessor, so an insert costs two writes per direction.
-Readers take no locks. The writer grows an array before anything points past its old end, and sets ``head`` last.
-Readers must therefore read ``head`` before the other arrays.
-"""
+"""The adjacency delta: the relationships that were added or deleted since the base was built."""
 
 from __future__ import annotations
 
 import numpy as np
-from numpy.typing import NDArray
+from pyroaring import BitMap
 
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import IntArray, ragged_positions
 from memoradb.core.footprint import array_bytes
 from memoradb.core.growth import grown
 
-Int32Array = NDArray[np.int32]
+from .chains import Chains
+from .csr import NO_SLOTS, Int32Array
 
 _NONE = np.zeros(0, np.int64)
 
-COUNTED_MIN = 1_024
-"""Minimum number of nodes in a request that justifies counting the degrees of all nodes."""
-
 ROUND_EDGES = 500
-"""The edges that a scan reads in the time of one round of ``walk``, which scans once its rounds have cost as much."""
+"""The edges that a scan reads in the time of one round of ``walk``, which takes a round for each edge of a list."""
 
 ROUNDS_MIN = 16
 """The rounds that cost as much as the smallest scan."""
 
-FEW = 32
-"""Up to this many sources and edges, following links one by one is faster than with arrays."""
+SINGLY_MAX = 16
+"""Up to this many relationships, appending them one by one is faster than with arrays."""
 
-
-class Chains:
-    """The per-node linked lists for one direction."""
-
-    __slots__ = ("head", "next")
-
-    def __init__(self) -> None:
-        self.head: Int32Array = np.zeros(0, np.int32)
-        self.next: Int32Array = np.zeros(0, np.int32)
-
-    def link(self, keys: Int32Array, first: int) -> None:
-        """Prepend edges ``first``, ``first + 1``, ... to the lists of the nodes in ``keys``."""
-        count = len(keys)
-        self.head = grown(self.head, int(keys.max()) + 1, len(self.head), -1)
-        self.next = grown(self.next, first + count, first, -1)
-        if count == 1:
-            key = int(keys[0])
-            self.next[first] = self.head[key]
-            self.head[key] = first
-            return
-        order = np.argsort(keys, kind="stable")
-        ordered = keys.take(order)
-        edges = (order + first).astype(np.int32)
-        starts = np.flatnonzero(np.concatenate([[True], ordered[1:] != ordered[:-1]]))
-        links = np.empty(count, np.int32)
-        links[1:] = edges[:-1]
-        links[starts] = self.head.take(ordered.take(starts))
-        self.next[edges] = links
-        ends = np.concatenate([starts[1:], [count]]) - 1
-        self.head[ordered.take(ends)] = edges.take(ends)
-
-    def link_one(self, key: int, edge: int) -> None:
-        """Prepend one edge to the list of node ``key``."""
-        if key >= len(self.head):
-            self.head = grown(self.head, key + 1, len(self.head), -1)
-        if edge >= len(self.next):
-            self.next = grown(self.next, edge + 1, edge, -1)
-        self.next[edge] = self.head[key]
-        self.head[key] = edge
-
-    def few_edges(self, keys: IntArray) -> tuple[list[int], list[int]] | None:
-        """Return the key's position and the number of each edge in some lists, or None if they are not ``FEW``."""
-        if len(keys) > FEW:
-            return None
-        head, positions, edges = self.head, list[int](), list[int]()
-        for position, key in enumerate(keys.tolist()):
-            edge = head.item(key) if key < len(head) else -1
-            while edge >= 0:
-                if len(edges) == FEW:
-                    return None
-                positions.append(position)
-                edges.append(edge)
-                edge = self.next.item(edge)
-        return positions, edges
+_NOTHING_DELETED = BitMap()
 
 
 class Delta:
     """The relationships added since the base was built, linked in both directions."""
 
-    __slots__ = ("_degrees", "count", "incoming", "outgoing", "relationship", "source", "target")
+    __slots__ = ("count", "deleted", "incoming", "outgoing", "relationship", "source", "target")
 
-    def __init__(self) -> None:
-        self.source: Int32Array = np.zeros(0, np.int32)
-        self.target: Int32Array = np.zeros(0, np.int32)
-        self.relationship: Int32Array = np.zeros(0, np.int32)
+    def __init__(self, base_size: int = 0) -> None:
+        self.source = self.target = self.relationship = NO_SLOTS
         self.count = 0
-        self.outgoing = Chains()
-        self.incoming = Chains()
-        self._degrees: dict[bool, tuple[int, IntArray]] = {}
-        """Cached (edge count, degree array) per direction."""
+        self.outgoing = Chains(base_size)
+        self.incoming = Chains(base_size)
+        self.deleted = _NOTHING_DELETED
+        """The deleted relationships that the base or this delta still contains. Copy-on-write."""
+
+    @property
+    def changes(self) -> int:
+        """The number of additions and deletions."""
+        return self.count + len(self.deleted)
+
+    def count_below(self, top: int) -> int:
+        """Return the number of added relationships whose slots are below ``top``."""
+        count = self.count
+        if not count or self.relationship.item(count - 1) < top:
+            return count
+        return int(self.relationship[:count].searchsorted(np.int32(top)))
 
     def append(self, sources: Int32Array, targets: Int32Array, relationships: Int32Array) -> None:
         """Append relationships, which must be in slot order."""
         first, stop = self.count, self.count + len(sources)
-        if first == stop:
+        if len(sources) <= SINGLY_MAX:
+            for edge in zip(sources.tolist(), targets.tolist(), relationships.tolist(), strict=True):
+                self.append_one(*edge)
             return
         self.source = grown(self.source, stop, first)
         self.target = grown(self.target, stop, first)
@@ -132,28 +84,20 @@ class Delta:
     @property
     def memory_bytes(self) -> int:
         """Memory used by the delta's arrays."""
-        heads = (self.outgoing.head, self.outgoing.next, self.incoming.head, self.incoming.next)
-        return array_bytes(self.source, self.target, self.relationship, *heads)
+        lists = self.outgoing.memory_bytes + self.incoming.memory_bytes
+        return lists + array_bytes(self.source, self.target, self.relationship)
 
     def edges(self) -> tuple[Int32Array, Int32Array, Int32Array]:
         """Return the (source, target, relationship) arrays, in slot order."""
         count = self.count
         return self.source[:count], self.target[:count], self.relationship[:count]
 
-    def degrees(self, outgoing: bool, at_once: int) -> tuple[int, IntArray] | None:
-        """Return (edges counted, degree per node). Nodes beyond the array have degree zero.
-
-        The result is cached until the delta grows. On a cache miss, return None if the request covers fewer than
-        ``COUNTED_MIN`` nodes (``at_once``).
-        """
-        count = self.count
-        known = self._degrees.get(outgoing)
-        if known is None or known[0] != count:
-            if at_once < COUNTED_MIN:
-                return None
-            near = self.source if outgoing else self.target
-            known = self._degrees[outgoing] = count, np.bincount(near[:count])
-        return known
+    def degrees(self, sources: IntArray, outgoing: bool, top: int) -> Int32Array | None:
+        """Return the degree of each source, or None if one of them has a relationship from the slot ``top`` on."""
+        chains = self.outgoing if outgoing else self.incoming
+        edges = chains.newest(sources)
+        newest = int(edges.max(initial=-1))
+        return None if newest >= 0 and self.relationship.item(newest) >= top else chains.lengths(edges)
 
     def walk(self, sources: IntArray, outgoing: bool) -> tuple[IntArray, IntArray, IntArray]:
         """Follow the sources' lists and return unordered (source position, neighbour, relationship) arrays."""
@@ -162,29 +106,27 @@ class Delta:
             if not few[0]:
                 return _NONE, _NONE, _NONE
             return self._with_ends(np.array(few[0], np.int64), np.array(few[1], np.int32), outgoing)
-        head = chains.head
-        inside = (sources < len(head)).nonzero()[0]
-        edges = head.take(sources.take(inside))
+        edges = chains.newest(sources)
+        inside = (edges >= 0).nonzero()[0]
+        edges = edges.take(inside)
         following = chains.next
         positions: list[IntArray] = []
         found: list[Int32Array] = []
-        while True:
-            live = (edges >= 0).nonzero()[0]
-            if not len(live):
-                break
-            if len(live) != len(edges):
-                inside, edges = inside.take(live), edges.take(live)
+        rounds_max = max(ROUNDS_MIN, self.count // ROUND_EDGES)
+        if chains.longest > rounds_max and (is_hub := chains.length.take(edges) > rounds_max).any():
+            hubs = inside.compress(is_hub)
+            lists, of_hubs = self._scanned(sources.take(hubs), edges.compress(is_hub), outgoing)
+            positions.append(hubs.take(lists))
+            found.append(of_hubs)
+            inside, edges = inside.compress(~is_hub), edges.compress(~is_hub)
+        while len(edges):
+            check_cancelled()
             positions.append(inside)
             found.append(edges)
             edges = following.take(edges)
-            if len(found) >= ROUNDS_MIN and len(found) * ROUND_EDGES >= self.count:  # a hub takes a round for each edge
-                live = (edges >= 0).nonzero()[0]
-                if len(live):
-                    lists, rest = self._scanned(sources.take(inside.take(live)), edges.take(live), outgoing)
-                    positions.append(inside.take(live).take(lists))
-                    found.append(rest)
-                break
-            check_cancelled()
+            live = (edges >= 0).nonzero()[0]
+            if len(live) != len(edges):
+                inside, edges = inside.take(live), edges.take(live)
         if not found:
             return _NONE, _NONE, _NONE
         return self._with_ends(np.concatenate(positions), np.concatenate(found), outgoing)

@@ -11,15 +11,17 @@ from __future__ import annotations
 
 import bisect
 import threading
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import partial
+from itertools import pairwise
 from typing import Any, Final
 
 import numpy as np
 from numpy.typing import NDArray
 from pyroaring import BitMap
 
+from memoradb.core.arrays import run_starts
 from memoradb.core.columns import IntArray
 from memoradb.core.footprint import array_bytes, bitmap_bytes
 from memoradb.core.growth import grown
@@ -247,6 +249,16 @@ class RelationshipTable(ElementTable):
                 mapped = sum(column == name for column, _ in self._mapped) if is_region(array) else 0
                 found += array_bytes(array[: self.count - CHUNK_ROWS * mapped])
         return found
+
+    def by_type_code(self, slots: IntArray) -> Iterator[tuple[int, IntArray]]:
+        """Group relationships by their type code, keeping their order."""
+        if not len(slots):
+            return
+        codes = self.type_code.take(slots)
+        order = codes.argsort(kind="stable")
+        codes, slots = codes.take(order), slots.take(order)
+        for start, stop in pairwise([*run_starts(codes).tolist(), len(slots)]):
+            yield codes.item(start), slots[start:stop]
 
     def dump_rows(self, name: str, count: int) -> list[Section]:
         """Return one checkpoint section per chunk of the first ``count`` rows, reusing unchanged ones."""

@@ -13,14 +13,15 @@ from typing import TYPE_CHECKING, Any, Final
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.arrays import is_run
+from memoradb.core.arrays import distinct, is_run
 from memoradb.core.columns import IntArray
 from memoradb.core.sparse import sparse_routine
 
 from ..view import Number
+from .csr import DENSE_ROWS_MAX, Csr
 
 if TYPE_CHECKING:
-    from .adjacency import AdjacencyState, Csr
+    from .adjacency import AdjacencyState
 
 PART_EDGES: Final = 1 << 17
 """Number of relationships summed per call, which takes about 0.5 ms."""
@@ -34,13 +35,14 @@ RUN_SHARE: Final = 3
 
 def base_degrees(csr: Csr, sources: IntArray) -> IntArray:
     """Return the degree of each source in the base."""
+    sources = csr.rows_of(sources)
     rows, count = csr.rows, len(sources)
     if count < MANY or not rows or not count:
-        return csr.degrees(sources)
+        return csr.row_lengths(sources)
     run = _run(sources)
     first, last = (run.start, run.stop - 1) if run is not None else (int(sources.min()), int(sources.max()))
     if last >= rows or count * RUN_SHARE < last - first:
-        return csr.degrees(sources)
+        return csr.row_lengths(sources)
     # The sources are dense, so one sequential pass over the range's offsets is cheaper.
     offsets = csr.offsets[first : last + 2]
     degrees = offsets[1:] - offsets[:-1]
@@ -54,8 +56,9 @@ def base_sums(csr: Csr, sources: IntArray, values: NDArray[Number]) -> NDArray[N
     rows = csr.rows
     if not rows or not len(sources):
         return np.zeros(len(sources), values.dtype)
-    if len(values) < rows:  # deleted nodes that relationships still refer to contribute zero
-        values = np.concatenate([values, np.zeros(rows - len(values), values.dtype)])
+    sources = csr.rows_of(sources)
+    if len(values) < csr.neighbours_top:  # deleted nodes that relationships still refer to contribute zero
+        values = np.concatenate([values, np.zeros(csr.neighbours_top - len(values), values.dtype)])
     run = _run(sources)
     if run is not None:
         found = np.zeros(len(sources), values.dtype)
@@ -67,7 +70,7 @@ def base_sums(csr: Csr, sources: IntArray, values: NDArray[Number]) -> NDArray[N
     if not len(inside):
         return np.zeros(len(sources), values.dtype)
     first, stop = int(inside.min()), int(inside.max()) + 1
-    degrees = csr.degrees(inside)
+    degrees = csr.row_lengths(inside)
     if int(degrees.sum()) * RUN_SHARE > int(csr.offsets[stop] - csr.offsets[first]):
         sums = _row_sums(csr.offsets, csr.node, values, first, stop).take(inside - first)
     else:
@@ -95,12 +98,8 @@ def neighbour_sums(
     delta = state.delta
     if not delta.count:
         return sums
-    if values is None and (counted := delta.degrees(outgoing, len(sources))) is not None:
-        count, degrees = counted
-        if int(delta.relationship[count - 1]) < top:
-            known = sources < len(degrees)
-            more = degrees.take(sources, mode="clip")
-            return sums + (more if known.all() else np.where(known, more, 0))
+    if values is None and (degrees := delta.degrees(sources, outgoing, top)) is not None:
+        return sums + degrees
     if len(sources) * 2 < delta.count:
         positions, nodes, relationships = delta.walk(sources, outgoing)
         kept = np.flatnonzero(relationships < top)
@@ -111,18 +110,26 @@ def neighbour_sums(
         np.add.at(sums, positions.take(known), values.take(nodes.take(known)))
         return sums
     # With this many sources, scanning the whole delta is cheaper than following its lists.
-    near, far, relationships = delta.edges()
-    count = int(np.searchsorted(relationships, top))
-    near, far = (near[:count], far[:count]) if outgoing else (far[:count], near[:count])
-    size = int(sources.max()) + 1
-    if values is None:
-        more = np.bincount(near, minlength=size)
-    else:
+    count = delta.count_below(top)
+    starts, ends = delta.source[:count], delta.target[:count]
+    near, far = (starts, ends) if outgoing else (ends, starts)
+    return sums + listed_sums(near, far, sources, values)
+
+
+def listed_sums(near: NDArray[Any], far: NDArray[Any], sources: IntArray, values: NDArray[Any] | None) -> NDArray[Any]:
+    """For each source, sum ``values`` over the ``far`` ends of the edges whose ``near`` end it is, or count those."""
+    if values is not None:
         known = np.flatnonzero(far < len(values))
-        more = np.zeros(max(size, int(near.max()) + 1 if count else 0), values.dtype)
-        np.add.at(more, near.take(known), values.take(far.take(known)))
-    sums += more.take(sources)
-    return sums
+        near, far = near.take(known), far.take(known)
+    size = int(max(near.max(initial=0), sources.max(initial=0))) + 1
+    if size > DENSE_ROWS_MAX * (len(near) + len(sources)):  # number the few nodes, to need no array over all
+        nodes = distinct(np.concatenate([near, sources]))
+        near, sources, size = nodes.searchsorted(near), nodes.searchsorted(sources), len(nodes)
+    if values is None:
+        return np.bincount(near, minlength=size).take(sources)
+    sums = np.zeros(size, values.dtype)
+    np.add.at(sums, near, values.take(far))
+    return sums.take(sources)
 
 
 def _run(sources: IntArray) -> range | None:

@@ -11,10 +11,11 @@ from collections.abc import Iterator
 import numpy as np
 from pyroaring import BitMap
 
+from memoradb.core.arrays import distinct, slots_of
 from memoradb.core.columns import Column, IntArray
 from memoradb.core.semantics import is_equal_to_itself
 
-from ..graph.bitmaps import mask_of
+from ..graph.bitmaps import bitmap_of, mask_of
 from ..index.composite_index import CompositeIndex
 from ..index.index import Index
 from ..index.range_index import RangeIndex
@@ -84,14 +85,20 @@ def _counts(store: GraphStore) -> Iterator[str]:
 def _adjacency(store: GraphStore) -> Iterator[str]:
     """Check that the adjacency matches the relationship table in both directions."""
     table = store.relationships
-    codes = table.type_code[: table.count]
-    every_node = np.arange(store.nodes.count, dtype=np.int64)
+    by_code = dict(table.by_type_code(np.arange(table.count)))
     for code, type in enumerate(store.types):
-        slots = np.flatnonzero(codes == code)
         state = store.adjacency[type].state
+        of_type = bitmap_of(by_code.get(code, np.zeros(0, np.int64)))
+        if not state.delta.deleted <= of_type & table.dead:
+            yield f"A `{type}` relationship that is not deleted would be reclaimed."
+        slots = slots_of((of_type - table.dead) | state.delta.deleted)
+        if state.count_below(table.count) != len(slots):
+            yield f"The adjacency of `{type}` has another number of relationships than the table."
         for outgoing, near, far in ((True, table.source, table.target), (False, table.target, table.source)):
             where = "forwards" if outgoing else "backwards"
-            at, node, relationship = state.follow(every_node, outgoing)
+            nodes = distinct(near.take(slots)).astype(np.int64)
+            positions, node, relationship = state.follow(nodes, outgoing)
+            at = nodes.take(positions)
             order = np.argsort(relationship, kind="stable")
             if not np.array_equal(relationship.take(order), slots):
                 yield f"Following `{type}` {where} does not give the relationships of the table."

@@ -12,7 +12,7 @@ from collections.abc import Mapping
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.core.arrays import counted, distinct, slots_of
+from memoradb.core.arrays import distinct, slots_of
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import Column, IntArray
 from memoradb.core.errors import WriteConflict
@@ -24,6 +24,7 @@ from ..index.index import Index
 from ..view import ERASURES, Direction, Element
 from .constraints import check as check_constraints
 from .graph_store import GraphStore
+from .null_proofs import note_removals
 
 ENDS_ONE_BY_ONE = 8
 """Maximum number of relationship endpoints checked in a Python loop rather than with numpy."""
@@ -141,6 +142,7 @@ def _set_properties(
 ) -> None:
     table = store.table(element)
     column = store.column(element, key)
+    note_removals(store, element, key, ids, values, position)
     indexes = upkeep.concerned(store, element, key=key)
     if not indexes and len(ids) == 1:
         column.put(table.slot_of(ids.item(0)), values.item(0), position)
@@ -179,9 +181,7 @@ def bury_relationships(store: GraphStore, slots: IntArray) -> None:
     """Mark relationships as deleted, ignoring those that already are. The caller updates the indexes."""
     gone = bitmap_of(slots) - store.relationships.dead
     store.relationships.dead = store.relationships.dead | gone
-    codes = store.relationships.type_code.take(slots_of(gone))
-    for code, count in counted(codes):
-        store.live_by_type[store.types[code]] -= count
+    store.unlink(slots_of(gone))
 
 
 def _delete_nodes(store: GraphStore, slots: IntArray, position: int) -> None:

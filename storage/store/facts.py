@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.core.arrays import run_of, slots_of
+from memoradb.core.arrays import run_of
 
-from ..graph.bitmaps import bitmap_of
+from ..graph.bitmaps import below, bitmap_of
 from ..view import Element, EndsLabelled, Fact, IndexDefinition, IndexKind, LoopFree, NeverNull, OnlyTypes
 
 if TYPE_CHECKING:
@@ -25,6 +25,8 @@ if TYPE_CHECKING:
 LOOP_PART = 1 << 20
 """Number of relationships scanned per step when searching for self-loops."""
 
+_NO_LOOPS = BitMap()
+
 
 def holds(fact: Fact, snapshot: Elements) -> bool:
     """Return whether ``fact`` holds in ``snapshot``. Deleted relationships are conservatively included."""
@@ -32,16 +34,15 @@ def holds(fact: Fact, snapshot: Elements) -> bool:
         case NeverNull(label, key):
             if any(_requires(definition, label, key) for definition in snapshot.indexes()):
                 return True
-            slots = slots_of(snapshot.nodes_with_label(label))
-            return snapshot.property(Element.NODE, slots, key).nulls() is None
+            return snapshot.store.measured.null_proofs.all_have(snapshot, label, key)
         case EndsLabelled(type, outgoing, label):
             # Allow deleted nodes: only deleted relationships can have them as endpoints.
             allowed = snapshot.nodes_with_label(label) | snapshot.deleted_nodes
             return _ends_labelled(type, outgoing, allowed, snapshot)
         case OnlyTypes(types):
-            return set(snapshot.relationship_types()) <= set(types)
+            return snapshot.counts_by_type.keys() <= set(types)
         case LoopFree(type):
-            return _loop_free(type, snapshot)
+            return not loops_of(type, snapshot)
 
 
 def _requires(definition: IndexDefinition, label: str, key: str) -> bool:
@@ -55,58 +56,58 @@ def _ends_labelled(type: str, outgoing: bool, allowed: BitMap, snapshot: Element
     state = snapshot.adjacency_state(type)
     if state is None or allowed.contains_range(0, snapshot.nodes_top):
         return True  # no such relationships, or every node is allowed
-    delta = state.delta
-    new = (delta.target if outgoing else delta.source)[: delta.count]
-    if len(new) and not bitmap_of(new) <= allowed:
+    if state.delta.count and not _new_ends(state, outgoing) <= allowed:
         return False
     if not state.size:
         return True
     if (run := run_of(allowed)) is None:
         return ends_of(state, outgoing) <= allowed
-    # One run, as after an import. An array is verified whole when first read, so read the shorter of two.
-    if 2 * state.size < snapshot.nodes_top:
-        ends = (state.outgoing if outgoing else state.incoming).node
-        return run.start <= int(ends.min()) and int(ends.max()) < run.stop
-    offsets = (state.incoming if outgoing else state.outgoing).offsets
-    first, stop = offsets.take((run.start, run.stop), mode="clip").tolist()  # they tell whether other rows are empty
-    return stop - first == int(offsets[-1])
+    # One run, as after an import: the offsets tell whether all other rows are empty.
+    return (state.incoming if outgoing else state.outgoing).count_in(run) == state.size
+
+
+def _new_ends(state: AdjacencyState, outgoing: bool) -> BitMap:
+    """Return the end (``outgoing``) or start nodes of the delta, reading only what was added since the last call."""
+    delta, count = state.delta, state.delta.count
+    known, ends = state.facts.get(("new ends", outgoing)) or (0, BitMap())
+    if known < count:
+        ends = ends | bitmap_of((delta.target if outgoing else delta.source)[known:count])
+        state.facts["new ends", outgoing] = count, ends
+    return ends
 
 
 def ends_of(state: AdjacencyState, outgoing: bool) -> BitMap:
     """Return the cached end (``outgoing``) or start nodes of the base's relationships, even deleted ones."""
-    known: dict[object, object] = state.facts
+    known = state.facts
     ends = known.get(("ends", outgoing))
     if not isinstance(ends, BitMap):
         # The endpoints are the nodes with a non-empty row in the opposite direction.
-        offsets = (state.incoming if outgoing else state.outgoing).offsets
-        without = offsets[1:] == offsets[:-1]
+        csr = state.incoming if outgoing else state.outgoing
+        without = csr.offsets[1:] == csr.offsets[:-1]
         rows = len(without)
-        if 2 * int(np.count_nonzero(without)) < rows:  # dense: subtracting from a full range is faster
+        if not state.is_sparse and 2 * int(np.count_nonzero(without)) < rows:  # subtracting from a full range is faster
             ends = BitMap(range(rows)) - bitmap_of(np.flatnonzero(without))
         else:
-            ends = bitmap_of(np.flatnonzero(~without))
+            ends = bitmap_of(csr.nodes_of(np.flatnonzero(~without)))
         known["ends", outgoing] = ends
     return ends
 
 
-def _loop_free(type: str, snapshot: Elements) -> bool:
-    return not len(loops_of(type, snapshot))
-
-
-def loops_of(type: str, snapshot: Pinned) -> BitMap:
-    """Return the self-loops of a relationship type, including deleted ones.
+def loops_of(type: str | None, snapshot: Pinned) -> BitMap:
+    """Return the self-loops of a relationship type, or of all for None, including deleted ones.
 
     One scan covers all types and is cached. Later calls scan only the relationships added since.
     """
     table, top, measured = snapshot.store.relationships, snapshot.relationships_top, snapshot.store.measured
     known, found = measured.loops
     if known < top:
-        parts = [found]
         for first in range(known, top, LOOP_PART):
             part = slice(first, min(first + LOOP_PART, top))
-            parts.append(np.flatnonzero(table.source[part] == table.target[part]) + first)
-        found = np.concatenate(parts)
+            loops = (table.source[part] == table.target[part]).nonzero()[0]
+            if len(loops):
+                found = found.copy()  # other readers may be using it
+                for code, slots in table.by_type_code(loops + first):
+                    for name in (snapshot.store.types[code], None):
+                        found[name] = found.get(name, _NO_LOOPS) | bitmap_of(slots)
         measured.loops = (top, found)
-    found = found[: int(np.searchsorted(found, top))]
-    code = snapshot.store.type_codes.get(type, -1)
-    return bitmap_of(found.compress(table.type_code.take(found) == code))
+    return below(found.get(type, _NO_LOOPS), top)

@@ -29,6 +29,7 @@ from memoradb.core.values import Value
 
 from ..graph.adjacency import Adjacency, AdjacencyState
 from ..graph.bitmaps import mask_of
+from ..graph.combined import CombinedAdjacency
 from ..graph.slots import ElementTable, RelationshipTable
 from ..index.composite_index import CompositeIndex
 from ..index.declared import POSTPONED, Declared, failed
@@ -89,6 +90,7 @@ class GraphStore:
         self.types: list[str] = []
         self.type_codes: dict[str, int] = {}
         self.adjacency: dict[str, Adjacency] = {}
+        self.combined = CombinedAdjacency(self.relationships)
         self.live_by_type: PinnedDict[int] = PinnedDict()
         self.undo = UndoLog()
         self.decoded = decoded_cache()
@@ -106,6 +108,8 @@ class GraphStore:
         self.generation = 0
         self.folds_elsewhere = False
         """Whether a background thread merges adjacency deltas. If so, the writer merges only if it lags."""
+        self.is_fold_due = False
+        """Whether the writer has left a merge to that thread."""
         self._states: dict[str, AdjacencyState] | None = None
         self._changes = 0
         self._snapshots: list[weakref.ref[Snapshot]] = []
@@ -243,7 +247,7 @@ class GraphStore:
     @property
     def memory_bytes(self) -> int:
         """Estimated memory use of the graph, summed from per-structure totals without visiting elements."""
-        parts: list[Any] = [self.nodes, self.relationships, *self.indexes.values()]
+        parts: list[Any] = [self.nodes, self.relationships, self.combined, *self.indexes.values()]
         parts += [adjacency.state for adjacency in self.adjacency.values()]
         parts += [column for columns in self.columns.values() for column in columns.values()]
         return sum(part.memory_bytes for part in parts) + sum(map(bitmap_bytes, self.labels.values())) + self.undo.bytes
@@ -283,11 +287,20 @@ class GraphStore:
         self.adjacency[type].append(sources, targets, slots, self.nodes.count)
         self._linked(type, len(slots))
 
+    def unlink(self, slots: IntArray) -> None:
+        """Tell the adjacency and the counts of relationships that have just been deleted."""
+        for code, of_type in self.relationships.by_type_code(slots):
+            self.adjacency[self.types[code]].delete(of_type)
+            self._linked(self.types[code], -len(of_type))
+
     def _linked(self, type: str, count: int) -> None:
         adjacency = self.adjacency[type]
         self.live_by_type[type] += count
-        if adjacency.is_due() and (not self.folds_elsewhere or adjacency.state.delta.count > 4 * DELTA_EDGES_MAX):
-            adjacency.fold(self.nodes.count)
+        if adjacency.is_due():
+            if self.folds_elsewhere and adjacency.state.delta.count <= 4 * DELTA_EDGES_MAX:
+                self.is_fold_due = True
+            else:
+                adjacency.fold(self.nodes.count)
         if self._states is not None and self._states.get(type) is not adjacency.state:
             self._states = None
 

@@ -35,6 +35,8 @@ class Pinned:
         self._labels: LabelSets | VisibleLabels = store.labels.pinned()
         self._dead_nodes = store.nodes.dead
         self._dead_relationships = store.relationships.dead
+        self._unguarded_dead_relationships = self._dead_relationships
+        """The same until a guard adds the relationships that it hides."""
         self._adjacency = store.adjacency_states()
         self._indexes = store.indexes
         self.schema_version = store.schema_version

@@ -2,19 +2,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from functools import partial, reduce
+from itertools import product
+from operator import add, or_
 from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 from pyroaring import BitMap
 
-from memoradb.core.arrays import distinct
+from memoradb.core.arrays import all_true, distinct, slots_of
 from memoradb.core.columns import BoolArray, IntArray
 
 from ..graph.adjacency import AdjacencyState
 from ..graph.bitmaps import bitmap_of, contained
-from ..graph.sums import neighbour_sums
+from ..graph.sums import listed_sums, neighbour_sums
 from ..view import (
     Direction,
     Neighbours,
@@ -27,10 +30,14 @@ from .names import Names
 from .pinned import Pinned
 
 _NONE = np.zeros(0, np.int64)
+_NO_SLOTS = BitMap()
 
 
 class RelationshipReads(Pinned):
     """The part of a snapshot that reads the relationship table and the adjacency."""
+
+    _untyped: list[AdjacencyState] | None = None
+    """The states that an expansion without a type visits, once there is a combined adjacency."""
 
     def relationship_types(self) -> Sequence[str]:
         return Names(self.counts_by_type.keys, self.counts_by_type.__contains__)
@@ -86,64 +93,67 @@ class RelationshipReads(Pinned):
 
     def by_type(self, relationships: IntArray) -> Iterator[tuple[str, IntArray, IntArray]]:
         """Group relationships by type and yield (type, start nodes, end nodes)."""
-        codes = self.store.relationships.type_code.take(relationships)
-        starts, ends = self.endpoints(relationships)
-        for code in distinct(codes).tolist():
-            kept = np.flatnonzero(codes == code)
-            yield self.store.types[code], starts.take(kept), ends.take(kept)
+        for code, slots in self.store.relationships.by_type_code(relationships):
+            yield self.store.types[code], *self.endpoints(slots)
 
     def adjacency_state(self, type: str) -> AdjacencyState | None:
         """Return the adjacency pinned for a relationship type, or None if the type is unknown."""
         return self._adjacency.get(type)
 
-    def _states(self, types: Sequence[str] | None) -> list[AdjacencyState]:
-        if types is None:
-            return list(self._adjacency.values())
-        return [self._adjacency[t] for t in types if t in self._adjacency]
+    def _states(self, types: Sequence[str] | None, sources: int = 1) -> list[AdjacencyState]:
+        """Return the states with the relationships of ``types``, for expanding a number of ``sources``."""
+        if types is not None:
+            return [self._adjacency[t] for t in types if t in self._adjacency]
+        if self._untyped is None:
+            deleted = self._unguarded_dead_relationships
+            self._untyped = self.store.combined.states(self._adjacency, self.relationships_top, deleted, sources)
+        return self._untyped or list(self._adjacency.values())
 
-    def _follow(self, state: AdjacencyState, sources: IntArray, outgoing: bool) -> tuple[IntArray, IntArray, IntArray]:
-        """Return ordered (source position, neighbour, relationship) arrays visible in this snapshot."""
-        found = state.follow(sources, outgoing)
-        relationships = found[2]
-        if (state.delta.count or state.top > self.relationships_top) and len(relationships):
-            found = _kept(found, relationships < self.relationships_top)
-        if len(self._dead_relationships) and len(found[2]):
+    def _may_hide(self, state: AdjacencyState) -> bool:
+        """Return whether ``state`` may contain relationships that are deleted here, or that a guard hides."""
+        return bool(state.delta.deleted) or self._dead_relationships is not self._unguarded_dead_relationships
+
+    def _is_plain(self, state: AdjacencyState) -> bool:
+        """Return whether the base of ``state`` has exactly the relationships that this snapshot sees."""
+        return not state.delta.count and state.top <= self.relationships_top and not self._may_hide(state)
+
+    def _visible_part(self, state: AdjacencyState, found: Followed) -> Followed:
+        if (state.delta.count or state.top > self.relationships_top) and len(found[2]):
+            found = _kept(found, found[2] < self.relationships_top)
+        if self._dead_relationships and len(found[2]) and self._may_hide(state):
             found = _kept(found, self._alive(found[2]))
         return found
 
+    def _follow(self, state: AdjacencyState, sources: IntArray, outgoing: bool) -> Followed:
+        """Return ordered (source position, neighbour, relationship) arrays visible in this snapshot."""
+        return self._visible_part(state, state.follow(sources, outgoing))
+
+    def _follow_first(self, state: AdjacencyState, sources: IntArray, outgoing: bool, count: int) -> Followed:
+        """Like ``_follow``, but may stop after the first ``count`` relationships of each source."""
+        csr = state.outgoing if outgoing else state.incoming
+        degrees, length = csr.degrees(sources), count
+        while len(hubs := (degrees > length).nonzero()[0]):
+            positions, nodes, relationships = self._visible_part(state, csr.part(sources.take(hubs), 0, length))
+            if np.bincount(positions, minlength=len(hubs)).min() >= count:
+                parts = [(hubs.take(positions), nodes, relationships)]
+                if len(others := (degrees <= length).nonzero()[0]):
+                    positions, nodes, relationships = self._follow(state, sources.take(others), outgoing)
+                    parts.append((others.take(positions), nodes, relationships))
+                return _merged(parts)
+            length *= 2  # too many of them were deleted
+        return self._follow(state, sources, outgoing)
+
     def expand(self, sources: IntArray, types: Sequence[str] | None, direction: Direction) -> Neighbours:
-        parts: list[tuple[IntArray, IntArray, IntArray]] = []
-        for state in self._states(types):
-            if direction is not Direction.IN:
-                parts.append(self._follow(state, sources, True))
-            if direction is not Direction.OUT:
-                positions, nodes, relationships = self._follow(state, sources, False)
-                if direction is Direction.BOTH and len(positions):
-                    # The outgoing pass already returned the self-loops.
-                    kept = np.flatnonzero(nodes != sources.take(positions))
-                    positions, nodes, relationships = (
-                        positions.take(kept),
-                        nodes.take(kept),
-                        relationships.take(kept),
-                    )
-                parts.append((positions, nodes, relationships))
-        parts = [p for p in parts if len(p[0])]
-        if not parts:
-            return Neighbours(_NONE, _NONE, _NONE)
-        if len(parts) == 1:
-            return Neighbours(*parts[0])
-        positions, nodes, relationships = (np.concatenate(c) for c in zip(*parts, strict=True))
-        order = np.argsort(positions << 32 | relationships, kind="stable")  # merges the sorted parts in linear time
-        return Neighbours(positions.take(order), nodes.take(order), relationships.take(order))
+        return _expanded(self._states(types, len(sources)), sources, direction, self._follow)
 
     def far_ends(self, sources: IntArray, types: Sequence[str] | None, direction: Direction) -> IntArray:
         parts: list[IntArray] = []
-        for state in self._states(types):
-            whole = not state.delta.count and state.top <= self.relationships_top and not len(self._dead_relationships)
+        for state in self._states(types, len(sources)):
+            is_plain = self._is_plain(state)
             for outgoing in (True, False):
                 if direction is not (Direction.IN if outgoing else Direction.OUT):
                     csr = state.outgoing if outgoing else state.incoming
-                    parts.append(csr.ends(sources) if whole else self._follow(state, sources, outgoing)[1])
+                    parts.append(csr.ends(sources) if is_plain else self._follow(state, sources, outgoing)[1])
         if len(parts) == 1:
             return parts[0]
         return np.concatenate(parts) if parts else _NONE
@@ -151,19 +161,15 @@ class RelationshipReads(Pinned):
     def expand_part(
         self, sources: IntArray, types: Sequence[str] | None, direction: Direction, first: int, stop: int
     ) -> Neighbours:
-        states = self._states(types)
-        plain = len(states) == 1 and direction is not Direction.BOTH and not len(self._dead_relationships)
-        if not plain or states[0].delta.count or states[0].top > self.relationships_top:
-            return part_of(self.expand(sources, types, direction), first, stop)
-        csr = states[0].outgoing if direction is Direction.OUT else states[0].incoming
-        inside = np.flatnonzero(sources < csr.rows)
-        rows = sources.take(inside)
-        starts = csr.offsets.take(rows).astype(np.int64) + first
-        counts = np.maximum(np.minimum(csr.offsets.take(rows + 1), starts + (stop - first)) - starts, 0)
-        ends = np.cumsum(counts)
-        edges = np.repeat(starts - (ends - counts), counts) + np.arange(int(ends[-1]) if len(ends) else 0)
-        nodes, relationships = csr.node.take(edges).astype(np.int64), csr.relationship.take(edges).astype(np.int64)
-        return Neighbours(np.repeat(inside, counts), nodes, relationships)
+        states = self._states(types, len(sources))
+        if len(states) == 1 and direction is not Direction.BOTH and self._is_plain(states[0]):
+            csr = states[0].outgoing if direction is Direction.OUT else states[0].incoming
+            return Neighbours(*csr.part(sources, first, stop))
+        # The first relationships of the merged lists are among the first of each list.
+        found = _expanded(states, sources, direction, partial(self._follow_first, count=stop))
+        if len(sources) == 1:
+            return Neighbours(found.source_position[first:stop], found.node[first:stop], found.relationship[first:stop])
+        return part_of(found, first, stop)
 
     def degrees(self, sources: IntArray, types: Sequence[str] | None, direction: Direction) -> IntArray:
         found = self._sums(sources, None, types, direction)
@@ -194,40 +200,56 @@ class RelationshipReads(Pinned):
         self, sources: IntArray, values: NDArray[Any] | None, types: Sequence[str] | None, direction: Direction
     ) -> NDArray[Any] | None:
         """Sum over neighbours directly on the adjacency arrays. Return None if the caller must expand."""
-        names = [t for t in (self._adjacency if types is None else dict.fromkeys(types)) if t in self._adjacency]
-        states = [self._adjacency[t] for t in names]
-        if any(s.top > self.relationships_top for s in states) or len(self._dead_relationships) > 8 * len(sources):
+        is_exact = values is None or values.dtype == np.int64
+        if types is not None:
+            types = list(dict.fromkeys(types))
+        elif not is_exact:  # the rounding of floats must not depend on whether the types have been combined yet
+            types = list(self.counts_by_type)
+        states, top = self._states(types, len(sources)), self.relationships_top
+        if any(state.top > top for state in states):
             return None
-        if len(self._dead_relationships) and values is not None and values.dtype != np.int64:
-            return None  # subtracting deleted relationships from a float sum would be inexact
-        if direction is Direction.BOTH and any(loops_of(name, self) for name in names):
-            return None
-        total: NDArray[Any] | None = None
-        for outgoing in (True, False):
-            if direction is (Direction.IN if outgoing else Direction.OUT):
-                continue
-            for state in states:
-                sums = neighbour_sums(state, sources, outgoing, values, self.relationships_top)
-                total = sums if total is None else total + sums
-            if len(self._dead_relationships) and total is not None:
-                total -= self._dead_sums(names, values, outgoing).take(sources)
-        if total is None:
-            return np.zeros(len(sources), np.int64 if values is None else values.dtype)
+        sides = (True, False) if direction is Direction.BOTH else (direction is Direction.OUT,)
+        unseen = self._unseen(states, types)
+        loops = self._loops(types) if direction is Direction.BOTH else _NO_SLOTS
+        if (unseen or loops) and not is_exact:
+            return None  # subtracting from a sum of floats would be inexact
+        if (corrections := len(unseen) + len(loops)) > len(sources):
+            if corrections > _raw_sums(states, sources, sides, None, top).sum():
+                return None  # listing the sources' relationships is less work
+        total = _raw_sums(states, sources, sides, values, top)
+        if unseen:
+            starts, ends = self.endpoints(self._of_types(slots_of(unseen), types))
+            for outgoing in sides:
+                near, far = (starts, ends) if outgoing else (ends, starts)
+                total -= listed_sums(near, far, sources, values)
+        if loops:  # both directions have counted them
+            total -= listed_sums(*self.endpoints(slots_of(loops)), sources, values)
         return total
 
-    def _dead_sums(self, types: Sequence[str], values: NDArray[Any] | None, outgoing: bool) -> IntArray:
-        """Return, per node, the contribution of its deleted relationships of ``types``."""
-        codes = [self.store.type_codes[t] for t in types]
-        slots = np.asarray(self._dead_relationships.to_array(), np.int64)
-        slots = slots.compress(np.isin(self.store.relationships.type_code.take(slots), codes))
-        starts, ends = self.endpoints(slots)
-        near, far = (starts, ends) if outgoing else (ends, starts)
-        sums = np.zeros(self.nodes_top, np.int64)
-        if values is not None:
-            known = np.flatnonzero(far < len(values))
-            near, far = near.take(known), far.take(known)
-        np.add.at(sums, near, 1 if values is None else values.take(far))
-        return sums
+    def _unseen(self, states: Sequence[AdjacencyState], types: Sequence[str] | None) -> BitMap:
+        """Return the relationships of ``states`` that are deleted or hidden, and maybe hidden ones of other types."""
+        if not self._dead_relationships or not any(map(self._may_hide, states)):
+            return _NO_SLOTS
+        deleted = self._unguarded_dead_relationships
+        unseen = reduce(or_, (state.delta.deleted for state in states)) & deleted
+        stored = sum(state.count_below(self.relationships_top) for state in states)
+        seen = self.relationship_count() if types is None else sum(self.counts_by_type.get(t, 0) for t in types)
+        return unseen if stored - len(unseen) == seen else unseen | (self._dead_relationships - deleted)
+
+    def _loops(self, types: Sequence[str] | None) -> BitMap:
+        """Return the self-loops that this snapshot sees."""
+        if not (loops := loops_of(None, self)):
+            return loops
+        if types is not None:
+            loops = reduce(or_, (loops_of(type, self) for type in types), _NO_SLOTS)
+        return loops - self._dead_relationships
+
+    def _of_types(self, slots: IntArray, types: Sequence[str] | None) -> IntArray:
+        if types is None:
+            return slots
+        is_wanted = np.zeros(len(self._adjacency), np.bool_)
+        is_wanted[[self.store.type_codes[t] for t in types if t in self._adjacency]] = True
+        return slots.compress(is_wanted.take(self.type_codes(slots)))
 
     def neighbours(self, slot: int, types: Sequence[str] | None, direction: Direction) -> BitMap:
         found: list[BitMap] = []
@@ -246,9 +268,49 @@ class RelationshipReads(Pinned):
 Followed = tuple[IntArray, IntArray, IntArray]
 
 
+def _expanded(
+    states: Sequence[AdjacencyState],
+    sources: IntArray,
+    direction: Direction,
+    follow: Callable[[AdjacencyState, IntArray, bool], Followed],
+) -> Neighbours:
+    """Merge what ``follow`` finds in each state and direction."""
+    parts: list[Followed] = []
+    for state in states:
+        if direction is not Direction.IN:
+            parts.append(follow(state, sources, True))
+        if direction is not Direction.OUT:
+            incoming = follow(state, sources, False)
+            if direction is Direction.BOTH and len(incoming[0]):
+                # The outgoing pass already returned the self-loops.
+                incoming = _kept(incoming, incoming[1] != sources.take(incoming[0]))
+            parts.append(incoming)
+    return Neighbours(*(parts[0] if len(parts) == 1 else _merged(parts)))
+
+
+def _merged(parts: list[Followed]) -> Followed:
+    """Merge expansions that are each ordered by source position and relationship."""
+    parts = [part for part in parts if len(part[0])]
+    if len(parts) <= 1:
+        return parts[0] if parts else (_NONE, _NONE, _NONE)
+    positions, nodes, relationships = (np.concatenate(arrays) for arrays in zip(*parts, strict=True))
+    order = np.argsort(positions << 32 | relationships, kind="stable")  # merges the sorted parts in linear time
+    return positions.take(order), nodes.take(order), relationships.take(order)
+
+
+def _raw_sums(
+    states: Sequence[AdjacencyState], sources: IntArray, sides: Sequence[bool], values: NDArray[Any] | None, top: int
+) -> NDArray[Any]:
+    """Add up ``neighbour_sums``, which includes deleted relationships, over states and directions."""
+    if not states:
+        return np.zeros(len(sources), np.int64 if values is None else values.dtype)
+    lists = product(sides, states)
+    return reduce(add, (neighbour_sums(state, sources, outgoing, values, top) for outgoing, state in lists))
+
+
 def _kept(found: Followed, keep: BoolArray) -> Followed:
     """Filter the rows of an expansion by a mask."""
-    if keep.all():
+    if all_true(keep):
         return found
     rows = np.flatnonzero(keep)
     positions, nodes, relationships = found

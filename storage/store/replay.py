@@ -32,6 +32,7 @@ from ..properties.column import Form, PropertyColumn
 from ..view import Element
 from .apply import apply, bury_nodes, bury_relationships
 from .graph_store import GraphStore
+from .null_proofs import note_removals
 
 BATCH_RECORDS: Final = 32_768
 """Maximum number of changesets per batch."""
@@ -132,6 +133,7 @@ def apply_merged(store: GraphStore, merged: Merged, position: int, keep_undo: bo
     for (element, key), assigned in merged.assigned.items():
         check_cancelled()
         column, slots = store.column(element, key), store.table(element).slots_of(assigned.ids)
+        note_removals(store, element, key, assigned.ids, assigned.values, position)
         if keep_undo:
             column.put_all(slots, assigned.values, position)
         else:

@@ -25,12 +25,12 @@ from memoradb.core.values import Value
 
 from ..distributions import DegreeSummary, ValueSummary, places_of, summary_of, summary_of_degrees
 from ..graph.bitmaps import bitmap_of, contained, mask_of
-from ..graph.delta import COUNTED_MIN
-from ..view import Direction, Element, EndsLabelled, Follows, GraphView
+from ..graph.sums import MANY
+from ..view import LISTED_TYPES_MAX, Direction, Element, EndsLabelled, Follows, GraphView
 from .facts import ends_of, loops_of
+from .null_proofs import NullProofs
 
 if TYPE_CHECKING:
-    from ..graph.adjacency import AdjacencyState
     from .snapshot import Snapshot
 
 EXACT_ROWS: Final = 1 << 14
@@ -177,7 +177,7 @@ class ViewStatistics:
 
     def _degrees(self, slots: IntArray, follows: Follows) -> IntArray:
         found = np.empty(len(slots), np.int64)
-        size = max(fair_step(COUNTED_ROWS), COUNTED_MIN)
+        size = max(fair_step(COUNTED_ROWS), MANY)
         for start in range(0, len(slots), size):  # the view may have to expand the nodes
             check_cancelled()
             part = slice(start, start + size)
@@ -213,11 +213,12 @@ class Measured:
     """The statistics cache shared by a store's snapshots. Entries are replaced, never mutated."""
 
     def __init__(self) -> None:
-        self.counted: dict[tuple[str | None, str, str | None], _Counted] = {}
+        self.counted: dict[tuple[str | None, str | None, str | None], _Counted] = {}
         self.made: dict[tuple[object, ...], tuple[int, Any]] = {}
         """Maps a measurement's key to (generation, result)."""
-        self.loops: tuple[int, IntArray] = (0, np.zeros(0, np.int64))
-        """(number of slots scanned, self-loops found); see ``facts.loops_of``."""
+        self.loops: tuple[int, dict[str | None, BitMap]] = (0, {})
+        """(number of slots scanned, self-loops by type); see ``facts.loops_of``."""
+        self.null_proofs = NullProofs()
         self.guards: dict[object, tuple[int, dict[str, Any]]] = {}
         """The newest position and state of each ``guard``."""
 
@@ -236,23 +237,24 @@ class SnapshotStatistics(ViewStatistics):
     # --- counts
 
     def relationships(self, type: str | None = None) -> int:
-        live = self._snapshot.counts_by_type
-        return sum(live.values()) if type is None else live.get(type, 0)
+        at = self._snapshot
+        return at.relationship_count() if type is None else at.counts_by_type.get(type, 0)
 
     def relationships_between(self, source: str | None, type: str | None, target: str | None) -> int:
         key = ("between", source, type, target)
         found = self._own.get(key)
         if found is None:
-            types = [type] if type is not None else list(self._snapshot.counts_by_type)
+            known = self._snapshot.counts_by_type
+            types = list(known) if type is None and len(known) <= LISTED_TYPES_MAX else [type]
             found = self._own[key] = sum(self._between(source, t, target) for t in types)
         return found
 
-    def _between(self, source: str | None, type: str, target: str | None) -> int:
+    def _between(self, source: str | None, type: str | None, target: str | None) -> int:
         check_cancelled()
-        state = self._snapshot.adjacency_state(type)
-        if state is None:
+        if not self.relationships(type):
             return 0
-        source, target = self._telling(source, type, False), self._telling(target, type, True)
+        if type is not None:
+            source, target = self._telling(source, type, False), self._telling(target, type, True)
         if source is None and target is None:
             return self.relationships(type)
         key = (source, type, target)
@@ -260,9 +262,9 @@ class SnapshotStatistics(ViewStatistics):
         if known is not None and known.position <= self._snapshot.position:
             count = self._brought_up(known, key)
             if count is None:
-                count = self._counted(source, state, type, target)
+                count = self._counted(source, type, target)
         else:
-            count = self._counted(source, state, type, target)
+            count = self._counted(source, type, target)
             if known is not None:
                 return count  # do not overwrite the cached count of a newer state
         self._snapshot.store.measured.counted[key] = self._noted(count, source, target)
@@ -282,7 +284,7 @@ class SnapshotStatistics(ViewStatistics):
         sets = self._label_set(source), self._label_set(target)
         return _Counted(count, at.position, at.relationships_top, at.nodes_top, at.deleted_relationships, *sets)
 
-    def _brought_up(self, known: _Counted, key: tuple[str | None, str, str | None]) -> int | None:
+    def _brought_up(self, known: _Counted, key: tuple[str | None, str | None, str | None]) -> int | None:
         """Update an older count to this snapshot. Return None if a recount is needed."""
         at = self._snapshot
         source, type, target = key
@@ -306,22 +308,22 @@ class SnapshotStatistics(ViewStatistics):
             count -= self._among(gone.compress(gone < known.top), type, known.source, known.target)
         return count
 
-    def _among(self, relationships: IntArray, type: str, source: BitMap | None, target: BitMap | None) -> int:
+    def _among(self, relationships: IntArray, type: str | None, source: BitMap | None, target: BitMap | None) -> int:
         """Count the given relationships that have ``type`` and lead from ``source`` to ``target``."""
         at = self._snapshot
         if not len(relationships):
             return 0
-        code = at.store.type_codes[type]
-        relationships = relationships.compress(at.type_codes(relationships) == code)
+        if type is not None:
+            relationships = relationships.compress(at.type_codes(relationships) == at.store.type_codes[type])
         kept = np.ones(len(relationships), np.bool_)
         for nodes, members in zip(at.endpoints(relationships), (source, target), strict=True):
             if members is not None:
                 kept &= contained(nodes, members)
         return int(kept.sum())
 
-    def _counted(self, source: str | None, state: AdjacencyState, type: str, target: str | None) -> int:
+    def _counted(self, source: str | None, type: str | None, target: str | None) -> int:
         sets = self._label_set(source), self._label_set(target)
-        sizes = [self._degree_sum(members, state, type, i == 0) for i, members in enumerate(sets)]
+        sizes = [self._degree_sum(members, type, i == 0) for i, members in enumerate(sets)]
         if sets[0] is None or sets[1] is None:
             return sizes[1] if sets[0] is None else sizes[0]
         # Expand from the side with fewer relationships, sampling its nodes if there are still too many.
@@ -335,24 +337,22 @@ class SnapshotStatistics(ViewStatistics):
         if size > COUNTED_EDGES:
             nodes = nodes.take(places_of(count, max(1, count * COUNTED_EDGES // size)))
         direction = Direction.OUT if outgoing else Direction.IN
-        found = self._snapshot.expand(nodes, [type], direction)
+        found = self._snapshot.expand(nodes, None if type is None else [type], direction)
         inside = int(mask_of(far, self._snapshot.nodes_top).take(found.node).sum())
         return inside if len(nodes) == count else round(inside * size / max(1, len(found.node)))
 
-    def _degree_sum(self, members: BitMap | None, state: AdjacencyState, type: str, outgoing: bool) -> int:
+    def _degree_sum(self, members: BitMap | None, type: str | None, outgoing: bool) -> int:
         """Sum the degrees of a set of nodes. For contiguous slots, two CSR offsets give the answer."""
         if members is None:
             return self.relationships(type)
-        run = run_of(members)
         at = self._snapshot
-        if run is not None and not state.delta.count and not len(at.deleted_relationships):
-            offsets = (state.outgoing if outgoing else state.incoming).offsets
-            if state.top <= at.relationships_top:
-                last = len(offsets) - 1
-                return int(offsets[min(run.stop, last)]) - int(offsets[min(run.start, last)])
-        if not state.delta.count:
+        state = None if type is None else at.adjacency_state(type)
+        if state is not None and not state.delta.count:
+            if not state.delta.deleted and (run := run_of(members)) is not None:
+                return (state.outgoing if outgoing else state.incoming).count_in(run)
             members = members & ends_of(state, not outgoing)
-        return int(at.degrees(slots_of(members), [type], Direction.OUT if outgoing else Direction.IN).sum())
+        direction = Direction.OUT if outgoing else Direction.IN
+        return int(at.degrees(slots_of(members), None if type is None else [type], direction).sum())
 
     # --- measurements
 
@@ -399,7 +399,7 @@ class SnapshotStatistics(ViewStatistics):
     def _sampled_ends(self, label: str | None, met_by: Follows) -> tuple[int, IntArray]:
         at = self._snapshot
         state = at.adjacency_state(met_by.types[0]) if len(met_by.types) == 1 else None
-        if state is None or state.delta.count * 4 > state.size or len(at.deleted_relationships) * 4 > state.size:
+        if state is None or state.delta.count * 4 > state.size or len(state.delta.deleted) * 4 > state.size:
             return super()._ends(label, met_by)
         # Sample the base only: the few relationships added or deleted since barely affect the estimate.
         parts = []

@@ -20,7 +20,7 @@ from memoradb.core.spatial import CARTESIAN, Point
 from memoradb.core.values import Value
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine
-from memoradb.storage.graph.delta import Chains
+from memoradb.storage.graph.chains import Chains
 from memoradb.storage.index.composite_index import CompositeIndex
 from memoradb.storage.index.condition import InBox, Keys, TextMatch
 from memoradb.storage.index.point_index import PointIndex
@@ -122,6 +122,7 @@ STOPS = [
     (PropertyColumn, "_reserve"),
     (PropertyColumn, "_to_list"),
     (Chains, "link"),
+    (Chains, "link_one"),
     (RangeIndex, "_insert"),
     (RangeIndex, "_remove"),
     (CompositeIndex, "_insert"),

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 
 import numpy as np
 
-from memoradb.core.arrays import distinct, is_run
+from memoradb.core.arrays import distinct, is_run, run_starts
 from memoradb.core.batch import Batch
 from memoradb.core.columns import BoolArray, IntArray, TypedColumn, node_column, ragged_positions, relationship_column
 from memoradb.core.pieces import spend
@@ -20,7 +20,7 @@ from memoradb.storage.view import Direction, Neighbours
 
 from ...plan.pattern import Length
 from ..runtime.context import Context
-from ..runtime.operator import Demand, Frame, Operator
+from ..runtime.operator import DEMAND_GROWTH, Demand, Frame, Operator
 from ..runtime.traversal import (
     LabelledDegrees,
     arrow,
@@ -36,6 +36,9 @@ from .connecting_relationships import between, ranked
 
 REPEATS_FROM = 64
 """The number of sources from which looking for repeated ones pays off."""
+
+FIRST_PART_MIN = 32
+"""The fewest relationships of a node that are read under a limit. Fewer would save nothing of the fixed cost."""
 
 WIDE_COLUMNS = 16
 """From this many columns on, chunks have fewer rows, which bounds their time and memory."""
@@ -64,8 +67,6 @@ class Expand(Operator):
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         types = self.types or None
         dead = self.relationship is None and self.target is None
-        of_types: BoolArray | None = None
-        counted = False
         # A child operator may write between batches, so counts are cached only on snapshots.
         changing = context.view.is_writable
         labelled = LabelledDegrees(self.types, self.direction, self.target_labels) if self.target_labels else None
@@ -83,9 +84,7 @@ class Expand(Operator):
                         labelled = LabelledDegrees(self.types, self.direction, self.target_labels)
                     degrees = labelled.of(sources, context)
                 if self.unique:
-                    if changing or not counted:
-                        of_types, counted = self._members(context), True
-                    degrees = degrees - self._taken(batch, sources, of_types, context)
+                    degrees = degrees - self._taken(batch, sources, context)
                 kept = np.flatnonzero(degrees)
                 if len(kept):
                     out = batch.narrowed(self.live)
@@ -95,7 +94,7 @@ class Expand(Operator):
                 continue
             demand = frame.demand
             if batch.length == 1 or (demand is None and self._is_bounded(batch.length, context)):
-                yield from self._expand(batch, sources, context)
+                yield from self._expand(batch, sources, demand, context)
                 continue
             degrees = context.view.degrees(sources, types, self.direction)
             if demand is not None and frame.n > 1:
@@ -103,23 +102,22 @@ class Expand(Operator):
                 continue
             first = None if demand is None else demand.rows
             for start, stop in degree_slices(degrees, context.expand_rows_max, first):
-                yield from self._expand(batch.slice(start, stop), sources[start:stop], context)
+                yield from self._expand(batch.slice(start, stop), sources[start:stop], demand, context)
 
     def _is_bounded(self, sources: int, context: Context) -> bool:
         """Return whether expanding any ``sources`` nodes is certain to stay within the row limit of one step."""
         most = context.view.degree_max(self.types or None, self.direction)
         return most is not None and sources * most <= context.expand_rows_max
 
-    def _members(self, context: Context) -> BoolArray | None:
-        """Return a mask, indexed by slot, of the relationships of ``types``; None if all types match."""
-        if not self.types:
-            return None
-        slots = context.view.relationships(self.types)
-        members = np.zeros(int(slots.max()) + 1 if len(slots) else 1, np.bool_)
-        members[slots] = True
-        return members
+    def _has_type(self, relationships: IntArray, context: Context) -> BoolArray:
+        """Return a mask of the relationships that have one of ``types``."""
+        codes, names = context.view.coded_types(relationships)
+        is_wanted = np.zeros(len(names), np.bool_)
+        for code in distinct(codes.take(run_starts(codes))).tolist():
+            is_wanted[code] = names[code] in self.types
+        return is_wanted.take(codes)
 
-    def _taken(self, batch: Batch, sources: IntArray, of_types: BoolArray | None, context: Context) -> IntArray:
+    def _taken(self, batch: Batch, sources: IntArray, context: Context) -> IntArray:
         """Count, per row, the distinct relationships in ``unique`` that this expansion would traverse again.
 
         Subtracting this count from the degree enforces relationship uniqueness without producing rows.
@@ -138,8 +136,8 @@ class Expand(Operator):
                 counts = (starts == sources) | (ends == sources)
             else:
                 counts = (starts if self.direction is Direction.OUT else ends) == sources
-            if of_types is not None:
-                counts &= (slots < len(of_types)) & of_types.take(slots, mode="clip")
+            if self.types:
+                counts &= self._has_type(slots, context)
             for label in self.target_labels:
                 counts &= view.has_label(far, label)
             spend(len(slots) * len(before) >> 8)
@@ -158,21 +156,34 @@ class Expand(Operator):
             return positions.compress(~demand.satisfied.take(rows.take(positions)))
 
         for positions, first, stop in expansion_rounds(degrees, wanting, context.expand_rows_max):
-            yield from self._expand(batch.take(positions), sources.take(positions), context, (first, stop))
+            context.check()
+            some = batch.take(positions)
+            found = context.view.expand_part(sources.take(positions), self.types or None, self.direction, first, stop)
+            yield from self._chunks(some, some.narrowed(self.live), found, context)
 
-    def _expand(
-        self, batch: Batch, sources: IntArray, context: Context, part: tuple[int, int] | None = None
-    ) -> Iterator[Batch]:
+    def _expand(self, batch: Batch, sources: IntArray, demand: Demand | None, context: Context) -> Iterator[Batch]:
         context.check()
-        types = self.types or None
         rest = batch.narrowed(self.live)
-        if part is None and self._shows_ends(rest):
-            yield from self._ends(context.view.far_ends(sources, types, self.direction), context)
-            return
-        if part is None:
-            found = self._neighbours(sources, context)
-        else:
-            found = context.view.expand_part(sources, types, self.direction, *part)
+        if demand is not None and batch.length == 1:
+            return self._in_growing_parts(batch, rest, sources, demand, context)
+        if self._shows_ends(rest):
+            return self._ends(context.view.far_ends(sources, self.types, self.direction), context)
+        return self._chunks(batch, rest, self._neighbours(sources, context), context)
+
+    def _in_growing_parts(
+        self, batch: Batch, rest: Batch, source: IntArray, demand: Demand, context: Context
+    ) -> Iterator[Batch]:
+        """Expand one node, which may be a hub, only as far as the consumer asks."""
+        first, stop = 0, max(demand.rows, FIRST_PART_MIN)
+        while True:
+            found = context.view.expand_part(source, self.types or None, self.direction, first, stop)
+            yield from self._chunks(batch, rest, found, context)
+            if len(found.node) < stop - first or not demand.open(batch).length:
+                return
+            context.check()
+            first, stop = stop, stop * DEMAND_GROWTH
+
+    def _chunks(self, batch: Batch, rest: Batch, found: Neighbours, context: Context) -> Iterator[Batch]:
         size = max(1, context.expand_rows_max // (1 + len(batch.columns) // WIDE_COLUMNS))
         for start in range(0, len(found.node), size):  # several chunks only for a high-degree node or wide rows
             if start:
@@ -222,6 +233,8 @@ class Expand(Operator):
 
     def _shows_ends(self, batch: Batch) -> bool:
         """Return whether the output consists of the target column alone."""
+        if len(self.types) != 1:
+            return False  # the order of far_ends would depend on how the types are stored
         plain = self.relationship is None and self.target is not None and not self.unique
         # With Direction.BOTH, far_ends would report a self-loop twice.
         return (

@@ -41,7 +41,7 @@ def holds(guard: Guard, view: GraphView) -> bool:
     if counters is not None and counters.nodes_deleted:
         return False  # relationships may still lead to deleted nodes, which only the row-based plan handles
     for types in guard.loop_free:
-        if not all(view.fact(LoopFree(t)) for t in types or view.relationship_types()):
+        if not all(view.fact(LoopFree(t)) for t in types or (None,)):
             return False
     return not any(labelled(a + b, view) for a, b in guard.apart)
 

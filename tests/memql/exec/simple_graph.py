@@ -100,6 +100,9 @@ class SimpleGraph:
     def relationship_type(self, slots: Any) -> list[str]:
         return [self.edges[s][0] for s in slots.tolist()]
 
+    def coded_types(self, slots):
+        return np.arange(len(slots)), self.relationship_type(slots)
+
     def endpoints(self, slots: Any) -> tuple[Any, Any]:
         found = [self.edges[s] for s in slots.tolist()]
         return np.array([e[1] for e in found], np.int64), np.array([e[2] for e in found], np.int64)

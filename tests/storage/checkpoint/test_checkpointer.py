@@ -186,8 +186,8 @@ def test_a_checkpoint_without_any_change_writes_nothing() -> None:
 def test_a_few_new_relationships_do_not_write_their_base_anew() -> None:
     vfs = MemoryVfs()
     engine = open_engine(vfs)
-    commit(engine, lambda v: v.create_nodes(50, [], {}))
-    commit(engine, lambda v: v.create_relationships("R", slots(*range(49)), slots(*range(1, 50)), {}))
+    commit(engine, lambda v: v.create_nodes(2_000, [], {}))
+    commit(engine, lambda v: v.create_relationships("R", slots(*range(1_999)), slots(*range(1, 2_000)), {}))
     engine.checkpoint()
     before = set(vfs.files())
     commit(engine, lambda v: v.create_relationships("R", slots(3), slots(9), {}))

@@ -9,8 +9,8 @@ from pyroaring import BitMap
 from memoradb.core.columns import IntArray
 from memoradb.storage.checkpoint.container import decode_section
 from memoradb.storage.graph.adjacency import Adjacency, fresh_section
-from memoradb.storage.graph.csr import EMPTY_CSR, Csr, fold_csr
-from memoradb.storage.graph.delta import COUNTED_MIN, Delta
+from memoradb.storage.graph.csr import Csr
+from memoradb.storage.graph.delta import Delta
 from tests.storage.internals import encode_section
 
 NODES = 12
@@ -149,9 +149,7 @@ def test_a_base_is_the_same_in_steps_of_any_size(edges_a_step: int, parts: list)
 
 @given(edges, sources)
 def test_degrees_count_rows(model: list[tuple[int, int]], asked: list[int]) -> None:
-    ends = np.array(model, np.int32).reshape(-1, 2)
-    *_, csr = fold_csr(EMPTY_CSR, ends[:, 0], ends[:, 1], np.arange(len(model), dtype=np.int32), NODES)
-    assert csr is not None
+    csr = build([(model, True)])[0].state.outgoing
     assert csr.degrees(np.array(asked, np.int64)).tolist() == [sum(e[0] == s for e in model) for s in asked]
     assert csr.keys().tolist() == sorted(e[0] for e in model)
 
@@ -177,7 +175,7 @@ def test_one_relationship_is_linked_as_many_are(parts: list, more: list, asked: 
 @given(
     st.lists(st.lists(st.tuples(st.integers(0, 9), st.integers(0, 9)), min_size=1, max_size=9), min_size=1, max_size=5)
 )
-def test_degrees_of_a_delta_are_counted_for_many_nodes_and_kept_until_it_grows(parts: list) -> None:
+def test_degrees_of_a_delta_follow_each_addition(parts: list) -> None:
     delta, edges = Delta(), []
     for part in parts:
         if len(part) == 1:
@@ -189,8 +187,17 @@ def test_degrees_of_a_delta_are_counted_for_many_nodes_and_kept_until_it_grows(p
         edges += part
         for outgoing in (True, False):
             near = [edge[0 if outgoing else 1] for edge in edges]
-            assert delta.degrees(outgoing, COUNTED_MIN - 1) is None
-            counted = delta.degrees(outgoing, COUNTED_MIN)
-            assert counted is not None and counted[0] == len(edges)
-            assert counted[1].tolist() == [near.count(node) for node in range(max(near) + 1)]
-            assert delta.degrees(outgoing, 1) is counted
+            assert delta.degrees(np.arange(12), outgoing, len(edges)).tolist() == list(map(near.count, range(12)))
+            assert delta.degrees(np.arange(12), outgoing, len(edges) - 1) is None
+
+
+@pytest.mark.parametrize("is_bulk", [False, True])
+def test_a_merge_that_the_writer_has_overtaken_is_dropped(is_bulk: bool, monkeypatch) -> None:
+    adjacency, model = build([([(0, 1)], False)])
+    *_, merge = adjacency.folded(NODES)
+    if is_bulk:
+        monkeypatch.setattr("memoradb.storage.graph.adjacency.DELTA_EDGES_MAX", 0)
+    adjacency.append(np.array([0]), np.array([2]), np.array([1]))
+    adjacency.fold(NODES)
+    adjacency.install(merge)
+    assert rows(adjacency.state.follow(np.array([0]), True)) == expected([*model, (0, 2)], [0], True)

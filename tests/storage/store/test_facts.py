@@ -38,9 +38,7 @@ def built(history):
             case ("key", node, add):
                 database.execute(f"MATCH (n:N {{i: {node}}}) SET n.k = {1 if add else 'null'}")
             case ("fold",):
-                store = database.storage.store
-                for adjacency in store.adjacency.values():
-                    adjacency.fold(store.nodes.count)
+                database.storage.store.fold()
             case _:
                 kept.append(database.storage.snapshot())
     return database, [*kept, database.storage.snapshot()]
