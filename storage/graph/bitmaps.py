@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from array import array
-from typing import Any
+from typing import Any, Final
 
 import numpy as np
 from numpy.typing import NDArray
@@ -11,6 +11,9 @@ from pyroaring import BitMap
 
 from memoradb.core.arrays import slots_of
 from memoradb.core.columns import BoolArray, IntArray
+
+LOOKUPS_MAX: Final = 300
+"""Looking up this many slots takes 55 us, and ``np.isin`` takes at least 60 us for a hundred."""
 
 
 def bitmap_of(slots: NDArray[Any]) -> BitMap:
@@ -44,14 +47,16 @@ def contained(slots: IntArray, bitmap: BitMap) -> BoolArray:
     """
     if not len(bitmap) or not len(slots):
         return np.zeros(len(slots), np.bool_)
-    if len(slots) < 64:
-        return np.array([s >= 0 and s in bitmap for s in slots.tolist()], np.bool_)
+    if len(slots) < LOOKUPS_MAX:
+        return looked_up(slots, bitmap)
     if len(bitmap) > 16 * len(slots):
-        wanted = bitmap_of(slots)
-        bitmap = bitmap & wanted
-        if len(bitmap) in (0, len(wanted)):
-            return np.full(len(slots), bool(bitmap))
+        bitmap = bitmap & bitmap_of(slots)
     return np.isin(slots, slots_of(bitmap))
+
+
+def looked_up(slots: IntArray, bitmap: BitMap) -> BoolArray:
+    """Run ``contained`` with one lookup for each slot."""
+    return np.fromiter(map(bitmap.__contains__, slots.astype(np.uint32).tolist()), np.bool_, len(slots))
 
 
 def below(slots: BitMap, top: int) -> BitMap:

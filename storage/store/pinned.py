@@ -9,7 +9,7 @@ from pyroaring import BitMap
 from memoradb.core.columns import BoolArray, IntArray
 from memoradb.core.errors import SnapshotTooOld
 
-from ..graph.bitmaps import contained, mask_of
+from ..graph.bitmaps import looked_up, mask_of
 from ..view import (
     Element,
     Fact,
@@ -20,8 +20,8 @@ if TYPE_CHECKING:
     from .pinned_dict import LabelSets
     from .visible import VisibleLabels
 
-MASK_SLOTS_PER_LOOKUP: Final = 32
-"""A mask of about this many slots is built in the time that it takes to look one slot up in a bitmap."""
+MASK_SLOTS_PER_LOOKUP: Final = 50
+"""Looking a slot up in a bitmap takes 180 ns, and building the mask of a dense one 3.4 ns for each slot."""
 
 
 class Pinned:
@@ -65,7 +65,7 @@ class Pinned:
         if name not in self._masks:
             lookups = self._lookups[name] = self._lookups.get(name, 0) + len(slots)
             if lookups * MASK_SLOTS_PER_LOOKUP < size:
-                return contained(slots, bitmap)
+                return looked_up(slots, bitmap)
         return self._mask(name, bitmap, size).take(slots)
 
     def _mask(self, name: str | None, bitmap: BitMap, size: int) -> BoolArray:
