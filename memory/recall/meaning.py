@@ -113,7 +113,7 @@ class Meaning:
 
         def search(count: int, candidates: BitMap | None) -> IntArray:
             last = links.last.take(
-                corpus.view.vector_search(index.name, self._vector.tolist(), count, candidates).slots
+                corpus.view.vector_search(index.name, self._vector.tolist(), count, candidates).slots, mode="clip"
             )
             return np.where(last < 0, -1, last - corpus.version.columns["part"].take(last)).astype(np.int64)
 

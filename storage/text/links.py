@@ -45,6 +45,8 @@ class Links(Struct, frozen=True):
     extent: tuple[int, int, int]
     """The numbers of rows, dead rows and relationship slots that the links reflect."""
     deleted: BitMap
+    nodes_top: int
+    """No relationship that the links reflect has a node from this slot on."""
 
     def precedes(self, version: Version, graph: Graph) -> bool:
         """Return whether the links are of this state or an earlier one."""
@@ -86,13 +88,15 @@ def linked(version: Version, graph: Graph, type: str, known: Links | None) -> Li
         nodes = np.flatnonzero(last >= 0)
     else:
         first, deaths, top = known.extent
+        changed = np.concatenate((np.arange(top, graph.top), slots_of(graph.deleted - known.deleted)))
+        if (first, deaths) == extent[:2] and type not in view.relationship_type(changed):
+            return Links(known.before, known.after, known.last, extent, graph.deleted, view.nodes_top)
         before, after = _longer(known.before, version.count), _longer(known.after, version.count)
         last, dead = _longer(known.last, view.nodes_top), version.dead[deaths:]
         born, ended = version.slots[first:], version.slots.take(dead)
         last[born] = np.arange(first, version.count)
         last[ended.compress(last.take(ended) == dead)] = -1
-        changed = np.concatenate((np.arange(top, graph.top), slots_of(graph.deleted - known.deleted)))
-        only_grew = len(known.deleted) == len(graph.deleted) and not len(dead) and (born >= len(known.last) - 1).all()
+        only_grew = len(known.deleted) == len(graph.deleted) and not len(dead) and (born >= known.nodes_top).all()
         if only_grew and _extend_chains(version, view, type, changed, first, before, after, last):
             nodes = changed[:0]
         else:
@@ -110,7 +114,7 @@ def linked(version: Version, graph: Graph, type: str, known: Links | None) -> Li
         others[partitions.take(others) != partitions.take(own)] = -1
         before[own - parts.take(own)] = others[0]
         after[own] = np.maximum(others[1] - parts.take(others[1]), -1)
-    return Links(before, after, last, extent, graph.deleted)
+    return Links(before, after, last, extent, graph.deleted, view.nodes_top)
 
 
 def newest_neighbours(view: GraphView, nodes: IntArray, type: str, direction: Direction) -> IntArray:
