@@ -62,17 +62,13 @@ class Pinned:
 
     def _members(self, name: str | None, bitmap: BitMap, size: int, slots: IntArray) -> BoolArray:
         """Return which ``slots`` are in a bitmap. Its mask is built only once the lookups have cost as much."""
-        if name not in self._masks:
+        mask = self._masks.get(name)
+        if mask is None:
             lookups = self._lookups[name] = self._lookups.get(name, 0) + len(slots)
             if lookups * MASK_SLOTS_PER_LOOKUP < size:
                 return looked_up(slots, bitmap)
-        return self._mask(name, bitmap, size).take(slots)
-
-    def _mask(self, name: str | None, bitmap: BitMap, size: int) -> BoolArray:
-        mask = self._masks.get(name)
-        if mask is None:
             mask = self._masks[name] = mask_of(bitmap, size)
-        return mask
+        return mask.take(slots)
 
     @property
     def deleted_nodes(self) -> BitMap:
