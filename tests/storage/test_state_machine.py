@@ -31,9 +31,9 @@ def small_segments(monkeypatch: pytest.MonkeyPatch) -> None:
 class Storage(RuleBasedStateMachine):
     """A state machine over the lifetime of one database."""
 
-    @initialize(seed=SEEDS)
-    def make(self, seed: int) -> None:
-        self.world = World(seed)
+    @initialize(seed=SEEDS, rare_types=st.sampled_from([0, 30, 400]))
+    def make(self, seed: int, rare_types: int) -> None:
+        self.world = World(seed, rare_types)
 
     def _seeded(self, seed: int) -> World:
         self.world.choice = random.Random(seed)

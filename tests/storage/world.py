@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import random
+from collections.abc import Sequence
 
 import numpy as np
 
@@ -22,7 +23,9 @@ VALUES: tuple[Value, ...] = (0, 1, 1.0, 2.5, -3, "a", "ab", "b", True, None, [1]
 class World:
     """An engine and its model, driven by seeded random operations."""
 
-    def __init__(self, seed: int) -> None:
+    def __init__(self, seed: int, rare_types: int = 0) -> None:
+        self.rare_types = rare_types
+        """The number of further relationship types. Each ``connect`` uses about a tenth of them once."""
         self.choice = random.Random(seed)
         self.vfs = MemoryVfs(seed)
         self.engine: Engine = open_engine(self.vfs)
@@ -82,15 +85,19 @@ class World:
             model.nodes[identity] = Node(set(labels), properties)
 
     def connect(self, view: GraphWriter, model: Model) -> None:
+        self._connect(view, model, self.choice.choice((1, 2, 30)), TYPES)
+        for _ in range(self.rare_types // 10):
+            self._connect(view, model, 1, [f"T{self.choice.randrange(self.rare_types)}"])
+
+    def _connect(self, view: GraphWriter, model: Model, count: int, types: Sequence[str]) -> None:
         choice = self.choice
-        count = choice.choice((1, 2, 30))
         if not model.nodes:
             return
         nodes = sorted(model.nodes)
         ends = [[choice.choice(nodes) for _ in range(count)] for _ in range(2)]
         sources, targets = (view.slots_of_ids(Element.NODE, np.array(e, np.int64)) for e in ends)
         weights: list[Value] = [choice.choice((1, 2, None)) for _ in range(count)]
-        type = choice.choice(TYPES)
+        type = choice.choice(types)
         made = view.create_relationships(type, sources, targets, {"p": lift(weights)})
         for i, identity in enumerate(view.ids(Element.RELATIONSHIP, made).tolist()):
             properties = {} if weights[i] is None else {"p": weights[i]}
