@@ -203,6 +203,7 @@ class Engine:
                 members=members,
             )
             self.checkpointer.cipher = self.cipher
+            self.checkpointer.memory = self.memory
         self._purger: Purger | None = None
         self._making_purger = threading.RLock()
         self._set_up_purger: Callable[[Purger], None] = lambda _: None

@@ -1,6 +1,7 @@
 """Writes checkpoints and compacts adjacency while transactions continue.
 
     pack      once after an upgrade, move vectors out of list columns, taking the writer lock for each piece
+    reclaim   rebuild the columns with many unused values, taking the writer lock only to install each
     fold      merge large adjacency deltas into new bases, taking the writer lock only to install each
     pin       capture the latest state under the lock, then wait until it is committed
     write     write sections and manifest without the lock; undo supplies values overwritten in the meantime
@@ -19,10 +20,12 @@ memory, and such a file stays until a later checkpoint.
 
 from __future__ import annotations
 
+import math
 import threading
 import time
 from collections.abc import Callable, Generator
 from contextlib import AbstractContextManager, contextmanager, suppress
+from itertools import pairwise
 from typing import TYPE_CHECKING, Final, Protocol
 
 from memoradb.core import limits
@@ -34,9 +37,11 @@ from memoradb.core.heap import give_back_freed_memory
 from ..disk.vfs import Vfs
 from ..log.place import LogPlace, place_before
 from ..log.segment import segment_numbers
+from ..properties.reclaim import reclaim
 from .contents import Pin, dump, installing
 from .files import Written, write_checkpoint
 from .manifest import (
+    DENSE_FORMAT,
     FORMAT,
     KEPT,
     Manifest,
@@ -51,6 +56,7 @@ from .retention import HistoryPoint, Retention
 if TYPE_CHECKING:
     from ..disk.cipher import Cipher
     from ..log.groups import GroupState
+    from ..memory_limit import MemoryPool
     from ..properties.column import PropertyColumn
     from ..store.graph_store import GraphStore
     from .shipping import Shipping
@@ -141,6 +147,8 @@ class Checkpointer:
         """
         self.cipher: Cipher | None = None
         """Encrypts the files."""
+        self.memory: MemoryPool | None = None
+        """Limits the rebuilt columns, which are in memory until they are written."""
         self.format: Callable[[], int] = lambda: FORMAT
         """Returns the format to write. A cluster keeps an earlier one until it is finalized."""
         self._pause = pause
@@ -343,6 +351,7 @@ class Checkpointer:
             is_short, self._is_urgent = self._is_urgent, False
             self._writer.check_in_place()
             self._pack(check)
+            self._reclaim(check)
             if self._checkpointed == self._store.position and not (is_short or is_forced or self._lacks_index):
                 return None
             self._fold(at_rest=True)
@@ -436,12 +445,34 @@ class Checkpointer:
         """Pack the vectors of columns that an older version wrote."""
         for column in self._unpacked():
             with suppress(CorruptionError):  # a damaged column must not prevent checkpoints of the others
-                for step in column.packing():
+                for step in column.layout.values.packing():
                     check()
                     with self._lock:
                         step()
                     self.give_way()
                 self._checkpointed = None
+
+    def _reclaim(self, check: Callable[[], None]) -> None:
+        """Free the property values that no snapshot can read. Past states come from earlier checkpoints and the log."""
+        if self.format() <= DENSE_FORMAT:
+            return
+
+        def rest() -> None:
+            check()
+            self.give_way()
+
+        store = self._store
+        with self._lock:
+            store.prune()
+            unreadable = {element: store.unreadable(element) for element in store.columns}
+        room_bytes = math.inf if self.memory is None else self.memory.free_bytes
+        for element, dead in unreadable.items():
+            for column in list(store.columns[element].values()):
+                with suppress(CorruptionError):  # as in ``_pack``
+                    if reclaim(column, dead, room_bytes, self._lock, rest):
+                        room_bytes -= column.memory_bytes
+                        self._checkpointed = None
+                        store.key_indexes[element].clear()
 
     def _fold(self, at_rest: bool) -> None:
         """Merge large adjacency deltas into new bases."""
@@ -471,6 +502,9 @@ class Checkpointer:
             kept |= {m.number for m in manifests if horizon <= m.position == self._shipping.opened_at}
         newest = manifest_numbers(self._vfs, self._path)[-KEPT:]  # keep damaged ones too, for diagnosis
         collect(self._vfs, self._path, {*kept, *newest})
+        sizes = [sum(file.size for file in manifest.files) for manifest in manifests[-KEPT:]]
+        if sizes and sizes[0] > 2 * sizes[-1]:  # the next checkpoint replaces this fallback, even without a commit
+            self._checkpointed = None
         if not self.retention.is_all:
             self._writer.forget(horizon)
         # Encrypted files do not compress, and shipped ones might have to be fetched first.
@@ -495,7 +529,9 @@ class Checkpointer:
         """
         kept = {m.number for m in manifests[-KEPT:]}
         last: Manifest | None = None
-        for manifest in manifests[:-KEPT]:
+        for manifest, following in pairwise(manifests[: 1 - KEPT]):
+            if manifest.position == following.position and not manifest.is_foreign:
+                continue  # the same state, before space was reclaimed
             if manifest.position < horizon:
                 continue
             far = last is None or (

@@ -23,14 +23,14 @@ from memoradb.core.serde import decode, encode
 from ..disk.section import Section, chunks_of
 from ..graph.slots import RelationshipTable
 from ..index.rebuilt import RebuiltIndex
-from ..properties.column import PropertyColumn
+from ..properties.stored import PinnedColumns, load_columns
 from ..store.graph_store import GraphStore
 from ..store.requests import RequestTable
 from ..store.search_indexes import is_fulltext, is_vector
 from ..store.snapshot import Snapshot
 from ..view import ERASURES, Element, IndexDefinition, IndexKind, definition_from_value, definition_to_value
 from .adjacency import AdjacencyPin, load_adjacency
-from .manifest import FORMAT
+from .manifest import DENSE_FORMAT, FORMAT
 
 _FOLDERS: Final = {Element.NODE: "nodes", Element.RELATIONSHIP: "edges"}
 _ROWS: Final = "edges/rows"
@@ -47,27 +47,19 @@ class Pin:
         """The format of the checkpoint's manifest, which decides the layout of its sections."""
         self.snapshot: Snapshot = store.pin()
         self.next_ids = {element: store.table(element).next_id for element in Element}
-        self.columns = {
-            (element, key): (column, column.pin())
-            for element in Element
-            for key, column in store.columns[element].items()
-        }
+        self.columns = [
+            PinnedColumns(folder, store.columns[element], self.snapshot.position, format <= DENSE_FORMAT)
+            for element, folder in _FOLDERS.items()
+        ]
         self.types = store.live_by_type.pinned()
         self.indexes = dict(store.indexes)
         self.requests = [] if store.requests is None else store.requests.dump()
         self.adjacency = AdjacencyPin(self.snapshot)
 
-    def names(self) -> Iterator[tuple[str, PropertyColumn]]:
-        """Yield each property column with the name prefix of its sections."""
-        for element, folder in _FOLDERS.items():
-            columns = [column for (of, _), (column, _) in self.columns.items() if of is element]
-            for number, column in enumerate(columns):
-                yield f"{folder}/property-{number}", column
-
     def release(self) -> None:
         """Unpin after a failed checkpoint, so that the changed chunks remain dirty. Requires the writer lock."""
-        for column, pin in self.columns.values():
-            column.unpin(pin)
+        for columns in self.columns:
+            columns.release()
 
 
 def dump(pin: Pin) -> Iterator[Section]:
@@ -82,11 +74,9 @@ def dump(pin: Pin) -> Iterator[Section]:
     for element, folder in _FOLDERS.items():
         yield store.table(element).dump(f"{folder}/elements", tops[element])
         yield Section(f"{folder}/state", {"dead": _bits(dead[element])}, {"next_id": pin.next_ids[element]})
-        yield Section(f"{folder}/keys", {}, {"keys": [key for of, key in pin.columns if of is element]})
     yield from store.relationships.dump_rows(_ROWS, snapshot.relationships_top)
-    pins = dict(pin.columns.values())
-    for name, column in pin.names():
-        yield from column.dump(name, pins[column], snapshot.position)
+    for columns in pin.columns:
+        yield from columns.dump()
         snapshot.check_undo()
     labels = {str(i): _bits(bitmap) for i, bitmap in enumerate(snapshot.label_sets.values())}
     yield Section("nodes/labels", labels, {"names": list(snapshot.label_sets)})
@@ -111,9 +101,8 @@ def installing(pin: Pin, sections: Mapping[str, Section], is_short: bool = False
     low), values that are normally kept in memory for speed are released too.
     """
     store = pin.store
-    grouped = _grouped(sections)
-    for name, column in pin.names():
-        yield partial(column.installed, name, grouped[name], store.decoded if is_short else None)
+    for columns in pin.columns:
+        yield from columns.installing(sections, store.decoded if is_short else None)
     rows = [sections[f"{_ROWS}-{chunk}"] for chunk in chunks_of(pin.snapshot.relationships_top)]
     for first in range(0, len(rows), _ROWS_A_STEP):
         yield partial(store.relationships.installed, rows, first, first + _ROWS_A_STEP)
@@ -147,16 +136,13 @@ def _load(sections: dict[str, Section], postpones: bool = False) -> GraphStore:
     if "nodes/notes" in sections:
         store.notes = decode(sections["nodes/notes"].arrays["notes"].tobytes())
     types = sections["edges/types"].metadata
-    grouped = _grouped(sections)
     for element, folder in _FOLDERS.items():
         state, table = sections[f"{folder}/state"], store.table(element)
         table.load(sections[f"{folder}/elements"], state.metadata["next_id"], _bitmap(state.arrays["dead"]))
         if isinstance(table, RelationshipTable):
             rows = [sections[f"{_ROWS}-{chunk}"] for chunk in chunks_of(table.count)]
             table.load_rows(rows, types["code"])
-        for i, key in enumerate(sections[f"{folder}/keys"].metadata["keys"]):
-            name = f"{folder}/property-{i}"
-            store.column(element, key).load(name, grouped[name], store.decoded)
+        load_columns(folder, sections, partial(store.column, element), store.decoded)
     if ERASURES in store.notes:  # earlier releases did not count these ids as used
         store.retire_erased_ids(store.notes.items())
     labels = sections["nodes/labels"]
@@ -180,17 +166,6 @@ def _load(sections: dict[str, Section], postpones: bool = False) -> GraphStore:
         elif index.is_settled:
             store.indexes[definition.name] = store.filled_index(definition, store.position)
     return store
-
-
-def _grouped(sections: Mapping[str, Section]) -> dict[str, list[Section]]:
-    """Group the sections of property columns by the name of each column's head section."""
-    grouped: dict[str, list[Section]] = {}
-    for name, section in sections.items():
-        folder, _, rest = name.partition("/")
-        kind, _, number = rest.partition("-")
-        if kind == "property":
-            grouped.setdefault(f"{folder}/property-{number.partition('-')[0]}", []).append(section)
-    return grouped
 
 
 def _index_section(definition: IndexDefinition, number: int) -> str:

@@ -42,9 +42,6 @@ class Shipping:
 
     def prepare(self, store: GraphStore) -> None:
         """Separate the present from the past, just before a checkpoint pins it. Requires the writer lock."""
-        for columns in store.columns.values():
-            for column in columns.values():
-                column.drop_unused_strings()
         for index in store.indexes.values():
             if is_fulltext(index):
                 index.dumped_dead_max = DEAD_FRACTION

@@ -8,14 +8,12 @@ which are the terms of the live values: analysing all texts again would take mos
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 import numpy as np
 
-from memoradb.core.columns import Column, IntArray, TypedColumn, lift, take_or_null
 from memoradb.core.errors import StorageError
 from memoradb.core.mappings import is_blocked, unmap_unused
-from memoradb.core.vector_columns import VectorColumn
 
 from ..checkpoint.beginning import beginning
 from ..checkpoint.contents import Pin, dump
@@ -23,10 +21,8 @@ from ..checkpoint.files import write_checkpoint
 from ..checkpoint.manifest import DENSE_FORMAT, FOLDERS, collect, manifest_numbers, orphans, readable_manifests
 from ..checkpoint.opener import open_store
 from ..disk.vfs import Vfs
-from ..graph.bitmaps import mask_of
 from ..index.index import Index
 from ..log.segment import segment_numbers
-from ..properties.column import PropertyColumn
 from ..store.apply import bury_nodes, bury_relationships
 from ..store.graph_store import GraphStore
 from ..store.search_indexes import is_fulltext
@@ -35,8 +31,6 @@ from .receipts import Erased, erasures, ids_of
 
 if TYPE_CHECKING:
     from ..disk.cipher import Cipher
-
-ROWS_A_STEP: Final = 4_096
 
 
 def erased(store: GraphStore, after: int = 0) -> Erased:
@@ -52,16 +46,11 @@ def erased(store: GraphStore, after: int = 0) -> Erased:
 
 def scrub(store: GraphStore, rest: Callable[[], None] = lambda: None) -> GraphStore:
     """Rebuild the columns and indexes of a private store from its live values. ``rest`` is called between steps."""
+    store.undo.prune(None)
     for element, columns in store.columns.items():
-        table = store.table(element)
-        live = np.flatnonzero(~mask_of(table.dead, table.count))
-        for key, old in columns.items():
-            columns[key] = new = PropertyColumn(store.undo)
-            for start in range(0, len(live), ROWS_A_STEP):
-                slots = live[start : start + ROWS_A_STEP]
-                _append(new, slots, old.gather(slots, store.position))
-                rest()
-    store.undo.prune(None)  # its records refer to the old columns, and so keep their files mapped
+        for column in columns.values():
+            column.disown(store.table(element).dead)
+            column.rebuild(rest)
     store.indexes = {name: _rebuilt(store, old) for name, old in store.indexes.items()}
     store.refresh()
     return store
@@ -71,17 +60,6 @@ def _rebuilt(store: GraphStore, old: Index) -> Index:
     if is_fulltext(old):  # the store says which elements live, since burying one does not tell the indexes
         return old.living(store.covered_slots(old.definition))
     return store.filled_index(old.definition, store.position)
-
-
-def _append(column: PropertyColumn, slots: IntArray, values: Column) -> None:
-    """Append only the values themselves: a null may hide another row's number, and strings bring their dictionary."""
-    if (nulls := values.nulls()) is not None:
-        slots, values = slots[~nulls], values.take(np.flatnonzero(~nulls))
-    if len(slots):
-        rows = np.full(slots[-1] - slots[0] + 1, -1)
-        rows[slots - slots[0]] = np.arange(len(slots))
-        plain = values if isinstance(values, TypedColumn | VectorColumn) else lift(list(values.values()))
-        column.append(int(slots[0]), take_or_null(plain, rows))
 
 
 def scrub_beginning(

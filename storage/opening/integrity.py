@@ -47,7 +47,7 @@ def _elements(store: GraphStore) -> Iterator[str]:
         if len(table.dead) and table.dead.max() >= table.count:
             yield f"A {kind} is deleted that never was."
         for key, column in store.columns[element].items():
-            if max(column.length, column.vectors.length if column.vectors else 0) > table.count:
+            if column.layout.rows.top > table.count:
                 yield f"Property `{key}` has values of {kind}s that do not exist."
     living = BitMap(range(store.nodes.count)) - store.nodes.dead
     for name, bitmap in store.labels.items():

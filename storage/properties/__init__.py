@@ -1,6 +1,8 @@
 """Columnar property storage, updated in place, with undo records for older snapshots.
 
-Start with ``column``. ``forms`` defines its physical representations and ``dictionary`` its string encoding.
+Start with ``column``. Its ``layout`` is a ``row_map`` from slots to rows, and the ``values`` of those rows. ``forms``
+defines their physical representations and ``dictionary`` their string encoding. ``key_index`` finds an element's keys,
+``reclaim`` frees unused values, and ``stored`` converts columns to checkpoint sections and back.
 ``overwrites`` keeps a column's old values, and ``undo`` decides when to drop them. Untyped values are written to
 checkpoints by ``pieces`` and read back lazily by ``pieced``. ``vector_heap`` holds vectors and lists of floats.
 """

@@ -13,7 +13,7 @@ from __future__ import annotations
 import weakref
 from collections import deque
 from collections.abc import Callable, Iterable
-from functools import cache
+from functools import cache, partial
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -40,6 +40,7 @@ from ..index.range_index import RangeIndex
 from ..index.rebuilt import RebuiltIndex
 from ..index.text_index import TextIndex
 from ..properties.column import PropertyColumn
+from ..properties.key_index import KeyIndex
 from ..properties.pieced import decoded_cache
 from ..properties.undo import UndoLog
 from ..view import Element, IndexDefinition, IndexKind
@@ -96,6 +97,7 @@ class GraphStore:
         self.decoded = decoded_cache()
         """Cache of decoded values from file-backed columns."""
         self.columns: dict[Element, dict[str, PropertyColumn]] = {Element.NODE: {}, Element.RELATIONSHIP: {}}
+        self.key_indexes = {element: KeyIndex() for element in Element}
         self.indexes: dict[str, Index] = {}
         self.notes: dict[str, Value] = {}
         """Transactional metadata hidden from queries, such as the progress of an import. Copy-on-write."""
@@ -195,6 +197,12 @@ class GraphStore:
         self._snapshots_due = 2 * max(PRUNE_CHANGES, len(living))
         return living
 
+    def unreadable(self, element: Element) -> BitMap:
+        """Return the slots that are deleted in every snapshot whose properties can still be read. Writer only."""
+        readable = [snapshot for snapshot in self._living() if snapshot.position >= self.undo.horizon]
+        dead = [s.deleted_nodes if element is Element.NODE else s.deleted_relationships for s in readable]
+        return min(dead, key=len, default=self.table(element).dead)
+
     def applied(self, position: int, changed: int) -> None:
         """Advance the head after applying ``changed`` elements, and queue it for publishing. Writer only."""
         self.position = position
@@ -234,8 +242,11 @@ class GraphStore:
 
     def prune_if_due(self) -> None:
         """Periodically drop old versions that no snapshot needs. The writer calls this before each write."""
-        if self._prune_due > 0:
-            return
+        if self._prune_due <= 0:
+            self.prune()
+
+    def prune(self) -> None:
+        """Drop the old versions that no snapshot needs. Writer only."""
         oldest = min((snapshot.position for snapshot in self._living()), default=None)
         self.undo.prune(oldest)
         if oldest is not None:
@@ -317,7 +328,9 @@ class GraphStore:
         columns = self.columns[element]
         found = columns.get(key)
         if found is None:
-            found = columns[key] = PropertyColumn(self.undo)
+            index = self.key_indexes[element]
+            found = columns[key] = PropertyColumn(self.undo, partial(index.add, len(columns)))
+            index.keys.append(key)
         return found
 
     # --- indexes

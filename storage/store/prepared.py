@@ -84,6 +84,6 @@ def _column(parts: list[Column], form: Form, stored: PropertyColumn | None) -> C
     if all(isinstance(part, ConstantColumn) and part.value is first.item(0) for part in parts):
         return ConstantColumn(first.item(0), sum(map(len, parts)))
     column = concat(parts)
-    if form is Form.STRING and stored is not None and (dictionary := stored.state.dictionary) is not None:
+    if form is Form.STRING and stored is not None and (dictionary := stored.layout.values.state.dictionary) is not None:
         return dictionary.look_up(column.values())
     return column

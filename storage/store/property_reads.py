@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from typing import Final
 from weakref import ref
 
 import numpy as np
@@ -18,10 +17,6 @@ from ..view import (
 )
 from .names import Names
 from .pinned import Pinned
-
-SCAN_ROWS_MIN: Final = 256
-SCAN_GAP_MAX: Final = 8
-"""The fewest slots, and their largest mean distance, for which a column is tested for any value in their range."""
 
 
 class PropertyReads(Pinned):
@@ -80,13 +75,9 @@ class PropertyReads(Pinned):
 
     def _gathered(self, element: Element, slots: IntArray) -> Iterator[tuple[str, Column, BoolArray | None]]:
         """Yield each key that any of the elements has, its values, and a mask of its owners (None for all)."""
-        # Most keys belong to a few labels or types, and so are absent from most batches of a scan.
-        start, stop = (int(slots.min()), int(slots.max()) + 1) if len(slots) >= SCAN_ROWS_MIN else (0, 0)
-        is_scan = 0 <= start < stop <= start + SCAN_GAP_MAX * len(slots)
-        for key, column in self.store.columns[element].copy().items():
-            if is_scan and column.is_null_in(start, stop, self.position):
-                continue
-            values = column.gather(slots, self.position)
+        columns = self.store.columns[element]
+        for key in self.store.key_indexes[element].of_slots(columns, slots):
+            values = columns[key].gather(slots, self.position)
             nulls = values.nulls()
             if nulls is None or not nulls.all():
                 yield key, values, None if nulls is None else ~nulls
@@ -112,8 +103,9 @@ class PropertyReads(Pinned):
 
     def properties(self, element: Element, slot: int) -> dict[str, Value]:
         found = {}
-        for key, column in self.store.columns[element].copy().items():
-            value = column.item(slot, self.position)
+        columns = self.store.columns[element]
+        for key in self.store.key_indexes[element].of_slot(columns, slot):
+            value = columns[key].item(slot, self.position)
             if value is not None:
                 found[key] = value
         self.check_undo()

@@ -28,7 +28,8 @@ from ..graph.bitmaps import bitmap_of
 from ..index import upkeep
 from ..index.index import Index
 from ..index.rebuilt import RebuiltIndex
-from ..properties.column import Form, PropertyColumn
+from ..properties.column import PropertyColumn
+from ..properties.forms import Form
 from ..view import Element
 from .apply import apply, bury_nodes, bury_relationships
 from .graph_store import GraphStore

@@ -16,6 +16,7 @@ import numpy as np
 from numpy.typing import NDArray
 from pyroaring import BitMap
 
+from memoradb.core.arrays import slots_of
 from memoradb.core.columns import (
     ConstantColumn,
     IntArray,
@@ -96,8 +97,16 @@ def _relationship_parts(snapshot: Snapshot, ids: IntArray, slots: IntArray) -> I
             yield _packed(array.compress(of_type))
 
 
-def _property_parts(snapshot: Snapshot, element: Element, ids: IntArray, slots: IntArray) -> Iterator[bytes]:
+def _property_parts(snapshot: Snapshot, element: Element, all_ids: IntArray, all_slots: IntArray) -> Iterator[bytes]:
+    block, columns = bitmap_of(all_slots), snapshot.store.columns[element]
     for key in snapshot.keys_of(element):
+        ids, slots = all_ids, all_slots
+        owners = block & columns[key].owners
+        if not owners:
+            continue
+        if len(owners) < len(block):
+            ids = np.sort(snapshot.ids(element, slots_of(owners)))
+            slots = all_slots.take(all_ids.searchsorted(ids))
         values = snapshot.property(element, slots, key)
         if isinstance(values, ConstantColumn):
             continue

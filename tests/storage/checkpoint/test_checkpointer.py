@@ -37,8 +37,9 @@ def small_chunks(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
 
 
 def _make_small(patch: pytest.MonkeyPatch, rows: int, region: int) -> None:
-    for module in ("disk.section", "properties.column", "properties.forms", "graph.slots"):
+    for module in ("disk.section", "properties.values", "properties.forms", "graph.slots"):
         patch.setattr(f"memoradb.storage.{module}.CHUNK_ROWS", rows)
+    patch.setattr("memoradb.storage.properties.stored.SMALL_VALUES_MAX", 2)
     patch.setattr("memoradb.core.regions.REGION_BYTES", region)
     patch.setattr("memoradb.storage.properties.dictionary.PART", 8)
     patch.setattr("memoradb.storage.properties.dictionary.PACKED_MIN", 8)

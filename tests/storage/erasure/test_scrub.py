@@ -5,7 +5,7 @@ import pytest
 from memoradb.memql.session import QueryEngine
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine
-from memoradb.storage.erasure import scrub
+from memoradb.storage.properties import layout
 from tests.traces import traces
 
 STATE = "MATCH (n:N) OPTIONAL MATCH (n)-[r]->() RETURN id(n), properties(n), properties(r) ORDER BY id(n)"
@@ -18,7 +18,7 @@ def test_any_one_element_goes_and_the_others_keep_their_values(monkeypatch, hist
     def rows(text, **parameters):
         return list(QueryEngine(engine).execute(text, parameters).rows())
 
-    monkeypatch.setattr(scrub, "ROWS_A_STEP", 3)
+    monkeypatch.setattr(layout, "ROWS_A_STEP", 3)
     engine = Engine.open("/db", vfs=MemoryVfs(), background=False, history=history)
     rows(
         "UNWIND range(0, 6) AS i CREATE (n:N {i: i, odd: CASE i % 2 WHEN 1 THEN 'n' + i END})-[r:R {i: i}]->(n)"

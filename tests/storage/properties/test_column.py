@@ -4,7 +4,6 @@ import numpy as np
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from msgspec.structs import replace
 
 from memoradb.core.calendar import DAY_MAX, DAY_MIN, DAY_NS
 from memoradb.core.columns import ConstantColumn, Kind, ListColumn, StringColumn, TypedColumn, lift
@@ -16,6 +15,7 @@ from memoradb.storage.checkpoint.container import decode_section
 from memoradb.storage.disk.section import Section
 from memoradb.storage.properties.column import PropertyColumn
 from memoradb.storage.properties.forms import Form
+from memoradb.storage.properties.stored import ColumnPin, load_column
 from memoradb.storage.properties.undo import UndoLog
 from tests.storage.internals import encode_section
 
@@ -62,24 +62,22 @@ def identical(one: list[Value], other: list[Value]) -> bool:
     return [(type(a), a) for a in one] == [(type(b), b) for b in other]
 
 
-def reloaded(column: PropertyColumn, count: int) -> PropertyColumn:
-    return loaded(dumped(column, count))
+def reloaded(column: PropertyColumn) -> PropertyColumn:
+    return loaded(dumped(column))
 
 
 NAME = "nodes/property-0"
 
 
-def dumped(column: PropertyColumn, count: int, position: int = 1 << 40) -> list[Section]:
-    """Checkpoint the first ``count`` slots of a column and return the sections."""
-    pin = column.pin()
-    pin = replace(pin, length=min(count, pin.length))
-    sections = column.dump(NAME, pin, position)
+def dumped(column: PropertyColumn, position: int = 1 << 40) -> list[Section]:
+    """Checkpoint a column in the dense format and return the sections."""
+    sections = ColumnPin(NAME, column, position, is_dense=True).dump()
     return [decode_section(memoryview(encode_section(s)), "f") if s.file is None else s for s in sections]
 
 
 def loaded(sections: list[Section]) -> PropertyColumn:
     column = PropertyColumn(UndoLog())
-    column.load(NAME, sections)
+    load_column(column, NAME, sections)
     return column
 
 
@@ -105,7 +103,7 @@ def test_a_column_is_what_a_list_would_be_now_then_and_after_loading(script: lis
     for position, length, expected in past:
         assert identical(gathered(column, slots[:length], position), expected)
         assert identical([column.item(s, position) for s in slots[:length]], expected)
-    loaded = reloaded(column, len(model))
+    loaded = reloaded(column)
     assert identical(gathered(loaded, slots[::-1], now), model[::-1])
     loaded.append(len(model), lift([1, "x"]))
     if model:
@@ -143,11 +141,11 @@ def test_a_few_misfits_are_kept_aside_and_many_make_it_a_list() -> None:
     column.append(0, TypedColumn(Kind.INTEGER, np.arange(1_000)))
     for slot in range(10):
         column.put(slot, f"odd {slot}", 1)
-    assert column.form is Form.INTEGER and len(column.state.misfits) == 10
+    assert column.form is Form.INTEGER and len(column.layout.values.state.misfits) == 10
     assert type(column.gather(np.arange(20, 40), 1)) is TypedColumn  # a misfit elsewhere leaves these rows typed
     assert column.gather(np.array([3, 500]), 1).values() == ["odd 3", 500]
     column.put(3, 33, 2)
-    assert 3 not in column.state.misfits and column.newest(3) == 33
+    assert 3 not in column.layout.values.state.misfits and column.newest(3) == 33
     for slot in range(100, 120):
         column.put(slot, "odd", 3)
     assert column.form is Form.LIST
@@ -182,9 +180,9 @@ def test_a_typed_column_is_gathered_without_a_copy_per_value_and_masks_what_is_m
 def test_nothing_of_a_loaded_column_is_read_before_it_is_used() -> None:
     column = PropertyColumn()
     column.append(0, lift([1, 2, 3]))
-    loaded = reloaded(column, 3)
-    assert "state" not in vars(loaded) and loaded.length == 3
-    assert loaded.newest(1) == 2 and "state" in vars(loaded)
+    loaded = reloaded(column)
+    assert "state" not in vars(loaded.layout.values) and loaded.layout.values.length == 3
+    assert loaded.newest(1) == 2 and "state" in vars(loaded.layout.values)
     loaded.put(1, 20, 5)
     assert gathered(loaded, [0, 1, 2], 4) == [1, 2, 3]
 
@@ -192,22 +190,24 @@ def test_nothing_of_a_loaded_column_is_read_before_it_is_used() -> None:
 def test_an_unchanged_column_is_dumped_as_the_sections_that_it_came_from() -> None:
     column = PropertyColumn()
     column.append(0, lift([1, 2, 3]))
-    again = reloaded(column, 3)
-    first = list(again.dump(NAME, again.pin(), 0))
-    assert "state" not in vars(again)
-    second = list(again.dump(NAME, again.pin(), 0))
+    again = reloaded(column)
+    first = list(ColumnPin(NAME, again, 0).dump())
+    assert "state" not in vars(again.layout.values)
+    second = list(ColumnPin(NAME, again, 0).dump())
     assert [a is b for a, b in zip(first, second, strict=True)] == [True] * len(first) == [True, True]
-    assert not {id(s) for s in again.dump("nodes/property-1", again.pin(), 0)} & {id(s) for s in first}
+    assert not {id(s) for s in ColumnPin("nodes/property-1", again, 0).dump()} & {id(s) for s in first}
     again.put(0, 5, 1)
-    changed = list(again.dump(NAME, again.pin(), 1))
+    changed = list(ColumnPin(NAME, again, 1).dump())
     assert [a is b for a, b in zip(first, changed, strict=True)] == [False, False]
 
 
 @pytest.mark.parametrize("items", [[1, None, 2], ["a", None], [[1], None], [1, "a"], [None], [True, 2, "x", 3.5]])
-def test_a_dump_of_fewer_slots_holds_those(items: list[Value]) -> None:
+def test_a_dump_holds_only_the_pinned_slots(items: list[Value]) -> None:
     column = PropertyColumn()
-    column.append(0, lift(list(items)))
-    assert identical(gathered(reloaded(column, 1), [0, 1, 2], 0), [items[0], None, None])
+    column.append_one(0, items[0])
+    pin = ColumnPin(NAME, column, 0, is_dense=True)
+    column.append(1, lift(items[1:]))
+    assert identical(gathered(loaded(list(pin.dump())), [0, 1, 2], 0), [items[0], None, None])
 
 
 def test_a_list_of_dates_is_kept_as_integers_with_misfits_aside() -> None:
@@ -218,7 +218,7 @@ def test_a_list_of_dates_is_kept_as_integers_with_misfits_aside() -> None:
     column.put(3, "tomorrow", 1)
     column.put(4, Date(1), 2)
     column.put(5, DateTime(1 << 70, 0, 0), 3)  # out of range for the typed form
-    assert column.form is Form.DATETIME and len(column.state.misfits) == 3
+    assert column.form is Form.DATETIME and len(column.layout.values.state.misfits) == 3
     assert type(column.gather(np.arange(10, 20), 3)) is TemporalColumn
     assert column.gather(np.arange(3, 7), 2).values() == ["tomorrow", Date(1), items[5], items[6]]
     assert column.gather(np.arange(3, 7), 0).values() == items[3:7]
@@ -231,12 +231,12 @@ def test_dates_loaded_from_a_file_are_integers_with_zones() -> None:
     column = PropertyColumn()
     items: list[Value] = [at_instant(n, "Europe/Berlin") for n in range(100)]
     column.append(0, lift(items))
-    loaded = reloaded(column, 100)
+    loaded = reloaded(column)
     found = loaded.gather(np.arange(100), 0)
     assert isinstance(found, TemporalColumn) and found.values() == items
     loaded.put(7, at_instant(7, "Asia/Tokyo"), 1)
     assert loaded.newest(7) == at_instant(7, "Asia/Tokyo") and loaded.item(7, 0) == items[7]
-    again = reloaded(loaded, 100)
+    again = reloaded(loaded)
     assert again.newest(7) == at_instant(7, "Asia/Tokyo") and again.newest(99) == items[99]
 
 

@@ -16,6 +16,7 @@ from memoradb.storage.opening.check import check
 from memoradb.storage.properties import vector_heap
 from memoradb.storage.properties.column import Form, PropertyColumn
 from memoradb.storage.properties.pieces import encoded_pieces
+from memoradb.storage.properties.stored import ColumnPin, load_column
 from tests.storage.killed import copy_as_if_killed
 
 
@@ -38,7 +39,7 @@ def assert_holds(column, position, values):
 
 def reloaded(sections):
     column = PropertyColumn()
-    column.load("p", sections)
+    load_column(column, "p", sections)
     return column
 
 
@@ -46,7 +47,7 @@ def reloaded(sections):
 def test_snapshots_and_checkpoints_keep_their_values_while_writes_go_on(kinds, small_blocks):
     rng, column, values, states = random.Random(kinds), PropertyColumn(), [], {}
     for position in range(60):
-        pin = column.pin() if position % 5 == 4 else None
+        pin = ColumnPin("p", column, position - 1) if position % 5 == 4 else None
         batch, before = column.gather(np.arange(len(values)), position), list(values)
         new = [a_value(rng, kinds) for _ in range(rng.choice([1, 30]))]
         if len(values) < 30 or rng.random() < 0.2:
@@ -61,14 +62,14 @@ def test_snapshots_and_checkpoints_keep_their_values_while_writes_go_on(kinds, s
                 values[slot] = value
         states[position] = list(values)
         if pin is not None:
-            sections = list(column.dump("p", pin, position - 1))
+            sections = list(pin.dump())
             assert_holds(reloaded(sections), position, before)
-            column.installed("p", sections)
+            pin.installed(sections)
         if position == 30:
-            column, states = reloaded(list(column.dump("p", column.pin(), position))), {position: list(values)}
+            column, states = reloaded(list(ColumnPin("p", column, position).dump())), {position: list(values)}
         assert batch.values() == before
         assert_holds(column, *rng.choice(list(states.items())))
-    assert column.vectors.bytes <= 2 * len(values) * (32 if kinds < 3 else 64)
+    assert column.layout.values.vectors.bytes <= 2 * len(values) * (32 if kinds < 3 else 64)
 
 
 @pytest.mark.parametrize("kinds", [4, 9])
@@ -78,14 +79,14 @@ def test_an_old_list_column_is_packed_between_writes(kinds):
     chunk = Section("p-0", encoded_pieces(values), {"rows": 600, "form": Form.LIST})
     column, before = reloaded([chunk, Section("p", {}, {"length": 600, "form": Form.LIST})]), list(values)
     assert column.needs_packing
-    for position, step in enumerate(column.packing(), 1):
+    for position, step in enumerate(column.layout.values.packing(), 1):
         for slot in rng.sample(range(600), 20):
             values[slot] = a_value(rng, kinds)
             column.put(slot, values[slot], position)
         step()
         assert_holds(column, position, values)
     assert_holds(column, 0, before)
-    column = reloaded(list(column.dump("p", column.pin(), 9)))
+    column = reloaded(list(ColumnPin("p", column, 9).dump()))
     assert_holds(column, 9, values)
     assert not column.needs_packing and (column.form is Form.EMPTY) == (kinds == 4)
 

@@ -1,0 +1,96 @@
+"""Finds the keys that an element may have, without asking every column.
+
+Each column knows its *owners*. This index caches which columns have an owner in each block of slots. A block is derived
+on first use from the larger block around it, and the writer keeps it current. A slot stays an owner for as long as any
+snapshot may read a value there, so one index serves all snapshots.
+"""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Final
+
+import numpy as np
+
+from memoradb.core.arrays import distinct
+from memoradb.core.columns import IntArray
+
+from ..graph.bitmaps import bitmap_of
+
+if TYPE_CHECKING:
+    from .column import PropertyColumn
+
+BLOCK_BITS: Final = 6
+"""A block has 64 slots, or 64 blocks of the level below."""
+LEVELS: Final = 3
+
+DIRECT_KEYS: Final = 8
+"""Keys per requested slot up to which all columns are asked, and nothing is cached."""
+
+
+class KeyIndex:
+    """The candidate keys of nodes or of relationships, in the order of their first use."""
+
+    def __init__(self) -> None:
+        self.keys: list[str] = []
+        """By column number. A key is added once its column exists."""
+        self._levels: list[dict[int, tuple[int, ...]]] = [{} for _ in range(LEVELS)]
+        """The sorted column numbers of each block, from the smallest blocks to the largest."""
+        self._lock = threading.Lock()
+        """Keeps the writer from missing a block that a reader is deriving."""
+
+    def of_slot(self, columns: Mapping[str, PropertyColumn], slot: int) -> list[str]:
+        """Return a superset of an element's keys."""
+        if slot < 0:
+            return []
+        keys = self.keys
+        if len(keys) > DIRECT_KEYS:
+            keys = [keys[number] for number in self._block(columns, int(slot) >> BLOCK_BITS)]
+        return [key for key in keys if slot in columns[key].owners]
+
+    def of_slots(self, columns: Mapping[str, PropertyColumn], slots: IntArray) -> list[str]:
+        """Return a superset of the keys that any of the elements has."""
+        keys, slots = self.keys, np.maximum(slots, 0)
+        if len(keys) > DIRECT_KEYS * len(slots):
+            numbers: set[int] = set()
+            for block in set((slots >> BLOCK_BITS).tolist()):
+                numbers.update(self._block(columns, block))
+            keys = [keys[number] for number in sorted(numbers)]
+        wanted = bitmap_of(slots)
+        return [key for key in keys if wanted.intersect(columns[key].owners)]
+
+    def _block(self, columns: Mapping[str, PropertyColumn], block: int) -> Sequence[int]:
+        found = self._levels[0].get(block)
+        if found is not None:
+            return found
+        with self._lock:
+            return self._derived(columns, 0, block)
+
+    def _derived(self, columns: Mapping[str, PropertyColumn], level: int, block: int) -> Sequence[int]:
+        if level == LEVELS:
+            return range(len(self.keys))
+        known = self._levels[level]
+        if block not in known:
+            bits = BLOCK_BITS * (level + 1)
+            start, stop = block << bits, (block + 1) << bits
+            around = self._derived(columns, level + 1, block >> BLOCK_BITS)
+            known[block] = tuple([n for n in around if columns[self.keys[n]].owners.range_cardinality(start, stop)])
+        return known[block]
+
+    def add(self, number: int, slots: IntArray) -> None:
+        """Note that a column has got these owners. Writer only."""
+        with self._lock:
+            if not self._levels[-1]:
+                return
+            blocks = set(distinct(slots >> BLOCK_BITS).tolist())
+            for known in self._levels:
+                for block in known.keys() & blocks:
+                    if number not in known[block]:
+                        known[block] = tuple(sorted((*known[block], number)))
+                blocks = {block >> BLOCK_BITS for block in blocks}
+
+    def clear(self) -> None:
+        """Drop the cached blocks, after columns have lost owners."""
+        with self._lock:
+            self._levels = [{} for _ in range(LEVELS)]

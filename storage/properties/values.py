@@ -1,0 +1,654 @@
+"""The latest values of a property column, updated in place. A *slot* here is a row that its ``RowMap`` assigned.
+
+The first values decide the column's *form*: an array with a null mask for numbers and booleans, dictionary codes for
+strings, integer arrays for dates and times (``core.temporal_columns``), or a Python list for anything else. A typed
+column keeps values of other types (*misfits*) in a side table, and becomes a list when there are too many. Vectors
+and lists of floats have no part in this: they go to a ``VectorHeap``, and their slots are null in the form.
+
+Readers take no locks. Form and arrays live in one ``State``, replaced atomically when an array grows or the form
+changes. Readers read ``length`` before ``state``, so the arrays are never shorter than the length they saw.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import partial
+from math import inf
+from typing import Any
+
+import numpy as np
+from msgspec import Struct
+from msgspec.structs import replace
+from numpy.typing import NDArray
+
+from memoradb.core.arrays import all_true, is_run
+from memoradb.core.columns import (
+    BoolArray,
+    Column,
+    ConstantColumn,
+    IntArray,
+    ListColumn,
+    StringColumn,
+    TypedColumn,
+    lift,
+    packed,
+)
+from memoradb.core.footprint import ENTRY_BYTES, array_bytes, stored_values_bytes, value_bytes
+from memoradb.core.growth import grown
+from memoradb.core.limits import MISFIT_FRACTION
+from memoradb.core.packed_vectors import PACKABLE, pack
+from memoradb.core.regions import CHUNK_ROWS, is_region
+from memoradb.core.temporal_columns import (
+    TemporalColumn,
+    numbers_of,
+    value_of,
+    with_zones,
+)
+from memoradb.core.values import Value
+from memoradb.core.vector_columns import VectorColumn, pack_all, vector_column
+
+from ..disk.section import ReadLater, Section, chunk_slice, chunks_of, place
+from .dictionary import LookedUp, StringDictionary
+from .forms import (
+    EMPTY,
+    PLAIN_FORMS,
+    TEMPORAL_KINDS,
+    VALUE_KINDS,
+    Form,
+    State,
+    codes_of,
+    form_for,
+    form_of,
+    numbers_in,
+    read_state,
+    started,
+    typed,
+)
+from .overwrites import replaced
+from .pieced import DecodedCache, PiecedList
+from .pieces import are_null, encoded, encoded_pieces
+from .vector_heap import HeapPin, VectorHeap
+
+STRING_MEAN_MAX = 200
+"""Mean string length above which dictionary encoding is abandoned, since long strings rarely repeat."""
+
+DISTINCT_MIN = 4_096
+"""Number of distinct strings below which dictionary encoding is always kept."""
+
+UNUSED_SAMPLE = 1_024
+"""Number of unused strings from which the size of all is estimated."""
+
+STRING_OVERHEAD_BYTES = 12
+"""The offset and the hash of a string in a dictionary's file."""
+
+RUN_MIN = 64
+"""Minimum number of slots worth testing for contiguity."""
+
+MISFIT_SEARCH_MIN = 512
+"""Number of slots above which the misfits are searched among them, instead of looking up each slot without a value."""
+
+WHOLE_SHARE = 32
+"""Scan the whole null mask if it is under this multiple of the requested slots: sequential reads are cheaper."""
+
+
+def _run(slots: IntArray) -> slice | None:
+    """Return the slots as a slice if they are a long enough consecutive run, otherwise None."""
+    return slice(slots.item(0), slots.item(-1) + 1) if len(slots) >= RUN_MIN and is_run(slots) else None
+
+
+def _present(present: BoolArray, slots: IntArray, run: slice | None) -> BoolArray | None:
+    """Return a mask of the slots that have a value, or None if all do."""
+    if present.strides[0] == 0 and present[0]:  # a broadcast True, as in a checkpointed column without nulls
+        return None
+    if run is not None:
+        there = present[run]
+        return None if all_true(there) else there.copy()
+    if len(present) < WHOLE_SHARE * len(slots) and all_true(present):
+        return None
+    there = present.take(slots)
+    return None if all_true(there) else there
+
+
+STEP_ROWS = 1 << 15
+"""Values read per step, so that no single call holds the GIL for long."""
+
+Overwritten = Callable[[slice], dict[int, Value]]
+"""Returns the pinned values of the rows in a range that were overwritten since."""
+
+
+class Values(ReadLater):
+    """An array of values of any type. The form covers the slots below ``length``."""
+
+    state: State
+
+    def __init__(self) -> None:
+        self.length = 0
+        self._sections: dict[int, Section] = {}
+        """The last checkpointed section of each chunk. Stale for dirty chunks."""
+        self._dirty: set[int] = set()
+        """Chunks that were written to since the last checkpoint."""
+        self._mapped: set[int] = set()
+        """Chunks that are memory-mapped from a file."""
+        self._files: Sequence[Section] = ()
+        """The form's sections in the last checkpoint."""
+        self._value_bytes = 0
+        """Total size of the in-memory values of a LIST column."""
+        self._look_at = DISTINCT_MIN
+        """Dictionary size at which the mean string length is checked next."""
+        self.vectors: VectorHeap | None = None
+        """The packed values, once there have been any."""
+        self.needs_packing = False
+        """Whether the column is a list from a checkpoint that was written before vectors were packed."""
+        self.state = EMPTY
+
+    @property
+    def form(self) -> Form:
+        """The column's current physical representation."""
+        return self.state.form
+
+    # --- reading
+
+    def gather(self, slots: IntArray) -> Column:
+        """Return the latest values at ``slots``."""
+        column = self._gather(slots)
+        return column if self.vectors is None else self.vectors.gather(slots, column)
+
+    def is_null_in(self, start: int, stop: int) -> bool:
+        """Return whether a range of slots is certain to have no value. Copies no values."""
+        has_vectors = self.vectors is not None and start < self.vectors.length
+        return not has_vectors and self._form_is_null_in(start, min(stop, self.length))
+
+    def _form_is_null_in(self, start: int, stop: int) -> bool:
+        if start >= stop:
+            return True
+        state = self.state
+        if isinstance(state.data, PiecedList):
+            return state.data.is_null_in(start, stop)
+        if state.form is Form.LIST:
+            return are_null(state.data[start:stop])
+        return not state.misfits and not state.present[start:stop].any()
+
+    def newest(self, slot: int) -> Value:
+        """Return the latest value at ``slot``, which may not be committed yet."""
+        if slot >= self.length:
+            return self.vectors and self.vectors.item(slot)
+        state = self.state
+        if state.form is Form.LIST:
+            value = state.data[slot] if slot < len(state.data) else None
+            return self.vectors and self.vectors.item(slot) if value is None else value
+        if state.form is Form.EMPTY or not state.present[slot]:
+            return state.misfits.get(slot, self.vectors and self.vectors.item(slot))
+        if state.form in TEMPORAL_KINDS:
+            return value_of(TEMPORAL_KINDS[state.form], state.numbers(slot), state.zones)
+        value = state.data.item(slot)
+        return state.dictionary.string(value) if state.dictionary is not None else value
+
+    def _gather(self, slots: IntArray) -> Column:
+        """Return the latest values that the form holds."""
+        length = self.length
+        state = self.state
+        if state.form is Form.EMPTY or not length or not len(slots):
+            return ConstantColumn(None, len(slots))
+        if state.form is Form.LIST:
+            data = state.data
+            if isinstance(data, PiecedList):
+                return ListColumn(data.take(slots, length))
+            length = min(length, len(data))
+            return ListColumn([data[s] if s < length else None for s in slots.tolist()])
+        run = _run(slots)
+        if run is not None and run.stop > length:
+            run = None
+        beyond = None
+        # Always copy, because the writer updates the arrays in place.
+        data = state.data[:length]
+        try:
+            values = data.take(slots) if run is None else data[run].copy()
+        except IndexError:
+            beyond = slots >= length
+            slots = np.where(beyond, 0, slots)
+            values = data.take(slots)
+        there = _present(state.present[:length], slots, run)
+        if beyond is not None:
+            there = ~beyond if there is None else there & ~beyond
+        mask = None if there is None else ~there
+        if state.dictionary is not None:
+            codes = values if mask is None else np.where(mask, -1, values).astype(np.int32)
+            plain: Column = StringColumn(codes, state.dictionary)
+        elif state.form in TEMPORAL_KINDS:
+            arrays = (values, *(array.take(slots) for array in state.rest))
+            plain = TemporalColumn(TEMPORAL_KINDS[state.form], arrays, state.zones, mask)
+        else:
+            plain = TypedColumn(VALUE_KINDS[state.form], values, mask)
+        if there is None or not state.misfits:
+            return plain
+        missing = ~there if beyond is None else ~there & ~beyond
+        if len(slots) > max(len(state.misfits), MISFIT_SEARCH_MIN):
+            missing &= np.isin(slots, np.fromiter(state.misfits.copy(), np.int64))
+        found = ((i, state.misfits.get(int(slots[i]))) for i in np.flatnonzero(missing).tolist())
+        return replaced(plain, {i: value for i, value in found if value is not None})
+
+    # --- writing: one writer at a time
+
+    def append(self, start: int, values: Column) -> None:
+        """Write values to new slots from ``start`` on."""
+        is_raw = not isinstance(values, LookedUp)
+        if is_raw and isinstance(values := packed(values), VectorColumn):
+            values = self._write_vectors(np.arange(start, start + len(values)), values)
+        elif len(values) == 1:
+            self.append_one(start, values.item(0))
+            return
+        if is_raw and isinstance(values, ListColumn):
+            values = lift(values.items)
+        form = form_of(values)
+        if form is Form.EMPTY:
+            return
+        stop = start + len(values)
+        if self.state.form is Form.EMPTY:
+            self.state = started(form)
+        self._reserve(stop)
+        self.length = max(self.length, stop)
+        self._dirty.update(range(start // CHUNK_ROWS, -(-stop // CHUNK_ROWS)))
+        state = self.state
+        if state.form is Form.LIST:
+            items = values.values()
+            state.data[start:stop] = items
+            self._value_bytes += stored_values_bytes(items)
+        elif form is state.form and isinstance(values, ConstantColumn) and form in VALUE_KINDS:
+            state.data[start:stop] = values.value
+            state.present[start:stop] = True
+        elif form is state.form and isinstance(values, TypedColumn):
+            state.data[start:stop] = values.data
+            state.present[start:stop] = True if values.mask is None else ~values.mask
+        elif form is state.form and isinstance(values, TemporalColumn):
+            arrays = values.arrays if state.zones is None else with_zones(values, state.zones)
+            for array, new in zip((state.data, *state.rest), arrays, strict=True):
+                array[start:stop] = new
+            state.present[start:stop] = True if values.mask is None else ~values.mask
+        elif form is Form.STRING and state.dictionary is not None:
+            codes = codes_of(values, state.dictionary)
+            state.data[start:stop] = np.maximum(codes, 0)
+            state.present[start:stop] = codes >= 0
+            self._maybe_plain(state.dictionary)
+        else:
+            for slot, value in enumerate(values.values(), start):
+                if value is not None:
+                    self._put(slot, value)
+
+    def append_one(self, slot: int, value: Value) -> None:
+        """Write the value of a single new slot. Fast path for the common case."""
+        if value is None:
+            return
+        if value.__class__ in PACKABLE and (vector := pack(value)):
+            self.append(slot, vector_column([vector]))
+            return
+        state = self.state
+        self._dirty.add(slot // CHUNK_ROWS)
+        if PLAIN_FORMS.get(value.__class__) is state.form:
+            data, present = state.data, state.present
+            if slot >= len(data) or not state.writable:
+                self._reserve(slot + 1)
+                state = self.state
+                data, present = state.data, state.present
+            if slot >= self.length:
+                self.length = slot + 1
+            data[slot] = value if state.dictionary is None else state.dictionary.intern(value)
+            present[slot] = True
+        else:
+            if state.form is Form.EMPTY:
+                self.state = started(form_for(value))
+            self._reserve(slot + 1)
+            self.length = max(self.length, slot + 1)
+            self._put(slot, value)
+        dictionary = self.state.dictionary
+        if dictionary is not None and len(dictionary) >= self._look_at:
+            self._maybe_plain(dictionary)
+
+    def _write_vectors(self, slots: IntArray, values: Column) -> Column:
+        """Write the vectors of a ``packed`` column to the heap, and return what is left for the form."""
+        if self.vectors is None:
+            self.vectors = VectorHeap()
+        return self.vectors.write(slots, values)
+
+    def _maybe_plain(self, dictionary: StringDictionary) -> None:
+        """Switch from dictionary encoding to a list if the strings are long and rarely repeat."""
+        distinct = len(dictionary)
+        if distinct < self._look_at or distinct * 4 < self.length:
+            return
+        self._look_at = 2 * distinct  # check again when the dictionary has doubled
+        sample = dictionary.strings()[-1024:]
+        if sum(map(len, sample)) > STRING_MEAN_MAX * len(sample):
+            self._to_list()
+
+    def put(self, slot: int, value: Value) -> None:
+        """Overwrite a slot that has a value. Neither the old nor the new value may be a packed vector."""
+        self._dirty.add(slot // CHUNK_ROWS)
+        state = self.state
+        if slot < self.length and PLAIN_FORMS.get(value.__class__) is state.form and not state.misfits:
+            data, present = state.data, state.present
+            if slot < len(data) and state.writable:
+                data[slot] = value if state.dictionary is None else state.dictionary.intern(value)
+                present[slot] = True
+                return
+        self._reserve(slot + 1)
+        self._put(slot, value)
+
+    def _put(self, slot: int, value: Value) -> None:
+        state = self.state
+        if state.form is Form.LIST:
+            self._value_bytes += value_bytes(value, stored=True)
+            self._value_bytes -= value_bytes(_in_memory(state.data, slot), stored=True)
+            state.data[slot] = value
+        elif value is None:
+            state.present[slot] = False
+            state.misfits.pop(slot, None)
+        elif form_for(value) is not state.form:
+            if len(state.misfits) + 1 > max(4, int(self.length * MISFIT_FRACTION)):
+                self._to_list()
+                self._reserve(slot + 1)
+                self._put(slot, value)
+            else:
+                state.misfits[slot] = value
+                state.present[slot] = False
+        else:
+            if state.form in TEMPORAL_KINDS:
+                for array, number in zip((state.data, *state.rest), numbers_of(value, state.zones), strict=True):
+                    array[slot] = number
+            else:
+                state.data[slot] = value if state.dictionary is None else state.dictionary.intern(value)
+            state.present[slot] = True
+            if state.misfits:
+                state.misfits.pop(slot, None)
+
+    def overwrite(self, slots: IntArray, values: Column) -> None:
+        """Overwrite distinct slots."""
+        if isinstance(values := packed(values), VectorColumn) or self.vectors is not None:
+            values = self._write_vectors(slots, values)
+            if isinstance(values, ConstantColumn) and values.value is None and slots.min() >= self.length:
+                return
+        if isinstance(values, ListColumn):
+            values = typed(values)
+        if self.state.form is Form.EMPTY:
+            first = next((value for value in values.values() if value is not None), None)
+            if first is None:
+                return
+            self.state = started(form_for(first))
+        form = form_of(values)
+        stop = int(slots.max()) + 1
+        self._reserve(stop)
+        self.length = max(self.length, stop)
+        self._dirty.update((slots // CHUNK_ROWS).tolist())
+        state = self.state
+        if isinstance(values, TypedColumn) and not state.misfits and form is state.form:
+            state.data[slots] = values.data
+            state.present[slots] = True if values.mask is None else ~values.mask
+        elif form is Form.STRING and state.dictionary is not None and not state.misfits:
+            codes = codes_of(values, state.dictionary)
+            state.data[slots] = np.maximum(codes, 0)
+            state.present[slots] = codes >= 0
+        else:
+            for slot, value in zip(slots.tolist(), values.values(), strict=True):
+                self._put(slot, value)
+
+    # --- forms
+
+    def _reserve(self, length: int) -> None:
+        state = self.state
+        if state.form is Form.LIST:
+            if length > len(state.data):
+                state.data.extend([None] * (length - len(state.data)))
+            return
+        used = self.length
+        data = grown(state.data, length, used)
+        present = grown(state.present, len(data), used)
+        if data is not state.data or present is not state.present:
+            rest = tuple(grown(array, len(data), used) for array in state.rest)
+            if data is not state.data:
+                self._mapped = set()
+            self.state = replace(state, data=data, present=present, rest=rest, writable=True)
+        elif not state.writable:
+            self.state = replace(state, writable=True)
+
+    def unused_string_bytes(self, used: Iterable[IntArray]) -> int:
+        """Estimate the size of the dictionary's strings that none of the ``used`` slots has."""
+        length = self.length
+        state = self.state
+        if state.dictionary is None:
+            return 0
+        is_unused = np.ones(len(state.dictionary) + 1, np.bool_)  # the last stands for strings added meanwhile
+        for slots in used:
+            slots = slots.compress(slots < length)
+            is_unused.put(state.data.take(slots).compress(state.present[slots]), False, mode="clip")
+        unused = np.flatnonzero(is_unused[:-1])
+        stride = len(unused) // UNUSED_SAMPLE + 1
+        sample = state.dictionary.decode(unused[::stride].tolist())
+        return stride * sum(map(len, sample)) + STRING_OVERHEAD_BYTES * len(unused)
+
+    def _to_list(self) -> None:
+        self._dirty.update(chunks_of(self.length))
+        self._mapped = set()
+        values = [
+            value
+            for start in range(0, self.length, STEP_ROWS)
+            for value in self._gather(np.arange(start, min(start + STEP_ROWS, self.length))).values()
+        ]
+        self._value_bytes = stored_values_bytes(values)
+        self.state = State(Form.LIST, values)
+
+    @property
+    def memory_bytes(self) -> int:
+        """Memory used by the column, excluding file-backed values."""
+        return self._form_bytes() + (0 if self.vectors is None else self.vectors.memory_bytes)
+
+    @property
+    def file_bytes(self) -> int:
+        """The size of the form's files in the last checkpoint."""
+        return sum(section.file.size for section in self._files if section.file)
+
+    @property
+    def bytes(self) -> int:
+        """The approximate size of all values, mapped or not."""
+        return max(self.file_bytes, self._form_bytes()) + (0 if self.vectors is None else self.vectors.bytes)
+
+    def _form_bytes(self) -> int:
+        state = self.__dict__.get("state")
+        if state is None or state.form is Form.EMPTY:
+            return 0  # not loaded yet, or empty
+        if state.form is Form.LIST:
+            data = state.data
+            return self._value_bytes + 8 * (data.places if isinstance(data, PiecedList) else len(data))
+        rows = self.length
+        if is_region(state.data):
+            rows -= CHUNK_ROWS * len(self._mapped - self._dirty)
+        beside = ENTRY_BYTES * len(state.misfits)
+        if state.dictionary is not None:
+            beside += state.dictionary.memory_bytes
+        values = array_bytes(*(array[:rows] for array in (state.data, *state.rest)))
+        return beside + values + array_bytes(state.present[: self.length])
+
+    # --- dump and load
+
+    def pin(self) -> ValuesPin:
+        """Capture and reset the dirty chunks at the start of a checkpoint. Writer only."""
+        pinned = ValuesPin(self.length, frozenset(self._dirty), self.vectors and self.vectors.pin())
+        self._mapped -= self._dirty  # dirty chunks can be remapped from the new checkpoint
+        self._dirty = set()
+        return pinned
+
+    def unpin(self, pin: ValuesPin) -> None:
+        """Mark the pinned chunks dirty again after a failed checkpoint. Writer only."""
+        self._dirty |= pin.dirty
+
+    def dump(self, name: str, pin: ValuesPin, overwritten: Overwritten) -> Iterator[Section]:
+        """Yield the column's checkpoint sections as of ``pin``.
+
+        The writer may run concurrently. Clean chunks reuse their sections from the previous checkpoint.
+        """
+        if pin.vectors is not None:
+            yield from pin.vectors.dump(f"{name}-vectors")
+        held = self._held(name, pin)
+        if held is not None:
+            yield from held
+            return
+        state = self.state
+        form = state.form if pin.length else Form.EMPTY
+        metadata: dict[str, Value] = {"form": int(form), "length": pin.length}
+        if form is Form.LIST:
+            metadata["packed"] = not self.needs_packing
+        for chunk in chunks_of(pin.length):
+            known = self._known(f"{name}-{chunk}", chunk, pin, form)
+            yield known or self._chunk(f"{name}-{chunk}", state, chunk_slice(chunk, pin.length), overwritten)
+        arrays: dict[str, NDArray[Any]] = {}
+        if state.zones is not None:
+            arrays["zones"] = encoded([list(entry) for entry in state.zones.entries()])
+        if state.dictionary is not None:
+            metadata["strings"] = count = len(state.dictionary)  # read last, so that it covers all codes in the chunks
+            yield from state.dictionary.dump(f"{name}-strings", count)
+        yield Section(name, arrays, metadata)
+
+    def _chunk(self, name: str, state: State, rows: slice, overwritten: Overwritten) -> Section:
+        """Build a section by copying ``rows`` and undoing the writes made after the pin."""
+        start, count = rows.start, rows.stop - rows.start
+        metadata: dict[str, Value] = {"rows": count, "form": int(state.form)}
+        if state.form is Form.LIST:
+            values = state.data[rows]
+            values += [None] * (count - len(values))
+            for slot, old in overwritten(rows).items():
+                values[slot - start] = old
+            return Section(name, encoded_pieces(values), metadata)
+        arrays = {"data": state.data[rows].copy()}
+        arrays |= {f"data_{i}": array[rows].copy() for i, array in enumerate(state.rest, 1)}
+        present = state.present[rows].copy()
+        misfits = {s: v for s, v in state.misfits.copy().items() if rows.start <= s < rows.stop}
+        for slot, old in overwritten(rows).items():
+            misfits.pop(slot, None)
+            numbers = numbers_in(state, old)
+            present[slot - start] = numbers is not None
+            if numbers is not None:
+                for array, number in zip(arrays.values(), numbers, strict=True):
+                    array[slot - start] = number
+            elif old is not None:
+                misfits[slot] = old
+        if misfits:
+            ordered = sorted(misfits)
+            arrays |= {"misfit_slots": np.array(ordered, np.int64), "misfits": encoded([misfits[s] for s in ordered])}
+        if state.form in (Form.INTEGER, Form.FLOAT) and present.any():
+            shown = arrays["data"].compress(present)
+            low, high = shown.min().item(), shown.max().item()
+            if low == low and abs(low) != inf and abs(high) != inf:
+                metadata |= {"min": low, "max": high}
+        if not present.all():
+            arrays["present"] = present
+        return Section(name, arrays, metadata)
+
+    def _held(self, name: str, pin: ValuesPin) -> Sequence[Section] | None:
+        """Return the previous checkpoint's sections if the column is unchanged, otherwise None."""
+        head = next((section for section in self._files if section.name == name), None)
+        same = head is not None and not pin.dirty and head.metadata["length"] == pin.length
+        return self._files if same else None
+
+    def _known(self, name: str, chunk: int, pin: ValuesPin, form: Form) -> Section | None:
+        known = self._sections.get(chunk)
+        if known is None or chunk in pin.dirty or known.name != name or known.metadata["form"] != int(form):
+            return None
+        rows = chunk_slice(chunk, pin.length)
+        return known if known.metadata["rows"] == rows.stop - rows.start else None
+
+    def installed(self, name: str, sections: Sequence[Section], cache: DecodedCache | None = None) -> None:
+        """Replace in-memory data with the checkpoint files just written, where possible. Writer only.
+
+        Pass ``cache`` under memory pressure: a LIST column then drops its values too and reads them through the cache.
+        """
+        self._keep(name, sections)
+        if self.vectors is not None:
+            self.vectors.installed(f"{name}-vectors", sections)
+        state = self.__dict__.get("state")
+        if state is None or state.form is Form.EMPTY:
+            return
+        if self._head(name).metadata["form"] == Form.EMPTY:  # its first value came while the checkpoint was written
+            return
+        if state.form is Form.LIST:
+            data, chunks = state.data, list(self._sections.values())
+            if isinstance(data, PiecedList):
+                data = data.over(chunks)
+            elif cache is not None and chunks:
+                data = PiecedList(chunks, CHUNK_ROWS, cache)
+            if data is not state.data and not self._dirty:
+                self.state = replace(state, data=data)
+                self._value_bytes = 0
+            return
+        for chunk, section in self._sections.items():
+            rows = chunk_slice(chunk, self.length)
+            clean = chunk not in self._dirty and chunk not in self._mapped
+            if clean and section.metadata["rows"] == CHUNK_ROWS and section.metadata["form"] == int(state.form):
+                for part, array in state.arrays().items():
+                    if part in section.arrays and is_region(array):
+                        place(section, part, array[rows], trusted=True)
+                self._mapped.add(chunk)
+        whole = not self._dirty and not any("present" in s.arrays for s in self._sections.values())
+        if whole and is_region(state.present):
+            self.state = replace(state, present=np.broadcast_to(np.True_, len(state.data)), writable=False)
+        if state.dictionary is not None:
+            strings = [s for s in sections if s.name.startswith(f"{name}-strings-")]
+            state.dictionary.installed(strings, self._head(name).metadata["strings"])
+
+    def _head(self, name: str) -> Section:
+        return next(section for section in self._files if section.name == name)
+
+    def _keep(self, name: str, sections: Sequence[Section]) -> None:
+        self._files = [section for section in sections if not section.name.startswith(f"{name}-vectors")]
+        by_name = {section.name: section for section in sections}
+        self._sections = {chunk: by_name[f"{name}-{chunk}"] for chunk in chunks_of(by_name[name].metadata["length"])}
+
+    def load(self, name: str, sections: Sequence[Section], cache: DecodedCache | None = None) -> None:
+        """Attach a new column to checkpoint sections, which load on first use. ``cache`` holds decoded values."""
+        self._keep(name, sections)
+        head = self._head(name)
+        self.length = head.metadata["length"]
+        chunks = list(self._sections.values())
+        strings = [s for s in sections if s.name.startswith(f"{name}-strings-")]
+        self._mapped = {n for n, chunk in enumerate(chunks) if chunk.metadata["rows"] == CHUNK_ROWS}
+        self.read_later(state=lambda: read_state(head, chunks, strings, cache))
+        self.needs_packing = head.metadata["form"] == Form.LIST and not head.metadata.get("packed")
+        if len(self._files) < len(sections):
+            self.vectors = VectorHeap()
+            self.vectors.load(f"{name}-vectors", sections)
+
+    def packing(self) -> Iterator[Callable[[], None]]:
+        """Yield short steps that move the vectors of a column that ``needs_packing`` to the heap.
+
+        Iterate without the writer lock and run each step under it. No value changes, so there is no undo: a vector
+        enters the heap before it leaves the list, and readers look at the list first.
+        """
+        data: PiecedList = self.state.data
+        has_others = False
+
+        def move(start: int, values: VectorColumn) -> None:
+            held = np.flatnonzero(values.references).tolist()
+            rows = np.array([row for row in held if not data.is_changed(start + row)])
+            if len(rows):
+                self.overwrite(start + rows, values.take(rows))
+
+        def finish() -> None:
+            if not has_others and not data.has_new_values:
+                self.length, self.state = 0, started(Form.LIST)
+                self._dirty, self._sections = set(), {}
+            self.needs_packing, self._files = False, ()
+
+        for start, items in data.stored_pieces():
+            values = pack_all(items) or vector_column(items)
+            has_others |= values.others is not None
+            yield partial(move, start, values)
+        yield finish
+
+
+def _in_memory(data: list[Value] | PiecedList, slot: int) -> Value:
+    """Return the value at ``slot``, or None if it exists only in a file."""
+    return data.in_memory(slot) if isinstance(data, PiecedList) else data[slot]
+
+
+class ValuesPin(Struct, frozen=True):
+    """A column's length, dirty chunks and vectors at the start of a checkpoint."""
+
+    length: int
+    dirty: frozenset[int]
+    vectors: HeapPin | None
