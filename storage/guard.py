@@ -175,6 +175,9 @@ class Guarded(Snapshot):
     def index_prefix(self, name: str, prefix: str) -> IntArray:
         return self._visible(name, self._plain.index_prefix(name, prefix))
 
+    def index_holders(self, name: str, values: Sequence[Value]) -> BitMap:
+        return self._plain.index_holders(name, values) - self._hidden_in(name)
+
     def index_search(self, name: str, condition: Condition) -> IntArray:
         return self._visible(name, self._plain.index_search(name, condition))
 

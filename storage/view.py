@@ -34,6 +34,7 @@ from .distributions import DegreeSummary, ValueSummary
 if TYPE_CHECKING:
     from .erasure.receipts import Erased, Erasure
     from .index.condition import Condition
+    from .index.interval import Interval
     from .text.reader import TextReader
 
 Number = TypeVar("Number", np.int64, np.float64)
@@ -567,8 +568,22 @@ class GraphView(Protocol):
         """Return the sorted slots whose string value starts with ``prefix``."""
         ...
 
+    def index_holders(self, name: str, values: Sequence[Value]) -> BitMap:
+        """Return the elements whose values in a range index are equivalent to ``values``, without listing them.
+
+        NaN matches NaN. Null is allowed for an index on one key, and matches the covered elements that lack the key.
+        """
+        ...
+
+    def index_value_after(self, name: str, interval: Interval, descending: bool, count: int) -> Value:
+        """Return a value in ``interval`` after about ``count`` entries of a range index on one key, or None.
+
+        It only tells a scan how far to read next. It may belong to no element of this view, so never show it.
+        """
+        ...
+
     def index_search(self, name: str, condition: Condition) -> IntArray:
-        """Return the sorted slots that satisfy ``condition`` in a composite, TEXT or POINT index."""
+        """Return the sorted slots that satisfy ``condition`` in a range, TEXT or POINT index."""
         ...
 
     def index_state(self, name: str) -> IndexState:

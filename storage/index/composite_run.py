@@ -16,13 +16,15 @@ from typing import Any, TypeAlias
 
 import numpy as np
 from numpy.typing import NDArray
+from pyroaring import BitMap
 
 from memoradb.core.columns import BoolArray, Column, Dictionary, IntArray, Kind, StringColumn, TypedColumn
-from memoradb.core.footprint import ENTRY_BYTES, array_bytes, weighed
+from memoradb.core.footprint import array_bytes, weighed
 from memoradb.core.pieces import ITEMS, paced_sorted
 from memoradb.core.values import Value
 
 from .condition import Keys
+from .frozen import CommonValues, are_gone
 
 Stretch: TypeAlias = tuple[int, int]
 
@@ -106,7 +108,8 @@ class CompositeRun:
             part.keys = part.keys.take(order)
         self._parts = parts
         self.slots = slots.take(order).astype(np.uint32)
-        self.gone: set[int] = set()
+        self.common = CommonValues(self.slots)
+        self.gone = BitMap()
         self.top = int(slots.max()) + 1
 
     def __len__(self) -> int:
@@ -115,7 +118,7 @@ class CompositeRun:
     @property
     def memory_bytes(self) -> int:
         """Estimated memory use in bytes."""
-        return array_bytes(self.slots, *(part.keys for part in self._parts)) + ENTRY_BYTES * len(self.gone)
+        return array_bytes(self.slots, *(part.keys for part in self._parts)) + self.gone.__sizeof__()
 
     def equal(self, values: Sequence[Value]) -> Stretch:
         """Return the range of rows whose leading keys equal ``values``."""
@@ -142,11 +145,7 @@ class CompositeRun:
         if condition.has_next and start < stop:
             start, stop = self._parts[len(condition.equal)].between(condition, (start, stop))
         slots = self.slots[start:stop].astype(np.int64)
-        if not self.gone:
-            return slots
-        there = np.ones(self.top, np.bool_)
-        there[list(self.gone.copy())] = False
-        return slots.compress(there.take(slots))
+        return slots.compress(~are_gone(slots, self.gone)) if self.gone else slots
 
     @cached_property
     def distinct(self) -> int:

@@ -16,6 +16,7 @@ from memoradb.core.spatial import Point, distance, within_box
 from memoradb.core.values import Value
 
 from ..view import RangeBound
+from .interval import Interval
 
 
 def between(value: Value, low: RangeBound | None, high: RangeBound | None) -> bool:
@@ -106,4 +107,4 @@ class InBox(Struct, frozen=True):
         return isinstance(values[0], Point) and within_box(values[0], self.low, self.high) is True
 
 
-Condition: TypeAlias = Keys | TextMatch | Near | InBox
+Condition: TypeAlias = Keys | Interval | TextMatch | Near | InBox

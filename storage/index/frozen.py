@@ -12,22 +12,27 @@ from __future__ import annotations
 
 import bisect
 from collections.abc import Iterator, Sequence
+from functools import cached_property
 from itertools import pairwise
 from typing import Any, Final
 
 import numpy as np
 from msgspec import Struct, field
 from numpy.typing import NDArray
+from pyroaring import BitMap
 
+from memoradb.core.arrays import slots_of
 from memoradb.core.calendar import DAY_SECONDS, SECOND_NS
 from memoradb.core.columns import BoolArray, Column, Dictionary, IntArray, Kind, StringColumn, TypedColumn
 from memoradb.core.footprint import ENTRY_BYTES, array_bytes, weighed
 from memoradb.core.pieces import ITEMS, paced_sorted
+from memoradb.core.semantics import order_key
 from memoradb.core.temporal import Date, DateTime, LocalDateTime, LocalTime, at_instant
 from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
 from memoradb.core.values import Value
 
-from ..view import RangeBound
+from ..graph.bitmaps import bitmap_of, contained
+from .interval import Cut, Interval
 
 FROZEN_ROWS_MIN: Final = 1_024
 """Minimum elements for a new run. Smaller batches go into the index's dictionary."""
@@ -39,6 +44,28 @@ _SECONDS_MAX: Final = (1 << 62) // SECOND_NS
 """Largest distance from 1970, in seconds, of a datetime that is stored as int64 nanoseconds."""
 
 _NONE: Final = np.zeros(0, np.int64)
+
+
+class CommonValues:
+    """The slots of a run's common values as bitmaps, each built on first use."""
+
+    def __init__(self, slots: NDArray[Any]) -> None:
+        self._slots = slots
+        self._bitmaps: dict[tuple[int, int], BitMap] = {}
+
+    def holders(self, start: int, stop: int) -> BitMap:
+        """Return the slots in the rows of one value. Do not modify the result."""
+        found = self._bitmaps.get((start, stop))
+        if found is None:
+            found = bitmap_of(self._slots[start:stop])
+            if stop - start >= FROZEN_ROWS_MIN:
+                self._bitmaps[start, stop] = found
+        return found
+
+
+def are_gone(slots: IntArray, gone: BitMap) -> BoolArray:
+    """Return a mask of the slots that have a tombstone. The writer may be adding to ``gone``."""
+    return contained(slots, BitMap(gone, optimize=False))
 
 
 class Run:
@@ -59,6 +86,9 @@ class Run:
         self.slots = slots.astype(np.uint32)
         self._view: Any = self.keys.data
         self._low, self._high = self._view[0], self._view[-1]
+        self.common = CommonValues(self.slots)
+        self._maybe_live = BitMap(range(len(keys)))
+        """The places in value order at which no reader has met a tombstone. Later readers skip the others."""
 
     def __len__(self) -> int:
         return len(self.keys)
@@ -73,19 +103,21 @@ class Run:
 
     # --- equality
 
-    def find(self, value: Value) -> list[int]:
-        """Return the slots that have ``value``, ascending."""
+    def rows(self, value: Value) -> tuple[int, int] | None:
+        """Return the start and stop of the rows that have ``value``, whose slots ascend; None if there are none."""
         key = self.number(value) if type(value) in self.types else None
         if key is None or key < self._low or key > self._high:
-            return []
+            return None
         view = self._view
         start = self._start(key)
         if start == len(view) or view[start] != key:
-            return []
-        stop = start + 1
-        if self.distinct < len(view):
-            stop = bisect.bisect_right(view, key, start)
-        return self.slots[start:stop].tolist()
+            return None
+        return start, bisect.bisect_right(view, key, start) if self.distinct < len(view) else start + 1
+
+    def find(self, value: Value) -> list[int]:
+        """Return the slots that have ``value``, ascending."""
+        rows = self.rows(value)
+        return [] if rows is None else self.slots[rows[0] : rows[1]].tolist()
 
     def _start(self, key: Any) -> int:
         """Return the index of the first key that is not less than ``key``."""
@@ -136,28 +168,56 @@ class Run:
 
     # --- ranges
 
-    def span(self, low: RangeBound | None, high: RangeBound | None) -> IntArray:
-        """Return the slots with values between the bounds, unordered. A bound of another type matches nothing."""
-        start, stop = 0, len(self)
-        if low is not None:
-            key = self._bound(low)
-            if key is None:
-                return _NONE
-            start = (bisect.bisect_left if low.inclusive else bisect.bisect_right)(self._view, key)
-        if high is not None:
-            key = self._bound(high)
-            if key is None:
-                return _NONE
-            stop = (bisect.bisect_right if high.inclusive else bisect.bisect_left)(self._view, key)
-        return self.slots[start : max(start, stop)].astype(np.int64)
+    def within(self, interval: Interval, gone: BitMap) -> IntArray:
+        """Return the slots with values in ``interval``, except those that are ``gone``."""
+        start, stop = self._place(interval.low), self._place(interval.high)
+        if start >= stop:
+            return _NONE
+        if not gone:
+            return self._ordered_slots()[start:stop].astype(np.int64)
+        return self._live(slots_of(self._maybe_live & BitMap(range(start, stop))), gone)
 
-    def _bound(self, bound: RangeBound) -> Any:
-        value = bound.value
-        return self.number(value) if type(value) in self.types and value == value else None
+    def _live(self, places: IntArray, gone: BitMap) -> IntArray:
+        """Return the live slots at ``places``, and mark the other places for later readers."""
+        slots = self._ordered_slots().take(places).astype(np.int64)
+        dead = are_gone(slots, gone)
+        if dead.any():
+            self._maybe_live = self._maybe_live - bitmap_of(places.compress(dead))
+        return slots.compress(~dead)
 
-    def prefix(self, prefix: str) -> IntArray:
-        """Return the slots whose string starts with ``prefix``, in any order."""
-        return _NONE
+    def value_after(self, interval: Interval, descending: bool, count: int, gone: BitMap) -> Value:
+        """Return the value that follows about ``count`` entries of ``interval``, or None if there are no more."""
+        low, high, checked = self._place(interval.low), self._place(interval.high), count + 1
+        while True:
+            places = self._maybe_live
+            start, stop = places.range_cardinality(0, low), places.range_cardinality(0, high)
+            if stop - start <= count:
+                return None
+            place = places[stop - 1 - count if descending else start + count]
+            if self._ordered_slots().item(place) not in gone:
+                return self._value_at(place)
+            checked = min(2 * checked, stop - start)
+            self._live(slots_of(places[stop - checked : stop] if descending else places[start : start + checked]), gone)
+
+    @cached_property
+    def _rank(self) -> int:
+        """The rank of the values' type in the order of all types."""
+        return order_key(self.values(self.keys[:1])[0])[0]
+
+    def _place(self, cut: Cut) -> int:
+        """Count the entries before ``cut``."""
+        if type(cut.value) in self.types and cut.key[0] == self._rank:
+            return self._bisect(cut)
+        return 0 if cut.key[0] <= self._rank else len(self)
+
+    def _bisect(self, cut: Cut) -> int:
+        return (bisect.bisect_right if cut.is_after else bisect.bisect_left)(self._view, self.number(cut.value))
+
+    def _ordered_slots(self) -> NDArray[Any]:
+        return self.slots
+
+    def _value_at(self, place: int) -> Value:
+        return self.values(self.keys[place : place + 1])[0]
 
     # --- merging and compaction
 
@@ -274,24 +334,16 @@ class StringRun(Run):
     def _with(self, keys: NDArray[Any], slots: NDArray[Any]) -> Run:
         return StringRun(keys, slots, self.dictionary)
 
-    def span(self, low: RangeBound | None, high: RangeBound | None) -> IntArray:
-        for bound in (low, high):
-            if bound is not None and type(bound.value) is not str:
-                return _NONE
-        names, string = self._sorted(), self.dictionary.string
-        start, stop = 0, len(names.codes)
-        if low is not None:
-            start = (bisect.bisect_left if low.inclusive else bisect.bisect_right)(names.codes, low.value, key=string)
-        if high is not None:
-            stop = (bisect.bisect_right if high.inclusive else bisect.bisect_left)(names.codes, high.value, key=string)
-        return _part(names, start, stop)
+    def _bisect(self, cut: Cut) -> int:
+        names, search = self._sorted(), bisect.bisect_right if cut.is_after else bisect.bisect_left
+        return names.begins[search(names.codes, cut.value, key=self.dictionary.string)]
 
-    def prefix(self, prefix: str) -> IntArray:
-        names, string, size = self._sorted(), self.dictionary.string, len(prefix)
-        start = bisect.bisect_left(names.codes, prefix, key=string)
-        return _part(
-            names, start, bisect.bisect_right(names.codes, prefix, start, key=lambda code: string(code)[:size])
-        )
+    def _ordered_slots(self) -> NDArray[Any]:
+        return self._sorted().slots
+
+    def _value_at(self, place: int) -> Value:
+        names = self._sorted()
+        return self.dictionary.string(names.codes[bisect.bisect_right(names.begins, place) - 1])
 
     @property
     def memory_bytes(self) -> int:
@@ -312,10 +364,6 @@ class StringRun(Run):
             slots = self.slots.take(_ranges(starts.take(places), counts.take(places)))
             found = self._names = _Names([codes[i] for i in order], begins.tolist(), slots)
         return found
-
-
-def _part(names: _Names, start: int, stop: int) -> IntArray:
-    return names.slots[names.begins[start] : names.begins[max(start, stop)]].astype(np.int64)
 
 
 def _ranges(starts: NDArray[Any], counts: NDArray[Any]) -> IntArray:
@@ -369,8 +417,8 @@ class Frozen(Struct, frozen=True):
     """All runs of an index. Among runs of one type, each is more than twice as long as the next."""
 
     runs: tuple[Run, ...] = ()
-    gone: set[int] = field(default_factory=set[int])
-    """Slots that were removed from their runs (tombstones). The writer updates the set in place."""
+    gone: BitMap = field(default_factory=BitMap)
+    """Slots that were removed from their runs (tombstones). The writer adds to them in place, and never removes one."""
     top: int = 0
     """An exclusive upper bound on the slots in all runs."""
 
@@ -390,15 +438,16 @@ class Frozen(Struct, frozen=True):
 
     def settled(self) -> Frozen:
         """Return a compacted copy without the removed slots."""
-        gone = np.fromiter(self.gone, np.int64, len(self.gone))
+        gone = slots_of(self.gone)
         return Frozen(tuple(rest for run in self.runs if (rest := run.without(gone)) is not None), top=self.top)
 
     def find(self, value: Value) -> list[int]:
         """Return the live slots that have ``value``, ascending."""
         found: list[int] = []
         for run in self.runs:
-            found += run.find(value)
-        if self.gone and found:
+            if rows := run.rows(value):
+                found += run.slots[rows[0] : rows[1]].tolist()
+        if found and self.gone:
             found = [slot for slot in found if slot not in self.gone]
         return sorted(found) if len(self.runs) > 1 else found
 
@@ -407,37 +456,21 @@ class Frozen(Struct, frozen=True):
         found = [run.find_all(values) for run in self.runs]
         places = np.concatenate([_NONE, *(places for places, _ in found)])
         slots = np.concatenate([_NONE, *(slots for _, slots in found)])
-        left = self._left(slots)
-        if left is not None:
+        if self.gone:
+            left = ~are_gone(slots, self.gone)
             places, slots = places.compress(left), slots.compress(left)
         if len(found) > 1:
             order = np.lexsort((slots, places))
             places, slots = places.take(order), slots.take(order)
         return places, slots
 
-    def span(self, low: RangeBound | None, high: RangeBound | None) -> IntArray:
-        """Return the live slots with values between the bounds, in any order."""
-        return self._joined([run.span(low, high) for run in self.runs])
-
-    def prefix(self, prefix: str) -> IntArray:
-        """Return the live slots whose string starts with ``prefix``, in any order."""
-        return self._joined([run.prefix(prefix) for run in self.runs])
-
-    def _joined(self, parts: list[IntArray]) -> IntArray:
-        slots = np.concatenate([_NONE, *parts])
-        left = self._left(slots)
-        return slots if left is None else slots.compress(left)
-
-    def _left(self, slots: IntArray) -> BoolArray | None:
-        """Return a mask of the ``slots`` that are still live, or None if no filtering is needed."""
-        if not self.gone or not len(slots):
-            return None
-        gone = self.gone.copy()  # the writer may be adding to it
-        if len(slots) < TOGETHER_MIN:
-            return np.fromiter((slot not in gone for slot in slots.tolist()), np.bool_, len(slots))
-        there = np.ones(self.top, np.bool_)
-        there[np.fromiter(gone, np.int64, len(gone))] = False
-        return there.take(slots)
+    def holders(self, value: Value) -> BitMap:
+        """Return the live slots that have ``value``."""
+        found = BitMap()
+        for run in self.runs:
+            if rows := run.rows(value):
+                found |= run.common.holders(*rows) - self.gone
+        return found
 
     def contents(self) -> dict[Any, list[int]]:
         """Return a mapping from each value to its live slots, ascending."""

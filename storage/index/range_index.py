@@ -1,8 +1,7 @@
 """Range and unique indexes on one key: sorted runs for bulk data and a dictionary for everything else.
 
 Numbers, strings and dates added in bulk go into sorted arrays (``frozen``), with tombstones for removals. Other entries
-go into a dictionary from equivalence key to slots. Its keys are sorted on demand; newer keys are scanned linearly until
-there are enough to justify sorting again.
+go into a dictionary from equivalence key to slots (``postings``).
 
 The index reflects the latest state, and keeps removed entries with their log position for older readers. A reader whose
 snapshot precedes ``last_change`` must recheck the candidates against its own values, so the writer advances
@@ -14,27 +13,28 @@ from __future__ import annotations
 import bisect
 from collections.abc import Callable, Iterator, Sequence
 from itertools import compress
-from operator import pos
+from operator import attrgetter
 from typing import Any, TypeAlias
 
 import numpy as np
-from msgspec import Struct, field
+from msgspec import Struct
+from pyroaring import BitMap
 
 from memoradb.core.arrays import distinct
 from memoradb.core.columns import Column, ConstantColumn, IntArray, Kind, ListColumn, StringColumn, TypedColumn, lift
-from memoradb.core.footprint import ENTRY_BYTES, NUMBER_BYTES
-from memoradb.core.pieces import ITEMS, checked, paced_sorted
+from memoradb.core.footprint import NUMBER_BYTES
+from memoradb.core.pieces import checked
 from memoradb.core.semantics import equivalence_key, is_equal_to_itself, order_key
 from memoradb.core.temporal_columns import KINDS
 from memoradb.core.values import Value
 
+from ..graph.bitmaps import below, bitmap_of
 from ..view import IndexDefinition, RangeBound
 from .condition import Condition, Keys, between
 from .frozen import FROZEN_ROWS_MIN, TOGETHER_MIN, Frozen, run_of
+from .interval import Interval, earliest
+from .postings import Held, Postings, listed
 from .rebuilt import REMOVAL_BYTES, RebuiltIndex
-
-FRESH_KEYS_MIN = 256
-"""Minimum number of unsorted keys that may accumulate before the dictionary is sorted again."""
 
 GROUP_ROWS_MIN = 64
 """Minimum rows for which an insertion groups equal values first and handles each value once."""
@@ -49,19 +49,8 @@ _UNIQUE_KINDS = frozenset((int, str, *KINDS))
 _OWN_KEYS = frozenset((int, str))
 """Types of values that are their own equivalence keys."""
 
-Held: TypeAlias = int | list[int]
 Row: TypeAlias = Sequence[Value] | None
 """An element's values in key order, or None if it is not indexed."""
-
-
-class _Order(Struct, frozen=True):
-    """The first ``count`` inserted keys, sorted separately for numbers, strings and other types."""
-
-    count: int
-    numbers: list[Any]
-    strings: list[str]
-    others: list[tuple[Any, Any]]
-    """Sorted (order key, key) pairs."""
 
 
 class _Removal(Struct, frozen=True, gc=False):
@@ -73,29 +62,19 @@ class _Removal(Struct, frozen=True, gc=False):
     slot: int
 
 
-class _Entries(Struct):
-    """The entries that are not stored in runs."""
-
-    held: dict[Any, Held] = field(default_factory=dict)
-    values: dict[Any, Value] = field(default_factory=dict)
-    """The original value, for keys that differ from it."""
-
-
 class RangeIndex(RebuiltIndex):
     """A range index on one label and one key. Supports one writer and concurrent readers.
 
-    Null and NaN are not indexed, because no value equals them.
+    Null is not indexed. NaN is, for scans in order, but no seek or range finds it. ``removals`` lists the existing
+    elements that entered the index, and ``_removed`` the entries that left it.
     """
 
     def __init__(self, definition: IndexDefinition) -> None:
         super().__init__(definition)
         self._frozen = Frozen()
-        self._entries = _Entries()
+        self._entries = Postings(order_key)
         self._removed: list[_Removal] = []
-        self._keys: list[Any] = []
-        """All keys in insertion order. A key that was removed and reinserted appears twice."""
-        self._order: _Order | None = None
-        self._elements = 0
+        self._members = BitMap()
 
     def __len__(self) -> int:
         return self.size[1]
@@ -104,17 +83,15 @@ class RangeIndex(RebuiltIndex):
     def size(self) -> tuple[int, int]:
         """The number of (elements, distinct values). A value in both a run and the dictionary counts twice."""
         self.settle()
-        return self._elements, len(self._entries.held) + sum(run.distinct for run in self._frozen.runs)
+        return len(self._members), len(self._entries.held) + sum(run.distinct for run in self._frozen.runs)
 
     @property
     def memory_bytes(self) -> int:
         """Estimated memory use in bytes, excluding strings, which are shared with the column."""
-        runs, entries = self._frozen.runs, self._entries
-        others = max(0, self._elements - sum(map(len, runs)))
-        order = 0 if self._order is None else self._order.count
-        listed = 8 * (len(self._keys) + order) + ENTRY_BYTES * (len(entries.held) + len(entries.values))
-        removed = REMOVAL_BYTES * len(self._removed) + ENTRY_BYTES * len(self._frozen.gone)
-        return sum(run.memory_bytes for run in runs) + NUMBER_BYTES * others + listed + removed
+        runs, gone = self._frozen.runs, self._frozen.gone
+        others = NUMBER_BYTES * max(0, len(self._members) - sum(map(len, runs))) + self._entries.memory_bytes
+        removed = super().memory_bytes + REMOVAL_BYTES * len(self._removed) + (gone.__sizeof__() if gone else 0)
+        return sum(run.memory_bytes for run in runs) + others + removed
 
     # --- changes
 
@@ -129,7 +106,7 @@ class RangeIndex(RebuiltIndex):
     def _add_many(self, slots: IntArray, column: Column) -> None:
         """Add a large batch, using runs for the types that support them."""
         if isinstance(column, ConstantColumn):
-            if column.value is not None and column.value == column.value:
+            if column.value is not None:
                 self._insert_all(column.value, slots.tolist())
         elif not isinstance(column, ListColumn):
             if not self._freeze(slots, column):
@@ -147,120 +124,76 @@ class RangeIndex(RebuiltIndex):
                     self._add_some(part, [alike])
 
     def _freeze(self, slots: IntArray, column: Column) -> bool:
-        """Try to store the values, except null and NaN, as a new run; return whether that succeeded."""
+        """Try to store the values as a new run; return whether that succeeded."""
         if int(slots.min()) < self._frozen.top or not (run := run_of(slots, column)):
             return False
         frozen = self._frozen.with_run(run)
         if frozen is None:
             return False
         self._frozen = frozen
-        self._elements += len(run)
+        self._members |= bitmap_of(run.slots)
+        self._add_nans(slots, column)
         return True
+
+    def _add_nans(self, slots: IntArray, column: Column) -> None:
+        """Add the NaNs of a typed column, which runs and groups leave out."""
+        if isinstance(column, TypedColumn) and column.kind is Kind.FLOAT:
+            is_nan = np.isnan(column.data) if column.mask is None else np.isnan(column.data) & ~column.mask
+            if is_nan.any():
+                self._insert_all(np.nan, slots.compress(is_nan).tolist())
 
     def _add_some(self, slots: IntArray, values: Sequence[Column]) -> None:
         groups = _grouped(slots, values[0]) if len(slots) >= GROUP_ROWS_MIN else None
         if groups is not None:
             for value, found in groups:
                 self._insert_all(value, found)
+            self._add_nans(slots, values[0])
             return
         for slot, value in zip(checked(slots.tolist()), values[0].values(), strict=True):
-            if value is not None and value == value:
-                self._insert(slot, value)
+            self.add_one(slot, value)
 
     def add_one(self, slot: int, value: Value) -> None:
-        """Add one element, unless its value is null or NaN."""
-        if value is not None and value == value:
-            self._insert(slot, value)
+        """Add one element, unless its value is null."""
+        if value is not None:
+            key = value if value.__class__ is int or value.__class__ is str else equivalence_key(value)
+            self._entries.add(key, value, [slot])
+            self._members.add(slot)
 
-    def _add_distinct(self, slots: list[int], values: Sequence[Value]) -> bool:
-        """Fast path for filling an empty dictionary with distinct values of one type; return whether it applied."""
-        fresh = len(slots) > 1 and not self._keys and slots[0] >= self._frozen.top
-        if fresh and len(kinds := set(map(type, values))) == 1:
-            if kinds <= _UNIQUE_KINDS:
-                keys = values if kinds <= _OWN_KEYS else list(map(equivalence_key, values))
-                held: dict[Any, Held] = dict(zip(keys, slots, strict=True))
-                if len(held) == len(slots):  # all values are distinct
-                    self._entries = _Entries(held, {} if keys is values else dict(zip(keys, values, strict=True)))
-                    self._keys += keys
-                    self._elements += len(slots)
-                    return True
-        return False
+    def _add_distinct(self, slots: list[int], values: list[Value]) -> bool:
+        """Fast path for new and distinct values; return whether it applied."""
+        kinds = set(map(type, values))
+        if not kinds <= _UNIQUE_KINDS:
+            return False
+        keys = values if kinds <= _OWN_KEYS else list(map(equivalence_key, values))
+        if not self._entries.add_distinct(keys, values, slots):
+            return False
+        self._members.update(slots)
+        return True
 
     def _insert_all(self, value: Value, slots: list[int]) -> None:
         """Insert ascending ``slots`` that all have ``value``."""
-        if slots[0] < self._frozen.top:
-            slots = self._returned(value, slots)
-            if not slots:
-                return
-        entries, key = self._entries, equivalence_key(value)
-        held = entries.held.get(key)
-        if held is None:
-            if key is not value:
-                entries.values[key] = value
-            entries.held[key] = slots[0] if len(slots) == 1 else slots
-            self._keys.append(key)
-            self._elements += len(slots)
-            return
-        known = held if isinstance(held, list) else [held]
-        merged = [*known, *slots] if slots[0] > known[-1] else sorted({*known, *slots})
-        self._elements += len(merged) - len(known)
-        entries.held[key] = merged if len(merged) > 1 else merged[0]
-
-    def _returned(self, value: Value, slots: list[int]) -> list[int]:
-        """Clear the tombstones of the ``slots`` that a run holds with ``value``; return the other slots."""
-        frozen = self._frozen
-        standing = {slot for run in frozen.runs for slot in run.find(value)}
-        if standing.isdisjoint(slots):
-            return slots
-        back = frozen.gone.intersection(standing.intersection(slots))
-        self._elements += len(back)
-        frozen.gone.difference_update(back)
-        return [slot for slot in slots if slot not in standing]
-
-    def _insert(self, slot: int, value: Value) -> None:
-        entries = self._entries
-        key = value if value.__class__ is int or value.__class__ is str else equivalence_key(value)
-        if slot < self._frozen.top and self._stands(slot, value):
-            if slot in self._frozen.gone:  # revive the entry in its run
-                self._elements += 1
-                self._frozen.gone.discard(slot)
-            return
-        held = entries.held.get(key)
-        if held is None:
-            if key is not value:
-                entries.values[key] = value
-            entries.held[key] = slot
-            self._keys.append(key)
-            self._elements += 1
-        elif isinstance(held, list):
-            if slot not in held[-1:]:
-                self._elements += 1
-                entries.held[key] = [*held, slot] if slot > held[-1] else sorted({*held, slot})
-        elif held != slot:
-            self._elements += 1
-            entries.held[key] = sorted((held, slot))
-
-    def _stands(self, slot: int, value: Value) -> bool:
-        """Return whether a run holds ``slot`` with ``value``, ignoring tombstones."""
-        return any(slot in run.find(value) for run in self._frozen.runs)
+        self._entries.add(equivalence_key(value), value, slots)
+        self._members.update(slots)
 
     def replace(self, slot: int, old: Sequence[Value] | None, new: Sequence[Value] | None, position: int) -> None:
         self.removals.last_change = position
-        before = None if old is None else old[0]
-        after = None if new is None else new[0]
-        if before is not None and before == before:
-            self._remove(slot, before, position)
-        if after is not None and after == after:
-            self._insert(slot, after)
+        if old is None or old[0] is None:
+            self.removals.note(slot, position)
+        else:
+            self._remove(slot, old[0], position)
+        if new is not None:
+            self.add_one(slot, new[0])
 
     def replace_all(self, changes: Sequence[tuple[int, Row, Row]], position: int) -> None:
         """Apply (slot, old, new) updates in bulk, grouped by value. Each slot may appear only once."""
         before = [None if old is None else old[0] for _, old, _ in changes]
         self.remove_all([change[0] for change in changes], before, position)
         coming: dict[Any, tuple[Value, list[int]]] = {}
-        for slot, _, new in changes:
+        for slot, old, new in changes:
+            if old is None or old[0] is None:
+                self.removals.note(slot, position)
             value = None if new is None else new[0]
-            if value is not None and value == value:
+            if value is not None:
                 coming.setdefault(equivalence_key(value), (value, []))[1].append(slot)
         for value, slots in coming.values():
             self._insert_all(value, sorted(slots))
@@ -270,22 +203,15 @@ class RangeIndex(RebuiltIndex):
         self.removals.last_change = position
         keys: Sequence[Any] = values
         if not _OWN_KEYS.issuperset(map(type, values)):
-            indexed = [value is not None and value == value for value in values]
+            indexed = [value is not None for value in values]
             slots, values = list(compress(slots, indexed)), list(compress(values, indexed))
             keys = list(map(equivalence_key, values))
         # A comprehension, because one call over all removals would hold the GIL throughout.
         self._removed += [_Removal(position, k, v, slot) for k, v, slot in zip(keys, values, slots, strict=True)]
-        self._elements -= len(slots)
-        if table := self._entries.held:
-            gone = set(slots)
-            for key in {key: None for key in keys if key in table}:
-                held = table[key]
-                if rest := [slot for slot in (held if isinstance(held, list) else (held,)) if slot not in gone]:
-                    table[key] = rest if len(rest) > 1 else rest[0]
-                else:
-                    del table[key]  # keep ``values[key]``, which a concurrent reader may still need
-        top = self._frozen.top
-        self._frozen.gone.update(slot for slot in slots if slot < top)
+        leaving = BitMap(slots)
+        self._members -= leaving
+        self._entries.remove_all(keys, leaving)
+        self._frozen.gone.update(below(leaving, self._frozen.top))
         self._settle_runs()
 
     def _settle_runs(self) -> None:
@@ -296,31 +222,29 @@ class RangeIndex(RebuiltIndex):
     def _remove(self, slot: int, value: Value, position: int) -> None:
         key = equivalence_key(value)
         self._removed.append(_Removal(position, key, value, slot))
-        self._elements -= 1
-        entries = self._entries
-        held = entries.held.get(key)
-        if isinstance(held, list):
-            rest = [s for s in held if s != slot]
-            entries.held[key] = rest if len(rest) > 1 else rest[0]
-        elif held == slot:
-            del entries.held[key]  # keep ``values[key]``, which a concurrent reader may still need
+        self._members.discard(slot)
+        self._entries.remove(key, slot)
         if slot < self._frozen.top:
             self._frozen.gone.add(slot)  # safe, since a slot occurs at most once in the runs
             self._settle_runs()
 
     def prune(self, oldest: int | None) -> None:
+        self.removals.prune(oldest)
         if self._removed:
-            self._removed = [] if oldest is None else [r for r in self._removed if r.position > oldest]
+            self._removed = [] if oldest is None else self._removed_since(oldest)
+
+    def _removed_since(self, position: int) -> list[_Removal]:
+        removed = self._removed
+        return removed[bisect.bisect_right(removed, position, key=attrgetter("position")) :]
+
+    def changed_since(self, position: int) -> BitMap:
+        """Return the elements whose entry changed after ``position``, other than by their creation."""
+        return BitMap([removal.slot for removal in self._removed_since(position)] + self.removals.since(position))
 
     def contents(self) -> dict[Any, Any]:
         self.settle()
-        found = dict(self._entries.held)
-        for value, slots in self._frozen.contents().items():
-            key = equivalence_key(value)
-            held = found.get(key, [])
-            slots = sorted([*slots, *(held if isinstance(held, list) else (held,))])
-            found[key] = slots if len(slots) > 1 else slots[0]
-        return found
+        in_runs = self._frozen.contents().items()
+        return self._entries.contents((equivalence_key(value), slots) for value, slots in in_runs)
 
     # --- lookups
 
@@ -341,6 +265,8 @@ class RangeIndex(RebuiltIndex):
 
     def candidates(self, condition: Condition, position: int) -> IntArray:
         """Return a sorted superset of the slots that satisfy ``condition`` at ``position``."""
+        if isinstance(condition, Interval):
+            return self._within(condition, position)
         assert isinstance(condition, Keys)
         if condition.equal:
             return np.array(self.seek(condition.equal[0], position), np.int64)
@@ -358,11 +284,11 @@ class RangeIndex(RebuiltIndex):
             held = self._entries.held.get(key)
         except TypeError:
             return []  # an unstorable value cannot be in the index
-        found = [] if held is None else held if isinstance(held, list) else [held]
+        found = [] if held is None else [held] if isinstance(held, int) else listed(held)
         if self._frozen.runs and (frozen := self._frozen.find(value)):
             found = sorted({*found, *frozen}) if found else frozen
         if self.last_change > position and self._removed:
-            gone = [r.slot for r in self._removed if r.position > position and r.key == key]
+            gone = [r.slot for r in self._removed_since(position) if r.key == key]
             if gone:
                 return sorted({*found, *gone})
         return found
@@ -412,8 +338,9 @@ class RangeIndex(RebuiltIndex):
                 owners.append(i)
                 found.append(slots)
             elif slots is not None:
-                owners.extend([i] * len(slots))
-                found.extend(slots)
+                several = listed(slots)
+                owners.extend([i] * len(several))
+                found.extend(several)
         return owners, found
 
     def _held(self, value: Value) -> Held | None:
@@ -425,77 +352,44 @@ class RangeIndex(RebuiltIndex):
 
     def range(self, low: RangeBound | None, high: RangeBound | None, position: int) -> IntArray:
         """Return the candidate slots whose value is comparable with the bounds and between them, ascending."""
-        self.settle()
-        order, fresh = self._sorted()
-        bound = low or high
-        keys: Sequence[Any]
-        if bound is None:
-            keys = list(self._entries.held)
-        elif type(bound.value) is int or type(bound.value) is float:
-            keys = _slice(order.numbers, low, high, (int, float))
-        elif type(bound.value) is str:
-            keys = _slice(order.strings, low, high, (str,))
-        else:
-            keys = [key for key in self._others(order, low, high) if between(self._value(key), low, high)]
-        keys = [*keys, *(key for key in fresh if between(self._value(key), low, high))]
-        frozen = self._frozen.span(low, high)
-        return self._slots(keys, frozen, position, lambda value: between(value, low, high))
-
-    def _others(self, order: _Order, low: RangeBound | None, high: RangeBound | None) -> list[Any]:
-        """Return the non-numeric, non-string keys that sort between the bounds; a superset for points and lists."""
-        start, stop = 0, len(order.others)
-        if low is not None:
-            start = bisect.bisect_left(order.others, order_key(low.value), key=_first)
-        if high is not None:
-            stop = bisect.bisect_right(order.others, order_key(high.value), key=_first)
-        return [key for _, key in order.others[start:stop]]
+        interval, bound = Interval.between(low, high), low or high
+        if bound is None or type(bound.value) in (int, float, str):
+            return self._within(interval, position)
+        return self._within(interval, position, lambda value: between(value, low, high))
 
     def prefix(self, prefix: str, position: int) -> IntArray:
         """Return the candidate slots whose string starts with ``prefix``, ascending."""
+        return self._within(Interval.starting_with(prefix), position)
+
+    def _within(self, interval: Interval, position: int, test: Callable[[Value], bool] | None = None) -> IntArray:
+        """Return the sorted candidates in ``interval``. ``test`` rejects incomparable values, which runs never have."""
         self.settle()
-        order, fresh = self._sorted()
-        strings = order.strings
-        start = bisect.bisect_left(strings, prefix)
-        stop = start
-        while stop < len(strings) and strings[stop].startswith(prefix):
-            stop += 1
-        keys = [*strings[start:stop], *(key for key in fresh if type(key) is str and key.startswith(prefix))]
-        frozen = self._frozen.prefix(prefix)
-        return self._slots(keys, frozen, position, lambda value: type(value) is str and value.startswith(prefix))
+        frozen = self._frozen
+        parts = [self._entries.within(interval, test), *(run.within(interval, frozen.gone) for run in frozen.runs)]
+        if self.last_change > position:  # read last: the writer records a removal before making it
+            removed = [r.slot for r in self._removed_since(position) if interval.holds((r.value,))]
+            parts.append(np.array(removed, np.int64))
+        return distinct(np.concatenate(parts))
 
-    def _slots(self, keys: Sequence[Any], frozen: IntArray, position: int, test: Callable[[Value], bool]) -> IntArray:
-        """Return the sorted union of the slots of ``keys``, ``frozen`` and later removals that pass ``test``."""
-        found: list[int] = []
-        table = self._entries.held
-        for key in keys:
-            held = table.get(key)
-            if held is not None:
-                found.extend(held if isinstance(held, list) else (held,))
-        if self.last_change > position:
-            found.extend(r.slot for r in self._removed if r.position > position and test(r.value))
-        return distinct(np.concatenate([frozen, np.array(found, np.int64)]))
+    def holders(self, values: Sequence[Value]) -> BitMap:
+        """Return the slots whose latest value is equivalent to the only item of ``values``, which is not null."""
+        self.settle()
+        try:
+            return self._entries.holders(equivalence_key(values[0])) | self._frozen.holders(values[0])
+        except TypeError:
+            return BitMap()  # an unstorable value cannot be in the index
 
-    def _value(self, key: Any) -> Value:
-        return self._entries.values.get(key, key)
+    def missing(self, slots: BitMap) -> BitMap:
+        """Return those ``slots`` that have no entry in the latest state."""
+        self.settle()
+        return slots - self._members
 
-    def _sorted(self) -> tuple[_Order, Sequence[Any]]:
-        """Return the sorted keys and the keys added since, re-sorting if there are too many of those."""
-        order = self._order
-        count = len(self._keys)
-        if order is None or count - order.count > max(FRESH_KEYS_MIN, order.count // 8):
-            numbers, strings, others = [], [], []
-            for key in checked(list(self._entries.held.copy())):
-                if type(key) is int or type(key) is float:
-                    numbers.append(key)
-                elif type(key) is str:
-                    strings.append(key)
-                else:
-                    others.append((order_key(self._value(key)), key))
-            numbers = paced_sorted(numbers, pos, ITEMS)
-            strings = paced_sorted(strings, str, ITEMS)
-            others = paced_sorted(others, _first, ITEMS)
-            order = self._order = _Order(count, numbers, strings, others)
-        return order, self._keys[order.count :]
+    def value_after(self, interval: Interval, descending: bool, count: int) -> Value:
+        """Implement ``GraphView.index_value_after`` for the latest state."""
+        self.settle()
+        frozen = self._frozen
+        in_runs = [run.value_after(interval, descending, count, frozen.gone) for run in frozen.runs]
+        return earliest([self._entries.value_after(interval, descending, count), *in_runs], descending)
 
 
 def _grouped(slots: IntArray, column: Column) -> Iterator[tuple[Value, list[int]]] | None:
@@ -523,20 +417,3 @@ def _grouped(slots: IntArray, column: Column) -> Iterator[tuple[Value, list[int]
         values = list(map(column.dictionary.string, values))
     listed = slots.tolist()
     return ((value, listed[a:b]) for value, a, b in zip(values, starts, stops, strict=True))
-
-
-def _first(pair: tuple[Any, Any]) -> Any:
-    return pair[0]
-
-
-def _slice(order: list[Any], low: RangeBound | None, high: RangeBound | None, kinds: tuple[type, ...]) -> list[Any]:
-    """Return the part of a sorted list between two bounds. NaN or a bound of another type matches nothing."""
-    start, stop = 0, len(order)
-    for bound in (low, high):
-        if bound is not None and (type(bound.value) not in kinds or bound.value != bound.value):
-            return []
-    if low is not None:
-        start = (bisect.bisect_left if low.inclusive else bisect.bisect_right)(order, low.value)
-    if high is not None:
-        stop = (bisect.bisect_right if high.inclusive else bisect.bisect_left)(order, high.value)
-    return order[start:stop]

@@ -24,12 +24,15 @@ from memoradb.core.pieces import ITEMS, checked
 from memoradb.core.values import Value
 
 from ..graph.bitmaps import below, contained
+from ..index.composite_index import CompositeIndex
 from ..index.condition import Condition
 from ..index.index import Index
+from ..index.interval import Interval, earliest
 from ..index.range_index import RangeIndex
 from ..index.rebuilt import RebuiltIndex
 from ..store.constraints import not_unique
 from ..store.search_indexes import is_fulltext, is_vector, vector_index
+from ..store.snapshot import covered_by
 from ..view import Element, IndexDefinition, IndexKind, RangeBound, Scored
 
 if TYPE_CHECKING:
@@ -155,6 +158,31 @@ class OwnIndexes:
         private, index = self._range_index(view, name)
         known = _NONE if _is_own(view, name) else view.base.index_prefix(name, prefix)
         return _merged(known, private.dirty, index.prefix(prefix, 0))
+
+    def holders(self, view: OverlayView, name: str, values: Sequence[Value]) -> BitMap:
+        """Run ``GraphView.index_holders``, including uncommitted changes."""
+        if _untouched(view):
+            return view.base.index_holders(name, values)
+        private = self._own(view, name)
+        index = private.index
+        if not isinstance(index, RangeIndex | CompositeIndex):
+            raise EntityNotFound(f"`{name}` is no range index.", detail="IndexNotFound")
+        if values[0] is None and isinstance(index, RangeIndex):
+            own = index.missing(covered_by(view, index.definition))
+        else:
+            own = index.holders(values)
+        if _is_own(view, name):
+            return own
+        created = BitMap(range(view.changes.chunks(index.definition.element).base, private.top))
+        return (view.base.index_holders(name, values) - private.dirty) | (own & (private.dirty | created))
+
+    def value_after(self, view: OverlayView, name: str, interval: Interval, descending: bool, count: int) -> Value:
+        """Run ``GraphView.index_value_after``, including uncommitted changes."""
+        known = None if _is_own(view, name) else view.base.index_value_after(name, interval, descending, count)
+        if _untouched(view):
+            return known
+        own = self._range_index(view, name)[1].value_after(interval, descending, count)
+        return earliest([known, own], descending)
 
     def search(self, view: OverlayView, name: str, condition: Condition) -> IntArray:
         """Run ``GraphView.index_search``, including uncommitted changes."""

@@ -11,6 +11,7 @@ Every ``GraphView`` method that reads mutable data needs a wrapper in ``Recorder
 - ``label_scan``, ``node_scan``, ``relationship_scan`` for scans;
 - ``expansion`` for the relationships of nodes;
 - ``index_keys``, ``index_test``, ``index_scan`` for index keys, index predicates or a whole index;
+- ``index_nulls`` for the elements that lack an indexed property;
 - ``schema``, ``names_of`` for the lists of indexes, labels, types or keys.
 """
 
@@ -60,6 +61,7 @@ class IndexReads(Struct):
     keys: set[Any] = field(default_factory=set)
     """Equivalence keys of the values looked up; tuples for a composite index."""
     tests: list[Test] = field(default_factory=list)
+    nulls: bool = False
     everything: bool = False
 
 
@@ -198,6 +200,10 @@ class ReadSet:
             reads.tests.append(test)
         else:
             reads.everything = True
+
+    def index_nulls(self, definition: IndexDefinition) -> None:
+        """Record a lookup of the elements that have the index's label or type, but not its key."""
+        self._index(definition).nulls = True
 
     def index_scan(self, definition: IndexDefinition) -> None:
         """Record a dependency on the whole index, as a ranked search has."""

@@ -18,6 +18,7 @@ from pyroaring import BitMap
 from memoradb.core.columns import BoolArray, Column, IntArray
 from memoradb.core.errors import ConstraintError
 from memoradb.core.name_sets import NameSets
+from memoradb.core.semantics import equivalence_key, is_equal_to_itself
 from memoradb.core.spaces import Spaces
 from memoradb.core.values import Value
 
@@ -81,6 +82,7 @@ class Recorder(TextSearches):
         self.ids = overlay.ids
         self.element_id = overlay.element_id
         self.index_state = overlay.index_state
+        self.index_value_after = overlay.index_value_after
         self.index_size = overlay.index_size
 
     @property
@@ -320,6 +322,18 @@ class Recorder(TextSearches):
         if definition is not None:
             self._reads.index_test(definition, lambda values: type(values[0]) is str and values[0].startswith(prefix))
         return self._overlay.index_prefix(name, prefix)
+
+    def index_holders(self, name: str, values: Sequence[Value]) -> BitMap:
+        definition = self._definition(name)
+        if definition is not None:
+            if values[0] is None:
+                self._reads.index_nulls(definition)
+            elif all(map(is_equal_to_itself, values)):
+                self._reads.index_keys(definition, values if len(values) == 1 else [values])
+            else:
+                wanted = equivalence_key(list(values))
+                self._reads.index_test(definition, lambda held: equivalence_key(list(held)) == wanted)
+        return self._overlay.index_holders(name, values)
 
     def index_search(self, name: str, condition: Condition) -> IntArray:
         definition = self._definition(name)

@@ -30,6 +30,7 @@ from memoradb.core.values import Value
 
 from ..graph.bitmaps import bitmap_of, contained
 from ..index.condition import Condition
+from ..index.interval import Interval
 from ..properties.overwrites import replaced
 from ..store.names import Names
 from ..store.search_indexes import TextSearches, links
@@ -487,6 +488,12 @@ class OverlayView(TextSearches):
 
     def index_prefix(self, name: str, prefix: str) -> IntArray:
         return self._indexes.prefix(self, name, prefix)
+
+    def index_holders(self, name: str, values: Sequence[Value]) -> BitMap:
+        return self._indexes.holders(self, name, values)
+
+    def index_value_after(self, name: str, interval: Interval, descending: bool, count: int) -> Value:
+        return self._indexes.value_after(self, name, interval, descending, count)
 
     def index_search(self, name: str, condition: Condition) -> IntArray:
         return self._indexes.search(self, name, condition)

@@ -9,15 +9,18 @@ from typing import TYPE_CHECKING
 import numpy as np
 from pyroaring import BitMap
 
+from memoradb.core.arrays import slots_of
 from memoradb.core.columns import BoolArray, IntArray
 from memoradb.core.errors import EntityNotFound
-from memoradb.core.semantics import equals
+from memoradb.core.semantics import equals, equivalence_key
 from memoradb.core.spaces import Spaces
 from memoradb.core.values import Value
 
-from ..index.composite_index import CompositeIndex
+from ..graph.bitmaps import below, bitmap_of
+from ..index.composite_index import CompositeIndex, key_of
 from ..index.condition import Condition
 from ..index.index import Index
+from ..index.interval import Interval
 from ..index.populating import PopulatingIndex
 from ..index.range_index import RangeIndex, between
 from ..index.rebuilt import RebuiltIndex
@@ -34,7 +37,15 @@ from .search_indexes import TextSearches, fulltext, is_fulltext, is_vector, link
 from .statistics import SnapshotStatistics
 
 if TYPE_CHECKING:
+    from ..overlay.view import OverlayView
     from ..text.reader import TextReader
+
+
+def covered_by(view: Snapshot | OverlayView, definition: IndexDefinition) -> BitMap:
+    """Return the elements that have the label or type of a range index."""
+    if definition.element is Element.NODE:
+        return view.nodes_with_label(definition.labels[0])
+    return bitmap_of(view.relationships(definition.labels))
 
 
 class Snapshot(Elements, TextSearches):
@@ -124,6 +135,29 @@ class Snapshot(Elements, TextSearches):
         index = self._range_index(name)
         slots = index.prefix(prefix, self.position)
         return slots.take(self._right(index, slots, lambda _, v: type(v) is str and v.startswith(prefix)))
+
+    def index_holders(self, name: str, values: Sequence[Value]) -> BitMap:
+        index = self._index(name)
+        if not isinstance(index, RangeIndex | CompositeIndex):
+            raise EntityNotFound(f"`{name}` is no range index.", detail="IndexNotFound")
+        definition = index.definition
+        top = self.nodes_top if definition.element is Element.NODE else self.relationships_top
+        if values[0] is None:
+            found = self._range_index(name).missing(covered_by(self, definition))
+        else:
+            found = below(index.holders(values), top)
+        if index.last_change <= self.position:  # check after the lookup, because the writer runs concurrently
+            return found
+        changed = below(index.changed_since(self.position), top)
+        slots = slots_of(changed)
+        slots = slots.compress(self._covered(definition, slots))
+        columns = [self.property(definition.element, slots, key).values() for key in definition.keys]
+        wanted = tuple(map(equivalence_key, values))
+        right = np.fromiter((key_of(row) == wanted for row in zip(*columns, strict=True)), np.bool_, len(slots))
+        return (found - changed) | bitmap_of(slots.compress(right))
+
+    def index_value_after(self, name: str, interval: Interval, descending: bool, count: int) -> Value:
+        return self._range_index(name).value_after(interval, descending, count)
 
     def _right(self, index: RangeIndex, slots: IntArray, test: Callable[[int, Value], bool]) -> IntArray:
         """Return the positions of the candidates that really match in this snapshot.

@@ -220,6 +220,8 @@ def _indexes_differ(reads: ReadSet, since: Since) -> bool:
 
 
 def _index_differs(since: Since, place: Place, noted: IndexReads) -> bool:
+    if noted.nulls and _nulls_differ(since, place):
+        return True
     for old, new in since.index_changes(place):
         if noted.everything:
             return True
@@ -230,6 +232,18 @@ def _index_differs(since: Since, place: Place, noted: IndexReads) -> bool:
                 if any(test(values) for test in noted.tests):
                     return True
     return False
+
+
+def _nulls_differ(since: Since, place: Place) -> bool:
+    """Return whether other elements than before have the label or type of ``place`` and lack its key."""
+    element, names, _ = place
+    touched = list(since.touched(place))
+    before = np.array([slot for slot, old, _ in touched if old is None], np.int64)
+    after = np.array([slot for slot, _, new in touched if new is None], np.int64)
+    return not np.array_equal(
+        before.compress(_covered(since.base, element, names, before)),
+        after.compress(_covered(since.head, element, names, after)),
+    )
 
 
 def _facts_differ(reads: ReadSet, since: Since) -> bool:

@@ -23,6 +23,7 @@ from memoradb.storage.engine import Engine
 from memoradb.storage.graph.chains import Chains
 from memoradb.storage.index.composite_index import CompositeIndex
 from memoradb.storage.index.condition import InBox, Keys, TextMatch
+from memoradb.storage.index.interval import NOT_NULL
 from memoradb.storage.index.point_index import PointIndex
 from memoradb.storage.index.range_index import RangeIndex
 from memoradb.storage.index.removals import Removals
@@ -54,6 +55,8 @@ def everything(view: GraphView) -> tuple[object, ...]:
         view.degrees(nodes, None, Direction.OUT).tolist(),
         [sorted(view.neighbours(s, None, Direction.OUT)) for s in nodes.tolist()[:5]],
         view.index_seek("by_n", [0, 1, 5, "odd"])[1].tolist(),
+        [list(view.index_holders("by_n", [value])) for value in (1, None)],
+        view.index_search("by_n", NOT_NULL).tolist(),
         view.index_range("by_n", RangeBound(2, True), None).tolist(),
         view.index_prefix("by_s", "s1").tolist(),
         view.text_search("words", "s1 OR s2").slots.tolist(),
@@ -123,7 +126,7 @@ STOPS = [
     (PropertyColumn, "_to_list"),
     (Chains, "link"),
     (Chains, "link_one"),
-    (RangeIndex, "_insert"),
+    (RangeIndex, "add_one"),
     (RangeIndex, "_remove"),
     (CompositeIndex, "_insert"),
     (CompositeIndex, "_remove"),

@@ -97,7 +97,7 @@ def test_an_index_with_runs_finds_what_a_scan_finds(
     assert made.range(low, high, position).tolist() == [slot for slot, v in there if between(v, low, high)]
     strings = [slot for slot, v in there if type(v) is str and v.startswith(prefix)]
     assert made.prefix(prefix, position).tolist() == strings
-    assert made.size[0] == len(there)
+    assert made.size[0] == sum(v is not None for v in held.values())
     own = [v for v in wanted if type(v) is int or type(v) is str]
     assert made.lacks(own) == (not any(equals(v, value) is True for value in own for _, v in there))
 
@@ -132,7 +132,7 @@ def test_what_changes_together_is_what_changes_one_by_one(
             held[slot] = new[0]
         states.append(dict(held))
     assert together.contents() == alone.contents()
-    assert together.size[0] == alone.size[0] == sum(v is not None and v == v for v in held.values())
+    assert together.size[0] == alone.size[0] == sum(v is not None for v in held.values())
     for position, state in enumerate(states, start):
         for value in wanted:
             assert together.seek(value, position) == alone.seek(value, position)

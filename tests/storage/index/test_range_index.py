@@ -1,6 +1,9 @@
 """Seeks, ranges and prefixes of the range index agree with a scan, at current and older positions."""
 
+import tracemalloc
+
 import numpy as np
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -9,6 +12,7 @@ from memoradb.core.semantics import equals
 from memoradb.core.spatial import Point
 from memoradb.core.temporal import Date
 from memoradb.core.values import Value
+from memoradb.storage.index.composite_index import CompositeIndex
 from memoradb.storage.index.condition import between
 from memoradb.storage.index.range_index import RangeIndex
 from memoradb.storage.view import Element, IndexDefinition, IndexKind, RangeBound
@@ -118,3 +122,18 @@ def test_many_values_are_sought_as_each_of_them_is(script: list, wanted: list[Va
     owners, slots = index.seek_all(wanted, position)
     expected = [(i, slot) for i, value in enumerate(wanted) for slot in index.seek(value, position)]
     assert list(zip(owners, slots, strict=True)) == expected
+
+
+@pytest.mark.parametrize("batch", [500, 20_000])
+@pytest.mark.parametrize(("kind", "keys"), [(RangeIndex, ("x",)), (CompositeIndex, ("x", "y"))])
+def test_a_write_does_not_list_the_elements_of_a_common_value(kind: type, keys: tuple[str, ...], batch: int) -> None:
+    index = kind(IndexDefinition("i", IndexKind.RANGE, Element.NODE, ("A",), keys))
+    for start in range(0, 20_000, batch):
+        index.add(np.arange(start, start + batch), [lift([0, 1] * (batch // 2))] * len(keys), 1)
+    tracemalloc.start()
+    try:
+        index.replace(4, [0] * len(keys), [1] * len(keys), 2)
+        assert tracemalloc.get_traced_memory()[1] < 10_000
+    finally:
+        tracemalloc.stop()
+    assert len(index.holders([1] * len(keys))) == 10_001

@@ -12,7 +12,16 @@ from memoradb.storage.view import GraphView, GraphWriter
 UNCHANGING = {"relationship_type", "coded_types", "endpoints", "ids", "element_id", "spaces"}
 """Methods that read immutable data."""
 
-FOR_PLANS = {"statistics", "generation", "schema_version", "index_state", "index_size", "nodes_top", "degree_max"}
+FOR_PLANS = {
+    "statistics",
+    "generation",
+    "schema_version",
+    "index_state",
+    "index_size",
+    "index_value_after",
+    "nodes_top",
+    "degree_max",
+}
 """Members that affect only plans, not results."""
 
 
