@@ -3,7 +3,7 @@
 * Batch sizes of 1, 2 and 3 rows instead of 16K.
 * Each rewrite rule disabled, and all of them.
 * Vectorised kernels forced on, and off.
-* Indexes created, and dropped again.
+* Indexes created, scanned in order wherever that is possible, and dropped again.
 * The database closed and reopened.
 * AS OF a transaction that later writes followed, given as an option and in the text.
 * A WITH that changes nothing, and a renamed variable (``scoping``).
@@ -22,6 +22,7 @@ from typing import Final
 from msgspec import structs
 
 from memoradb.memql.bind.aggregation import contains_aggregate
+from memoradb.memql.cost.constants import Costs
 from memoradb.memql.rewrite.switches import KERNEL, switches
 from memoradb.memql.session import Options
 from memoradb.memql.syntax import ast as a
@@ -58,6 +59,9 @@ INDEXES: Final = (
     "CREATE CONSTRAINT fuzz_unique FOR (n:A) REQUIRE n.id IS UNIQUE",
 )
 
+SLOW_SORTS: Final = Costs(top_row_ns=1e9, group_row_ns=1e9)
+"""Costs under which an ordered index scan is chosen even in a tiny graph."""
+
 
 def batch_bounds(bench: Bench, query: Query) -> Variants:
     """Run the query with very small batch sizes."""
@@ -87,11 +91,24 @@ def indexes(bench: Bench, query: Query) -> Variants:
     try:
         bench.fired_rules(query)
         yield "with indexes", bench.engine(query)
+        yield from _in_index_order(bench, query)
     finally:
         for statement in INDEXES:
             name = next(word for word in statement.split() if word.startswith("fuzz_"))
             bench.database.execute(f"DROP {'CONSTRAINT' if 'CONSTRAINT' in statement else 'INDEX'} {name}")
     yield "with indexes dropped", bench.engine(query)
+
+
+def _in_index_order(bench: Bench, query: Query) -> Variants:
+    if not any(word in query.text for word in ("LIMIT", "min(", "max(")):
+        return
+    preparation = bench.database.query_engine.preparation
+    usual, preparation.costs = preparation.costs, SLOW_SORTS
+    try:  # disabling a competing alternative also bypasses the plan cache
+        outcome = bench.engine(query, Options(disabled_rules=("factorised_aggregation",)))
+    finally:
+        preparation.costs = usual
+    yield "with ordered index scans", outcome
 
 
 def reopened(bench: Bench, query: Query) -> Variants:

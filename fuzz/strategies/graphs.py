@@ -12,6 +12,9 @@ from .vocabulary import ID_KEY, KEYS, LABELS, LOWERABLE_KEYS, MIXED, MIXED_KEY, 
 
 _FLOATS: Final = (1.0, 0.5, 2.0, -1.5, 4.0)
 
+_RARE_TYPES: Final = tuple(f"T{number}" for number in range(12))
+"""Types that no query names. Some graphs have one relationship of each, in place of others."""
+
 
 @dataclass(frozen=True)
 class GraphSpec:
@@ -72,4 +75,7 @@ def generate_graph(draw: Draw, smallest: int = 1, largest: int = 8, lowerable: b
     for _ in range(draw.integer(count * 3 // 4, 2 * count) if count else 0):
         source, target = draw.integer(0, count - 1), draw.integer(0, count - 1)
         relationships.append((source, target, draw.choice(types), _properties(draw, 35, mixed, edges)))
+    if not lowerable and 2 * count > len(_RARE_TYPES) and draw.chance(25):
+        del relationships[2 * count - len(_RARE_TYPES) :]
+        relationships += [(draw.integer(0, count - 1), draw.integer(0, count - 1), type, {}) for type in _RARE_TYPES]
     return GraphSpec(nodes, tuple(relationships))

@@ -8,6 +8,7 @@ from typing import Any
 
 from .drawing import Draw
 from .expressions import SCALARS, Expressions
+from .ordered import ordered_query
 from .patterns import Patterns
 from .projections import Projections
 from .searched_paths import searched_match
@@ -48,7 +49,8 @@ def generate_query(draw: Draw, lowerable: bool = False) -> Query:
     others = 0 if lowerable else 1
     form: Callable[[], Query] = draw.weighted(
         (
-            (66, generator.reading),
+            (66 - 3 * others, generator.reading),
+            (3 * others, lambda: Query(ordered_query(draw))),
             (14 * others, generator.writing),
             (9, generator.partitioned),
             (6, generator.union),

@@ -24,6 +24,7 @@ from memoradb.storage.view import Element, Follows, RangeBound, Statistics, Valu
 
 from ..plan import nodes
 from ..plan.expr import (
+    MIRRORED,
     And,
     Call,
     Expr,
@@ -58,7 +59,6 @@ LIST_SAMPLE: Final = 256
 """The maximum number of items of an IN list that are estimated."""
 
 RANGE_OPERATORS: Final = frozenset(("<", "<=", ">", ">="))
-MIRRORED: Final = {"<": ">", "<=": ">=", ">": "<", ">=": "<=", "=": "="}
 
 _TESTS: Final[dict[str, Callable[..., Any]]] = {
     "=": semantics.equals,

@@ -68,7 +68,8 @@ class Feedback:
 
 def _operators(root: Operator) -> Iterator[Operator]:
     yield root
-    for child in root.children:
+    # The first elements of an index are no fair sample, so only the fallback of an ordered scan counts.
+    for child in root.children[1:] if "ordered_index_scan" in root.switches else root.children:
         yield from _operators(child)
     for subquery in root.subqueries:
         if isinstance(subquery.plan, Operator):

@@ -14,6 +14,7 @@ if TYPE_CHECKING:
     from ..exec.trees import message_passing
     from ..exec.writes import merge, schema
     from . import (
+        index_ordering,
         merging,
         outer_join,
         physical_search,
@@ -46,6 +47,7 @@ else:
     message_passing = LazyModule("memoradb.memql.exec.trees.message_passing")
     merge = LazyModule("memoradb.memql.exec.writes.merge")
     schema = LazyModule("memoradb.memql.exec.writes.schema")
+    index_ordering = LazyModule("memoradb.memql.optimize.index_ordering")
     merging = LazyModule("memoradb.memql.optimize.merging")
     outer_join = LazyModule("memoradb.memql.optimize.outer_join")
     physical_search = LazyModule("memoradb.memql.optimize.physical_search")

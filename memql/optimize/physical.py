@@ -51,6 +51,7 @@ from .on_demand import (
     by_names,
     distinct,
     in_transactions,
+    index_ordering,
     load_csv,
     merge,
     merging,
@@ -109,6 +110,8 @@ class PlanContext(Struct, frozen=True):
     """The Match of the enclosing OPTIONAL MATCH, and the estimated number of outer rows."""
     subtracted: bool = False
     """The node is part of a term of ``subtracting``, whose estimated rows are mostly weights."""
+    argument_rows: float = 1.0
+    """The estimated rows of the argument, for the inner plan of an ordered index scan."""
 
     def blocking(self) -> PlanContext:
         """Return the context below an operator that consumes all of its input."""
@@ -143,7 +146,7 @@ class PhysicalPlanner:
         return any(r.length is not None for r in node.graph.relationships) and id(node) in matches_as_sets(self._root)
 
     def _argument(self, node: nodes.Argument, required: frozenset[str], context: PlanContext) -> Operator:
-        return ArgumentScan(node.variables, estimate=Estimate(1.0))
+        return ArgumentScan(node.variables, estimate=Estimate(context.argument_rows))
 
     def _match(self, node: nodes.Match, required: frozenset[str], context: PlanContext) -> Operator:
         graph, available = node.graph, output_columns(node.input)
@@ -176,6 +179,13 @@ class PhysicalPlanner:
     ) -> Operator:
         """Plan a candidate with a catalog of its own, whose facts count only if the candidate is chosen."""
         return PhysicalPlanner(catalog, self._root).plan(node, required, context)
+
+    def _plan_for_order(
+        self, required: frozenset[str], node: LogicalNode, catalog: PlanningCatalog, scanned: float | None
+    ) -> Operator:
+        """Implement ``index_ordering.Plan``."""
+        context = PlanContext(catalog.scope, limited=scanned is not None, argument_rows=scanned or 1.0)
+        return self._plan_with(node, required, catalog, context)
 
     def _pattern(
         self, node: nodes.Match, graph: PatternGraph, source: Operator, required: frozenset[str], context: PlanContext
@@ -299,6 +309,9 @@ class PhysicalPlanner:
         keys = [e for _, e in node.keys]
         evaluated = keys + [e for a in aggregates for e in a.arguments]
         source = _unweighted_for(evaluated, self.plan(node.input, _read(evaluated), context.blocking()))
+        if aggregates and not keys and all(a.function in ("min", "max") for a in aggregates):
+            plan = partial(self._plan_for_order, _read(evaluated))
+            source = index_ordering.for_extremes(node.input, aggregates, source, self._catalog, plan)
         groups = self._groups(keys, node.input, _rows(source), context) if keys else 1.0
         grouping_ns = _rows(source) * self._costs.group_row_ns
         if context.subtracted:  # weights cost nothing, and grouping the real rows about as much as making them
@@ -327,6 +340,8 @@ class PhysicalPlanner:
         source = _unweighted_for(keys, self.plan(node.input, required | _read(keys), context.blocking()))
         skip = None if node.skip is None else self._expression(node.skip, context)
         count = self._expression(node.limit, context)
+        plan = partial(self._plan_for_order, required | _read(keys))
+        source = index_ordering.for_top(node, source, self._catalog, plan)
         source = bound_by_top(source, node.keys, count, skip, self._catalog)
         estimate = Estimate(_limited(count, _rows(source)), _cost(source) + _rows(source) * self._costs.top_row_ns)
         return sort.Top(source, self._items(node.keys, context), count, skip, writes(node.input), estimate=estimate)

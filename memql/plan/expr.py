@@ -29,6 +29,9 @@ if TYPE_CHECKING:
     from ..exec.runtime.operator import Operator
     from .nodes import LogicalNode
 
+MIRRORED: Final = {"<": ">", "<=": ">=", ">": "<", ">=": "<=", "=": "="}
+"""The comparison that holds with its operands swapped."""
+
 
 class Literal(Struct, frozen=True):
     """A constant. Compare with care: ``Literal(1) == Literal(1.0) == Literal(True)`` in Python."""

@@ -11,8 +11,7 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from ..cost.selectivity import MIRRORED
-from ..plan.expr import Call, Expr, Literal, Subquery, rewrite_up
+from ..plan.expr import MIRRORED, Call, Expr, Literal, Subquery, rewrite_up
 from ..plan.failure import plan_is_safe
 from ..plan.nodes import LogicalNode
 from ..plan.transform import is_logical

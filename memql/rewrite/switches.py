@@ -18,6 +18,7 @@ ALTERNATIVES: Final[dict[str, str]] = {
     "fold_patterns": "Count the unused parts of a pattern instead of producing their rows.",
     "hash_join": "Match two halves of a pattern separately and combine them with a hash join.",
     "index_union": "Find the matches of an OR, or of a choice of labels or types, with one lookup per arm.",
+    "ordered_index_scan": "Read a range index in order, and stop once a Top, `min` or `max` has enough rows.",
     "type_scan": "Start a pattern from the relationships of a rare type instead of from its nodes.",
     "multiway_intersection": "Find a node by intersecting the adjacency lists of its bound neighbours.",
     "filter_adjacency": "Apply a condition on one relationship and its ends to the lists that are intersected.",

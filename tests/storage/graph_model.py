@@ -7,8 +7,10 @@ from dataclasses import dataclass, field
 
 import numpy as np
 
-from memoradb.core.semantics import equals
+from memoradb.core.semantics import equals, order_key
 from memoradb.core.values import Value
+from memoradb.memql.exec.scans.index_order import IndexOrder
+from memoradb.storage.index.interval import EVERYTHING
 from memoradb.storage.view import Direction, Element, GraphView, RangeBound, part_of
 
 
@@ -136,6 +138,10 @@ def check_indexes(view: GraphView, model: Model, by_slot: dict[int, int]) -> Non
         assert got == sorted(
             (p, i) for p, probe in enumerate(PROBES) for i, v in held.items() if equals(v, probe) is True
         )
+        keys = {slot: order_key(held[i]) for slot, i in sorted(by_slot.items()) if i in held}
+        for order in (IndexOrder(definition, False, "last"), IndexOrder(definition, True, "first")):
+            scanned = [slot for page in order.pages(view, EVERYTHING, 1, 4) for slot in page.tolist()]
+            assert scanned == sorted(keys, key=keys.__getitem__, reverse=order.descending)
         numbers = {i: v for i, v in held.items() if type(v) in (int, float) and v == v}
         low, high = RangeBound(0, False), RangeBound(2, True)
         for bounds, test in (

@@ -123,6 +123,11 @@ class Lookup(Search, frozen=True):
         """Whether this is ``=`` or IN on a single-key index, which can look up many values at once."""
         return len(self.keys) == len(self.equal) == 1
 
+    @property
+    def is_one_value(self) -> bool:
+        """Whether every key of the index is compared by ``=``."""
+        return len(self.keys) == len(self.equal) and not any(self.equal)
+
     def slots(self, values: Sequence[Value], view: GraphView) -> IntArray:
         if self.is_seek:
             if self.equal[0]:

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 import numpy as np
 
 from memoradb.core.arrays import distinct
 from memoradb.core.batch import Batch
 from memoradb.core.columns import Column, ConstantColumn, IntArray, node_column
+from memoradb.core.semantics import is_equal_to_itself
 from memoradb.core.values import Value
 from memoradb.storage.view import Element, RangeBound
 
@@ -17,9 +18,9 @@ from ...plan.expr import Expr
 from ...plan.printer import show
 from ..runtime.context import Context
 from ..runtime.deferred_errors import prefixed
-from ..runtime.operator import Frame, Operator
+from ..runtime.operator import Demand, Frame, Operator
 from .index_lookup import ById, distinct_pairs, list_items, spread
-from .node_scan import cross
+from .node_scan import cross, growing
 
 _VALUE = " value"
 
@@ -67,6 +68,12 @@ def _for_all(
     return cross(batch, variable, slots, context.rows_max)
 
 
+def sought_on_demand(index: str, values: Sequence[Value], demand: Demand, context: Context) -> Iterator[IntArray]:
+    """Yield the slots that equal ``values`` in growing pieces, so that a LIMIT need not list a common value."""
+    if all(map(is_equal_to_itself, values)):
+        yield from growing(context.view.index_holders(index, values), demand.rows, context.rows_max)
+
+
 class NodeIndexSeek(Operator):
     """Find nodes whose indexed property equals ``value`` or, with ``many``, any item of that list."""
 
@@ -85,6 +92,10 @@ class NodeIndexSeek(Operator):
         assert self._value is not None
         for batch in context.batches(self.input, frame):
             for piece, column in evaluated(batch, self._value, context):
+                if frame.demand is not None and piece.length == 1 and not self.many:
+                    for slots in sought_on_demand(self.index, column.values(), frame.demand, context):
+                        yield from _for_all(piece, self.variable, slots, self.labels, context)
+                    continue
                 if piece.length == 1 and not self.many:
                     positions, slots = context.view.index_seek(self.index, [column.item(0)])
                     if self.labels:

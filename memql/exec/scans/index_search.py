@@ -15,10 +15,10 @@ from memoradb.storage.view import Direction
 from ...kernels.compile import Evaluator, compile_expression
 from ...plan.expr import Expr
 from ..runtime.context import Context
-from ..runtime.operator import Frame, Operator
+from ..runtime.operator import Demand, Frame, Operator
 from ..runtime.traversal import arrow
 from .index_lookup import AnyOf, ById, Lookup, Scan, Search
-from .index_scan import keep_labelled
+from .index_scan import keep_labelled, sought_on_demand
 from .node_scan import cross
 
 _SLOTS = " slots"
@@ -34,9 +34,14 @@ GROWTH_MAX: Final = 128
 
 
 def found(
-    batch: Batch, lookup: Search, evaluators: tuple[Evaluator, ...], kind: Kind, context: Context
+    batch: Batch, lookup: Search, evaluators: tuple[Evaluator, ...], kind: Kind, context: Context, demand: Demand | None
 ) -> Iterator[tuple[Batch, IntArray]]:
     """Run the lookup for each row and yield bounded chunks of (repeated input rows, matching slots)."""
+    if demand is not None and batch.length == 1 and isinstance(lookup, Lookup) and lookup.is_one_value:
+        values = [evaluate(batch, context).item(0) for evaluate in evaluators]
+        for slots in sought_on_demand(lookup.index, values, demand, context):
+            yield batch.take(np.zeros(len(slots), np.int64)), slots
+        return
     is_keyed = isinstance(lookup, ById) or (isinstance(lookup, Lookup) and lookup.is_seek)
     start, size, rows_max = 0, FIRST_KEYS if is_keyed else FIRST_ROWS, context.rows_max
     while start < batch.length:
@@ -126,7 +131,7 @@ class NodeIndexSearch(Operator):
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         for batch in context.batches(self.input, frame):
-            for piece, slots in found(batch, self.lookup, self._values, Kind.NODE, context):
+            for piece, slots in found(batch, self.lookup, self._values, Kind.NODE, context, frame.demand):
                 rows, kept = keep_labelled(np.arange(len(slots)), slots, self.labels, context)
                 if len(kept):
                     piece = piece if len(kept) == len(slots) else piece.take(rows)
@@ -160,7 +165,7 @@ class RelationshipIndexSearch(Operator):
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         for batch in context.batches(self.input, frame):
-            for piece, slots in found(batch, self.lookup, self._values, Kind.RELATIONSHIP, context):
+            for piece, slots in found(batch, self.lookup, self._values, Kind.RELATIONSHIP, context, frame.demand):
                 if self.closed:
                     starts, ends = context.view.endpoints(slots)
                     rows = np.flatnonzero(starts == ends)

@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 import numpy as np
+from pyroaring import BitMap
 
-from memoradb.core.arrays import ascending, run_of
+from memoradb.core.arrays import ascending, run_of, slots_of
 from memoradb.core.batch import Batch
 from memoradb.core.columns import IntArray, Kind, TypedColumn
 from memoradb.core.weights import multiplied
@@ -100,6 +101,15 @@ def _crossed_on_demand(
         yield from cross(batch, variable, piece, rows_max, kind)
         start += len(piece)
         size *= DEMAND_GROWTH
+
+
+def growing(slots: BitMap, rows: int, rows_max: int, start: int = 0) -> Iterator[IntArray]:
+    """Yield the slots after the first ``start``, in pieces that grow from ``rows`` to ``rows_max``."""
+    count = len(slots)
+    while start < count:
+        rows = min(rows, rows_max)
+        yield slots_of(slots[start : start + rows] if start or count > rows else slots)
+        start, rows = start + rows, rows * DEMAND_GROWTH
 
 
 class NodeScan(Operator):

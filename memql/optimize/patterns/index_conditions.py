@@ -11,9 +11,9 @@ from msgspec import Struct
 from memoradb.core.pieces import checked
 from memoradb.storage.view import Element, IndexDefinition, IndexKind
 
-from ...cost.selectivity import MIRRORED, RANGE_OPERATORS
+from ...cost.selectivity import RANGE_OPERATORS
 from ...exec.scans.index_lookup import ById, Lookup, Tuples
-from ...plan.expr import Call, Expr, ListOf, Property, Variable, free_variables
+from ...plan.expr import MIRRORED, Call, Expr, ListOf, Property, Variable, free_variables
 from ...plan.failure import is_safe
 from ...plan.membership import as_membership
 

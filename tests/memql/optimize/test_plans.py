@@ -22,6 +22,7 @@ from tests.memql.plan_cases import PlanCases
         "joins",
         "needless_checks",
         "optional_joins",
+        "ordered_scans",
         "path_selectors",
         "reachability",
         "row_by_row",

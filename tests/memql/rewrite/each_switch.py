@@ -15,6 +15,7 @@ import pytest
 from memoradb.core.errors import MemoraDBError
 from memoradb.fuzz.oracles.agreement import Comparison, Verdict
 from memoradb.fuzz.oracles.engine import Bench, Prepared
+from memoradb.fuzz.oracles.metamorphic import SLOW_SORTS
 from memoradb.fuzz.oracles.reference.run import Exhausted
 from memoradb.fuzz.strategies.drawing import RandomDraw
 from memoradb.fuzz.strategies.graphs import generate_graph
@@ -51,7 +52,9 @@ def generated(name: str, seeds: range, once: CompileOnce) -> Iterator[tuple[Benc
                 graph = generate_graph(RandomDraw(f"graph {name} {number}"), 3, 7)
                 once.graph = ("filling", number)
                 bench = Bench(graph.statement())
-                if number // QUERIES_PER_GRAPH % 2 == 0:
+                if name == "ordered_index_scan":
+                    bench.database.query_engine.preparation.costs = SLOW_SORTS
+                if number // QUERIES_PER_GRAPH % 2 == 0 or name == "ordered_index_scan":
                     for statement in SCHEMA:
                         bench.database.execute(statement)
                 once.graph = number
