@@ -13,6 +13,7 @@ from typing import Any, Final, TypeAlias
 import numpy as np
 from msgspec import Struct, field
 from msgspec.structs import replace
+from numpy.typing import NDArray
 from pyroaring import BitMap
 
 from memoradb.core.columns import IntArray
@@ -130,7 +131,7 @@ class Adjacency:
         self._origin: Section | None = None
         """The checkpoint section that stores the base, if any."""
 
-    def append(self, sources: IntArray, targets: IntArray, relationships: IntArray, nodes: int = 0) -> None:
+    def append(self, sources: NDArray[Any], targets: NDArray[Any], relationships: IntArray, nodes: int = 0) -> None:
         """Add relationships in slot order. Large batches go directly into a new base for ``nodes`` nodes."""
         new = (sources.astype(np.int32), targets.astype(np.int32), relationships.astype(np.int32))
         if len(relationships) <= DELTA_EDGES_MAX:
