@@ -379,10 +379,10 @@ class RangeIndex(RebuiltIndex):
         except TypeError:
             return BitMap()  # an unstorable value cannot be in the index
 
-    def missing(self, slots: BitMap) -> BitMap:
-        """Return those ``slots`` that have no entry in the latest state."""
+    def members(self) -> BitMap:
+        """Return a copy of the slots that have an entry in the latest state."""
         self.settle()
-        return slots - self._members
+        return BitMap(self._members, optimize=False)
 
     def value_after(self, interval: Interval, descending: bool, count: int) -> Value:
         """Implement ``GraphView.index_value_after`` for the latest state."""

@@ -23,7 +23,7 @@ from memoradb.core.errors import EntityNotFound
 from memoradb.core.pieces import ITEMS, checked
 from memoradb.core.values import Value
 
-from ..graph.bitmaps import below, contained
+from ..graph.bitmaps import below, bitmap_of, contained
 from ..index.composite_index import CompositeIndex
 from ..index.condition import Condition
 from ..index.index import Index
@@ -32,7 +32,6 @@ from ..index.range_index import RangeIndex
 from ..index.rebuilt import RebuiltIndex
 from ..store.constraints import not_unique
 from ..store.search_indexes import is_fulltext, is_vector, vector_index
-from ..store.snapshot import covered_by
 from ..view import Element, IndexDefinition, IndexKind, RangeBound, Scored
 
 if TYPE_CHECKING:
@@ -167,14 +166,15 @@ class OwnIndexes:
         index = private.index
         if not isinstance(index, RangeIndex | CompositeIndex):
             raise EntityNotFound(f"`{name}` is no range index.", detail="IndexNotFound")
+        is_own = _is_own(view, name)
         if values[0] is None and isinstance(index, RangeIndex):
-            own = index.missing(covered_by(view, index.definition))
+            first = view.changes.chunks(index.definition.element).base
+            older = bitmap_of(_older(view, index.definition)) if is_own else private.dirty
+            unindexed = (older | BitMap(range(first, private.top))) - index.members()
+            own = bitmap_of(_entries(view, index.definition, slots_of(unindexed))[0])
         else:
             own = index.holders(values)
-        if _is_own(view, name):
-            return own
-        created = BitMap(range(view.changes.chunks(index.definition.element).base, private.top))
-        return (view.base.index_holders(name, values) - private.dirty) | (own & (private.dirty | created))
+        return own if is_own else (view.base.index_holders(name, values) - private.dirty) | own
 
     def value_after(self, view: OverlayView, name: str, interval: Interval, descending: bool, count: int) -> Value:
         """Run ``GraphView.index_value_after``, including uncommitted changes."""

@@ -37,15 +37,7 @@ from .search_indexes import TextSearches, fulltext, is_fulltext, is_vector, link
 from .statistics import SnapshotStatistics
 
 if TYPE_CHECKING:
-    from ..overlay.view import OverlayView
     from ..text.reader import TextReader
-
-
-def covered_by(view: Snapshot | OverlayView, definition: IndexDefinition) -> BitMap:
-    """Return the elements that have the label or type of a range index."""
-    if definition.element is Element.NODE:
-        return view.nodes_with_label(definition.labels[0])
-    return bitmap_of(view.relationships(definition.labels))
 
 
 class Snapshot(Elements, TextSearches):
@@ -143,7 +135,7 @@ class Snapshot(Elements, TextSearches):
         definition = index.definition
         top = self.nodes_top if definition.element is Element.NODE else self.relationships_top
         if values[0] is None:
-            found = self._range_index(name).missing(covered_by(self, definition))
+            found = self._without_entry(self._range_index(name))
         else:
             found = below(index.holders(values), top)
         if index.last_change <= self.position:  # check after the lookup, because the writer runs concurrently
@@ -155,6 +147,16 @@ class Snapshot(Elements, TextSearches):
         wanted = tuple(map(equivalence_key, values))
         right = np.fromiter((key_of(row) == wanted for row in zip(*columns, strict=True)), np.bool_, len(slots))
         return (found - changed) | bitmap_of(slots.compress(right))
+
+    def _without_entry(self, index: RangeIndex) -> BitMap:
+        """Return the elements with the index's label or type that its latest state lacks."""
+        (name,), members = index.definition.labels, index.members()
+        if index.definition.element is Element.NODE:
+            return self.nodes_with_label(name) - members
+        indexed = members.range_cardinality(0, self.relationships_top)
+        if index.last_change <= self.position and indexed == self.counts_by_type.get(name, 0):
+            return BitMap()  # a type has no bitmap, and listing it reads all its relationships
+        return bitmap_of(self.relationships((name,))) - members
 
     def index_value_after(self, name: str, interval: Interval, descending: bool, count: int) -> Value:
         return self._range_index(name).value_after(interval, descending, count)
