@@ -32,8 +32,11 @@ from .catalog import PlanningCatalog
 
 SWITCH: Final = "ordered_index_scan"
 
-START_OPERATORS: Final = 30
-"""The cost of finding and sorting the first page of an index, in units of ``Costs.operator_ns``."""
+START_OPERATORS: Final = 80
+"""The cost of finding and sorting the first page of an index, in units of ``Costs.operator_ns``.
+
+A Top over a label scan measures as fast at 2,000 to 10,000 nodes, depending on the key's type; this gives 4,000.
+"""
 
 Plan: TypeAlias = Callable[[LogicalNode, PlanningCatalog, float | None], Operator]
 """Plans a variant of the input. The number is that of the scanned elements, if they are its argument."""
@@ -60,7 +63,7 @@ class _Source(Struct, frozen=True):
 
 def for_top(top: nodes.Top, unordered: Operator, catalog: PlanningCatalog, plan: Plan) -> Operator:
     """Return an ordered scan for the input of ``top`` if that is cheaper than its plan ``unordered``."""
-    keys = top.keys
+    keys = list(top.keys)
     counts = (top.limit,) if top.skip is None else (top.limit, top.skip)
     if not all(is_safe(key.expression) for key in keys) or any(map(is_volatile, counts)) or e.subqueries_in(counts):
         return unordered
