@@ -18,6 +18,7 @@ from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import BoolArray, IntArray
 
 from ..view import Direction, GraphView
+from .last_rows import SPARSE_NODES_PER_ROW, SparseLastRows
 from .segment import Numbers
 from .table import Version
 
@@ -40,7 +41,7 @@ class Links(Struct, frozen=True):
 
     before: Numbers
     after: Numbers
-    last: Numbers
+    last: Numbers | SparseLastRows
     """Each node's last row or -1, by slot, also with a spare entry."""
     extent: tuple[int, int, int]
     """The numbers of rows, dead rows and relationship slots that the links reflect."""
@@ -83,21 +84,19 @@ def linked(version: Version, graph: Graph, type: str, known: Links | None) -> Li
     if known is not None and known.extent == extent and len(known.deleted) == len(graph.deleted):
         return known
     if known is None or graph.top - known.extent[2] > max(version.count, LINKED_NODES):
-        first, last = 0, version.last_rows(view.nodes_top + 1)
+        first, last = 0, _last_rows(version, view.nodes_top, None)
         before, after = np.full((2, version.count + 1), -1, np.int32)
-        nodes = np.flatnonzero(last >= 0)
+        nodes = distinct(version.slots.compress(version.alive()).astype(np.int64))
     else:
         first, deaths, top = known.extent
         changed = np.concatenate((np.arange(top, graph.top), slots_of(graph.deleted - known.deleted)))
         if (first, deaths) == extent[:2] and type not in view.relationship_type(changed):
             return Links(known.before, known.after, known.last, extent, graph.deleted, view.nodes_top)
         before, after = _longer(known.before, version.count), _longer(known.after, version.count)
-        last, dead = _longer(known.last, view.nodes_top), version.dead[deaths:]
+        last, dead = _last_rows(version, view.nodes_top, known), version.dead[deaths:]
         born, ended = version.slots[first:], version.slots.take(dead)
-        last[born] = np.arange(first, version.count)
-        last[ended.compress(last.take(ended) == dead)] = -1
         only_grew = len(known.deleted) == len(graph.deleted) and not len(dead) and (born >= known.nodes_top).all()
-        if only_grew and _extend_chains(version, view, type, changed, first, before, after, last):
+        if only_grew and _extend_chains(version, view, type, changed, first, last, before, after):
             nodes = changed[:0]
         else:
             nodes = distinct(np.concatenate((born, ended, *view.endpoints(changed))))
@@ -117,6 +116,20 @@ def linked(version: Version, graph: Graph, type: str, known: Links | None) -> Li
     return Links(before, after, last, extent, graph.deleted, view.nodes_top)
 
 
+def _last_rows(version: Version, nodes_top: int, known: Links | None) -> Numbers | SparseLastRows:
+    """Return ``Links.last``, from that of an earlier state if both are arrays."""
+    if nodes_top > SPARSE_NODES_PER_ROW * version.count:
+        return SparseLastRows(version)
+    if known is None or isinstance(known.last, SparseLastRows):
+        return version.last_rows(nodes_top + 1)
+    first, deaths, _ = known.extent
+    last, dead = _longer(known.last, nodes_top), version.dead[deaths:]
+    ended = version.slots.take(dead)
+    last[version.slots[first:]] = np.arange(first, version.count)
+    last[ended.compress(last.take(ended) == dead)] = -1
+    return last
+
+
 def newest_neighbours(view: GraphView, nodes: IntArray, type: str, direction: Direction) -> IntArray:
     """Return the other end of each node's newest relationship of ``type``, or -1."""
     found, ends = view.expand(nodes, (type,), direction), np.full(len(nodes), -1)
@@ -124,14 +137,22 @@ def newest_neighbours(view: GraphView, nodes: IntArray, type: str, direction: Di
     return ends
 
 
-def _extend_chains(version: Version, view: GraphView, type: str, added: IntArray, first: int, *links: Numbers) -> bool:
+def _extend_chains(
+    version: Version,
+    view: GraphView,
+    type: str,
+    added: IntArray,
+    first: int,
+    last: Numbers | SparseLastRows,
+    *links: Numbers,
+) -> bool:
     """Follow a few ``added`` relationships that each lead from the end of a chain to a node with rows from ``first``.
 
     This needs no adjacency. Return False at any other relationship; the caller then links all their nodes anew.
     """
     if len(added) > EXTENDED_MAX:
         return False
-    (before, after, last), parts, partitions = links, version.columns["part"], version.columns["partition"]
+    (before, after), parts, partitions = links, version.columns["part"], version.columns["partition"]
     for name, source, target in zip(view.relationship_type(added), *view.endpoints(added), strict=True):
         if name == type:
             end, new = last.item(source), last.item(target)

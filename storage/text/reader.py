@@ -53,7 +53,7 @@ class Cached(Struct):
     @property
     def memory_bytes(self) -> int:
         """Estimated memory use in bytes."""
-        links = sum(array_bytes(one.before, one.after, one.last) for one in self.links)
+        links = sum(array_bytes(one.before, one.after) + one.last.nbytes for one in self.links)
         corpora = sum(corpus.memory_bytes for corpus in list(self.corpora.values()))
         return self.table.memory_bytes + links + corpora + (self.ceilings.memory_bytes if self.ceilings else 0)
 
