@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
+from functools import cached_property
 from itertools import chain, zip_longest
 from typing import Any, Final, Self, TypeVar
 
@@ -17,7 +18,9 @@ _Item = TypeVar("_Item")
 class _Page(dict[str, _Item]):
     """Some consecutive entries. An assignment replaces the page, so readers may cache what follows from it."""
 
-    union: BitMap | None = None
+    @cached_property
+    def union(self: _Page[BitMap]) -> BitMap:
+        return BitMap.union(BitMap(), *self.values())
 
 
 class PinnedDict(Mapping[str, _Item]):
@@ -79,24 +82,18 @@ class LabelSets(PinnedDict[BitMap]):
 
     def of_node(self, slot: int) -> tuple[str, ...]:
         """Return the labels of a node."""
-        if len(self._pages) == 1:
-            return tuple([name for name, members in self._pages[0].items() if slot in members])
-        return tuple(self.among(BitMap((slot,))))
+        pages, found = self._pages, []
+        if len(pages) > 1:
+            pages = [page for page in pages if slot in page.union]
+        for page in pages:
+            found += [name for name, members in page.items() if slot in members]
+        return tuple(found)
 
     def among(self, nodes: BitMap) -> dict[str, BitMap]:
         """Return the entries of the labels that any of these nodes has."""
-        found = {}
-        for page in self._pages_with(nodes):
+        pages, found = self._pages, {}
+        if len(pages) > 1:
+            pages = [page for page in pages if page.union.intersect(nodes)]
+        for page in pages:
             found |= {name: members for name, members in page.items() if members.intersect(nodes)}
-        return found
-
-    def _pages_with(self, nodes: BitMap) -> Iterable[_Page[BitMap]]:
-        if len(self._pages) == 1:
-            return self._pages
-        found = []
-        for page in self._pages:
-            if page.union is None:
-                page.union = BitMap.union(BitMap(), *page.values())
-            if page.union.intersect(nodes):
-                found.append(page)
         return found
