@@ -1,6 +1,6 @@
 """Times short statements under conditions that should not change their cost.
 
-Easy and hard cases alternate, and each figure is the median of five samples. Commits do not wait for the disk.
+Easy and hard cases alternate, and each figure is the median of five samples. Times are processor time.
 """
 
 from __future__ import annotations

@@ -28,9 +28,10 @@ _UNTYPED: Final = {
 
 
 def milliseconds(run: Callable[[], object]) -> float:
-    started = time.perf_counter()
+    """Return the processor time of a call, without the background threads of the databases that are open."""
+    started = time.thread_time()
     run()
-    return 1e3 * (time.perf_counter() - started)
+    return 1e3 * (time.thread_time() - started)
 
 
 def _sampler(database: memoradb.Database, text: str, before: str | None = None) -> Callable[[], float]:

@@ -163,6 +163,9 @@ class Databases(ExitStack):
         if graph.has_deletes:
             for text in _DELETES:
                 database.execute(text, {"space": SPACE})
+        # Readers combine the adjacency of all types once it has paid off. Let every graph get that far.
+        for person in range(people // 400):
+            database.execute(STATEMENTS["up to two hops of any type"].text, {"a": people - 1 - person % VILLAGE})
         return database
 
     @contextmanager
