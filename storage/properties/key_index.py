@@ -12,6 +12,7 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
+from pyroaring import BitMap
 
 from memoradb.core.arrays import distinct
 from memoradb.core.columns import IntArray
@@ -24,6 +25,9 @@ if TYPE_CHECKING:
 BLOCK_BITS: Final = 6
 """A block has 64 slots, or 64 blocks of the level below."""
 LEVELS: Final = 3
+
+COMMON_OWNERS: Final = 256
+"""Owners in 64 blocks from which a column is listed in all of them. If scattered, they reach 98 % of them anyway."""
 
 DIRECT_KEYS: Final = 8
 """Keys per requested slot up to which all columns are asked, and nothing is cached."""
@@ -65,7 +69,26 @@ class KeyIndex:
         if found is not None:
             return found
         with self._lock:
-            return self._derived(columns, 0, block)
+            self._split(columns, block >> BLOCK_BITS)
+            return self._levels[0][block]
+
+    def _split(self, columns: Mapping[str, PropertyColumn], parent: int) -> None:
+        """Derive the smallest blocks of ``parent`` together, so that each of its columns is asked only once."""
+        blocks = range(parent << BLOCK_BITS, (parent + 1) << BLOCK_BITS)
+        slots = BitMap(range(blocks.start << BLOCK_BITS, blocks.stop << BLOCK_BITS))
+        common: list[int] = []
+        rare: dict[int, set[int]] = {}
+        for number in self._derived(columns, 1, parent):
+            owners = columns[self.keys[number]].owners & slots
+            if len(owners) >= COMMON_OWNERS:
+                common.append(number)
+                continue
+            for slot in owners:
+                rare.setdefault(slot >> BLOCK_BITS, set()).add(number)
+        found = dict.fromkeys(blocks, tuple(common))
+        for block, numbers in rare.items():
+            found[block] = tuple(sorted(numbers.union(common)))
+        self._levels[0].update(found)
 
     def _derived(self, columns: Mapping[str, PropertyColumn], level: int, block: int) -> Sequence[int]:
         if level == LEVELS:

@@ -108,6 +108,7 @@ def small_limits(monkeypatch):
     monkeypatch.setattr(row_map, "RECENT_MAX", 4)
     monkeypatch.setattr(stored, "SMALL_VALUES_MAX", 12)
     monkeypatch.setattr(key_index, "DIRECT_KEYS", 0)
+    monkeypatch.setattr(key_index, "COMMON_OWNERS", 40)
     monkeypatch.setattr("memoradb.storage.checkpoint.checkpointer.Checkpointer.due", lambda _: False)
 
 
