@@ -36,8 +36,9 @@ def test_a_database_of_an_earlier_version_has_all_that_it_had(name, tmp_path):
 
 
 @pytest.mark.slow
-def test_a_graph_with_many_types_and_deletions_has_every_state_that_it_had(tmp_path):
-    expected = unpack("145c3a2-types", tmp_path)
+@pytest.mark.parametrize("name", ["145c3a2-types", "sparse-closed"])
+def test_a_graph_with_many_types_and_deletions_has_every_state_that_it_had(name, tmp_path):
+    expected = unpack(name, tmp_path)
     for _ in range(2):  # from the release's checkpoint and log, then from today's checkpoint
         with memoradb.open(tmp_path / "db", create=False) as db:
             assert list(sample_types.answers(db)) == expected
@@ -150,8 +151,11 @@ def test_a_member_with_users_keeps_their_passwords_tokens_and_spaces(tmp_path):
 
 
 @pytest.mark.slow
-def test_a_member_in_cluster_format_4_keeps_them_too(tmp_path):
-    check_member_with_users("format4-member", tmp_path)
+@pytest.mark.parametrize(("cluster_format", "checkpoint_format"), [(4, 3), (5, 4)])
+def test_a_member_of_a_later_format_keeps_them_and_its_kind_of_checkpoint(cluster_format, checkpoint_format, tmp_path):
+    check_member_with_users(f"format{cluster_format}-member", tmp_path)
+    newest = max((tmp_path / "db/metadata").glob("snapshot-*.json"))
+    assert json.loads(newest.read_bytes())["format"] == checkpoint_format
 
 
 def check_member_with_users(name, tmp_path):
