@@ -103,7 +103,7 @@ def _element_ids(element: Element, slots: IntArray, context: Context) -> Column:
 def _types(element: Element, slots: IntArray, context: Context) -> Column:
     codes, names = context.view.coded_types(slots)
     if len(codes) < len(names):
-        return _names([names[code] for code in codes.tolist()], context)
+        return _names(context.view.relationship_type(slots), context)
     return _names(names, context).take(codes)
 
 
