@@ -6,5 +6,6 @@ and ``facts`` serve the optimizer, ``index_builder`` builds indexes in the backg
 stores. ``prepared`` shortens the time for which a large ``apply`` holds the writer lock. ``requests`` detects retries.
 ``search_indexes`` defers the import of full-text and vector indexes. ``hidden`` finds what a guard hides.
 ``elements`` joins ``label_reads``, ``property_reads`` and ``relationship_reads``, which share the state in ``pinned``.
+``pinned_dict`` holds labels and type counts, ``visible`` a guard's part of them, and ``names`` lists names on demand.
 ``null_proofs`` keeps the costliest kind of fact across commits.
 """
