@@ -44,14 +44,15 @@ class Interval(Struct, frozen=True):
     @staticmethod
     def between(low: RangeBound | None, high: RangeBound | None) -> Interval:
         """Enclose the values that are comparable with the bounds and between them; exact for numbers and strings."""
-        found = _COMPARABLE
-        if low is not None:
-            cut = Cut.at(low.value, not low.inclusive)
-            found &= Interval(cut, Cut((cut.key[0] + 1,)))
-        if high is not None:
-            cut = Cut.at(high.value, high.inclusive)
-            found &= Interval(Cut(cut.key[:1]), cut)
-        return found
+        bound = low or high
+        if bound is None:
+            return _COMPARABLE
+        rank = order_key(bound.value)[0]
+        start = Cut((rank,)) if low is None else Cut.at(low.value, not low.inclusive)
+        stop = Cut((rank + 1,)) if high is None else Cut.at(high.value, high.inclusive)
+        if start.key >= _COMPARABLE.high.key or (high is not None and stop.key[0] != rank):
+            return NOTHING
+        return Interval(start, stop)
 
     @staticmethod
     def starting_with(prefix: str) -> Interval:

@@ -128,8 +128,6 @@ class Postings:
 
     def within(self, interval: Interval, test: Callable[[Any], bool] | None = None) -> IntArray:
         """Return the slots whose value lies in ``interval`` and passes ``test``, in any order."""
-        if not self.held:
-            return np.zeros(0, np.int64)
         logged, order = self._sorted()
         rare: list[int] = []
         common: list[IntArray] = []

@@ -365,11 +365,13 @@ class RangeIndex(RebuiltIndex):
         """Return the sorted candidates in ``interval``. ``test`` rejects incomparable values, which runs never have."""
         self.settle()
         frozen = self._frozen
-        parts = [self._entries.within(interval, test), *(run.within(interval, frozen.gone) for run in frozen.runs)]
+        parts = [run.within(interval, frozen.gone) for run in frozen.runs]
+        if self._entries.held or not parts:
+            parts.append(self._entries.within(interval, test))
         if self.last_change > position:  # read last: the writer records a removal before making it
             removed = [r.slot for r in self._removed_since(position) if interval.holds((r.value,))]
             parts.append(np.array(removed, np.int64))
-        return distinct(np.concatenate(parts))
+        return distinct(parts[0] if len(parts) == 1 else np.concatenate(parts))
 
     def holders(self, values: Sequence[Value]) -> BitMap:
         """Return the slots whose latest value is equivalent to the only item of ``values``, which is not null."""

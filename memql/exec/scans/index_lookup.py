@@ -102,6 +102,7 @@ class Lookup(Search, frozen=True):
         text: the string operator, for a text index.
         near: for a search by centre and radius, whether the radius is inclusive.
         box: the search is for a bounding box, given by two corners.
+        unique: the index has at most one element for each value.
     """
 
     index: str
@@ -113,6 +114,7 @@ class Lookup(Search, frozen=True):
     text: str = ""
     near: bool | None = None
     box: bool = False
+    unique: bool = False
 
     @property
     def name(self) -> str:

@@ -83,6 +83,8 @@ class NodeIndexSeek(Operator):
     value: Expr
     many: bool = False
     labels: tuple[str, ...] = ()
+    unique: bool = False
+    """Whether each value has at most one node, so that a LIMIT can save nothing."""
     _value: Evaluator | None = None
 
     def __post_init__(self) -> None:
@@ -92,7 +94,7 @@ class NodeIndexSeek(Operator):
         assert self._value is not None
         for batch in context.batches(self.input, frame):
             for piece, column in evaluated(batch, self._value, context):
-                if frame.demand is not None and piece.length == 1 and not self.many:
+                if frame.demand is not None and piece.length == 1 and not self.many and not self.unique:
                     for slots in sought_on_demand(self.index, column.values(), frame.demand, context):
                         yield from _for_all(piece, self.variable, slots, self.labels, context)
                     continue

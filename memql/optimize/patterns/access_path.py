@@ -57,8 +57,8 @@ class AccessPath(Struct, frozen=True):
         match self.search:
             case None:
                 return NodeScan(input, None if dead else variable, labels)
-            case Lookup(index, (_,), (many,)):
-                return NodeIndexSeek(input, variable, index, values[0], many, labels)
+            case Lookup(index, (_,), (many,), unique=unique):
+                return NodeIndexSeek(input, variable, index, values[0], many, labels, unique)
             case Lookup(index, (_,), prefix=True):
                 return NodeIndexPrefix(input, variable, index, values[0], labels)
             case Lookup(index, (_,), (), low, high) if max(len(low), len(high)) == 1:

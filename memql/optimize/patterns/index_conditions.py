@@ -138,7 +138,9 @@ def _of_keys(index: IndexDefinition, tests: Sequence[_Test]) -> Question:
     equal = tuple([op == "IN" for op in operators if op in _EQUAL])
     low = tuple([op == ">=" for op in operators if op[0] == ">"])
     high = tuple([op == "<=" for op in operators if op[0] == "<"])
-    lookup = Lookup(index.name, index.keys, equal, low, high, operators[-1] == "STARTS WITH")
+    lookup = Lookup(
+        index.name, index.keys, equal, low, high, operators[-1] == "STARTS WITH", unique=index.kind.is_unique
+    )
     exact = equal.index(True, equal.index(True) + 1) if sum(equal) > 1 else len(tests)
     predicates = tuple([test.predicate for test in tests])
     return Question(lookup, tuple([test.value for test in tests]), predicates[:exact], predicates[exact:])
