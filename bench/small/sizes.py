@@ -59,9 +59,9 @@ def _create(database: memoradb.Database, label: str, count: int, properties: str
 
 
 def _megabytes(path: Path) -> float:
-    """Return the size of a data directory without its log. Checkpoints share files through hard links."""
-    files = (file.stat() for file in path.rglob("*") if file.is_file() and file.relative_to(path).parts[0] != "log")
-    return sum({file.st_ino: file.st_size for file in files}.values()) / 1e6
+    """Return the size of a data directory without its log."""
+    files = (file for file in path.rglob("*") if file.is_file() and file.relative_to(path).parts[0] != "log")
+    return sum(file.stat().st_size for file in files) / 1e6
 
 
 @part

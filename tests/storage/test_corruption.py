@@ -14,7 +14,7 @@ from memoradb.storage.opening.check import check
 from memoradb.storage.view import Direction, Element, RangeBound
 from tests.storage.workload import PATH, UUID, commit, open_engine, run_until_failure
 
-POSITIONS = 500
+POSITIONS = 700
 """Number of bytes to corrupt, spread over all files."""
 
 
@@ -22,7 +22,9 @@ POSITIONS = 500
 def closed() -> MemoryVfs:
     """Return the disk of a stopped database whose log extends past its checkpoint."""
     vfs = MemoryVfs(7)
-    run_until_failure(vfs)
+    with pytest.MonkeyPatch.context() as patch:  # some columns get files of their own, and the others share one
+        patch.setattr("memoradb.storage.properties.stored.SMALL_VALUES_MAX", 1)
+        run_until_failure(vfs)
     engine = open_engine(vfs)
     commit(engine, lambda view: view.create_nodes(2, ["Tail"], {}))
     engine.rest()

@@ -31,6 +31,7 @@ from memoradb.storage.index.text_index import TextIndex
 from memoradb.storage.overlay import Overlay
 from memoradb.storage.properties.column import PropertyColumn
 from memoradb.storage.properties.undo import UndoLog
+from memoradb.storage.properties.values import Values
 from memoradb.storage.store.graph_store import GraphStore
 from memoradb.storage.store.snapshot import Snapshot
 from memoradb.storage.text.fulltext import FulltextIndex
@@ -121,9 +122,10 @@ def random_change(choice: random.Random) -> Callable[[GraphWriter], None]:
 
 
 STOPS = [
-    (PropertyColumn, "_put"),
-    (PropertyColumn, "_reserve"),
-    (PropertyColumn, "_to_list"),
+    (PropertyColumn, "_own_all"),
+    (Values, "_put"),
+    (Values, "_reserve"),
+    (Values, "_to_list"),
     (Chains, "link"),
     (Chains, "link_one"),
     (RangeIndex, "add_one"),

@@ -76,6 +76,7 @@ def test_only_the_frames_of_what_is_read_are_decompressed() -> None:
 
 def test_a_state_of_the_past_decodes_the_columns_that_are_asked_for(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("memoradb.storage.checkpoint.checkpointer.SPACING_TRANSACTIONS", 2)
+    monkeypatch.setattr("memoradb.storage.properties.stored.SMALL_VALUES_MAX", 100)  # small columns share a file
     vfs = MemoryVfs()
     engine = open_engine(vfs)
     for i in range(5):

@@ -8,6 +8,7 @@ import pytest
 
 import memoradb
 from memoradb.storage.disk import vfs
+from memoradb.storage.properties.stored import SMALL_VALUES_MAX
 
 fcntl = pytest.importorskip("fcntl", reason="Windows has no fcntl")
 
@@ -42,7 +43,9 @@ def test_every_sync_empties_the_drives_cache_if_it_can(mac, tmp_path, error, cal
 def test_a_commit_waits_for_the_drive_but_the_files_of_a_checkpoint_share_that_wait(mac, tmp_path):
     with memoradb.open(tmp_path / "d") as db:
         mac.calls.clear()
-        db.execute("CREATE (n) SET n = $values", {"values": {f"key{number}": number for number in range(20)}})
+        values = {f"key{number}": number for number in range(20)}
+        create = "UNWIND range(0, $shared) AS i CREATE (n) SET n = $values"  # enough for each key to get files
+        db.execute(create, {"shared": SMALL_VALUES_MAX, "values": values})
         assert set(mac.calls) == {"full"}
         mac.calls.clear()
         db.checkpoint()
