@@ -28,6 +28,7 @@ PRINTS_OTHERWISE = {
     "docs/memql/search.md": "a full-text index without options has stop words and Lucene's scale",
     "docs/operations/http-api.md": "the version",
     "docs/operations/cluster.md": "the cluster's format",
+    "docs/operations/mcp.md": "the schema lists the properties of relationships",
     "docs/operations/python-api.md": "the hint for an undefined variable",
     "docs/operations/settings.md": "there are more settings",
 }

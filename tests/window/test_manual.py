@@ -18,7 +18,7 @@ SEARCHES = {
     "why does it remember irrelevant things": "too-much",
     "turn off reminders": "too-much",
     "move to a new computer": "sync",
-    "forget everything about my ex": "privacy",
+    "forget everything about my ex": "erasing",
     "query planner": "explain-profile",
     "ChatGPT connector": "web-and-phone",
 }
