@@ -8,6 +8,7 @@ snapshot may read a value there, so one index serves all snapshots.
 from __future__ import annotations
 
 import threading
+from collections import deque
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
@@ -41,8 +42,10 @@ class KeyIndex:
         """By column number. A key is added once its column exists."""
         self._levels: list[dict[int, tuple[int, ...]]] = [{} for _ in range(LEVELS)]
         """The sorted column numbers of each block, from the smallest blocks to the largest."""
+        self._pending: deque[tuple[int, IntArray]] = deque()
+        """Column numbers, each with the blocks in which it has new owners that the cache may lack."""
         self._lock = threading.Lock()
-        """Keeps the writer from missing a block that a reader is deriving."""
+        """Held while blocks are derived or updated. A commit never waits for it."""
 
     def of_slot(self, columns: Mapping[str, PropertyColumn], slot: int) -> list[str]:
         """Return a superset of an element's keys."""
@@ -65,11 +68,13 @@ class KeyIndex:
         return [key for key in keys if wanted.intersect(columns[key].owners)]
 
     def _block(self, columns: Mapping[str, PropertyColumn], block: int) -> Sequence[int]:
-        found = self._levels[0].get(block)
+        found = None if self._pending else self._levels[0].get(block)
         if found is not None:
             return found
         with self._lock:
-            self._split(columns, block >> BLOCK_BITS)
+            self._add_pending()
+            if block not in self._levels[0]:
+                self._split(columns, block >> BLOCK_BITS)
             return self._levels[0][block]
 
     def _split(self, columns: Mapping[str, PropertyColumn], parent: int) -> None:
@@ -103,15 +108,25 @@ class KeyIndex:
 
     def add(self, number: int, slots: IntArray) -> None:
         """Note that a column has got these owners. Writer only."""
-        with self._lock:
-            if not self._levels[-1]:
-                return
-            blocks = set(distinct(slots >> BLOCK_BITS).tolist())
+        if not self._lock.locked() and not self._levels[-1]:
+            return  # a block that is derived from now on includes them
+        self._pending.append((number, distinct(slots >> BLOCK_BITS)))
+        if self._lock.acquire(blocking=False):
+            try:
+                self._add_pending()
+            finally:
+                self._lock.release()
+
+    def _add_pending(self) -> None:
+        for _ in range(len(self._pending)):
+            number, smallest = self._pending[0]
+            blocks = set(smallest.tolist())
             for known in self._levels:
                 for block in known.keys() & blocks:
                     if number not in known[block]:
                         known[block] = tuple(sorted((*known[block], number)))
                 blocks = {block >> BLOCK_BITS for block in blocks}
+            self._pending.popleft()  # only now may readers skip the lock
 
     def clear(self) -> None:
         """Drop the cached blocks, after columns have lost owners."""
