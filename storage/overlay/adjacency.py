@@ -2,18 +2,38 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Sequence
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Sequence
 
 import numpy as np
 
 from memoradb.core.columns import IntArray
 
 from ..view import Direction
-from .changes import Changes
+from .changes import Changes, RelationshipChunk
 
 _Table = dict[int, list[tuple[int, int]]]
 """Maps a node to its (relationship, neighbour) pairs."""
+
+
+class _Lists:
+    """The adjacency lists of the first ``linked`` chunks of one type, or of all types."""
+
+    def __init__(self) -> None:
+        self.outgoing: _Table = {}
+        self.incoming: _Table = {}
+        self.loops: Counter[int] = Counter()
+        self.linked = 0
+
+    def link(self, chunks: Sequence[RelationshipChunk]) -> None:
+        for chunk in chunks[self.linked :]:
+            pairs = zip(chunk.sources.tolist(), chunk.targets.tolist(), strict=True)
+            for slot, (source, target) in enumerate(pairs, chunk.start):
+                self.outgoing.setdefault(source, []).append((slot, target))
+                self.incoming.setdefault(target, []).append((slot, source))
+                if source == target:
+                    self.loops[source] += 1
+            self.linked += 1
 
 
 class OwnAdjacency:
@@ -21,55 +41,52 @@ class OwnAdjacency:
 
     def __init__(self, changes: Changes) -> None:
         self._changes = changes
-        self._tables: dict[str, tuple[_Table, _Table]] = {}
-        self._loops: Counter[tuple[str, int]] = Counter()
-        self._linked = 0
-        self._rollbacks = changes.rollbacks
+        self._reset()
 
-    def _link(self) -> None:
-        changes = self._changes
-        if self._rollbacks != changes.rollbacks:
-            self._tables, self._loops, self._linked, self._rollbacks = {}, Counter(), 0, changes.rollbacks
-        for chunk in changes.relationships.items[self._linked :]:
-            outgoing, incoming = self._tables.setdefault(chunk.type, ({}, {}))
-            pairs = zip(chunk.sources.tolist(), chunk.targets.tolist(), strict=True)
-            for slot, (source, target) in enumerate(pairs, chunk.start):
-                outgoing.setdefault(source, []).append((slot, target))
-                incoming.setdefault(target, []).append((slot, source))
-                if source == target:
-                    self._loops[chunk.type, source] += 1
-            self._linked += 1
+    def _reset(self) -> None:
+        self._chunks: dict[str | None, list[RelationshipChunk]] = {None: []}
+        """The chunks of each type. None stands for all, so that an expansion without a type reads one table."""
+        self._lists: defaultdict[str | None, _Lists] = defaultdict(_Lists)
+        self._rollbacks = self._changes.rollbacks
+
+    def _lists_of(self, types: Sequence[str] | None) -> Iterator[_Lists]:
+        if self._rollbacks != self._changes.rollbacks:
+            self._reset()
+        for chunk in self._changes.relationships.items[len(self._chunks[None]) :]:
+            for name in (chunk.type, None):
+                self._chunks.setdefault(name, []).append(chunk)
+        for name in (None,) if types is None else dict.fromkeys(types):
+            if chunks := self._chunks.get(name):
+                self._lists[name].link(chunks)
+                yield self._lists[name]
 
     def degrees(self, sources: IntArray, types: Sequence[str] | None, direction: Direction) -> IntArray:
         """Count the relationships that ``follow`` yields for each source."""
-        self._link()
         nodes, counts = sources.tolist(), np.zeros(len(sources), np.int64)
-        for name, (outgoing, incoming) in self._tables.items():
-            if nodes and (types is None or name in types):
-                if direction is not Direction.IN:
-                    counts += [len(outgoing.get(node, ())) for node in nodes]
-                if direction is not Direction.OUT:
-                    counts += [len(incoming.get(node, ())) for node in nodes]
-                if direction is Direction.BOTH and self._loops:
-                    counts -= [self._loops.get((name, node), 0) for node in nodes]
+        for lists in self._lists_of(types) if nodes else ():
+            if direction is not Direction.IN:
+                counts += [len(lists.outgoing.get(node, ())) for node in nodes]
+            if direction is not Direction.OUT:
+                counts += [len(lists.incoming.get(node, ())) for node in nodes]
+            if direction is Direction.BOTH and lists.loops:
+                counts -= [lists.loops.get(node, 0) for node in nodes]
         return counts
 
     def follow(
         self, sources: IntArray, types: Sequence[str] | None, direction: Direction
     ) -> tuple[IntArray, IntArray, IntArray]:
         """Return unordered (source position, neighbour, relationship) arrays. BOTH yields a self-loop once."""
-        self._link()
         positions: list[int] = []
         nodes: list[int] = []
         relationships: list[int] = []
-        for outgoing, incoming in (t for name, t in self._tables.items() if types is None or name in types):
+        for lists in self._lists_of(types):
             for i, source in enumerate(sources.tolist()):
                 hits: list[tuple[int, int]] = []
                 if direction is not Direction.IN:
-                    hits += outgoing.get(source, ())
+                    hits += lists.outgoing.get(source, ())
                 if direction is not Direction.OUT:
                     both = direction is Direction.BOTH
-                    hits += [hit for hit in incoming.get(source, ()) if not (both and hit[1] == source)]
+                    hits += [hit for hit in lists.incoming.get(source, ()) if not (both and hit[1] == source)]
                 for slot, other in hits:
                     positions.append(i)
                     nodes.append(other)

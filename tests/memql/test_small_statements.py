@@ -5,9 +5,11 @@ Calls show the loops in Python. The peak of allocated bytes shows arrays and lis
 
 import sys
 import tracemalloc
+from functools import partial
 
 import pytest
 
+import memoradb
 from bench.small.table import CONDITIONS, RATIO_MAX, STATEMENTS, Databases
 
 PEOPLE = 4_000
@@ -61,3 +63,16 @@ def test_a_short_statement_costs_only_what_it_touches(tmp_path):
                     if work[hard] > max(RATIO_MAX * work[easy], work[easy] + ignored):
                         excesses.append(f"{name}, {condition}: {measure.__name__} {work[easy]:,} -> {work[hard]:,}")
     assert not excesses, "\n".join(excesses)
+
+
+@pytest.mark.parametrize("result", ["count(r)", "collect(r.weight)"])
+def test_an_untyped_expansion_does_not_visit_each_type_that_its_transaction_has_used(result):
+    def work(types):
+        with memoradb.open() as db, db.begin() as transaction:
+            for i in range(200):
+                transaction.execute("CREATE (:A)-[:$($type)]->(:A)", {"type": f"T{i % types}"})
+            expand = partial(transaction.execute, f"MATCH (:A)-[r]-() RETURN {result}")
+            expand()
+            return calls(expand)
+
+    assert work(200) <= RATIO_MAX * work(1)
