@@ -54,6 +54,8 @@ _PIECE: Final = re.compile(
     re.VERBOSE | re.IGNORECASE,
 )
 
+_SPACE: Final = re.compile(r"\s+")
+
 _UNCHECKED_MAX: Final = 2_048
 """Characters that are scanned without cancellation checks."""
 
@@ -177,9 +179,10 @@ class _Walk:
         if self.edits is not None:
             start, end = found.span("key" if operator is None else "operator")
             place = found.start("literal")
+            within_operator = [(*space.span(), 1) for space in _SPACE.finditer(self.text, start, end)]
             self.edits += (
                 (found.start(), start, 1),
-                (start, end, len(lead)),
+                *within_operator,
                 (end, place, 1),
                 (place, found.end(), len(new)),
             )

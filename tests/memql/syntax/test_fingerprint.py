@@ -99,6 +99,7 @@ def test_spans_lead_back_into_the_text_as_written() -> None:
     check_places(
         "  // one\nMATCH   (n {x:   1,y:'a'})  /* c */ WHERE n.z  =  'b'  RETURN  n.x  +  1 AS y ,  count( * )\n"
     )
+    check_places("MATCH (n) WHERE n.a STARTS WITH 'x' OR n.b ENDS \n  WITH'y' RETURN n")
 
 
 @pytest.mark.slow
