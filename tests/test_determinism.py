@@ -19,6 +19,9 @@ DETERMINISTIC: Final = (
     "storage/changeset/**/*.py",
     "storage/store/constraints.py",
     "storage/store/elements.py",
+    "storage/store/*_reads.py",
+    "storage/store/pinned*.py",
+    "storage/store/null_proofs.py",
     "storage/store/facts.py",
     "storage/store/index_builder.py",
     "storage/opening/integrity.py",
@@ -117,8 +120,6 @@ EXCEPTIONS: Final[dict[tuple[str, str], str]] = {
     ("storage/index/populating.py", "threading"): "A search waits for a resumed build; its answer is the same.",
     ("core/hnsw.py", "os"): "Reads which library builds the graphs, which are not part of the state.",
     ("storage/index/composite_index.py", "hash"): "Asks whether a value can be hashed; the number is thrown away.",
-    ("storage/index/composite_run.py", "set"): "Only asks which slots are among those that left: their order is lost.",
-    ("storage/index/frozen.py", "set"): "Only asks which slots are among those that left: their order is lost.",
     ("storage/transactions/validation.py", "set"): "Only asks whether any of the ids has come: their order is lost.",
     ("storage/log/segment.py", "uuid"): "Reads and writes the sixteen bytes of an identity; makes none.",
 }

@@ -109,7 +109,7 @@ class Postings:
     def remove_all(self, keys: Iterable[Any], slots: BitMap) -> None:
         """Remove ``slots`` from each of ``keys``."""
         table = self.held
-        for key in set(filter(table.__contains__, keys)):
+        for key in dict.fromkeys(filter(table.__contains__, keys)):
             held = table[key]
             if isinstance(held, int):
                 if held in slots:

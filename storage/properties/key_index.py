@@ -61,7 +61,7 @@ class KeyIndex:
         keys, slots = self.keys, np.maximum(slots, 0)
         if len(keys) > DIRECT_KEYS * len(slots):
             numbers: set[int] = set()
-            for block in set((slots >> BLOCK_BITS).tolist()):
+            for block in dict.fromkeys((slots >> BLOCK_BITS).tolist()):
                 numbers.update(self._block(columns, block))
             keys = [keys[number] for number in sorted(numbers)]
         wanted = bitmap_of(slots)
@@ -122,7 +122,7 @@ class KeyIndex:
             number, smallest = self._pending[0]
             blocks = set(smallest.tolist())
             for known in self._levels:
-                for block in known.keys() & blocks:
+                for block in sorted(known.keys() & blocks):
                     if number not in known[block]:
                         known[block] = tuple(sorted((*known[block], number)))
                 blocks = {block >> BLOCK_BITS for block in blocks}

@@ -18,7 +18,8 @@ from ...plan.nodes import SortKey
 from ...plan.printer import show
 from ..runtime.context import Context, batch_bytes
 from ..runtime.operator import Frame, Operator
-from .limit import Window, row_count
+from ..runtime.row_count import row_count
+from .limit import Window
 from .sorted_runs import ExternalSort, Ordering
 
 _KEY_PREFIX = "\0key"

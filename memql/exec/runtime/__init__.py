@@ -6,6 +6,7 @@
 - ``deferred_errors``: row-at-a-time error semantics for batches.
 - ``spill``, ``partitions``, ``arrival``: temporary files, hash partitioning, and the order of rows after it.
 - ``traversal``: helpers for operators that follow relationships.
+- ``row_count``: the counts of SKIP and LIMIT.
 - ``scratch``: arrays over all nodes that small searches reuse.
 - ``materialise``, ``path_values``: conversion of slots into result values.
 - ``profile``: per-operator measurements.

@@ -16,9 +16,9 @@ from memoradb.storage.view import Element
 from ...kernels.compile import Evaluator
 from ...plan.expr import Expr
 from ...plan.printer import show_variable
-from ..rows.limit import row_count
 from ..runtime.context import Context, batch_bytes
 from ..runtime.operator import Frame, Operator
+from ..runtime.row_count import row_count
 from .index_order import IndexOrder
 from .key_bounds import Bounds
 

@@ -18,9 +18,9 @@ from ...plan.nodes import Aggregate
 from ...plan.printer import show, show_variable
 from ...plan.tree import First, Guard, Measure, TreeNode
 from ..rows.aggregate import Aggregation
-from ..rows.limit import row_count
 from ..runtime.context import Context
 from ..runtime.operator import Frame, Operator
+from ..runtime.row_count import row_count
 from ..runtime.traversal import Predicate
 from .message_passing import MessagePassing, holds
 from .primitives import compile_predicates, show_tree

@@ -53,8 +53,7 @@ def check(reader, rng, **options):
     for query in QUERIES:
         given = parameters(rng)
         found, expected = (
-            repr(reader.execute(f"MATCH (n:{label}) {query}", given, **options).rows)
-            for label in ("A", "Plain")
+            repr(reader.execute(f"MATCH (n:{label}) {query}", given, **options).rows) for label in ("A", "Plain")
         )
         assert found == expected, (query, given)
 
