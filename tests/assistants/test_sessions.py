@@ -276,9 +276,9 @@ def test_the_briefing_says_what_is_left_to_do(home):
 def test_imported_rules_do_not_push_out_what_was_said(home):
     here = {"project": "example.org/alpha"}
     home.db.memory.store("Amounts are integer cents", **here)
-    home.db.memory.store_all([{"content": f"Rule {n}.", "source": "memory_transfer", **here} for n in range(10)])
+    home.db.memory.store_all([{"content": f"Rule {n}.", "source": "memory_transfer", **here} for n in range(300)])
     briefing = Client(home, home.repository("alpha")).start()
-    assert "integer cents" in briefing and "Rule 0." in briefing and "Rule 9." not in briefing
+    assert "integer cents" in briefing and "Rule 0." in briefing and "Rule 299." not in briefing
 
 
 def test_a_secret_that_the_answer_repeats_is_masked(home):
