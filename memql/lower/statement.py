@@ -255,14 +255,14 @@ class _Catalog(Struct):
             for index in self.schema.vector_indexes
         ]
 
-    def labels(self) -> frozenset[str]:
-        return frozenset(table.name for table in self.schema.nodes)
+    def labels(self) -> Sequence[str]:
+        return sorted({table.name for table in self.schema.nodes})
 
-    def relationship_types(self) -> frozenset[str]:
-        return frozenset(table.name for table in self.schema.relationships)
+    def relationship_types(self) -> Sequence[str]:
+        return sorted({table.name for table in self.schema.relationships})
 
-    def property_keys(self) -> frozenset[str]:
-        return frozenset(c.key for table in (*self.schema.nodes, *self.schema.relationships) for c in table.columns)
+    def property_keys(self) -> Sequence[str]:
+        return sorted({c.key for table in (*self.schema.nodes, *self.schema.relationships) for c in table.columns})
 
     def connects(self, source: str, type: str, target: str) -> bool:
         tables = (table for table in self.schema.relationships if table.name == type)

@@ -60,15 +60,15 @@ class _Catalog:
     def indexes(self) -> Sequence[Any]:
         return ()
 
-    def labels(self) -> frozenset[str]:
-        return frozenset(label for node in self._graph.nodes.values() for label in node.labels)
+    def labels(self) -> Sequence[str]:
+        return sorted({label for node in self._graph.nodes.values() for label in node.labels})
 
-    def relationship_types(self) -> frozenset[str]:
-        return frozenset(r.type for r in self._graph.relationships.values())
+    def relationship_types(self) -> Sequence[str]:
+        return sorted({r.type for r in self._graph.relationships.values()})
 
-    def property_keys(self) -> frozenset[str]:
+    def property_keys(self) -> Sequence[str]:
         records = (*self._graph.nodes.values(), *self._graph.relationships.values())
-        return frozenset(key for record in records for key in record.properties)
+        return sorted({key for record in records for key in record.properties})
 
     def connects(self, source: str, type: str, target: str) -> bool:
         return True  # only notifications ask, and the reference gives none
