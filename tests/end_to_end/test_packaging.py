@@ -236,5 +236,5 @@ def test_the_wheel_has_the_notices_of_the_bundled_code(wheel: Path) -> None:
 def test_the_page_of_the_package_has_no_relative_links(wheel: Path) -> None:
     with zipfile.ZipFile(wheel) as archive:
         page = archive.read(f"memoradb-{memoradb.__version__}.dist-info/METADATA").decode()
-    assert "The first ten minutes" in page
+    assert "the first ten minutes" in page
     assert re.findall(r"\]\((?!https://).*", page) == []
