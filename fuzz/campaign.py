@@ -1,7 +1,7 @@
 """Query fuzzing campaigns: ``quick`` uses Hypothesis, ``stress`` a seeded generator, ``regression`` saved scripts.
 
 ``tables`` is like ``stress``, with cases that are made for DuckDB or Spark to judge. ``imports`` compares a batch of
-rows with the same rows one by one.
+rows with the same rows one by one. ``paths`` is ``stress`` with only repeated patterns, on graphs with cycles.
 
 A seed determines the cases and, apart from timings, the report. Each finding is shrunk and saved as a script.
 """
@@ -13,6 +13,7 @@ import time
 from collections.abc import Callable, Collection, Iterator
 from contextlib import closing, suppress
 from dataclasses import dataclass, field
+from functools import partial
 from hashlib import sha256
 from pathlib import Path
 from typing import Any, Final
@@ -28,10 +29,10 @@ from .oracles.one_by_one import one_by_one
 from .oracles.round_trip import encoded
 from .script import Script, read_script, script_of
 from .shrink import ATTEMPTS, shrink
-from .strategies.drawing import RandomDraw
-from .strategies.graphs import GraphSpec, generate_graph
+from .strategies.drawing import Draw, RandomDraw
+from .strategies.graphs import GraphSpec, generate_cyclic_graph, generate_graph
 from .strategies.imports import generate_base, generate_import
-from .strategies.queries import Query, generate_query
+from .strategies.queries import Query, generate_path_query, generate_query
 from .strategies.values import VALUES, generate_value
 
 QUERIES_PER_GRAPH: Final = 20
@@ -150,8 +151,19 @@ def _must_stop(settings: Settings, report: Report) -> bool:
 
 def stress(settings: Settings) -> Report:
     """Run cases from a seeded generator, which is much faster than Hypothesis."""
+    return _seeded("stress", settings, generate_graph, generate_query)
+
+
+def paths(settings: Settings) -> Report:
+    """Run the spellings of repeated patterns on graphs with cycles."""
+    return _seeded("paths", settings, generate_cyclic_graph, generate_path_query)
+
+
+def _seeded(
+    name: str, settings: Settings, new_graph: Callable[[Draw, int, int], GraphSpec], new_query: Callable[[Draw], Query]
+) -> Report:
     settings.check()
-    report = Report("stress", settings.seed)
+    report = Report(name, settings.seed)
     bench: Bench | None = None
     graph = GraphSpec((), ())
     try:
@@ -160,7 +172,7 @@ def stress(settings: Settings) -> Report:
                 break
             if i % QUERIES_PER_GRAPH == 0 or bench is None:
                 draw = RandomDraw(f"graph {settings.seed} {i // QUERIES_PER_GRAPH}")
-                graph = generate_graph(draw, settings.smallest, settings.largest)
+                graph = new_graph(draw, settings.smallest, settings.largest)
                 if bench is not None:
                     bench.close()
                 bench = Bench(graph.statement())
@@ -169,11 +181,13 @@ def stress(settings: Settings) -> Report:
                     if finding is not None:
                         report.add("", Query("RETURN 1"), finding, settings.save_dir)
             draw = RandomDraw(f"query {settings.seed} {i}")
-            query = generate_query(draw)
+            query = new_query(draw)
             modes = _modes(settings.modes, i, query)
             finding = examine(bench, query, modes, report.tally)
             if finding is not None:
-                small, query, finding = _smaller(settings, report, graph, query, draw.decisions, modes, finding)
+                small, query, finding = _smaller(
+                    settings, report, graph, query, draw.decisions, modes, finding, new_query
+                )
                 report.add(small.statement(), query, finding, settings.save_dir)
                 bench.close()
                 bench = Bench(graph.statement())
@@ -207,7 +221,7 @@ def _smaller(
     decisions: list[int],
     modes: Collection[str],
     finding: Finding,
-    lowerable: bool = False,
+    new_query: Callable[[Draw], Query],
 ) -> tuple[GraphSpec, Query, Finding]:
     """Shrink a failing case and return it with its finding. After an interrupt, return it as it is."""
     if finding.oracle in modes:  # the other oracles would only slow down each attempt
@@ -234,7 +248,7 @@ def _smaller(
         return graph, query, finding
     attempts = ATTEMPTS // 5 if finding.oracle == "tables" else ATTEMPTS  # each exports its graph
     try:
-        small, less = shrink(graph, decisions, still_fails, attempts, lowerable)
+        small, less = shrink(graph, decisions, still_fails, attempts, new_query)
     except _Stopped:
         return graph, query, finding
     return small, less, found(small, less) or finding
@@ -265,15 +279,16 @@ def tables(settings: Settings) -> Report:
 
     for number in itertools.takewhile(lambda _: not is_done(), itertools.count(1)):
         lowerable = number % ORDINARY_EVERY != 0
+        new_query = partial(generate_query, lowerable=lowerable)
         draw = RandomDraw(f"tables {settings.seed} {number}")
         graph = generate_graph(draw, settings.smallest, settings.largest, lowerable)
         with closing(Bench(graph.statement(), sql_engine=settings.engine)) as bench:
             for i in itertools.takewhile(lambda _: not is_done(), range(QUERIES_PER_EXPORT)):
                 draw = RandomDraw(f"tables {settings.seed} {number} {i}")
-                query = generate_query(draw, lowerable)
+                query = new_query(draw)
                 if not query.writes and (finding := examine(bench, query, modes, tally)) is not None:
                     small, query, finding = _smaller(
-                        settings, report, graph, query, draw.decisions, modes, finding, lowerable
+                        settings, report, graph, query, draw.decisions, modes, finding, new_query
                     )
                     report.add(small.statement(), query, finding, settings.save_dir)
     return report.timed()

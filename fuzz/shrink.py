@@ -8,12 +8,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
-from functools import partial
 from typing import Any, Final
 
 from .strategies.drawing import Draw, ReplayDraw
 from .strategies.graphs import GraphSpec
-from .strategies.queries import Query, generate_query
+from .strategies.queries import Query
 
 Fails = Callable[[GraphSpec, Query], bool]
 
@@ -33,11 +32,10 @@ class _Budget:
 
 
 def shrink(
-    graph: GraphSpec, decisions: Sequence[int], fails: Fails, attempts: int = ATTEMPTS, lowerable: bool = False
+    graph: GraphSpec, decisions: Sequence[int], fails: Fails, attempts: int, generate: Callable[[Draw], Query]
 ) -> tuple[GraphSpec, Query]:
-    """Return the smallest failing graph and query found within ``attempts`` tries."""
+    """Return the smallest failing graph and query found within ``attempts`` tries. ``generate`` made the query."""
     budget = _Budget(attempts)
-    generate = partial(generate_query, lowerable=lowerable)
     query = generate(ReplayDraw(decisions))
     while budget.left > 0:
         smaller = _shrink_graph(graph, lambda g, q=query: fails(g, q), budget)

@@ -79,3 +79,25 @@ def generate_graph(draw: Draw, smallest: int = 1, largest: int = 8, lowerable: b
         del relationships[2 * count - len(_RARE_TYPES) :]
         relationships += [(draw.integer(0, count - 1), draw.integer(0, count - 1), type, {}) for type in _RARE_TYPES]
     return GraphSpec(nodes, tuple(relationships))
+
+
+def generate_cyclic_graph(draw: Draw, smallest: int = 1, largest: int = 8) -> GraphSpec:
+    """Generate a graph for repeated patterns: a long path, with cycles, self-loops and parallel relationships on it.
+
+    Most elements have the first label or type and a small ``x``, so that long paths pass conditions. There are few
+    cycles, because the reference interpreter lists every trail.
+    """
+
+    def properties() -> dict[str, Any]:
+        return {} if draw.chance(15) else {"x": draw.choice((1, 1, 2, 2, 0, 3))}
+
+    count = draw.integer(smallest, largest)
+    nodes = tuple((LABELS[:1] if draw.chance(75) else (), {**properties(), ID_KEY: i}) for i in range(count))
+    ends = [(i, i + 1) for i in range(count - 1) if draw.chance(90)]
+    for _ in range(draw.integer(2, 4) if count else 0):
+        first, last = sorted((draw.integer(0, count - 1), draw.integer(0, count - 1)))
+        parallel = draw.choice(ends or [(first, last)])
+        options = ((5, (last, first)), (2, (first, last)), (1, (first, first)), (2, parallel), (2, parallel[::-1]))
+        ends.append(draw.weighted(options))
+    types = tuple(zip((10, 2, 1), TYPES, strict=True))
+    return GraphSpec(nodes, tuple((source, target, draw.weighted(types), properties()) for source, target in ends))

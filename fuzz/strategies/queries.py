@@ -11,6 +11,7 @@ from .expressions import SCALARS, Expressions
 from .ordered import ordered_query
 from .patterns import Patterns
 from .projections import Projections
+from .repeated_patterns import repeated_pattern_query
 from .searched_paths import searched_match
 from .updates import Updates
 from .values import Kind, generate_value
@@ -49,7 +50,8 @@ def generate_query(draw: Draw, lowerable: bool = False) -> Query:
     others = 0 if lowerable else 1
     form: Callable[[], Query] = draw.weighted(
         (
-            (66 - 3 * others, generator.reading),
+            (66 - 8 * others, generator.reading),
+            (5 * others, lambda: Query(repeated_pattern_query(draw))),
             (3 * others, lambda: Query(ordered_query(draw))),
             (14 * others, generator.writing),
             (9, generator.partitioned),
@@ -62,7 +64,15 @@ def generate_query(draw: Draw, lowerable: bool = False) -> Query:
             (8 * others, generator.after_sort),
         )
     )
-    query = expressions.preferred(form)
+    return _with_parameters(draw, expressions.preferred(form))
+
+
+def generate_path_query(draw: Draw) -> Query:
+    """Generate a query with a repeated pattern, with values for its parameters."""
+    return _with_parameters(draw, Query(repeated_pattern_query(draw)))
+
+
+def _with_parameters(draw: Draw, query: Query) -> Query:
     named = generate_parameters(draw, query.text)
     if "p" in named:
         named["p"] = draw.integer(0, 5)

@@ -124,6 +124,15 @@ def stress(**given: Any) -> None:
 
 
 @fuzz.command()
+@_options(2_000)
+def paths(**given: Any) -> None:
+    """Run variable-length patterns in all their spellings, on graphs with cycles."""
+    from memoradb.fuzz.campaign import paths as campaign
+
+    _run(campaign, **given)
+
+
+@fuzz.command()
 @_options(2_000, modes=False)
 @click.option("--engine", metavar="sc://HOST:PORT", help="A Spark Connect server on this machine, instead of DuckDB.")
 def tables(**given: Any) -> None:
