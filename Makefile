@@ -221,6 +221,7 @@ test-model: $(VENV)/.all ## Distil with a real model, a download of 720 MB; need
 # LOCOMO, BEAM and HOPS are clones of the repositories named in bench/memory/data.py. Data sets not given are skipped.
 # ENTIRE and PACKMIND are clones of those in bench/assistants/sessions.py. MIRROR has those in mixed.py there.
 # LDBC and LSQB are clones of those in bench/public/queries.py. STORES is a directory that keeps the filled stores.
+# PACKAGES is an uncompressed Packages file of Debian, for systems whose apt has none.
 # CLONES holds the flags that `python -m bench beliefs --help` lists, such as `--atise DIR`.
 options.against = '$(COMMIT)' --only '$(ONLY)' --rounds $(ROUNDS)
 options.assistants = --only '$(ONLY)' --locomo '$(LOCOMO)' --beam '$(BEAM)' --entire '$(ENTIRE)' --packmind '$(PACKMIND)' \
@@ -231,9 +232,10 @@ options.copies = --only '$(ONLY)' --scale $(SCALE)
 options.engine = --only '$(ONLY)' --rounds $(ROUNDS)
 options.fleet = $(if $(LOCOMO),--locomo '$(LOCOMO)')
 options.forms = --only '$(ONLY)' --scale $(SCALE) --rounds $(ROUNDS)
-options.manual = --stores '$(STORES)' --only '$(ONLY)'
+options.manual = --stores '$(STORES)' --packages '$(PACKAGES)' --only '$(ONLY)'
 options.memory = --locomo '$(LOCOMO)' --beam '$(BEAM)' --hops '$(HOPS)' --kit '$(KIT)'
 options.public = --ldbc '$(LDBC)' --lsqb '$(LSQB)' --only '$(ONLY)' --scale $(SCALE) --rounds $(ROUNDS)
+options.real = --packages '$(PACKAGES)' --only '$(ONLY)'
 options.retrieval = --only '$(ONLY)' --memories $(MEMORIES) --stores '$(STORES)'
 options.served = --only '$(ONLY)'
 options.small = --only '$(ONLY)' --scale $(SCALE)

@@ -54,6 +54,11 @@ SOURCES: Final = {
     "locomo-plus": Source("xjtuleeyf/Locomo-Plus", "059f4e3d38f7f1f96765e8e2cb7de3097551bffb"),
     "ldbc": Source("prrao87/graph-benchmark-ldbc", "86d3f86780c4d5bec1a5eeb20b05fdb3482c16f8"),
     "lsqb": Source("ldbc/lsqb", "8f20b3d9059117f8d6e0725efcf361b9448dde56", ("cypher", "kuzu", "sql")),
+    "routes": Source(
+        "krlawrence/graph", "586b88275f1c4e7dfa487851e9692e595ba933d2", ("sample-data/air-routes-latest-*.csv",)
+    ),
+    # A copy of GroupLens's ml-latest-small of September 2018, with its licence.
+    "movies": Source("smanihwr/ml-latest-small", "ba3cd91761e54faa64483456b619d1a1f4d70971"),
     "entire": Source("entireio/cli", "394f81fab87f71aa8938d91ff7a067c524ff344b"),
 }
 

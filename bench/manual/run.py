@@ -1,6 +1,6 @@
 """Measures the tables of docs/performance.md, and writes them into that page and README.md.
 
-    make bench-manual [ONLY=decisions,contexts] [STORES=DIR]
+    make bench-manual [ONLY=decisions,contexts] [STORES=DIR] [PACKAGES=FILE]
 
 ``ONLY`` measures some tables, and keeps the others. Missing data sets are cloned as by ``make data``, and the systems
 to compare with are installed into ``.cache/peers``.
@@ -27,7 +27,10 @@ from bench.memory.data import Conversation, beam, hotpotqa, locomo, musique
 from bench.memory.run import PlainBM25, Store, quality
 from bench.memory.vectors import CachedModel
 from bench.parts import PEER_PACKAGES, ROOT, require_peers
-from bench.public.run import ENGINES, ratio
+from bench.public.comparing import ratio
+from bench.public.run import ENGINES
+from bench.real import run as real_graphs
+from bench.real import twins
 from bench.report import ROUNDS, rounded
 from bench.saved import RESULTS, load, save
 from bench.small.run import cell_name
@@ -75,6 +78,7 @@ PEERS: Final = {
     "memories": PACKAGES,
     "queries": PEER_PACKAGES,
     "public": (*PEER_PACKAGES, "lance_graph"),
+    "real": PEER_PACKAGES,
     "others": PEER_PACKAGES,
 }
 """The packages that each table compares MemoraDB with."""
@@ -240,6 +244,7 @@ def others() -> Table:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--stores", default="", help="a folder that keeps the filled stores between runs")
+    parser.add_argument("--packages", default="", help=real_graphs.PACKAGES_HELP)
     parser.add_argument("--only", default="", help="the names of some tables, with commas")
     options = parser.parse_args()
     measures = {
@@ -247,6 +252,8 @@ def main() -> None:
         "years": lambda: years(options.stores),
         "public": public,
         "queries": queries,
+        "real": lambda: real_graphs.table(options.packages),
+        "twins": twins.table,
         "small": small,
         "sizes": sizes,
         "memories": lambda: memories(locomo(clone("locomo"))),

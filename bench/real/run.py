@@ -1,0 +1,94 @@
+"""Runs statements on air routes, MovieLens and Debian's dependencies, beside Ladybug and DuckDB.
+
+    make bench-real [ONLY=routes,cycles] [PACKAGES=FILE]
+
+The method is that of ``bench public``, in processor time and with cached plans. Different answers end the run. This
+command only prints its table; ``make bench-manual ONLY=real`` saves it.
+"""
+
+from __future__ import annotations
+
+import argparse
+import math
+from collections.abc import Sequence
+from functools import cache, partial
+from hashlib import sha256
+from pathlib import Path
+from statistics import geometric_mean
+from typing import Final
+
+from bench.datasets import SOURCES
+from bench.manual.pages import Table, markdown
+from bench.parts import CACHE, require_peers
+from bench.public.comparing import Figures, compare, load_missing, ratio
+from bench.report import rounded
+
+from . import graphs
+from .statements import STATEMENTS
+
+ENGINES: Final = {"memoradb": "MemoraDB", "ladybug": "Ladybug", "duckdb": "DuckDB"}
+ROUNDS: Final = 3
+LIMIT_SECONDS: Final = 2.0
+PACKAGES_HELP: Final = "an uncompressed Packages file of Debian; by default that of this system's apt"
+
+
+def databases(graph: str, packages: str) -> Path:
+    """Return the folder with every engine's database of a graph, building those that are not cached."""
+    source = graphs.package_index(packages) if graph == "debian" else SOURCES[graph].commit
+    read = cache({"routes": graphs.routes, "movies": graphs.movies, "debian": partial(graphs.debian, source)}[graph])
+    recipe = Path(graphs.__file__).read_bytes() + source.encode()
+    home = CACHE / "real" / f"{graph}-{sha256(recipe).hexdigest()[:8]}"
+    load_missing(home, ENGINES, lambda _: read())
+    return home
+
+
+def measure(graph: str, packages: str, only: Sequence[str], rounds: int, limit_seconds: float) -> Figures:
+    """Measure the statements about a graph whose titles contain one of ``only``."""
+    titles: dict[str, str] = {}
+    texts: dict[str, dict[str, str]] = {engine: {} for engine in ENGINES}
+    for number, statement in enumerate(STATEMENTS[graph], 1):
+        query, title = f"{graph}{number}", f"{graph}: {statement.name}"
+        if any(part in title for part in only):
+            titles[query] = title
+            for engine in ENGINES:
+                texts[engine][query] = statement.text(engine)
+    if not titles:
+        return {}
+    limits = dict.fromkeys(ENGINES, limit_seconds)
+    figures = compare(databases(graph, packages), texts, list(titles), limits, rounds, "process_time")
+    return {titles[query]: row for query, row in figures.items()}
+
+
+def table(packages: str, only: str = "", rounds: int = ROUNDS, limit_seconds: float = LIMIT_SECONDS) -> Table:
+    """Measure the statements, and return their times with the ratios to the best peer."""
+    figures: Figures = {}
+    for graph in STATEMENTS:
+        figures |= measure(graph, packages, only.split(","), rounds, limit_seconds)
+    if not figures:
+        raise SystemExit(f"No statement's title contains {only}.")
+    rows: Table = [["", *(f"{name}, ms" for name in ENGINES.values()), "Ratio to the best peer"]]
+    ratios = []
+    for title, row in figures.items():
+        times = [cell if isinstance(cell, str) else cell["warm"] for cell in row.values()]
+        if isinstance(row["memoradb"], str) or math.isnan(ratio(row, "warm")):
+            rows.append([title, *times, ""])
+        else:
+            ratios.append(ratio(row, "warm"))
+            rows.append([title, *times, rounded(ratios[-1])])
+    if any("differs" in row for row in rows):
+        raise SystemExit(f"{markdown(rows)}\n\nThe engines' answers differ.")
+    if ratios:
+        title = f"**geometric mean**, of {len(ratios)} of the {len(figures)} statements"
+        rows.append([title, *[""] * len(ENGINES), rounded(geometric_mean(ratios))])
+    return rows
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--packages", default="", help=PACKAGES_HELP)
+    parser.add_argument("--only", default="", help="parts of the titles 'graph: statement', separated by commas")
+    parser.add_argument("--rounds", type=int, default=ROUNDS)
+    parser.add_argument("--limit", type=float, default=LIMIT_SECONDS, help="seconds, averaged over two runs")
+    options = parser.parse_args()
+    require_peers(list(ENGINES))
+    print(markdown(table(options.packages, options.only, options.rounds, options.limit)))
