@@ -56,6 +56,7 @@ _COMPUTE: dict[str, Callable[[Any, Any], Any]] = {
     "*": np.multiply,
     "/": np.true_divide,
     "%": np.fmod,
+    "^": np.float_power,  # calls C's pow, as math.pow does; np.power can differ from that in the last bit
 }
 ARITHMETIC = tuple(_COMPUTE)
 """The operators that have a kernel here."""
@@ -75,10 +76,13 @@ def arithmetic_kernel(name: str) -> Callable[[Column, Column], Column | None] | 
         if x is None or y is None:
             return None
         mask = x[2] if y[2] is None else y[2] if x[2] is None else x[2] | y[2]
-        if x[0] == Kind.INTEGER and y[0] == Kind.INTEGER:
+        if x[0] == Kind.INTEGER and y[0] == Kind.INTEGER and name != "^":
             found = _integers(name, x[1], y[1], mask)
             return None if found is None else TypedColumn(Kind.INTEGER, found, mask)
         with np.errstate(all="ignore"):  # IEEE: infinities and NaN are values
-            return TypedColumn(Kind.FLOAT, compute(x[1], y[1]).astype(np.float64), mask)
+            found = compute(x[1], y[1]).astype(np.float64)
+        if name == "^" and np.isinf(found).any():  # its sign can differ from MemQL's, as for -0.0 ^ -1
+            return None
+        return TypedColumn(Kind.FLOAT, found, mask)
 
     return kernel

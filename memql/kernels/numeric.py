@@ -1,6 +1,6 @@
 """Kernels for functions of one number.
 
-Logarithms, powers and trigonometry have none: NumPy's results can differ from those of ``math`` in the last bit.
+Logarithms, ``exp`` and trigonometry have none: NumPy's results can differ from those of ``math`` in the last bit.
 """
 
 from __future__ import annotations

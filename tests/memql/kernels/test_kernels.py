@@ -75,8 +75,10 @@ def test_a_numeric_kernel_says_what_the_law_says_even_of_signed_zeros(name, oper
     assert numeric.KERNELS[name](lift([1, None])) is not None and numeric.KERNELS[name](lift([1.5])) is not None
 
 
-@pytest.mark.parametrize("name", ["+", "-", "*", "/", "%"])
+@pytest.mark.parametrize("name", ["+", "-", "*", "/", "%", "^"])
 @given(pairs)
+@example((lift([-0.0, 0.0, -8.0, -1e308]), lift([-1.0, -1.0, 0.5, 3.0])))
+@example((lift([-2]), lift([INTEGER_MAX])))
 @example((lift([-7, 7, -7, None]), lift([2, -2, -2, 0])))
 @example((lift([-7, 7, 0]), lift([3, 0, None])))
 @example((lift([-7.5, 0.0, math.inf, 1.0]), lift([2, 0, 1, 0])))
@@ -120,3 +122,10 @@ def test_kernels_do_serve_what_they_are_for():
     assert compare.KERNELS["IN"](numbers, ConstantColumn([1, 2], 3)) is not None
     assert compare.KERNELS["IN"](names, ConstantColumn(["a"], 3)) is not None
     assert strings.KERNELS["tolower"](names) is not None
+
+
+@pytest.mark.parametrize("exponent", [2, -3, 0.5, 1.7])
+def test_powers_stay_in_the_kernel_and_agree_to_the_last_bit(exponent):
+    for bases in ([i / 7 for i in range(1, 2_000)], list(range(1, 2_000))):
+        found = arithmetic_kernel("^")(lift(bases), ConstantColumn(exponent, len(bases)))
+        assert found.values() == [math.pow(base, exponent) for base in bases]
