@@ -13,6 +13,8 @@ from memoradb.core.columns import (
     BoolArray,
     Column,
     ConstantColumn,
+    Dictionary,
+    IntArray,
     Kind,
     ListColumn,
     StringColumn,
@@ -24,7 +26,7 @@ from memoradb.core.vector_columns import VectorColumn
 
 from . import temporal, vectors
 from .membership import in_constant
-from .per_string import Memo
+from .per_string import Memo, remembered
 from .strings import predicate, string_nulls
 
 _NUMERIC = (Kind.INTEGER, Kind.FLOAT)
@@ -36,8 +38,12 @@ _SCALAR: dict[str, Callable[[Any, Any], bool]] = {
     ">=": operator.ge,
 }
 
-RANKS_SHARE = 1
-"""The maximum number of dictionary entries per row at which strings are compared by their sorted ranks."""
+RANKS_SHARE = 4
+"""The maximum number of dictionary entries per row so far at which strings are compared by their sorted ranks.
+
+A stored dictionary keeps its ranks for later statements, so it is sorted early. With 1, every search for Debian's
+mutual dependencies (``bench real``) spends a quarter of its time decoding names.
+"""
 
 
 def _joined(a: BoolArray | None, b: BoolArray | None) -> BoolArray | None:
@@ -97,6 +103,34 @@ _order_kernels = {
 }
 
 
+class _Ranks:
+    """Sorts a dictionary once a statement has compared enough of its strings, in all batches, to pay for that."""
+
+    def __init__(self, dictionary: Dictionary) -> None:
+        self._dictionary = dictionary
+        self._ranks: IntArray | None = None
+        self._rows_unranked = 0
+
+    def after(self, rows: int) -> IntArray | None:
+        """Count further rows. Return the rank of each code, or None if sorting does not pay yet."""
+        if self._ranks is None or len(self._ranks) < len(self._dictionary):
+            self._rows_unranked += rows
+            if not 0 < len(self._dictionary) <= RANKS_SHARE * self._rows_unranked:
+                return None
+            self._ranks = self._dictionary.ranks()
+            self._rows_unranked = 0
+        return self._ranks
+
+
+def _by_text(compare: Callable[[str, str], bool], a: StringColumn, b: StringColumn) -> Column:
+    """Compare the decoded strings of two columns."""
+    mask = _joined(string_nulls(a), string_nulls(b))
+    rows = np.arange(len(a)) if mask is None else np.flatnonzero(~mask)
+    found = np.zeros(len(a), np.bool_)
+    found[rows] = np.fromiter(map(compare, a.take(rows).values(), b.take(rows).values()), np.bool_, len(rows))
+    return TypedColumn(Kind.BOOLEAN, found, mask)
+
+
 def _ordered(
     name: str, flipped: str, compare: Callable[[Any, Any], Any], kernel: Callable[[Column, Column], Column | None]
 ) -> Callable[..., Column | None]:
@@ -112,9 +146,11 @@ def _ordered(
         if isinstance(a, ConstantColumn) and type(a.value) is str:
             return left(b, a, memo)
         if isinstance(a, StringColumn) and isinstance(b, StringColumn):
-            if a.dictionary is not b.dictionary or not 0 < len(a.dictionary) <= RANKS_SHARE * len(a):
-                return None
-            ranks = a.dictionary.ranks()
+            if a.dictionary is not b.dictionary:
+                return _by_text(scalar, a, b)
+            ranks = remembered(memo, (_Ranks, a.dictionary), lambda: _Ranks(a.dictionary)).after(len(a))
+            if ranks is None:
+                return _by_text(scalar, a, b)
             found = compare(ranks.take(a.codes, mode="clip"), ranks.take(b.codes, mode="clip"))
             return TypedColumn(Kind.BOOLEAN, found, _joined(string_nulls(a), string_nulls(b)))
         return kernel(a, b)
@@ -143,7 +179,7 @@ def equal(a: Column, b: Column) -> Column | None:
             return TypedColumn(Kind.BOOLEAN, a.codes == (code if code >= 0 else -2), mask)
         if isinstance(b, StringColumn) and b.dictionary is a.dictionary:
             return TypedColumn(Kind.BOOLEAN, a.codes == b.codes, _joined(mask, string_nulls(b)))
-        return None
+        return _by_text(operator.eq, a, b) if isinstance(b, StringColumn) else None
     if isinstance(a, TypedColumn) and isinstance(b, TypedColumn) and a.kind == b.kind and a.kind not in _NUMERIC:
         return TypedColumn(Kind.BOOLEAN, a.data == b.data, _joined(a.mask, b.mask))
     if isinstance(b, ConstantColumn) and type(b.value) is bool and isinstance(a, TypedColumn):
