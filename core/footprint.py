@@ -10,8 +10,8 @@ less than producing them. Stored values are not: storage keeps running totals, a
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
-from itertools import repeat
+from collections.abc import Collection, Iterable, Sequence
+from itertools import chain, repeat
 from sys import getsizeof
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
@@ -56,6 +56,7 @@ _FIELD_BYTES: Final = 32
 _NUMBERS: Final = frozenset((int, float, bool, type(None)))
 _STRINGS: Final = frozenset((str, type(None)))
 _FLAT: Final = _NUMBERS | _STRINGS
+_REFERENCES: Final = frozenset((NodeRef, RelationshipRef))
 
 
 def value_bytes(value: Value, stored: bool = False) -> int:
@@ -114,10 +115,23 @@ def items_bytes(items: Sequence[Value]) -> int:
     kinds = set(map(type, single))
     if kinds == {float}:
         total = NUMBER_BYTES * len(single)
+    elif kinds == {dict}:
+        total = _maps_bytes(single)
     else:
         total = sum(map(str.__sizeof__ if kinds == {str} else getsizeof if kinds <= _FLAT else value_bytes, single))
     # If the sample mostly repeats the same objects, assume that the rest does too and do not extrapolate.
     return total if len(single) < len(sample) // 2 else total * count // len(sample)
+
+
+def _maps_bytes(maps: Collection[dict[str, Value]]) -> int:
+    """Return the size of maps. Small ones of numbers and elements are measured together, without a call for each."""
+    if max(map(len, maps)) <= _SMALL_MAP:
+        kinds = list(map(type, chain.from_iterable(map(dict.values, maps))))
+        if set(kinds) <= _NUMBERS | _REFERENCES:
+            references = sum(map(kinds.count, _REFERENCES))
+            values = _REFERENCE_BYTES * references + NUMBER_BYTES * (len(kinds) - references)
+            return sum(map(getsizeof, maps)) + sum(map(str.__sizeof__, chain.from_iterable(maps))) + values
+    return sum(map(value_bytes, maps))
 
 
 def column_bytes(column: Column, item_bytes: int | None = None) -> int:

@@ -376,11 +376,14 @@ def property_column(column: Column, key: str, context: Context) -> Column:
     if isinstance(column, TemporalColumn):
         return component_column(column, key)
     values = column.values()
-    if set(map(type, values)) == {dict}:
+    types = set(map(type, values))
+    if types == {dict}:
         try:
             return ListColumn(list(map(itemgetter(key), values)))
         except KeyError:
             return ListColumn([v.get(key) for v in values])
+    if (NodeRef in types or RelationshipRef in types) and isinstance(typed := context.lifted(values), TypedColumn):
+        return property_column(typed, key, context)
     return ListColumn([property_value(v, key, context) for v in values])
 
 

@@ -7,7 +7,7 @@ columns: offsets into one column of elements. ``reduce`` advances through all ro
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from itertools import chain, islice
+from itertools import chain, islice, repeat
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -85,7 +85,7 @@ def map_of(entries: tuple[tuple[str, Evaluator], ...]) -> Evaluator:
         if len(columns) > SHORT_LIST:
             return _per_row(columns, batch.length, lambda row: dict(zip(keys, row, strict=True)))
         rows = zip(*(c.values() for c in columns), strict=True)
-        return ListColumn([dict(zip(keys, row, strict=True)) for row in rows])
+        return ListColumn(list(map(dict, map(zip, repeat(keys), rows))))
 
     return evaluate
 

@@ -163,3 +163,12 @@ def test_labels_that_are_read_repeatedly_follow_later_writes():
             database.execute(write)
             expected = database.execute(text, options=SCALAR).rows
             assert database.execute(text, options=Options(batch_rows=100)).rows == expected
+
+
+def test_properties_of_elements_in_collected_maps_are_read_as_columns(monkeypatch):
+    query = """MATCH (n) OPTIONAL MATCH (n)-[r:R]->(m) WITH collect({r: r, m: m}) AS maps
+               UNWIND maps AS map RETURN count(*), sum(map.r.w), sum(map.m.i)"""
+    with memoradb.open() as database:
+        database.execute(GRAPH[0])
+        monkeypatch.delattr(compiler, "property_value")
+        assert database.execute(query).rows == [(300, sum(range(150)), -sum(range(150)))]
