@@ -96,8 +96,9 @@ def generate_cyclic_graph(draw: Draw, smallest: int = 1, largest: int = 8) -> Gr
     ends = [(i, i + 1) for i in range(count - 1) if draw.chance(90)]
     for _ in range(draw.integer(2, 4) if count else 0):
         first, last = sorted((draw.integer(0, count - 1), draw.integer(0, count - 1)))
-        parallel = draw.choice(ends or [(first, last)])
-        options = ((5, (last, first)), (2, (first, last)), (1, (first, first)), (2, parallel), (2, parallel[::-1]))
-        ends.append(draw.weighted(options))
+        source, target = draw.choice(ends or [(first, last)])
+        anywhere = ((5, (last, first)), (2, (first, last)), (1, (first, first)))
+        parallel = ((2, (source, target)), (2, (target, source)))
+        ends.append(draw.weighted(anywhere + parallel))
     types = tuple(zip((10, 2, 1), TYPES, strict=True))
     return GraphSpec(nodes, tuple((source, target, draw.weighted(types), properties()) for source, target in ends))
