@@ -23,7 +23,12 @@ FURTHER: Final = {
     "docs/": ("tests/docs",),
     "examples/": ("tests/docs", "tests/end_to_end"),
     "ui/": ("tests/window", "tests/test_window_types.py"),
-    "bench/": ("tests/test_bench.py", "tests/test_datasets.py", "tests/docs/test_figures.py"),
+    "bench/": (
+        "tests/test_bench.py",
+        "tests/test_bench_real.py",
+        "tests/test_datasets.py",
+        "tests/docs/test_figures.py",
+    ),
     "plugins/": ("tests/test_plugins.py",),
     "Makefile": ("tests/test_makefile.py", "tests/harness", "tests/end_to_end/test_make_run.py"),
     "pyproject.toml": ("tests/test_layout.py", "tests/end_to_end"),
