@@ -123,7 +123,7 @@ class BatchedRun:
     def _reported(self, error: MemoraDBError) -> MemoraDBError:
         text = self._statement.text
         if self._prepared.fingerprinted and error.span is not None and error.position is None:
-            error.span = in_text(text, error.span)
+            error.span = in_text(self._prepared.plain_text or text, error.span)
         if error.retryable and self._commits:  # a client must not send the statement again
             error = TransactionError(error.message)
         error.message += f" (Transactions committed: {self._commits})"

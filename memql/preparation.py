@@ -4,13 +4,15 @@ The first level is keyed by the exact text. The second is keyed by fingerprint, 
 literals share a plan. A miss parses, binds, rewrites and plans. AS OF statements have separate caches.
 
 A plan may *pin* parameters that supply labels, types or keys: it is correct only for their values. Other values get
-plans of their own, cached under the same keys with the values appended.
+plans of their own, cached under the same keys with the values appended. All other parameters affect only estimates;
+``optimize.plan_choice`` keeps several plans in one entry where those differ.
 """
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Collection, Mapping, Sequence
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from typing import Final
 
 from msgspec import Struct, field
@@ -23,14 +25,13 @@ from memoradb.storage.view import GraphView
 
 from .as_of import Timed, take_apart
 from .cost.constants import DEFAULT_COSTS, Costs
-from .cost.corrections import Applied
 from .depth import SHALLOW_CHARACTERS, SHALLOW_DEPTH, STACK_ROOM, too_complex
 from .functions.registry import FunctionRegistry
 from .notifications import Notification, NotificationKind, Remark, placed
 from .optimize.catalog import names_in
-from .optimize.feedback import Feedback
 from .optimize.plan_cache import PlanCache
-from .optimize.planner import PhysicalPlan, plan
+from .optimize.plan_choice import PlanChoice
+from .optimize.planner import PhysicalPlan, RunState, plan
 from .parameters import type_of
 from .plan.memo import remembering
 from .procedures.registry import ProcedureRegistry
@@ -48,6 +49,11 @@ Dynamic labels are exempt, because their general plan cannot use an index.
 GUARDED_MAX: Final = 64
 """The sets of spaces whose plans are kept, least recently used first out."""
 
+_EXECUTE: Final = StatementMode.EXECUTE
+_COMMENT: Final = r"//[^\n]*+|(?>/\*.*?\*/)"
+_MODE: Final = rf"(?is)(?>{_COMMENT}|.)*?\b((?:EXPLAIN|PROFILE)\b(?:(?:\s|{_COMMENT})++VERBOSE\b)?)"
+"""Finds the keywords of a statement that is known to have them."""
+
 
 class Prepared(Struct, frozen=True):
     """A shared plan, together with the data that is specific to one statement text.
@@ -57,9 +63,14 @@ class Prepared(Struct, frozen=True):
     """
 
     plan: PhysicalPlan
+    choice: PlanChoice
     literals: Mapping[str, Value]
     fingerprinted: bool = False
     notifications: Sequence[tuple[Remark, Notification]] = ()
+    plain_text: str | None = None
+    """The text with EXPLAIN or PROFILE blanked out, if the plan was made for that."""
+    has_stack_room: bool = False
+    """Whether the caller has already made the room that a deep plan needs."""
 
     def current(self, view: GraphView) -> Sequence[Notification]:
         """Return the notifications that still apply: a name unknown at compile time may exist in ``view``."""
@@ -77,7 +88,7 @@ class Plans(Struct):
     """Both levels of the plan cache."""
 
     by_text: PlanCache[Prepared] = field(default_factory=PlanCache)
-    by_fingerprint: PlanCache[PhysicalPlan] = field(default_factory=PlanCache)
+    by_fingerprint: PlanCache[PlanChoice] = field(default_factory=PlanCache)
 
 
 class Preparation(Struct):
@@ -89,8 +100,8 @@ class Preparation(Struct):
     present: Plans = field(default_factory=Plans)
     past: Plans = field(default_factory=Plans)
     """The plans of AS OF statements, keyed without that clause, so that different points in time share them."""
-    feedback: Feedback = field(default_factory=Feedback)
-    """The run-time feedback for plans on the current graph."""
+    corrected: int = 0
+    """The number of plans whose estimates proved wrong."""
     _guarded: dict[object, Plans] = field(default_factory=dict)
     """The plans of guarded views. Names and estimates in a plan tell of the data that it was made for."""
     _timed: PlanCache[Timed] = field(default_factory=PlanCache)
@@ -117,9 +128,8 @@ class Preparation(Struct):
         """
         given = given or {}
         if disabled_rules or len(text) > PLAN_CACHE_TEXT_BYTES:
-            return _prepared(
-                text, self._compile(statement_text(text), view, {}, given, None, disabled_rules), {}, False
-            )
+            compiled = self._compile(statement_text(text), view, {}, given, disabled_rules)
+            return _prepared(text, PlanChoice(compiled, {}), {}, False)
         plans = self.present if view.spaces is None and not past else self._plans(view, past)
         version = (view.schema_version, _size(view) if past else view.generation)
         prepared = plans.by_text.get(text, version)
@@ -127,7 +137,7 @@ class Preparation(Struct):
             if self._renewed_at == turn:
                 prepared = previous
             self._renewed_at = turn
-        if prepared is None or prepared.plan.runs.stale:
+        if prepared is None:
             prepared = self._by_fingerprint(text, view, past, version, given)
         variant, unpinned = "", ()
         while pinned := prepared.plan.pinned:  # a variant may pin further parameters
@@ -143,9 +153,35 @@ class Preparation(Struct):
                 key = repr(wanted | dict.fromkeys(unpinned))
             variant += "\ud800" + key  # no statement contains a lone surrogate
             prepared = plans.by_text.get(text + variant, version)
-            if prepared is None or prepared.plan.runs.stale:
+            if prepared is None:
                 prepared = self._by_fingerprint(text, view, past, version, given, variant, unpinned)
-        return prepared
+        if prepared.plan.logical.mode is not _EXECUTE:
+            return self._as_it_would_run(text, prepared, view, past, given)
+        return _for_values(prepared, view, given) if prepared.choice.depends_on_values else prepared
+
+    def _as_it_would_run(
+        self, text: str, fresh: Prepared, view: GraphView, past: bool, given: Mapping[str, Value]
+    ) -> Prepared:
+        """Give EXPLAIN or PROFILE the plan that the statement gets without that word. They give no feedback.
+
+        If that has the same operators as the ``fresh`` plan, the latter is shown, whose estimates are for these values.
+        """
+        fresh.plan.runs.watched = False
+        keywords = re.match(_MODE, text)
+        assert keywords is not None
+        plain_text = text[: keywords.start(1)] + " " * len(keywords[1]) + text[keywords.end() :]
+        if fingerprint(plain_text).key not in self._plans(view, past).by_fingerprint:
+            return fresh
+        cached = self.prepare(plain_text, view, (), past, given)
+        with STACK_ROOM if cached.plan.deep else nullcontext():
+            actual = cached.plan.for_view(view, None, {**given, **cached.literals})
+            if not actual.revision and _operators(actual) == _operators(fresh.plan):
+                return fresh
+        logical = replace(actual.logical, mode=fresh.plan.logical.mode, verbose=fresh.plan.logical.verbose)
+        shown = replace(actual, logical=logical, reasons=fresh.plan.reasons, runs=RunState(), _variants={})
+        return replace(
+            cached, plan=shown, choice=fresh.choice, notifications=fresh.notifications, plain_text=plain_text
+        )
 
     def _plans(self, view: GraphView, past: bool) -> Plans:
         if view.spaces is None:
@@ -170,16 +206,14 @@ class Preparation(Struct):
         """Handle a miss in the first level. ``variant`` extends both keys; a new plan does not see ``unpinned``."""
         plans, key = self._plans(view, past), text + variant
         lifted = fingerprint(statement_text(text))
-        compiled = plans.by_fingerprint.get(lifted.key + variant, version)
-        if compiled is None or compiled.runs.stale:
+        choice = plans.by_fingerprint.get(lifted.key + variant, version)
+        if choice is None:
             types = {name: type_of(value) for name, value in lifted.parameters.items()}
-            corrections = None if past or view.spaces else self.feedback.corrections.for_plan(version[1])
-            revision = 0 if compiled is None else compiled.revision + 1
             values = {**given, **lifted.parameters}
             for name in unpinned:
                 values.pop(name, None)
             try:
-                compiled = self._compile(lifted.key, view, types, values, corrections)
+                compiled = self._compile(lifted.key, view, types, values)
             except (Cancelled, DeadlineExceeded):
                 raise
             except MemoraDBError as error:
@@ -187,14 +221,14 @@ class Preparation(Struct):
                     error.span = error.span and places_in_text(text)(error.span)
                     raise error.relocated(lifted.key, text) from None
                 # Lifting may have caused the error or changed its wording, so compile the original text.
-                prepared = _prepared(text, self._compile(text, view, {}, values), {}, False)
+                prepared = _prepared(text, PlanChoice(self._compile(text, view, {}, values), values), {}, False)
                 plans.by_text.put(key, version, prepared)
                 return prepared
-            compiled = replace(compiled, revision=revision)
-            if compiled.logical.mode is StatementMode.EXPLAIN:
-                return _prepared(text, compiled, lifted.parameters, True)  # uncached, to show current estimates
-            plans.by_fingerprint.put(lifted.key + variant, version, compiled)
-        prepared = _prepared(text, compiled, lifted.parameters, True)
+            choice = PlanChoice(compiled, values)
+            if compiled.logical.mode is not _EXECUTE:
+                return _prepared(text, choice, lifted.parameters, True)  # uncached, to show current estimates
+            plans.by_fingerprint.put(lifted.key + variant, version, choice)
+        prepared = _prepared(text, choice, lifted.parameters, True)
         plans.by_text.put(key, version, prepared)
         return prepared
 
@@ -218,7 +252,6 @@ class Preparation(Struct):
         view: GraphView,
         parameter_types: Mapping[str, Type],
         parameters: Mapping[str, Value],
-        corrections: Applied | None = None,
         disabled_rules: Collection[str] = (),
     ) -> PhysicalPlan:
         # Imported here: a database whose statements are all cached never loads the parser.
@@ -234,9 +267,7 @@ class Preparation(Struct):
         def planned() -> PhysicalPlan:
             with remembering():
                 logical = plan_statement(statement, text, catalog, parameter_types)
-                made = plan(
-                    logical, view, disabled_rules, parameters=parameters, corrections=corrections, costs=self.costs
-                )
+                made = plan(logical, view, disabled_rules, parameters=parameters, costs=self.costs)
             return replace(made, pinned={**made.pinned, **labels}, dynamic_labels=frozenset(labels))
 
         try:
@@ -276,7 +307,7 @@ class Preparation(Struct):
                 f"{name}_misses": fingerprints.misses,
                 f"{name}_hit_rate": (texts.hits + fingerprints.hits) / asked if asked else 0.0,
             }
-        found["plans_corrected"] = self.feedback.replanned
+        found["plans_corrected"] = self.corrected
         return found
 
 
@@ -286,8 +317,35 @@ def _size(view: GraphView) -> int:
     return statistics.nodes().bit_length() << 8 | statistics.relationships().bit_length()
 
 
-def _prepared(text: str, plan: PhysicalPlan, literals: Mapping[str, Value], fingerprinted: bool) -> Prepared:
+def _for_values(prepared: Prepared, view: GraphView, given: Mapping[str, Value]) -> Prepared:
+    """Return ``prepared`` with the plan that suits its values, which is made if necessary."""
+    values = {**given, **prepared.literals} if prepared.literals else given
+    chosen = prepared.choice.plan_for(values, lambda: _replanned(prepared.plan, view, values, {}))
+    if chosen.runs.learned is not None:
+        made = _replanned(prepared.plan, view, values, chosen.runs.learned)
+        chosen = replace(made, revision=chosen.revision + 1, runs=RunState(watched=True, rival=chosen.runs.rival))
+        prepared.choice.assign(values, chosen)
+    return prepared if chosen is prepared.plan else replace(prepared, plan=chosen)
+
+
+def _replanned(
+    known: PhysicalPlan, view: GraphView, values: Mapping[str, Value], corrections: Mapping[str, float]
+) -> PhysicalPlan:
+    try:
+        with STACK_ROOM if known.deep else nullcontext():
+            return known.replanned(view, values, corrections)
+    except (RecursionError, QueryTooComplex):
+        return known  # it is correct for these values too
+
+
+def _operators(physical: PhysicalPlan) -> list[tuple[str, str]]:
+    from .explain.lines import physical_lines  # only EXPLAIN and PROFILE need it
+
+    return [(line.name, line.details) for line in physical_lines(physical.root)]
+
+
+def _prepared(text: str, choice: PlanChoice, literals: Mapping[str, Value], fingerprinted: bool) -> Prepared:
     """Attach a plan to ``text``, resolving the positions of its remarks in that text."""
-    remarks = plan.logical.remarks
+    remarks = choice.first.logical.remarks
     notifications = placed(remarks, text, places_in_text(text) if fingerprinted else None) if remarks else []
-    return Prepared(plan, literals, fingerprinted, notifications)
+    return Prepared(choice.first, choice, literals, fingerprinted, notifications)

@@ -62,6 +62,7 @@ from .exec.runtime.spill import SYSTEM_FILES, EncryptedFiles, TemporaryFiles
 from .exec.runtime.traversal import unweighted
 from .functions.registry import FunctionRegistry
 from .nested import NestedTransaction
+from .optimize import feedback
 from .optimize.feedback import SLOW_NS
 from .optimize.planner import PhysicalPlan
 from .options import PLAIN_OPTIONS, Options
@@ -121,6 +122,7 @@ class QueryEngine:
         if self.storage.cipher is not None:
             self.temporary_files = EncryptedFiles(self.temporary_files)
         self.preparation = Preparation(self.functions, self.procedures, self.costs)
+        self.storage.cache_listeners.append(self.preparation.forget)  # plans keep summaries of stored values
         self.activity = Activity(self.storage)
         self._moments = Moments(self.storage, self.clock)
 
@@ -224,7 +226,8 @@ class QueryEngine:
         elif transaction.spaces is not options.caller.spaces:
             options = _with_spaces_of(transaction, options)
         is_past = options.as_of is not None or is_timed(text)
-        prepared = statement = previous = None
+        prepared = statement = previous = compiled = None
+        given: Mapping[str, Value] = {}
         try:
             if caller is not None:
                 options = nested.limited(options, caller)
@@ -232,7 +235,8 @@ class QueryEngine:
             elif is_past or transaction or options.cancellation or options.timeout_ms is not None:
                 statement, options = self._register(text, transaction, options, started)
                 previous = CURRENT.set(statement)
-            given = {} if not parameters else parameters if options.is_subquery else normalise_parameters(parameters)
+            if parameters:
+                given = parameters if options.is_subquery else normalise_parameters(parameters)
             if is_past:
                 if caller is None and transaction is None:  # an erasure also changes the past
                     self._catch_up(CatchUp.ALWAYS, asked)
@@ -273,6 +277,10 @@ class QueryEngine:
                 statement.undos = ()
         except MemoryError:
             raise out_of_memory() from None
+        except (Cancelled, DeadlineExceeded):
+            if prepared is not None and compiled is not None:
+                _took(prepared, given, self.clock.monotonic_ns() - compiled)
+            raise
         finally:
             if previous is not None:
                 CURRENT.reset(previous)
@@ -286,8 +294,8 @@ class QueryEngine:
         summary.time_ns = self.clock.monotonic_ns() - started
         if prepared is not None:
             result.plan = prepared.plan.logical
-            if summary.time_ns > SLOW_NS and options.caller.spaces is None:
-                self.preparation.feedback.took(prepared.plan, summary.time_ns - summary.compile_ns)
+            if summary.time_ns > SLOW_NS:
+                _took(prepared, given, summary.time_ns - summary.compile_ns)
         return result
 
     def _catch_up_of(self, prepared: Prepared) -> CatchUp:
@@ -470,11 +478,12 @@ class QueryEngine:
         caller: Context | None = None,
     ) -> StatementResult:
         """Run a prepared plan on ``view``. In a transaction, ``overlay`` holds the uncommitted changes behind it."""
-        if prepared.plan.deep:
+        if prepared.plan.deep and not prepared.has_stack_room:
             with STACK_ROOM:
-                prepared = structs.replace(prepared, plan=structs.replace(prepared.plan, deep=False))
+                prepared = structs.replace(prepared, has_stack_room=True)
                 return self.run(text, prepared, given, view, options, overlay, caller)
-        physical = prepared.plan.for_view(view, overlay)
+        parameters = {**given, **prepared.literals} if prepared.literals else given
+        physical = prepared.plan.for_view(view, overlay, parameters)
         if overlay is not None and physical.logical.may_write and not options.read_only:
             physical = physical.for_writer(overlay)
         logical = physical.logical
@@ -487,7 +496,6 @@ class QueryEngine:
                 authorize(options.caller, Action.CHANGE_SCHEMA)
         if logical.reads_files:
             authorize(options.caller, Action.READ_FILES)
-        parameters = {**given, **prepared.literals} if prepared.literals else given
         if not logical.parameters <= parameters.keys():
             raise _missing(text, min(logical.parameters - parameters.keys()), given)
         is_plain = options.memory_bytes_max is None and not options.is_subquery
@@ -501,7 +509,7 @@ class QueryEngine:
                 return StatementResult(logical.columns, values, len(values[0]) if values else 1, summary)
         if options.sink is not None and (caller is not None or logical.calls):  # nested statements keep their rows
             options = structs.replace(options, sink=None)
-        is_measured = physical.runs.watched or logical.mode is StatementMode.PROFILE
+        is_measured = (prepared.plan.runs.watched and logical.read_only) or logical.mode is StatementMode.PROFILE
         profile = Profile(time.perf_counter_ns) if is_measured else None
         context = self._context(view, parameters, options, profile, _position(overlay or view), caller)
         context.overlay = overlay
@@ -546,15 +554,16 @@ class QueryEngine:
                 context.check()  # the last chance to cancel: a commit cannot be interrupted
         except MemQLError as error:
             if prepared.fingerprinted and error.span is not None and error.position is None:
-                error.span = in_text(text, error.span)
+                error.span = in_text(prepared.plain_text or text, error.span)
             raise error.located(text) from None
         except RecursionError:
             raise too_complex() from None
         finally:
             view = context.overlay or context.view  # only now, since a procedure that commits replaces it
-            if profile is not None and physical.runs.watched and view.spaces is None:
+            if profile is not None and prepared.plan.runs.watched:
                 with uninterrupted():  # a cancelled run is worth learning from too
-                    self.preparation.feedback.ran(physical, profile)
+                    if feedback.ran(prepared.choice, prepared.plan, context.parameters, physical.root, profile):
+                        self.preparation.corrected += 1
         counters = before if writer is None else writer.statement_counters(before)
         summary = Summary(text, logical.statement_type, counters, notifications=prepared.current(view))
         if context.notifications:
@@ -653,6 +662,11 @@ class QueryEngine:
         said = report(physical, profile, lambda name: self.procedures.stages(name, view))
         summary.plan = text_of(said)
         summary.plan_tree = tree_of(said)
+
+
+def _took(prepared: Prepared, given: Mapping[str, Value], time_ns: int) -> None:
+    if prepared.plan.line is None:  # a point statement has no other plan
+        feedback.took(prepared.choice, prepared.plan, {**given, **prepared.literals}, time_ns)
 
 
 def _commit(transaction: OwnTransaction, result: StatementResult, options: Options) -> Committed:

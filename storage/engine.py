@@ -130,6 +130,8 @@ class Engine:
             members: returns the cluster membership to record in checkpoints.
         """
         self.store = store
+        self.cache_listeners: list[Callable[[], None]] = []
+        """Called to drop what refers to the store's values or files, when it is purged, replaced or unmapped."""
         self.path = path
         self.memory = MemoryPool(memory_limit, self._measure_memory)
         self.cipher = None if path is None else find_cipher(vfs, path)
@@ -791,6 +793,12 @@ class Engine:
             self.memory.measure(store)
             if self.size_quota is not None:
                 self.size_quota.forget()
+        self.drop_caches()
+
+    def drop_caches(self) -> None:
+        """Call the ``cache_listeners``."""
+        for listener in self.cache_listeners:
+            listener()
 
     @property
     def purger(self) -> Purger:
@@ -986,6 +994,7 @@ class Engine:
         if self.checkpointer is not None:
             self.checkpointer.replace_store(self.store, None)
         self.history.forget()
+        self.drop_caches()
         unmap_unused(self.path)
 
 

@@ -25,7 +25,6 @@ from bench.engine.workload import SOCIAL_READS
 from bench.engine.workload import parameters as parameter_sets
 from bench.parts import CACHE
 from bench.saved import save
-from memoradb.memql.optimize.feedback import Feedback
 
 OWN: dict[str, tuple[str, dict[str, Any]]] = {
     "age equals": ("MATCH (p:Person) WHERE p.age = 30 RETURN count(*)", {}),
@@ -147,7 +146,6 @@ def main() -> None:
             for name, text, parameters in (*bench_queries(options.persons), *((n, q, p) for n, (q, p) in OWN.items())):
                 if options.only and options.only not in name:
                     continue
-                database.query_engine.preparation.feedback = Feedback()  # discard feedback from earlier queries
                 plan = database.execute(f"PROFILE {text}", parameters).summary
                 if options.plans:
                     print(name, plan.plan, sep="\n")

@@ -1,14 +1,11 @@
 """Correction factors for estimates, learned from executed plans (LEO: Stillger, Lohman, Markl and Kandil 2001).
 
-A factor is the ratio of actual to estimated rows for a *part*: a predicate or an expand. Part names contain labels
-instead of variables, as in ``(:Person).age > $p``, so other statements can reuse them. A new observation multiplies the
-stored factor, because the estimate already included that factor.
+A factor is the ratio of actual to estimated rows for a *part*: a predicate or an expand. Factors belong to one
+statement with one set of values, since what is true of a hub is false of a leaf.
 """
 
 from __future__ import annotations
 
-import threading
-from collections import OrderedDict
 from collections.abc import Mapping, Sequence
 from typing import Final
 
@@ -17,39 +14,13 @@ from memoradb.storage.view import Direction
 from ..plan.expr import Expr, Variable, map_children
 from ..plan.printer import show
 
-PARTS_MAX: Final = 4_096
-"""The maximum number of stored factors; the least recently updated one is evicted first."""
-
 FACTOR_MAX: Final = 1e6
 """The largest correction factor; its reciprocal is the smallest."""
 
 
-class Corrections:
-    """A thread-safe map from part name to factor, cleared when the statistics generation changes."""
-
-    def __init__(self) -> None:
-        self._factors: OrderedDict[str, float] = OrderedDict()
-        self._generation = 0
-        self._lock = threading.Lock()
-
-    def __len__(self) -> int:
-        return len(self._factors)
-
-    def for_plan(self, generation: int) -> Applied:
-        """Return a copy of the factors that are valid for statistics of ``generation``."""
-        with self._lock:
-            if generation != self._generation:
-                self._factors.clear()
-                self._generation = generation
-            return Applied(dict(self._factors))
-
-    def learn(self, part: str, factor: float) -> None:
-        """Record that the already corrected estimate of ``part`` was off by ``factor``."""
-        with self._lock:
-            factor *= self._factors.pop(part, 1.0)
-            self._factors[part] = min(FACTOR_MAX, max(1 / FACTOR_MAX, factor))
-            while len(self._factors) > PARTS_MAX:
-                self._factors.popitem(last=False)
+def corrected(factor: float, error: float) -> float:
+    """Return the new factor of a part whose estimate, with ``factor`` included, was off by ``error``."""
+    return min(FACTOR_MAX, max(1 / FACTOR_MAX, factor * error))
 
 
 class Applied:

@@ -2,7 +2,7 @@
 
 Equality, ranges and IN use the property's value summary. Other predicates on one property are evaluated on the
 summary's frequent values and histogram bounds. Without statistics, fixed guesses apply (Selinger et al. 1979).
-Parameters take their values from the first execution; the plan stays correct for all values.
+Estimates use the values of parameters, and note each ``Condition`` that does; the plan stays correct for all values.
 
 Terms on the same variable are usually correlated, so a conjunction uses exponential back-off: the most selective term
 counts fully, the next by its square root, and so on.
@@ -12,7 +12,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
-from typing import Any, Final
+from typing import Any, Final, TypeAlias
+
+from msgspec import Struct
 
 from memoradb.core import semantics
 from memoradb.core.cancellation import check_cancelled
@@ -39,6 +41,7 @@ from ..plan.expr import (
     Quantifier,
     Subquery,
     Variable,
+    children,
     free_variables,
 )
 from ..plan.expr import LabelOperator as Op
@@ -102,8 +105,22 @@ def _ordered(a: Value, b: Value, sign: int, inclusive: bool) -> bool | None:
     return None if order is None else order == sign or (inclusive and order == 0)
 
 
-class _Unknown(Exception):
+class Unknown(Exception):
     """The estimator cannot evaluate an expression."""
+
+
+class Condition(Struct, frozen=True):
+    """A predicate on one property, or the bounds of one range, whose estimate depends on ``parameters``."""
+
+    subject: Property
+    terms: tuple[Expr, ...]
+    parameters: frozenset[str]
+    summary: ValueSummary
+    is_weighted: bool
+    """Whether ``summary`` counts each node once per relationship."""
+
+
+Conditions: TypeAlias = dict[object, Condition]
 
 
 class Selectivity:
@@ -116,6 +133,7 @@ class Selectivity:
         parameters: the known parameter values.
         corrections: the factors learned from earlier runs.
         met_by: the relationship through which each node was reached, as seen from the node; weights it by degree.
+        conditions: receives the conditions that are estimated from parameters.
     """
 
     def __init__(
@@ -126,7 +144,9 @@ class Selectivity:
         parameters: Mapping[str, Value] | None = None,
         corrections: Applied | None = None,
         met_by: Mapping[str, Follows] | None = None,
+        conditions: Conditions | None = None,
     ) -> None:
+        self._conditions = {} if conditions is None else conditions
         self._statistics = statistics
         self._labels = labels
         self._types = types or {}
@@ -139,7 +159,7 @@ class Selectivity:
     def where(self, met_by: Mapping[str, Follows]) -> Selectivity:
         """Return an estimator for nodes that were reached through the relationships ``met_by``."""
         known = (self._statistics, self._labels, self._types, self._parameters, self._corrections)
-        other = Selectivity(*known, {**self._met_by, **met_by})
+        other = Selectivity(*known, {**self._met_by, **met_by}, self._conditions)
         other._parts = self._parts
         return other
 
@@ -147,7 +167,7 @@ class Selectivity:
         """Estimate the length of a list."""
         try:
             value = self._value(items)
-        except _Unknown:
+        except Unknown:
             return len(items.items) if isinstance(items, ListOf) else LIST_GUESS
         return len(value) if isinstance(value, list) else 0
 
@@ -214,6 +234,18 @@ class Selectivity:
             case _:
                 return None
 
+    def _note(self, *terms: Expr) -> None:
+        """Record ``terms`` as a condition if they read one property and any parameter."""
+        properties = _properties(terms[0])
+        if len(properties) != 1 or not (parameters := _parameters_in(terms)):
+            return
+        subject = properties.pop()
+        assert isinstance(subject.subject, Variable)
+        variable = subject.subject.name
+        if (summary := self._summary(variable, subject.key)) is not None:
+            condition = Condition(subject, terms, parameters, summary, variable in self._met_by)
+            self._conditions[id(summary), condition.is_weighted, *map(id, terms)] = condition
+
     # --- conjunctions
 
     def _damped(self, terms: Sequence[Expr]) -> float:
@@ -231,9 +263,8 @@ class Selectivity:
             if len(found) == 1 or summary is None:
                 shares.extend(self.of(term) for _, _, term in found)
                 continue
-            low = [RangeBound(value, op == ">=") for op, value, _ in found if op in (">", ">=")]
-            high = [RangeBound(value, op == "<=") for op, value, _ in found if op in ("<", "<=")]
-            share = summary.range_share(tightest(low, 1)[0] if low else None, tightest(high, -1)[0] if high else None)
+            self._note(*(term for _, _, term in found))
+            share = share_between(summary, [(operator, value) for operator, value, _ in found])
             if self._corrections:
                 for _, _, term in found:
                     share *= self._corrections.factor(self.part(term))
@@ -252,7 +283,7 @@ class Selectivity:
                     if isinstance(subject, Property) and isinstance(subject.subject, Variable):
                         try:
                             return subject.subject.name, subject.key, read, self._value(other)
-                        except _Unknown:
+                        except Unknown:
                             return None
             case _:
                 pass
@@ -262,6 +293,8 @@ class Selectivity:
 
     def _share(self, predicate: Expr) -> float:
         check_cancelled()
+        if isinstance(predicate, Call):
+            self._note(predicate)
         match predicate:
             case Literal(value):
                 return 1.0 if value is True else 0.0
@@ -305,7 +338,9 @@ class Selectivity:
             case nodes.Match(nodes.Argument(), graph):
                 labels = {**self._labels, **{n.variable: n.labels for n in graph.nodes if n.labels}}
                 types = {**self._types, **{r.variable: r.types for r in graph.relationships if r.length is None}}
-                inner = Selectivity(self._statistics, labels, types, self._parameters, self._corrections)
+                inner = Selectivity(
+                    self._statistics, labels, types, self._parameters, self._corrections, None, self._conditions
+                )
                 return exists_share(graph, self._labels, self._statistics, inner)
             case _:
                 return OTHER_GUESS
@@ -371,7 +406,7 @@ class Selectivity:
                         continue
                     try:
                         return found.equal_share(self._value(other))
-                    except _Unknown:
+                    except Unknown:
                         pass
                 case _:
                     pass
@@ -386,11 +421,11 @@ class Selectivity:
         try:
             items = self._value(right)
             if not isinstance(items, list):
-                raise _Unknown
+                raise Unknown
             stride = len(items) // LIST_SAMPLE + 1
             sample = dict.fromkeys(items[::stride])
             return min(1.0, stride * sum(self._equality(left, Literal(item)) for item in sample))
-        except (_Unknown, TypeError):
+        except (Unknown, TypeError):
             count = len(right.items) if isinstance(right, ListOf) else LIST_GUESS
         return min(1.0, count * self._equality(left, Parameter(" any")))
 
@@ -405,8 +440,7 @@ class Selectivity:
             name, key, read, value = bound
             found = self._summary(name, key)
             if found is not None and value is not None:
-                end = RangeBound(value, read in ("<=", ">="))
-                return found.range_share(*((end, None) if read in (">", ">=") else (None, end)))
+                return share_between(found, [(read, value)])
         return self._tried(predicate, RANGE_GUESS)
 
     # --- evaluating predicates on sampled values
@@ -422,8 +456,8 @@ class Selectivity:
         if found is None or not found.distinct:
             return guess
         try:
-            evaluate = self._evaluator(predicate, subject)
-        except _Unknown:
+            evaluate = evaluator(predicate, subject, self._parameters)
+        except Unknown:
             return guess
         tried = _tried_shares(predicate, found)
         if not tried:
@@ -431,26 +465,44 @@ class Selectivity:
         return tried[0]
 
     def _value(self, expr: Expr) -> Value:
-        """Evaluate a constant expression; raise _Unknown if it is not supported."""
-        return self._evaluator(expr, None)(None)
+        """Evaluate a constant expression; raise Unknown if it is not supported."""
+        return evaluator(expr, None, self._parameters)(None)
 
-    def _evaluator(self, expr: Expr, subject: Property | None) -> Callable[[Value], Value]:
-        """Return ``expr`` as a function of the value of ``subject``; raise _Unknown if it is not supported."""
-        check_cancelled()
-        match expr:
-            case Literal(constant):
-                return lambda _: constant
-            case Parameter(name) if name in self._parameters:
-                return lambda _: self._parameters[name]
-            case Property() if expr == subject:
-                return lambda value: value
-            case Call(name, arguments) if name in _TESTS:
-                return partial(_called, _TESTS[name], [self._evaluator(argument, subject) for argument in arguments])
-            case ListOf(items):
-                parts = [self._evaluator(item, subject) for item in items]
-                return lambda value: [part(value) for part in checked(parts)]
-            case _:
-                raise _Unknown
+
+def evaluator(expr: Expr, subject: Property | None, parameters: Mapping[str, Value]) -> Callable[[Value], Value]:
+    """Return ``expr`` as a function of the value of ``subject``; raise Unknown if it is not supported."""
+    check_cancelled()
+    match expr:
+        case Literal(constant):
+            return lambda _: constant
+        case Parameter(name) if name in parameters:
+            return lambda _: parameters[name]
+        case Property() if expr == subject:
+            return lambda value: value
+        case Call(name, arguments) if name in _TESTS:
+            return partial(_called, _TESTS[name], [evaluator(argument, subject, parameters) for argument in arguments])
+        case ListOf(items):
+            parts = [evaluator(item, subject, parameters) for item in items]
+            return lambda value: [part(value) for part in checked(parts)]
+        case _:
+            raise Unknown
+
+
+def share_between(summary: ValueSummary, bounds: Sequence[tuple[str, Value]]) -> float:
+    """Estimate the selectivity of a range, given as pairs of an operator and a value."""
+    low: list[RangeBound] = []
+    high: list[RangeBound] = []
+    for operator, value in bounds:
+        side = low if operator in (">", ">=") else high
+        side.append(RangeBound(value, operator in ("<=", ">=")))
+    return summary.range_share(tightest(low, 1)[0] if low else None, tightest(high, -1)[0] if high else None)
+
+
+def _parameters_in(terms: Sequence[Expr]) -> frozenset[str]:
+    parts = list(terms)
+    for part in parts:
+        parts += children(part)
+    return frozenset(part.name for part in parts if isinstance(part, Parameter))
 
 
 @remembered

@@ -17,5 +17,6 @@ Start with ``planner.plan``, then read ``physical``, which has one method per lo
 - ``split_or`` matches a pattern once per indexed arm of an OR.
 - ``catalog`` provides statistics, indexes, facts and costs; ``statistics_trace`` records lookups for EXPLAIN.
 - ``plan_cache`` stores plans, ``feedback`` triggers replanning, and ``calibration`` measures costs.
+- ``plan_choice`` picks the plan that suits a statement's values, which ``probes`` estimate.
 - ``on_demand`` defers the import of what simple statements do not need.
 """

@@ -21,7 +21,7 @@ from memoradb.storage.view import (
 from ..cost.constants import DEFAULT_COSTS, Costs
 from ..cost.corrections import Applied
 from ..cost.scope import EMPTY, Scope
-from ..cost.selectivity import Selectivity
+from ..cost.selectivity import Conditions, Selectivity
 from ..plan.pattern import PatternGraph
 from ..rewrite.switches import ALTERNATIVES
 
@@ -43,8 +43,8 @@ class PlanningCatalog:
     A plan may only run on views in which its facts hold. With ``use_facts=False`` no facts are used; writing statements
     need this because they can invalidate a fact while they run.
 
-    ``disabled`` names the physical alternatives to skip (``rewrite.switches``). ``parameters`` (from the first
-    execution) and ``corrections`` (from earlier runs) affect only estimates, unless a rule calls ``pin``.
+    ``disabled`` names the physical alternatives to skip (``rewrite.switches``). ``parameters``
+    and ``corrections`` (from earlier runs) affect only estimates, unless a rule calls ``pin``.
     """
 
     def __init__(
@@ -69,6 +69,9 @@ class PlanningCatalog:
         self._use_facts = use_facts
         self.facts: set[Fact] = set()
         self.pinned: dict[str, Value] = {}
+        self.conditions: Conditions = {}
+        self.patterns: list[PatternGraph] = []
+        """The conditions and patterns that were estimated, for rejected plans too; see ``probes``."""
         self._online: Sequence[IndexDefinition] | None = None
 
     def indexes(self) -> Sequence[IndexDefinition]:
@@ -89,6 +92,7 @@ class PlanningCatalog:
         )
         other.scope, other._online = self.scope, self._online
         other.statistics = self.statistics
+        other.conditions, other.patterns = self.conditions, self.patterns
         return other
 
     def scoped(self, scope: Scope) -> PlanningCatalog:
@@ -140,6 +144,7 @@ class PlanningCatalog:
 
     def selectivity(self, graph: PatternGraph) -> Selectivity:
         """Return an estimator for the variables of ``graph`` and its input columns."""
+        self.patterns.append(graph)
         types = {r.variable: r.types for r in graph.relationships if r.length is None}
         scope = self.scope.with_(Scope(self.labels(graph), types))
         return self.selectivity_of(scope)
@@ -147,7 +152,7 @@ class PlanningCatalog:
     def selectivity_of(self, scope: Scope) -> Selectivity:
         """Return an estimator for the columns of ``scope``."""
         known = (scope.labels, scope.types, self.parameters, self.corrections, scope.met_by)
-        return Selectivity(self.statistics, *known)
+        return Selectivity(self.statistics, *known, self.conditions)
 
     def labels(self, graph: PatternGraph) -> dict[str, tuple[str, ...]]:
         """Return the labels of each pattern node, including those known from the input."""

@@ -1,9 +1,12 @@
 """Replan statements whose cardinality estimates prove wrong at run time.
 
-A *watched* run counts the rows of each operator. The first run of a plan is watched, and so is the run after an
-unusually slow one. If an operator's output per input row is off by more than ``FACTOR``, a correction is stored
-(``cost.corrections``) and the next execution replans. Small runs are ignored, and an operator that was stopped early
-only gives a lower bound. Writing plans are never watched, since more than cost determines their shape.
+A *watched* run counts the rows of each operator. The first run of a plan is watched. After an unusually slow run,
+finished or stopped, so is the next one with the same values. If an operator's output per input row is off by more than
+``FACTOR``, the next run with those values replans with corrections (``cost.corrections``). Other values and other
+statements keep their plans, and no run is ever restarted.
+
+Small runs are ignored, and an operator that was stopped early only gives a lower bound. Writing plans are never
+watched, since more than cost determines their shape.
 """
 
 from __future__ import annotations
@@ -11,59 +14,91 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from ..cost.corrections import Corrections
+from msgspec.structs import replace
+
+from ..cost.corrections import corrected
 from ..exec.runtime.operator import Operator
 from ..exec.runtime.profile import Profile
-from .planner import PhysicalPlan
+from .plan_choice import PlanChoice
+from .planner import PhysicalPlan, RunState
+from .probes import Parameters
 
 FACTOR: Final = 8.0
 """The tolerated ratio between actual and estimated rows, in either direction."""
 
 REPLANS_MAX: Final = 3
-"""The maximum number of replans per statement; some estimates stay wrong despite corrections."""
+"""The maximum number of replans for one set of values; some estimates stay wrong despite corrections."""
 
 ROWS_MIN: Final = 2_000
 """Runs whose operators produce fewer rows in total are ignored; they take well under a millisecond."""
 
-SLOW_NS: Final = 1_000_000
-"""The next run is watched if a run exceeds this many nanoseconds and ``SLOWER`` times the usual duration."""
+SLOW_NS: Final = 5_000_000
+"""The next run is watched if a run exceeds this many nanoseconds and ``SLOWER`` times the usual duration.
+
+Planning a pattern of a few hops takes about as long, so a quicker run has little to gain.
+"""
 
 SLOWER: Final = 8
 
+REGRESSION: Final = 2
+"""A corrected plan is withdrawn at once if it takes this many times as long as an earlier one; less may be noise."""
 
-class Feedback:
-    """Collects the run-time feedback of one database; shared by all its threads."""
 
-    def __init__(self) -> None:
-        self.corrections = Corrections()
-        self.replanned = 0
-        """The number of plans that were marked stale."""
+def ran(choice: PlanChoice, plan: PhysicalPlan, parameters: Parameters, root: Operator, profile: Profile) -> bool:
+    """Learn from a watched run, finished or not, and return whether these values will be planned again.
 
-    def ran(self, plan: PhysicalPlan, profile: Profile) -> None:
-        """Learn from a finished or aborted watched run, and mark the plan stale if its estimates were wrong."""
-        plan.runs.watched = False
-        if not plan.logical.read_only or plan.revision >= REPLANS_MAX:
-            return
-        rows, plan.runs.usual_ns = profile.totals()
-        if rows < ROWS_MIN:
-            return
-        wrong = False
-        for operator in _operators(plan.root):
-            factor = _wrong_by(operator, profile)
-            if 1 / FACTOR <= factor <= FACTOR or operator.estimate is None:
-                continue
+    ``root`` is what ran: the operators of ``plan``, or of its variant for the view.
+    """
+    runs, rival = plan.runs, plan.runs.rival
+    rows, time_ns = profile.totals()
+    runs.watched, runs.usual_ns = False, time_ns
+    is_finished = profile.was_drained(root)
+    errors = [(operator, _wrong_by(operator, profile)) for operator in _operators(root)] if rows >= ROWS_MIN else []
+    learned = _corrections(plan, errors)
+    if learned is None and not is_finished and time_ns > max(SLOW_NS, FACTOR * plan.cost_ns):
+        # A search may be stopped before it has produced a row. Only its time shows that it was underestimated.
+        slowest = max(_operators(root), key=lambda operator: _time_ns(operator, profile))
+        learned = _corrections(plan, [(slowest, time_ns / max(1.0, plan.cost_ns))])
+    if plan.revision >= REPLANS_MAX or (plan.revision and time_ns <= SLOW_NS):
+        learned = None
+    if rival is not None:
+        # A somewhat slower plan may still lead to a better one. The last has to beat the rival.
+        is_last = time_ns > SLOW_NS and (learned is None or not is_finished)
+        if time_ns > (1 if is_last else REGRESSION) * rival.runs.usual_ns:
+            choice.assign(parameters, rival)
+            return False
+    if learned is None:
+        return False
+    runs.usual_ns = int(min(time_ns, plan.cost_ns))  # other values that are as slow must be noticed too
+    if is_finished and (rival is None or time_ns < rival.runs.usual_ns):
+        rival = replace(plan, runs=RunState(is_final=True, usual_ns=time_ns))
+    choice.assign(parameters, replace(plan, runs=RunState(learned=learned, rival=rival)))
+    return True
+
+
+def took(choice: PlanChoice, plan: PhysicalPlan, parameters: Parameters, time_ns: int) -> None:
+    """Report a finished or stopped run; watch the next one with these values if it was unusually slow."""
+    if not plan.logical.read_only or plan.runs.is_final or time_ns <= max(SLOW_NS, SLOWER * plan.runs.usual_ns):
+        return
+    assigned = choice.assigned(parameters)
+    if assigned is None or assigned is plan:  # otherwise this run was watched, and has had its consequence
+        choice.assign(parameters, replace(plan, runs=RunState(watched=True, rival=plan.runs.rival)))
+
+
+def _corrections(plan: PhysicalPlan, errors: list[tuple[Operator, float]]) -> dict[str, float] | None:
+    """Return the corrections of ``plan`` with these errors added, or None if all are tolerable."""
+    factors = dict(plan.corrections)
+    for operator, error in errors:
+        if operator.estimate is not None and not 1 / FACTOR <= error <= FACTOR:
             parts = operator.estimate.parts
             for part in parts:
-                self.corrections.learn(part, factor ** (1 / len(parts)))
-                wrong = True
-        if wrong:
-            plan.runs.stale = True
-            self.replanned += 1
+                factors[part] = corrected(factors.get(part, 1.0), error ** (1 / len(parts)))
+    return None if factors == plan.corrections else factors
 
-    def took(self, plan: PhysicalPlan, time_ns: int) -> None:
-        """Report a run slower than ``SLOW_NS``; watch the next one if that is unusual for this plan."""
-        if plan.logical.read_only and plan.revision < REPLANS_MAX and time_ns > SLOWER * plan.runs.usual_ns:
-            plan.runs.watched = True
+
+def _time_ns(operator: Operator, profile: Profile) -> int:
+    measured = profile.measured(operator)
+    return 0 if measured is None else measured.time_ns
 
 
 def _operators(root: Operator) -> Iterator[Operator]:

@@ -38,6 +38,9 @@ class PlanCache(Generic[T]):
     def __len__(self) -> int:
         return len(self._entries)
 
+    def __contains__(self, key: str) -> bool:
+        return key in self._entries
+
     def get(self, key: str, version: tuple[int, int]) -> T | None:
         """Return the entry for ``key`` if it has this (schema version, statistics generation), or else None."""
         entry = self._entries.get(key)

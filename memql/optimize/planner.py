@@ -15,12 +15,14 @@ from ..cost.corrections import Applied
 from ..exec.runtime.operator import Operator
 from ..exec.straight_line import StraightLine, straight_line
 from ..plan.logical import LogicalPlan
+from ..plan.memo import remembering
 from ..plan.nodes import LogicalNode
 from ..plan.properties import as_writer
 from ..rewrite.driver import Firing, rewrite
 from .catalog import PlanningCatalog
 from .eager import place_barriers
 from .physical import plan_physical
+from .probes import Probe, probes_of
 from .statistics_trace import Asked, AskedStatistics
 
 
@@ -36,8 +38,12 @@ class RunState(Struct):
 
     watched: bool = False
     """The next run counts the rows of each operator."""
-    stale: bool = False
-    """The estimates proved wrong, so the statement must be planned again."""
+    learned: Mapping[str, float] | None = None
+    """If estimates proved wrong, the corrections with which the statement must be planned again."""
+    rival: PhysicalPlan | None = None
+    """The quickest earlier plan that finished for the same values. It returns if this one proves slower."""
+    is_final: bool = False
+    """Feedback no longer replaces the plan."""
     usual_ns: int = 0
     """The duration of the last watched run."""
 
@@ -72,10 +78,36 @@ class PhysicalPlan(Struct, frozen=True):
     """The pinned parameters that are written as ``$($name)``."""
     other_values: set[str] = field(default_factory=set)
     """The other values of the pinned parameters for which the statement has been planned."""
+    probes: tuple[Probe, ...] = ()
+    """The estimates that tell whether the plan suits other values; empty if it suits all."""
     _variants: dict[str, PhysicalPlan] = field(default_factory=dict)
     """The cached results of ``for_view`` and ``for_writer``."""
 
-    def for_view(self, view: GraphView, planning: GraphView | None = None) -> PhysicalPlan:
+    @property
+    def cost_ns(self) -> float:
+        """The estimated cost of a run."""
+        return _cost_ns(self.root)
+
+    def replanned(
+        self, view: GraphView, parameters: Mapping[str, Value], corrections: Mapping[str, float], use_facts: bool = True
+    ) -> PhysicalPlan:
+        """Plan the statement again with other estimates. The result is correct for the same values as this plan."""
+        values = {**parameters, **self.pinned}
+        while True:
+            with remembering():
+                made = plan(
+                    self.logical, view, self.disabled_rules, use_facts, values, Applied(corrections), self.costs
+                )
+            # The cache does not tell the values of a newly pinned parameter apart, so the plan must not see them.
+            added = [name for name, value in made.pinned.items() if value is not None and name not in self.pinned]
+            if not added:
+                return replace(made, pinned=self.pinned, deep=self.deep, revision=self.revision)
+            for name in added:
+                del values[name]
+
+    def for_view(
+        self, view: GraphView, planning: GraphView | None = None, parameters: Mapping[str, Value] | None = None
+    ) -> PhysicalPlan:
         """Return this plan if its facts hold in ``view``, or else a variant that uses no facts.
 
         The variant is planned on ``planning`` if given, which keeps planning out of the read set of ``view``.
@@ -83,13 +115,8 @@ class PhysicalPlan(Struct, frozen=True):
         if not self.facts or all(map(view.fact, self.facts)):
             return self
         if "without_facts" not in self._variants:
-            self._variants["without_facts"] = plan(
-                self.logical,
-                planning or view,
-                self.disabled_rules,
-                use_facts=False,
-                parameters=self.pinned,
-                costs=self.costs,
+            self._variants["without_facts"] = self.replanned(
+                planning or view, parameters or {}, self.corrections, use_facts=False
             )
         return self._variants["without_facts"]
 
@@ -151,4 +178,9 @@ def plan(
         pinned=catalog.pinned,
         runs=RunState(watched=logical.read_only),
         reasons=None if firings is None or asked is None else Reasons(tuple(firings), asked.answers()),
+        probes=probes_of(catalog, logical.parameters, _cost_ns(root)) if line is None and logical.parameters else (),
     )
+
+
+def _cost_ns(root: Operator) -> float:
+    return 0.0 if root.estimate is None else root.estimate.cost

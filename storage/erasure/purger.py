@@ -191,6 +191,7 @@ class Purger:
     def _drop_caches(self) -> None:
         """Drop whatever was cached from the files, here and in the layers above."""
         self._engine.history.forget()
+        self._engine.drop_caches()
         for listener in self.listeners.copy():
             listener()
 

@@ -17,7 +17,7 @@ import memoradb
 from memoradb.memql.cost import constants
 from memoradb.memql.explain.lines import logical_lines, physical_lines
 from memoradb.memql.explain.wording import alternative_in_words, duration
-from memoradb.memql.optimize import feedback
+from memoradb.memql.optimize import feedback, plan_choice, probes
 from memoradb.memql.optimize.planner import PhysicalPlan
 from memoradb.memql.rewrite.driver import RULES
 from memoradb.memql.rewrite.rule import Rule
@@ -170,6 +170,8 @@ def _verbose() -> str:
 def _replanning() -> str:
     return _REPLANNING.format(
         factor=f"{feedback.FACTOR:.0f}",
+        plans=plan_choice.PLANS_MAX,
+        cheap=duration(probes.CHEAP_NS),
         most=feedback.REPLANS_MAX,
         rows=f"{feedback.ROWS_MIN:,}",
         slow=duration(feedback.SLOW_NS),
@@ -219,14 +221,25 @@ matter. `memoradb calibrate` measures the costs on your machine and stores them 
 """
 
 _REPLANNING = """
+## Plans for different values
+
+A route from the United States to Tuvalu is best searched from its end, and the way back from its start. So a statement
+keeps up to {plans} plans. Before each run, it estimates the selectivity of its conditions for the given literals and
+parameters. It reuses a plan that was made for similar selectivities, or whose estimated cost stays below {cheap}.
+Otherwise it gets another plan. This includes writes. Point statements skip the choice.
+
+EXPLAIN and PROFILE show the plan that the statement would get next with the same values.
+
 ## When estimates prove wrong
 
 The first run of a plan counts each operator's rows. If an estimate is off by more than a factor of {factor} for the
-operator's actual input, the planner stores a correction for that subpattern or predicate. Corrections apply to all
-statements. The statement is replanned before its next run, at most {most} times.
+operator's actual input, the planner stores a correction for that subpattern or predicate. The statement is replanned
+before its next run with the same values, at most {most} times. Other values and other statements keep their plans. If a
+corrected plan proves slower, the earlier one returns. EXPLAIN lists the corrections.
 
 Runs with fewer than {rows} rows are ignored. If a run takes more than {slow} and {slower} times as long as usual, the
-next run is counted again. Write statements keep their plans. EXPLAIN lists the corrections.
+next run with its values is counted again. Runs that were cancelled or timed out count too, even before their first row.
+Writes and PROFILE give no feedback, and replanning never restarts a run.
 """
 
 _READING = """

@@ -46,9 +46,9 @@ class CompileOnce:
             # The entry holds the tree, so that its id stays unique.
             return once(lambda: (tree, bind(tree, text, catalog, types)), bind, self.graph, id(tree), repr(types))[1]
 
-        def compiled(preparation, text, view, types, parameters, corrections=None, disabled=()):
-            planner = (self.graph, self.statistics, preparation.feedback.replanned, tuple(disabled))
-            arguments = (preparation, text, view, types, parameters, corrections, disabled)
+        def compiled(preparation, text, view, types, parameters, disabled=()):
+            planner = (self.graph, self.statistics, tuple(disabled))
+            arguments = (preparation, text, view, types, parameters, disabled)
             plan = once(lambda: compile(*arguments), compile, planner, text, repr((types, parameters)))
             return replace(plan, runs=RunState(watched=plan.runs.watched))
 

@@ -198,6 +198,7 @@ class Extensions:
             rows, walked = state.rows * found[0], state.rows * found[1]
             if self._pattern.catalog.corrections:
                 rows *= self._estimates.correction(step)
+                walked *= max(1.0, self._estimates.correction(step))
             work = walked * self._costs.var_expand_row_ns
             if step.into:
                 rows /= self._estimates.nodes_with(target)

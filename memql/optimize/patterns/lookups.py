@@ -18,6 +18,7 @@ from memoradb.core.pieces import checked
 from memoradb.storage.view import Element, IndexDefinition
 
 from ...cost.cardinality import degree, label_rows
+from ...cost.scope import Scope
 from ...cost.selectivity import Selectivity
 from ...exec.scans.index_lookup import AnyOf, Incident, Lookup, Scan, Tuples
 from ...plan.expr import (
@@ -139,7 +140,7 @@ class _Finder:
         else:
             self._total = float(sum(map(statistics.relationships, labels or (None,))))
             self._certain, self._types, scopes = labels if len(labels) == 1 else (), labels, ({}, scope)
-        self._selectivity = selectivity or Selectivity(statistics, *scopes, catalog.parameters, catalog.corrections)
+        self._selectivity = selectivity or catalog.selectivity_of(Scope(*scopes))
 
     def scan(self) -> AccessPath:
         """Return the label scan."""

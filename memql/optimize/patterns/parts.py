@@ -1,6 +1,6 @@
 """Name the estimates behind each step, so that run-time feedback can correct them (``cost.corrections``).
 
-A predicate has the same name in every statement. The name of an expand includes its pattern, because fan-out correlates
+A predicate has the same name in every pattern. The name of an expand includes its pattern, because fan-out correlates
 with the other conditions on the endpoints: a correction from one pattern would mislead another.
 """
 
@@ -42,7 +42,8 @@ def part_of_follow(step: Follow, labels: Mapping[str, tuple[str, ...]], name: st
     """Return the name of the estimate for an expand in the pattern whose hash is ``name``."""
     relationship = step.relationship
     source, target = labels.get(step.source, ()), () if step.bare else labels.get(step.target, ())
-    part = part_of_relationships(source, relationship.types, target, step.direction, step.into)
+    into = step.into and relationship.length is None  # a search grows from its source, bound target or not
+    part = part_of_relationships(source, relationship.types, target, step.direction, into)
     if relationship.length is not None:
         high = "" if relationship.length.high is None else relationship.length.high
         part += f" {relationship.length.low}..{high}"

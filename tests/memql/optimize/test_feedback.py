@@ -2,15 +2,27 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import replace
 
 import pytest
 
 import memoradb
 from memoradb.core.clock import ManualClock
-from memoradb.memql.cost.corrections import FACTOR_MAX, PARTS_MAX, Corrections
+from memoradb.core.errors import Cancelled, DeadlineExceeded
+from memoradb.memql.cost.corrections import FACTOR_MAX, corrected
+from memoradb.memql.exec.runtime.profile import Profile
 from memoradb.memql.optimize import feedback
+from memoradb.memql.session import QueryEngine
 from memoradb.storage.store.statistics import SnapshotStatistics
+
+
+@pytest.fixture(autouse=True)
+def watched_ns(monkeypatch):
+    """Let every watched run take the time in this list."""
+    durations, totals = [0], Profile.totals
+    monkeypatch.setattr(Profile, "totals", lambda profile: (totals(profile)[0], durations[0]))
+    return durations
 
 
 @pytest.fixture
@@ -59,26 +71,35 @@ def test_wrong_statistics_are_corrected_by_a_run_and_the_second_plan_is_another(
     assert first.rows == second.rows
     assert before != after
     plan = current(db, TEXT)
-    assert plan.revision == 1 and not plan.runs.stale
+    assert plan.revision == 1 and plan.runs.learned is None
     assert any("flag" in part and factor > 100 for part, factor in plan.corrections.items())
     explained = db.execute(f"EXPLAIN {TEXT}").summary.plan
     assert "Estimates corrected by what runs have shown: " in explained and ".flag" in explained
     assert db.query_engine.metrics()["plans_corrected"] >= 1
 
 
-def test_another_text_and_another_statement_profit_from_what_was_learnt(db, wrong):
+def test_what_was_learnt_changes_no_plan_of_other_values_or_other_statements(db, wrong):
     db.execute(TEXT)
-    db.execute(TEXT.replace("3", "4"))
-    assert current(db, TEXT.replace("3", "5")).revision == 1
-    other = db.execute("EXPLAIN MATCH (x:A) WHERE x.flag = true RETURN x.k").summary.plan_tree
-    assert other["rows_estimated"] == pytest.approx(4000, rel=0.1)
+    assert current(db, TEXT.replace(" < ", "<")).corrections
+    assert not current(db, TEXT.replace("3", "4")).corrections
+    assert not current(db, "MATCH (x:A) WHERE x.flag = true RETURN x.k").corrections
+
+
+def test_a_corrected_plan_that_is_slower_gives_way_to_the_earlier_one_for_good(db, wrong, watched_ns):
+    first = current(db, TEXT)
+    db.execute(TEXT)
+    assert current(db, TEXT).root is not first.root
+    watched_ns[0] = 10**9
+    for _ in range(3):
+        db.execute(TEXT)
+        assert current(db, TEXT).root is first.root
 
 
 def test_a_plan_that_writes_is_not_made_again(db, wrong):
     text = "MATCH (a:A {flag: true}) SET a.seen = 1"
     db.execute(text)
     db.execute(text)
-    assert current(db, text).revision == 0 and not current(db, text).runs.stale
+    assert current(db, text).revision == 0
 
 
 def test_right_estimates_and_small_runs_leave_a_plan_as_it_is(db):
@@ -89,7 +110,8 @@ def test_right_estimates_and_small_runs_leave_a_plan_as_it_is(db):
         assert current(db, text) is plan and not plan.runs.watched
 
 
-def test_a_statement_is_planned_again_a_bounded_number_of_times(db, monkeypatch):
+def test_a_statement_is_planned_again_a_bounded_number_of_times(db, monkeypatch, watched_ns):
+    watched_ns[0] = 10**9
     monkeypatch.setattr(feedback, "_wrong_by", lambda *_: 100.0)
     text = "MATCH (a:A)-[:T]->(b:B) WHERE a.k > 5 RETURN a.k, b.k"
     for _ in range(10):
@@ -97,35 +119,42 @@ def test_a_statement_is_planned_again_a_bounded_number_of_times(db, monkeypatch)
     assert current(db, text).revision == feedback.REPLANS_MAX
 
 
-def test_a_run_that_takes_much_longer_than_usual_lets_the_next_one_be_watched(db):
+@pytest.mark.parametrize("error", [None, Cancelled, DeadlineExceeded])
+def test_after_a_slow_run_the_next_with_its_values_is_watched(db, monkeypatch, error):
+    def slow(engine, *arguments):
+        engine.clock.advance(10**9)
+        if error is not None:
+            raise error("Stopped.")
+        return [], 0
+
+    other = TEXT.replace("3", "4")
+    db.execute(other)
     db.execute(TEXT)
-    plan, learning = current(db, TEXT), db.query_engine.preparation.feedback
-    plan.runs.usual_ns = 1_000_000
-    learning.took(plan, 2_000_000)
-    assert not plan.runs.watched
-    learning.took(plan, 20_000_000)
-    assert plan.runs.watched
+    with monkeypatch.context() as patch, suppress(Cancelled, DeadlineExceeded):
+        patch.setattr(QueryEngine, "_drain", slow)
+        db.execute(TEXT)
+    db.execute(other)
+    assert current(db, TEXT).runs.watched
     db.execute(TEXT)
-    assert not plan.runs.watched
+    assert not current(db, TEXT).runs.watched
+
+
+def test_a_search_that_was_stopped_before_its_first_row_starts_at_the_other_end(db, monkeypatch, watched_ns):
+    text = "MATCH (a:A {k: 1})-[:T*1..2]-(b:A {k: 41}) RETURN a, b"
+    prepared, before = db.query_engine.prepare(text, db.snapshot()), physical(db, text)
+    watched_ns[0] = 10**10
+    monkeypatch.setattr(feedback, "_time_ns", lambda operator, _: "1..2" in "".join(operator.estimate.parts))
+    assert feedback.ran(prepared.choice, prepared.plan, prepared.literals, prepared.plan.root, Profile(int))
+    assert ("(a)-[" in before) != ("(a)-[" in physical(db, text))
 
 
 def test_what_was_learnt_ends_with_the_statistics_that_it_was_learnt_of(db, wrong):
     db.execute(TEXT)
-    corrections = db.query_engine.preparation.feedback.corrections
-    assert len(corrections) and current(db, TEXT).corrections
+    assert current(db, TEXT).corrections
     db.execute("UNWIND range(1, 6000) AS i CREATE (:A {k: i})")  # a new generation
-    assert not current(db, TEXT).corrections and not len(corrections)
+    assert not current(db, TEXT).corrections
 
 
 def test_corrections_build_on_each_other_and_are_bounded():
-    corrections = Corrections()
-    corrections.learn("x", 10.0)
-    corrections.learn("x", 5.0)
-    applied = corrections.for_plan(0)
-    assert applied.factor("x") == 50.0 and applied.factor("y") == 1.0 and applied.used == {"x": 50.0}
-    corrections.learn("x", 1e30)
-    assert corrections.for_plan(0).factor("x") == FACTOR_MAX
-    for number in range(PARTS_MAX + 10):
-        corrections.learn(str(number), 2.0)
-    assert len(corrections) == PARTS_MAX
-    assert not corrections.for_plan(1) and not len(corrections)
+    assert corrected(10.0, 5.0) == 50.0
+    assert corrected(10.0, 1e30) == FACTOR_MAX
