@@ -226,7 +226,8 @@ class QueryEngine:
         elif transaction.spaces is not options.caller.spaces:
             options = _with_spaces_of(transaction, options)
         is_past = options.as_of is not None or is_timed(text)
-        prepared = statement = previous = compiled = None
+        prepared = statement = previous = None
+        compiled = started
         given: Mapping[str, Value] = {}
         try:
             if caller is not None:
@@ -278,7 +279,7 @@ class QueryEngine:
         except MemoryError:
             raise out_of_memory() from None
         except (Cancelled, DeadlineExceeded):
-            if prepared is not None and compiled is not None:
+            if prepared is not None:
                 _took(prepared, given, self.clock.monotonic_ns() - compiled)
             raise
         finally:

@@ -90,7 +90,7 @@ def digest(names: Collection[str], parameters: Parameters) -> int:
 def _without_single_bounds(conditions: Sequence[Condition]) -> list[Condition]:
     """Drop the bounds that are also estimated together: a narrow range stays narrow wherever it lies."""
     joined = {id(term) for condition in conditions if len(condition.terms) > 1 for term in condition.terms}
-    return [condition for condition in conditions if len(condition.terms) > 1 or id(condition.terms[0]) not in joined]
+    return [condition for condition in conditions if id(condition.terms[0]) not in joined or len(condition.terms) > 1]
 
 
 def _comparison(term: Expr) -> tuple[str, Expr]:

@@ -12,7 +12,7 @@ from hashlib import blake2s
 from ...cost.corrections import part_of_predicate, part_of_relationships
 from ...cost.selectivity import Selectivity
 from ...plan.pattern import PatternGraph
-from ...plan.printer import show_relationship
+from ...plan.printer import show_relationship, show_variable
 from .steps import BindNode, BindRelationship, Follow, Step, Test
 
 
@@ -42,9 +42,10 @@ def part_of_follow(step: Follow, labels: Mapping[str, tuple[str, ...]], name: st
     """Return the name of the estimate for an expand in the pattern whose hash is ``name``."""
     relationship = step.relationship
     source, target = labels.get(step.source, ()), () if step.bare else labels.get(step.target, ())
-    into = step.into and relationship.length is None  # a search grows from its source, bound target or not
-    part = part_of_relationships(source, relationship.types, target, step.direction, into)
-    if relationship.length is not None:
+    if relationship.length is None:
+        part = part_of_relationships(source, relationship.types, target, step.direction, step.into)
+    else:  # a search grows from its source, whatever is known of its target
+        part = part_of_relationships(source, relationship.types, (), step.direction, False)
         high = "" if relationship.length.high is None else relationship.length.high
-        part += f" {relationship.length.low}..{high}"
+        part += f" {relationship.length.low}..{high} from {show_variable(step.source)}"
     return f"{part} in pattern {name}"
