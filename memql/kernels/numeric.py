@@ -11,11 +11,17 @@ from typing import Any, Final, TypeAlias
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.columns import Column, Kind, TypedColumn
+from memoradb.core.columns import Column, ConstantColumn, Kind, TypedColumn
+from memoradb.core.pieces import paced
 from memoradb.core.values import INTEGER_MIN
+
+from ..functions.registry import lookup
 
 NUMERIC: Final = "numeric"
 """The name that disables all kernels of this module."""
+
+_DECIMALS_MAX: Final = 22
+"""The exponent of the largest power of ten that a float holds exactly."""
 
 _Compute: TypeAlias = Callable[[NDArray[Any]], NDArray[Any] | None]
 
@@ -53,15 +59,41 @@ def _rounded(x: NDArray[np.float64]) -> NDArray[np.float64]:
     return below + (x - below >= 0.5)
 
 
+def _rounded_to(x: NDArray[np.float64], decimals: int) -> NDArray[np.float64]:
+    """Round to ``decimals`` places. Near a tie a number's decimal text decides, so the scalar function gets those."""
+    if not decimals:
+        return _rounded(x)
+    scale = float(10**decimals)
+    scaled = x * scale
+    nearest = np.rint(scaled)
+    found = nearest / scale + 0.0
+    # The product is less than two units in the last place from that of the text. NaN and infinities fail this test.
+    is_clear = 0.5 - np.abs(scaled - nearest) > 2 * np.spacing(np.abs(scaled))
+    if not is_clear.all():
+        scalar = lookup("round")
+        assert scalar is not None
+        found[~is_clear] = [scalar.evaluate(number, decimals) for number in paced(x[~is_clear].tolist())]
+    return found
+
+
+def _round(column: Column, precision: Column | None = None, *mode: Column) -> Column | None:
+    """Compute ``round`` without a mode, and with the same precision for all rows."""
+    if precision is not None and not isinstance(precision, ConstantColumn):
+        return None
+    decimals = 0 if precision is None else precision.value
+    if type(decimals) is not int or not 0 <= decimals <= _DECIMALS_MAX:
+        return None
+    return _kernel(lambda x: _rounded_to(_floats(x), decimals))(column, *mode)
+
+
 _FUNCTIONS: Final[dict[str, _Compute]] = {
     "unary -": _unless_least(np.negative),
     "abs": _unless_least(np.abs),
     "sign": lambda x: (x > 0).astype(np.int64) - (x < 0),
     "floor": lambda x: np.floor(_floats(x)) + 0.0,  # the sum turns -0.0 into 0.0
     "ceil": lambda x: np.ceil(_floats(x)) + 0.0,
-    "round": lambda x: _rounded(_floats(x)),
     "sqrt": lambda x: np.sqrt(_floats(x)),
     "tofloat": _floats,
     "tointeger": _integers,
 }
-KERNELS: Final = {name: _kernel(compute) for name, compute in _FUNCTIONS.items()}
+KERNELS: Final = {name: _kernel(compute) for name, compute in _FUNCTIONS.items()} | {"round": _round}

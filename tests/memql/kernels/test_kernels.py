@@ -129,3 +129,15 @@ def test_powers_stay_in_the_kernel_and_agree_to_the_last_bit(exponent):
     for bases in ([i / 7 for i in range(1, 2_000)], list(range(1, 2_000))):
         found = arithmetic_kernel("^")(lift(bases), ConstantColumn(exponent, len(bases)))
         assert found.values() == [math.pow(base, exponent) for base in bases]
+
+
+@pytest.mark.parametrize("decimals", [0, 1, 2, 6, 15, 22])
+def test_rounding_to_decimals_stays_in_the_kernel_and_agrees_around_ties(decimals):
+    ties = [float(f"{i**5}5e-{decimals + 1}") for i in range(-200, 200)]
+    near = [math.nextafter(tie, side) for tie in ties for side in (-math.inf, math.inf)]
+    others = [i / 7 for i in range(-200, 200)] + [1.005, 2.675, -1e-30, 1e308, math.inf, math.nan, None]
+    column = lift(ties + near + others)
+    operands = [column, ConstantColumn(decimals, len(column))]
+    law = apply_scalar(lookup("round"), operands, len(column), None)
+    assert list(map(repr, numeric.KERNELS["round"](*operands).values())) == list(map(repr, law.values()))
+    assert numeric.KERNELS["round"](*operands, ConstantColumn("UP", len(column))) is None
