@@ -136,6 +136,9 @@ class Sum(Aggregator):
             self._durations[code] = part if held is None else held.plus(part)
         elif code in self._durations:
             add(self._durations[code], value)
+        elif kind is int and (bound := self._bound + abs(value * weight)) <= INTEGER_MAX:
+            self._bound = bound
+            self._integers[code] += value * weight
         elif kind is int:
             self._large[code] = self._large.get(code, 0) + value * weight
         else:
