@@ -12,7 +12,7 @@ from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import Column, IntArray, Kind, TypedColumn, lift
 from memoradb.core.duration import Duration
 from memoradb.core.errors import ArithmeticOverflow, TypeMismatch
-from memoradb.core.limits import BATCH_ROWS
+from memoradb.core.limits import BATCH_ROWS, GROUPING_ROWS_MIN
 from memoradb.core.semantics import type_name
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Value
 
@@ -225,7 +225,7 @@ class CountDistinct(Aggregator):
         if codes is None and self._sort(column):
             return
         self._number_sorted()
-        self._number(codes, column)
+        self._number(*_without_repeats(codes, column))
 
     def _sort(self, column: Column) -> bool:
         """Merge ``column`` into the sorted array; return False if the hash table must be used instead."""
@@ -277,3 +277,15 @@ class CountDistinct(Aggregator):
     @property
     def bytes(self) -> int:
         return self._counts.nbytes + self._pairs.bytes + (0 if self._sorted is None else self._sorted.data.nbytes)
+
+
+def _without_repeats(codes: IntArray | None, column: Column) -> tuple[IntArray | None, Column]:
+    """Drop the rows that equal the one before, if most do. Later hops and longer branches repeat a node like that."""
+    if codes is None or not isinstance(column, TypedColumn) or len(column) < GROUPING_ROWS_MIN:
+        return codes, column
+    is_new = np.ones(len(column), np.bool_)
+    is_new[1:] = (column.data[1:] != column.data[:-1]) | (codes[1:] != codes[:-1])
+    if 2 * np.count_nonzero(is_new) > len(column):
+        return codes, column
+    kept = np.flatnonzero(is_new)
+    return codes.take(kept), column.take(kept)
