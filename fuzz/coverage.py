@@ -62,7 +62,7 @@ class Coverage:
             "operator": OPERATORS,
             "form": FORMS,
             "function": functions(),
-            "rule": tuple(r.__name__ for r in RULES),
+            "rule": (*(r.__name__ for r in RULES), "eager_aggregation"),
         }
         for kind, names in universe.items():
             yield kind, sorted(((n, self.counts[kind, n]) for n in names), key=lambda pair: (pair[1], pair[0]))

@@ -215,11 +215,12 @@ class Bench:
     def _forms(self, rows: Sequence[tuple[Any, ...]]) -> list[Any]:
         return [tuple(map(self.known.form, row)) for row in rows]
 
-    def fired_rules(self, query: Query) -> tuple[str, ...]:
+    def fired_rules(self, query: Query, disabled: tuple[str, ...] = ()) -> tuple[str, ...]:
         """Return the rewrite rules applied to a query (none if it fails to compile), and add them to ``fired``."""
         try:
             given = normalise_parameters(query.parameters)
-            rules = self.database.query_engine.prepare(query.text, self.database.snapshot(), given=given).plan.rules
+            snapshot = self.database.snapshot()
+            rules = self.database.query_engine.prepare(query.text, snapshot, disabled, given=given).plan.rules
         except MemoraDBError:
             return ()
         self.fired.update(rules)

@@ -62,6 +62,11 @@ INDEXES: Final = (
 SLOW_SORTS: Final = Costs(top_row_ns=1e9, group_row_ns=1e9)
 """Costs under which an ordered index scan is chosen even in a tiny graph."""
 
+EAGER_COSTS: Final = Costs(group_row_ns=1e9, apply_row_ns=1e6)
+"""Costs under which eager aggregation is chosen even in a tiny graph, unless one of ``EAGER_RIVALS`` is."""
+
+EAGER_RIVALS: Final = ("factorised_aggregation", "count_by_subtraction")
+
 
 def batch_bounds(bench: Bench, query: Query) -> Variants:
     """Run the query with very small batch sizes."""
@@ -70,12 +75,16 @@ def batch_bounds(bench: Bench, query: Query) -> Variants:
 
 
 def rules_off(bench: Bench, query: Query) -> Variants:
-    """Run the query with each rule that fired disabled in turn, then without any rule or physical alternative."""
+    """Run the query without each rule that fired, without any rule or alternative, and with eager aggregation."""
     fired = dict.fromkeys(bench.fired_rules(query))
     for rule in fired:
         yield f"without {rule}", bench.engine(query, Options(disabled_rules=(rule,)))
     if fired:
         yield "without rewriting", bench.engine(query, Options(disabled_rules=PLAIN))
+    if "MATCH" in query.text and any(
+        word in query.text for word in ("DISTINCT", "count(", "sum(", "avg(", "min(", "max(")
+    ):
+        yield "with eager aggregation", _with_costs(bench, query, EAGER_COSTS, EAGER_RIVALS)
 
 
 def kernels(bench: Bench, query: Query) -> Variants:
@@ -102,13 +111,17 @@ def indexes(bench: Bench, query: Query) -> Variants:
 def _in_index_order(bench: Bench, query: Query) -> Variants:
     if not any(word in query.text for word in ("LIMIT", "min(", "max(")):
         return
+    yield "with ordered index scans", _with_costs(bench, query, SLOW_SORTS, ("factorised_aggregation",))
+
+
+def _with_costs(bench: Bench, query: Query, costs: Costs, rivals: tuple[str, ...]) -> Outcome:
     preparation = bench.database.query_engine.preparation
-    usual, preparation.costs = preparation.costs, SLOW_SORTS
+    usual, preparation.costs = preparation.costs, costs
     try:  # disabling a competing alternative also bypasses the plan cache
-        outcome = bench.engine(query, Options(disabled_rules=("factorised_aggregation",)))
+        bench.fired_rules(query, rivals)
+        return bench.engine(query, Options(disabled_rules=rivals))
     finally:
         preparation.costs = usual
-    yield "with ordered index scans", outcome
 
 
 def reopened(bench: Bench, query: Query) -> Variants:

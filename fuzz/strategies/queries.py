@@ -8,6 +8,7 @@ from typing import Any
 
 from .drawing import Draw
 from .expressions import SCALARS, Expressions
+from .grouped_matches import grouped_match
 from .ordered import ordered_query
 from .patterns import Patterns
 from .projections import Projections
@@ -50,7 +51,8 @@ def generate_query(draw: Draw, lowerable: bool = False) -> Query:
     others = 0 if lowerable else 1
     form: Callable[[], Query] = draw.weighted(
         (
-            (66 - 8 * others, generator.reading),
+            (66 - 11 * others, generator.reading),
+            (3 * others, lambda: Query(grouped_match(draw))),
             (5 * others, lambda: Query(repeated_pattern_query(draw))),
             (3 * others, lambda: Query(ordered_query(draw))),
             (14 * others, generator.writing),

@@ -4,5 +4,6 @@
 - ``factory``: maps function names to aggregators.
 - ``sums``: count, count(DISTINCT), sum and avg.
 - ``extremes``: min and max.
+- ``carried``: a grouping key that other keys decide.
 - ``holistic``: aggregates that keep all their input, such as collect and percentiles.
 """

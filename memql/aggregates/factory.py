@@ -11,6 +11,7 @@ from memoradb.core.pieces import slices
 from memoradb.core.values import Value
 
 from .aggregator import Aggregator
+from .carried import Carried
 from .extremes import Extreme
 from .holistic import Gathered, Percentile, deviation, discrete, interpolated
 from .sums import Count, CountDistinct, Sum
@@ -39,6 +40,8 @@ def aggregator(function: str, distinct: bool) -> Aggregator:
     """Create an aggregator for ``function``, whose name must be in lower case."""
     if function == "count":
         return CountDistinct() if distinct else Count()
+    if function == "carried":
+        return Carried()
     if function in ("min", "max"):
         return Extreme(function == "max")
     if function in ("sum", "avg") and not distinct:

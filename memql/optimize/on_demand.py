@@ -14,6 +14,7 @@ if TYPE_CHECKING:
     from ..exec.trees import message_passing
     from ..exec.writes import merge, schema
     from . import (
+        group_keys,
         index_ordering,
         merging,
         outer_join,
@@ -25,6 +26,7 @@ if TYPE_CHECKING:
         update_bodies,
         value_joins,
     )
+    from .eager_aggregation import step as eager_aggregation
 else:
     intersect = LazyModule("memoradb.memql.exec.paths.intersect")
     path_search = LazyModule("memoradb.memql.exec.paths.path_search")
@@ -47,6 +49,8 @@ else:
     message_passing = LazyModule("memoradb.memql.exec.trees.message_passing")
     merge = LazyModule("memoradb.memql.exec.writes.merge")
     schema = LazyModule("memoradb.memql.exec.writes.schema")
+    eager_aggregation = LazyModule("memoradb.memql.optimize.eager_aggregation.step")
+    group_keys = LazyModule("memoradb.memql.optimize.group_keys")
     index_ordering = LazyModule("memoradb.memql.optimize.index_ordering")
     merging = LazyModule("memoradb.memql.optimize.merging")
     outer_join = LazyModule("memoradb.memql.optimize.outer_join")

@@ -20,6 +20,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from ..cost.constants import Costs
 from ..cost.scope import EMPTY
 from ..exec.rows.filter import Filter
 from ..exec.rows.hash_join import HashJoin
@@ -61,9 +62,7 @@ def outer_join(
     if not graph.arguments:
         return search
     assert search.estimate is not None
-    operators = sum(not isinstance(operator, ArgumentScan) for operator in _all(search))
-    # Exclude operator start-up, which is paid per batch and not per outer row.
-    alone = rows * max(search.estimate.cost - operators * catalog.costs.operator_ns, 0.0)
+    alone = rows * cost_per_row(search, catalog.costs)
     if alone < SAVED_NS_MIN or not catalog.enabled("outer_join") or not _may_be_found_apart(graph):
         return search
     own = frozenset(n.variable for n in graph.nodes) | frozenset(r.variable for r in graph.relationships)
@@ -94,6 +93,12 @@ def outer_join(
         return join
     # Recheck the value equalities, because hashes can collide.
     return Filter(join, physical_expression(conjunction(across)), live=required, estimate=estimate)
+
+
+def cost_per_row(inner: Operator, costs: Costs) -> float:
+    """Estimate the nanoseconds of an inner plan per outer row, without operator start-up, which is paid per batch."""
+    operators = sum(not isinstance(operator, ArgumentScan) for operator in _all(inner))
+    return 0.0 if inner.estimate is None else max(inner.estimate.cost - operators * costs.operator_ns, 0.0)
 
 
 def _all(operator: Operator) -> Iterator[Operator]:

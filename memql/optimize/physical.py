@@ -23,7 +23,7 @@ from ..exec.rows import aggregate, eager, limit, project
 from ..exec.rows.filter import Filter
 from ..exec.rows.results import ProduceResults
 from ..exec.rows.weights import ExpandWeights
-from ..exec.runtime.operator import Estimate, Operator
+from ..exec.runtime.operator import Alternative, Estimate, Operator
 from ..exec.scans.node_scan import ArgumentScan
 from ..exec.writes import update as write
 from ..plan import nodes
@@ -50,6 +50,8 @@ from .on_demand import (
     apply,
     by_names,
     distinct,
+    eager_aggregation,
+    group_keys,
     in_transactions,
     index_ordering,
     load_csv,
@@ -94,6 +96,14 @@ FEW_ROWS = 10_000.0
 """Under a LIMIT of at most this many rows, prefer plans that produce their first rows early."""
 
 
+EAGER_NS_MIN = 1e6
+"""The least estimated cost of a grouping, in nanoseconds, for which eager aggregation is worth planning."""
+
+
+CARRIED_NS_MIN = 1e5
+"""The same for carrying keys. It is lower because estimates leave out the time for comparing lists."""
+
+
 _Item = TypeVar("_Item", bound=Struct)
 
 
@@ -112,6 +122,8 @@ class PlanContext(Struct, frozen=True):
     """The node is part of a term of ``subtracting``, whose estimated rows are mostly weights."""
     argument_rows: float = 1.0
     """The estimated rows of the argument, for the inner plan of an ordered index scan."""
+    runs: float = 1.0
+    """The estimated number of outer rows for which the inner plan of an Apply runs."""
 
     def blocking(self) -> PlanContext:
         """Return the context below an operator that consumes all of its input."""
@@ -312,7 +324,7 @@ class PhysicalPlanner:
         if aggregates and not keys and all(a.function in ("min", "max") for a in aggregates):
             plan = partial(self._plan_for_order, _read(evaluated))
             source = index_ordering.for_extremes(node.input, aggregates, source, self._catalog, plan)
-        groups = self._groups(keys, node.input, _rows(source), context) if keys else 1.0
+        groups = self._groups(keys, node.input, source, context) if keys else 1.0
         grouping_ns = _rows(source) * self._costs.group_row_ns
         if context.subtracted:  # weights cost nothing, and grouping the real rows about as much as making them
             grouping_ns = min(grouping_ns, groups * self._costs.group_row_ns + _cost(source) / 2)
@@ -322,13 +334,59 @@ class PhysicalPlanner:
             tuple(replace(a, arguments=self._expressions(a.arguments, context)) for a in aggregates),
             estimate=Estimate(groups, _cost(source) + grouping_ns),
         )
-        return factorised(node, aggregates, by_rows, self._catalog.scoped(context.outer))
+        chosen = factorised(node, aggregates, by_rows, self._catalog.scoped(context.outer))
+        if chosen is not by_rows or not self._may_shrink(node, by_rows, CARRIED_NS_MIN, context):
+            return chosen
+        chosen = self._with_carried_keys(node, by_rows)
+        if not self._may_shrink(node, chosen, EAGER_NS_MIN, context):
+            return chosen
+        return self._shrunk(chosen, node.input, _read(keys), aggregates, context)
+
+    def _may_shrink(self, node: LogicalNode, grouping: Operator, least_ns: float, context: PlanContext) -> bool:
+        """Return whether eager aggregation is valid for a grouping, and the grouping costs at least ``least_ns``."""
+        is_cheap = _cost(grouping) * context.runs < least_ns
+        if is_cheap or context.subtracted or not self._catalog.enabled("eager_aggregation"):
+            return False
+        return not writes(node) and not plan_is_volatile(node)
+
+    def _with_carried_keys(self, node: nodes.Aggregation, grouping: aggregate.Aggregation) -> Operator:
+        """Carry the keys that other keys decide, instead of comparing them."""
+        decided = group_keys.decided_keys(node)
+        if not decided:
+            return grouping
+        self._catalog.use("eager_aggregation")
+        keys = tuple((name, e) for name, e in grouping.keys if name not in decided)
+        carried = tuple(nodes.Aggregate(name, "carried", (e,)) for name, e in grouping.keys if name in decided)
+        return aggregate.Aggregation(grouping.input, keys, carried + grouping.aggregates, estimate=grouping.estimate)
+
+    def _shrunk(
+        self,
+        grouping: Operator,
+        input: LogicalNode,
+        keys: frozenset[str],
+        aggregates: Sequence[nodes.Aggregate],
+        context: PlanContext,
+    ) -> Operator:
+        """Return ``grouping``, with eager aggregation in the plan of its ``input`` if that is cheaper."""
+        required = keys | _read(e for a in aggregates for e in a.arguments)
+        plan = partial(self._plan_with, input, required, context=context.blocking())
+        catalog = self._catalog.scoped(scope_of(input, context.outer))
+        found = eager_aggregation.shrunk(grouping.children[0], keys, aggregates, context.runs, catalog, plan)
+        if found is None:
+            return grouping
+        source, cost = found
+        late = Alternative("rows merged only at the end", _rows(grouping), _cost(grouping))
+        estimate = Estimate(_rows(grouping), cost, (late,))
+        return grouping.with_fields(input=source, estimate=estimate)
 
     def _distinct(self, node: nodes.Distinct, required: frozenset[str], context: PlanContext) -> Operator:
         source = self.plan(node.input, frozenset(node.columns), context.blocking())
-        groups = self._groups([Variable(name) for name in node.columns], node.input, _rows(source), context)
+        groups = self._groups([Variable(name) for name in node.columns], node.input, source, context)
         estimate = Estimate(groups, _cost(source) + _rows(source) * self._costs.group_row_ns)
-        return distinct.Distinct(source, node.columns, estimate=estimate)
+        operator = distinct.Distinct(source, node.columns, estimate=estimate)
+        if context.limited or context.existential or not self._may_shrink(node, operator, EAGER_NS_MIN, context):
+            return operator
+        return self._shrunk(operator, node.input, frozenset(node.columns), (), context)
 
     def _sort(self, node: nodes.Sort, required: frozenset[str], context: PlanContext) -> Operator:
         keys = [key.expression for key in node.keys]
@@ -379,6 +437,7 @@ class PhysicalPlanner:
             scope_of(node.outer, context.outer),
             existential=kind in (ApplyKind.SEMI, ApplyKind.ANTI),
             optional=(outer_join.match_of(node.inner), _rows(outer)) if may_join else None,
+            runs=context.runs * _rows(outer),
         )
         if updates:
             inner, per_row, independence = self._body(node.inner, frozenset(shown), inside)
@@ -571,11 +630,15 @@ class PhysicalPlanner:
             for item in items
         )
 
-    def _groups(self, keys: Sequence[Expr], input: LogicalNode, rows: float, context: PlanContext) -> float:
-        """Estimate the number of distinct ``keys`` among the ``rows`` rows of ``input``."""
+    def _groups(self, keys: Sequence[Expr], input: LogicalNode, source: Operator, context: PlanContext) -> float:
+        """Estimate the number of distinct ``keys`` among the rows of ``input``, whose plan is ``source``."""
         scope = scope_of(input, context.outer)
         selectivity = self._catalog.selectivity_of(scope)
-        return max(1.0, group_rows(rows, (selectivity.distinct(scope.resolved(key)) for key in keys), GROUPS_GUESS))
+        groups = group_rows(_rows(source), (selectivity.distinct(scope.resolved(key)) for key in keys), GROUPS_GUESS)
+        if groups > 1.0 and not any(map(is_volatile, keys)):
+            most = group_keys.combinations_max(source, _read(keys), lambda name: selectivity.distinct(Variable(name)))
+            groups = min(groups, most)
+        return max(1.0, groups)
 
 
 def plan_physical(root: LogicalNode, catalog: PlanningCatalog) -> Operator:

@@ -20,7 +20,7 @@ from memoradb.storage.view import Direction, Neighbours
 
 from ...plan.pattern import Length
 from ..runtime.context import Context
-from ..runtime.operator import DEMAND_GROWTH, Demand, Frame, Operator
+from ..runtime.operator import DEMAND_GROWTH, ColumnUse, Demand, Frame, Operator
 from ..runtime.traversal import (
     LabelledDegrees,
     arrow,
@@ -64,13 +64,21 @@ class Expand(Operator):
     def makes_rows(self) -> bool:
         return self.relationship is not None or self.target is not None
 
+    @property
+    def column_use(self) -> ColumnUse:
+        return ColumnUse.of((self.source,), (self.relationship, self.target), self.unique)
+
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
+        yield from self.expanded(context.batches(self.input, frame), frame, context)
+
+    def expanded(self, batches: Iterator[Batch], frame: Frame, context: Context) -> Iterator[Batch]:
+        """Yield the output for the input rows ``batches``."""
         types = self.types or None
         dead = self.relationship is None and self.target is None
         # A child operator may write between batches, so counts are cached only on snapshots.
         changing = context.view.is_writable
         labelled = LabelledDegrees(self.types, self.direction, self.target_labels) if self.target_labels else None
-        for batch in context.batches(self.input, frame):
+        for batch in batches:
             batch, (sources,) = with_nodes(batch, self.source)
             if not batch.length:
                 continue
@@ -277,6 +285,10 @@ class ExpandInto(Operator):
     @property
     def makes_rows(self) -> bool:
         return self.relationship is not None
+
+    @property
+    def column_use(self) -> ColumnUse:
+        return ColumnUse.of((self.source, self.target), (self.relationship,), self.unique)
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         for batch in context.batches(self.input, frame):

@@ -28,7 +28,7 @@ from ...kernels.compile import compile_predicate
 from ...plan.expr import Expr, conjunction, free_variables
 from ...plan.printer import show
 from ..runtime.context import Context, Held
-from ..runtime.operator import Frame, Operator
+from ..runtime.operator import ColumnUse, Frame, Operator
 from ..runtime.traversal import (
     Predicate,
     arrow,
@@ -93,6 +93,12 @@ class Intersect(Operator):
     def __post_init__(self) -> None:
         numbered = enumerate(self.legs)
         self._conditions = {n: compile_predicate(leg.condition) for n, leg in numbered if leg.condition is not None}
+
+    @property
+    def column_use(self) -> ColumnUse:
+        own = {leg.variable for leg in self.legs}
+        reads = {name for leg in self.legs for name in (leg.source, *leg.unique)}
+        return ColumnUse.of(reads - own, (self.target, *(leg.variable for leg in self.legs if leg.shown)))
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         demand = frame.demand

@@ -5,5 +5,5 @@
 - ``sort``: ORDER BY and top-k; ``sorted_runs`` is the external merge sort.
 - ``hash_join``, ``hash_table``: the grace hash join; ``value_join`` is its adaptive form for equal values.
 - ``eager``: a barrier between reads and writes.
-- ``weights``: expansion of weighted rows into duplicates.
+- ``weights``: expansion of weighted rows into duplicates; ``merge_rows`` does the opposite.
 """

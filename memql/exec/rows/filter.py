@@ -13,11 +13,11 @@ from memoradb.core.columns import IntArray
 from memoradb.core.errors import MemQLError
 
 from ...kernels.compile import compile_count, compile_predicate
-from ...plan.expr import Call, Expr, Literal, Parameter, Property, Variable, conjuncts
+from ...plan.expr import Call, Expr, Literal, Parameter, Property, Variable, conjuncts, free_variables
 from ...plan.printer import show, show_variable
 from ..runtime.context import Context
 from ..runtime.deferred_errors import prefixed
-from ..runtime.operator import Frame, Operator
+from ..runtime.operator import ColumnUse, Frame, Operator
 from ..runtime.traversal import with_nodes
 
 SCAN_BATCHES: Final = 4
@@ -91,6 +91,10 @@ class Filter(Operator):
         if self.live is not None and not self.live and not self.lenient:
             self._count = compile_count(self.predicate)
 
+    @property
+    def column_use(self) -> ColumnUse:
+        return ColumnUse.of(free_variables(self.predicate))
+
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         untried = self.untried
         if self.attempt is not None:
@@ -154,6 +158,10 @@ class BoundNodes(Operator):
     @property
     def makes_rows(self) -> bool:
         return False
+
+    @property
+    def column_use(self) -> ColumnUse:
+        return ColumnUse.of(self.variables)
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         def kept(batch: Batch) -> Batch | None:

@@ -7,11 +7,11 @@ from collections.abc import Iterator
 from memoradb.core.batch import Batch
 
 from ...kernels.compile import Evaluator, compile_all
-from ...plan.expr import Expr, Variable
+from ...plan.expr import Expr, Variable, free_variables
 from ...plan.printer import show, show_variable
 from ..runtime.context import Context
 from ..runtime.deferred_errors import prefixed
-from ..runtime.operator import Frame, Operator
+from ..runtime.operator import ColumnUse, Frame, Operator
 
 
 class Project(Operator):
@@ -29,6 +29,11 @@ class Project(Operator):
     def __post_init__(self) -> None:
         evaluators = compile_all([expr for _, expr in self.items])
         self._compiled = tuple(zip((name for name, _ in self.items), evaluators, strict=True))
+
+    @property
+    def column_use(self) -> ColumnUse:
+        reads = frozenset().union(*(free_variables(expr) for _, expr in self.items))
+        return ColumnUse.of(reads, (name for name, expr in self.items if expr != Variable(name)))
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         compiled, keep = self._compiled, self.keep

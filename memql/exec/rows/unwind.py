@@ -13,11 +13,11 @@ from memoradb.core.pieces import fair_step
 
 from ...kernels.compile import Evaluator, compile_expression
 from ...kernels.lists import PIECE_MIN
-from ...plan.expr import Call, Expr
+from ...plan.expr import Call, Expr, free_variables
 from ...plan.printer import show, show_variable
 from ..runtime.context import Context
 from ..runtime.deferred_errors import prefixed
-from ..runtime.operator import Frame, Operator
+from ..runtime.operator import ColumnUse, Frame, Operator
 
 
 class Unwind(Operator):
@@ -34,6 +34,10 @@ class Unwind(Operator):
         self._source = compile_expression(self.source)
         if isinstance(self.source, Call) and self.source.function == "range":
             self._range = tuple(map(compile_expression, self.source.arguments))
+
+    @property
+    def column_use(self) -> ColumnUse:
+        return ColumnUse.of(free_variables(self.source), (self.variable,))
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         evaluate = self._source

@@ -99,6 +99,14 @@ class Held:
             self._counter.hold(bytes)
         self._context.hold(bytes)
 
+    def add_if_spare(self, bytes: int) -> bool:
+        """Reserve ``bytes`` for a buffer that the operator can do without; return False if memory is short."""
+        context = self._context
+        if (self._bytes + bytes) * limits.SPILL_SHARE > context.memory_limit - context.held_bytes:
+            return False
+        self.add(bytes)
+        return not self.crowded
+
     def keep_only(self, bytes: int) -> None:
         """Resize the reservation to ``bytes``; raise QueryMemoryExceeded if it grows past the limit."""
         more = bytes - self._bytes

@@ -16,7 +16,7 @@ Every operator keeps these rules:
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from copy import copy
 from typing import TYPE_CHECKING, Self
 
@@ -56,6 +56,23 @@ class Estimate(Struct, frozen=True):
     cost: float = 0.0
     alternatives: tuple[Alternative, ...] = ()
     parts: tuple[str, ...] = ()
+
+
+class ColumnUse(Struct, frozen=True):
+    """The input columns that an operator ``reads``, and the columns that it ``binds``.
+
+    An operator that follows one relationship lists under ``avoids`` the columns from which that must differ.
+    """
+
+    reads: frozenset[str]
+    binds: frozenset[str]
+    avoids: frozenset[str]
+
+    @staticmethod
+    def of(reads: Iterable[str | None], binds: Iterable[str | None] = (), avoids: Iterable[str] = ()) -> ColumnUse:
+        """Create one from names, among which None stands for a column that is left out."""
+        read = frozenset(name for name in reads if name is not None)
+        return ColumnUse(read, frozenset(name for name in binds if name is not None), frozenset(avoids))
 
 
 DEMAND_GROWTH = 8
@@ -140,6 +157,14 @@ class Operator(Struct, eq=False, kw_only=True):
     def makes_rows(self) -> bool:
         """Whether the operator can output more rows than it receives, ignoring weights."""
         return True
+
+    @property
+    def column_use(self) -> ColumnUse | None:
+        """The columns used, if the output for each row of the first child depends on these alone; otherwise None.
+
+        Eager aggregation merges rows that differ only in other columns, so none may be missing.
+        """
+        return None
 
     @property
     def is_first_scan(self) -> bool:

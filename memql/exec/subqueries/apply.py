@@ -24,7 +24,7 @@ from ...plan.nodes import ApplyKind
 from ...plan.printer import show, show_variable
 from ..runtime.context import Context, batch_bytes
 from ..runtime.deferred_errors import prefixed
-from ..runtime.operator import Frame, Operator
+from ..runtime.operator import ColumnUse, Frame, Operator
 from ..runtime.traversal import unweighted
 from ..runtime.turns import holds_elements, single_rows
 from .expressions import argument_frame
@@ -52,6 +52,10 @@ class Apply(Operator):
     @property
     def name(self) -> str:
         return self.kind.value
+
+    @property
+    def column_use(self) -> ColumnUse | None:
+        return None if self.updating else ColumnUse.of(self.arguments, self.variables)
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         slices = OutputSlices(self.inner, context)

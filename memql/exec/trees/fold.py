@@ -22,7 +22,7 @@ from memoradb.storage.view import Direction
 from ...kernels.grouping import firsts, numbered
 from ...plan.tree import TreeEdge, TreeNode, common_types
 from ..runtime.context import Context
-from ..runtime.operator import Frame, Operator
+from ..runtime.operator import ColumnUse, Frame, Operator
 from ..runtime.traversal import Predicate, degree_slices, with_nodes
 from .primitives import compile_predicates, satisfying, show_tree
 
@@ -46,6 +46,10 @@ class Fold(Operator):
 
     def _counts(self) -> NodeCounts:
         return NodeCounts(self.root, (), self._predicates or {})
+
+    @property
+    def column_use(self) -> ColumnUse:
+        return ColumnUse.of((self.root.variable,))
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         # The input may write between batches, so cached counts are reused only if the graph cannot change.

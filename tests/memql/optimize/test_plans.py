@@ -14,6 +14,7 @@ from tests.memql.plan_cases import PlanCases
         "access_paths",
         "barriers",
         "cycles",
+        "eager_aggregation",
         "expansion_order",
         "factorised",
         "subtraction",

@@ -13,6 +13,7 @@ from typing import Final, TypeAlias
 
 from memoradb.fuzz.strategies.drawing import Draw
 from memoradb.fuzz.strategies.expressions import Expressions
+from memoradb.fuzz.strategies.grouped_matches import grouped_match
 from memoradb.fuzz.strategies.ordered import ordered_query
 from memoradb.fuzz.strategies.patterns import Patterns
 from memoradb.fuzz.strategies.projections import Projections
@@ -586,6 +587,10 @@ def count_by_subtraction(p: Pieces) -> str:
     return f"UNWIND [1, 2] AS u CALL () {{ {text} }} RETURN *" if p.chance(15) else text
 
 
+def eager_aggregation(p: Pieces) -> str:
+    return grouped_match(p.draw)
+
+
 def ordered_index_scan(p: Pieces) -> str:
     return ordered_query(p.draw).replace("$p", "3")
 
@@ -751,6 +756,7 @@ BIASED: Final[dict[str, Biased]] = {
         index_union,
         factorised_aggregation,
         count_by_subtraction,
+        eager_aggregation,
         ordered_index_scan,
         first_nodes,
         bidirectional_selector,

@@ -15,7 +15,7 @@ import pytest
 from memoradb.core.errors import MemoraDBError
 from memoradb.fuzz.oracles.agreement import Comparison, Verdict
 from memoradb.fuzz.oracles.engine import Bench, Prepared
-from memoradb.fuzz.oracles.metamorphic import SLOW_SORTS
+from memoradb.fuzz.oracles.metamorphic import EAGER_COSTS, SLOW_SORTS
 from memoradb.fuzz.oracles.reference.run import Exhausted
 from memoradb.fuzz.strategies.drawing import RandomDraw
 from memoradb.fuzz.strategies.graphs import generate_graph
@@ -54,6 +54,8 @@ def generated(name: str, seeds: range, once: CompileOnce) -> Iterator[tuple[Benc
                 bench = Bench(graph.statement())
                 if name == "ordered_index_scan":
                     bench.database.query_engine.preparation.costs = SLOW_SORTS
+                if name == "eager_aggregation":
+                    bench.database.query_engine.preparation.costs = EAGER_COSTS
                 if number // QUERIES_PER_GRAPH % 2 == 0 or name == "ordered_index_scan":
                     for statement in SCHEMA:
                         bench.database.execute(statement)
