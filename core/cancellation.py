@@ -17,6 +17,8 @@ class Cancellation:
     The statement also stops if any token in ``others`` is cancelled or expires.
     """
 
+    _hint: str | None = None
+
     def __init__(self, clock: Clock, deadline_ns: int | None = None, others: Sequence[Cancellation] = ()) -> None:
         self._clock = clock
         self._deadline_ns = deadline_ns
@@ -26,6 +28,12 @@ class Cancellation:
     def cancel(self) -> None:
         """Stop the statement at its next batch."""
         self._cancelled = True
+
+    def advise(self, hint: str) -> None:
+        """Set the hint of the error that the deadline raises."""
+        self._hint = hint
+        for other in self._others:
+            other.advise(hint)
 
     def end_by(self, deadline_ns: int) -> None:
         """Set the deadline to ``deadline_ns`` unless it is already earlier."""
@@ -50,7 +58,7 @@ class Cancellation:
         if self._cancelled:
             raise Cancelled("The statement was cancelled.")
         if self._deadline_ns is not None and self._clock.monotonic_ns() > self._deadline_ns:
-            raise DeadlineExceeded("The statement ran longer than its time limit.")
+            raise DeadlineExceeded("The statement ran longer than its time limit.", hint=self._hint)
         for other in self._others:
             other.check()
 

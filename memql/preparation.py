@@ -28,7 +28,7 @@ from .cost.constants import DEFAULT_COSTS, Costs
 from .depth import SHALLOW_CHARACTERS, SHALLOW_DEPTH, STACK_ROOM, too_complex
 from .functions.registry import FunctionRegistry
 from .notifications import Notification, NotificationKind, Remark, placed
-from .optimize.catalog import names_in
+from .optimize.catalog import names_in, pinnable
 from .optimize.plan_cache import PlanCache
 from .optimize.plan_choice import PlanChoice
 from .optimize.planner import PhysicalPlan, RunState, plan
@@ -142,7 +142,7 @@ class Preparation(Struct):
         variant, unpinned = "", ()
         while pinned := prepared.plan.pinned:  # a variant may pin further parameters
             values = {**given, **prepared.literals}
-            wanted = {name: None if name in unpinned else names_in(values.get(name)) for name in pinned}
+            wanted = {name: None if name in unpinned else pinnable(values.get(name)) for name in pinned}
             if wanted == pinned:
                 break
             key, others = repr(wanted), prepared.plan.other_values
@@ -262,7 +262,7 @@ class Preparation(Struct):
 
         catalog = GraphCatalog(view, self.functions, self.procedures)
         labels: dict[str, str | list[str] | None] = {}
-        statement = parse(text, lambda name: labels.setdefault(name, names_in(parameters.get(name))))
+        statement = parse(text, lambda name: names_in(labels.setdefault(name, pinnable(parameters.get(name)))))
 
         def planned() -> PhysicalPlan:
             with remembering():

@@ -16,7 +16,14 @@ _ARROWS: Final = ("-[{}]->", "<-[{}]-", "-[{}]-")
 _TYPES: Final = ("", "", ":R", ":R|S")
 
 # In these conditions, @ stands for the element.
-_ON_ANY_ELEMENT: Final = ("@.x < 3", "@.x <> 1", "@.x <= $p", "@.x IS NOT NULL", "(@.x IS NULL OR @.x > 0)")
+_ON_ANY_ELEMENT: Final = (
+    "@.x < 3",
+    "@.x <> 1",
+    "@.x <= $p",
+    "@.x IS NOT NULL",
+    "(@.x IS NULL OR @.x > 0)",
+    "@.x % 2 = 1",
+)
 _ON_RELATIONSHIP: Final = (*_ON_ANY_ELEMENT, "type(@) = 'R'", "startNode(@).id <= endNode(@).id")
 _ON_NODE: Final = (*_ON_ANY_ELEMENT, "@:A", "@.id <> 1", "EXISTS { (@)-[:R]->() }")
 _ON_THE_MATCH: Final = ("@.x >= a.x", "@.x <> b.x", "@.x < length(p)")
@@ -203,6 +210,9 @@ class _Spelling:
             if draw.chance(25):
                 test = self._test("e", _ON_THE_MATCH if draw.chance(15) else tests)
                 self.conditions.append(draw.weighted(_QUANTIFIERS).format(draw.choice(lists), test))
+        if draw.chance(5):
+            items = draw.choice(self.node_lists)
+            self.conditions.append(draw.choice((f"NOT a IN {items}", f"NOT 1 IN [e IN {items} | e.x]")))
         for _ in range(draw.weighted(((14, 0), (5, 1), (1, 2)))):
             comparison = draw.choice(("<=", "<", "=", ">=", ">", "<>"))
             bound = draw.weighted(((12, str(draw.integer(0, 4))), (6, "$p"), (1, "2.5"), (1, "-1"), (1, "null")))

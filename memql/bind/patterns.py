@@ -230,6 +230,8 @@ class PatternBinder:
         if shortest is not None and columns[1] not in builder.arguments:
             path = self._names.fresh("path") if pattern.variable is None else builder.paths[-1][0]
             builder.shortest.append(ShortestSearch(builder.relationships[-1], path, self._names.fresh))
+            if (length := builder.relationships[-1].length) and length.low:  # unlike a selector, it finds no cycle
+                builder.predicates.append(b.Call("<>", (b.Variable(columns[0]), b.Variable(columns[2]))))
 
     def node(
         self,
@@ -398,8 +400,7 @@ class PatternBinder:
         for predicate in builder.predicates:
             reads |= b.free_variables(predicate)
         for relationship in builder.relationships:
-            if relationship.hop_predicate is not None:
-                reads |= b.free_variables(relationship.hop_predicate) - {relationship.hop_variable or ""}
+            reads |= relationship.hop_reads
         if extra is not None:
             reads |= b.free_variables(extra)
         made = made.union(*(path.variables for path in builder.searches)) - builder.arguments

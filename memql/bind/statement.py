@@ -238,8 +238,7 @@ class StatementBuilder:
         for predicate in builder.predicates:
             reads |= b.free_variables(predicate)
         for relationship in builder.relationships:
-            if relationship.hop_predicate is not None:
-                reads |= b.free_variables(relationship.hop_predicate)
+            reads |= relationship.hop_reads
         if where is not None:
             reads |= b.free_variables(where)
         outer = set(before.columns())

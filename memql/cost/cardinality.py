@@ -117,15 +117,16 @@ def trail_rows(
     direction: Direction,
     low: int,
     high: int | None,
+    share: float = 1.0,
 ) -> tuple[float, float]:
     """Estimate (trails, relationships traversed) per source node for ``low`` to ``high`` hops (None: unbounded).
 
-    Hops after the first use ``degree_of_reached``.
+    Hops after the first use ``degree_of_reached``. A condition on each hop keeps the fraction ``share``.
     """
     hops = UNBOUNDED_HOPS if high is None else min(high, HOPS_MAX)
     labels = statistics.labels()
-    if len(labels) <= LABELS_MAX:
-        return _walk(statistics, labels, source_labels, types, target_labels, direction, low, hops)
+    if 0 < len(labels) <= LABELS_MAX:
+        return _walk(statistics, labels, source_labels, types, target_labels, direction, low, hops, share)
     follows = Follows(tuple(types), direction)
     level = degree(statistics, source_labels, types, (), direction)
     onward = degree_of_reached(statistics, (), follows, types, (), direction)
@@ -136,6 +137,7 @@ def trail_rows(
     walked = 0.0
     for hop in range(1, hops + 1):
         walked += level
+        level *= share
         rows += level * ends if hop >= low else 0.0
         level *= onward
     return rows, walked
@@ -150,6 +152,7 @@ def _walk(
     direction: Direction,
     low: int,
     hops: int,
+    share: float,
 ) -> tuple[float, float]:
     """Estimate trails hop by hop, tracking how their ends are distributed over labels.
 
@@ -187,6 +190,7 @@ def _walk(
             for to, mean in steps(label).items():
                 reached[to] = reached.get(to, 0.0) + count * mean * (hubs[label] if hop > 1 else 1.0)
         walked += sum(reached.values())
+        reached = {to: count * share for to, count in reached.items()}
         if hop >= low:
             rows += sum(count * shares[to] for to, count in reached.items())
         at = reached

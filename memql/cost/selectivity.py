@@ -33,6 +33,7 @@ from ..plan.expr import (
     HasLabels,
     IsNull,
     LabelTest,
+    Lenient,
     ListOf,
     Literal,
     Or,
@@ -298,6 +299,8 @@ class Selectivity:
         match predicate:
             case Literal(value):
                 return 1.0 if value is True else 0.0
+            case Lenient(test):
+                return self.of(test)
             case And(operands):
                 return self.together(operands)
             case Or(operands):

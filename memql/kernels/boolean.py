@@ -10,7 +10,7 @@ from msgspec import Struct
 
 from memoradb.core.batch import Batch
 from memoradb.core.columns import BoolArray, Column, ConstantColumn, IntArray, Kind, ListColumn, TypedColumn, lift
-from memoradb.core.errors import TypeMismatch
+from memoradb.core.errors import MemQLError, TypeMismatch
 from memoradb.core.semantics import type_name
 from memoradb.core.values import Value
 
@@ -239,3 +239,30 @@ def case(branches: tuple[tuple[Operand, Operand], ...], otherwise: Operand) -> E
         return assembled(parts, batch.length, context)
 
     return evaluate
+
+
+def lenient(holds: Callable[[Batch, Context], IntArray]) -> Evaluator:
+    """Return an evaluator that is true for the rows that a compiled predicate keeps or fails on."""
+
+    def evaluate(batch: Batch, context: Context) -> Column:
+        passed = np.zeros(batch.length, np.bool_)
+        passed[kept_or_failing(holds, batch, context)[0]] = True
+        return context.plain(TypedColumn(Kind.BOOLEAN, passed))
+
+    return evaluate
+
+
+def kept_or_failing(
+    holds: Callable[[Batch, Context], IntArray], batch: Batch, context: Context
+) -> tuple[IntArray, bool]:
+    """Return the positions of the rows for which a compiled predicate is true or raises, and whether any raised."""
+    try:
+        return holds(batch, context), False
+    except MemQLError:
+        if batch.length == 1:
+            return np.zeros(1, np.int64), True
+    context.check()
+    middle = batch.length // 2
+    first, _ = kept_or_failing(holds, batch.slice(0, middle), context)
+    second, _ = kept_or_failing(holds, batch.slice(middle, batch.length), context)
+    return np.concatenate((first, second + middle)), True

@@ -108,6 +108,8 @@ def _compiled(expr: e.Expr) -> Evaluator:
             return boolean.disjunction(tuple(map(_operand, operands)))
         case e.IsNull(operand, negated):
             return boolean.is_null(compile_expression(operand), negated)
+        case e.Lenient(predicate):
+            return boolean.lenient(compile_predicate(predicate))
         case e.Coalesce(operands):
             return boolean.coalesce(tuple(map(_operand, operands)))
         case e.Case(branches, otherwise):

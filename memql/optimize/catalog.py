@@ -37,6 +37,11 @@ def names_in(value: Value) -> str | list[str] | None:
     return value if type(value) is str and len(value) <= PINNED_MAX else None
 
 
+def pinnable(value: Value) -> str | list[str] | int | None:
+    """Return ``value`` if a plan can be made for it: as names, or as the length of a path."""
+    return value if type(value) is int else names_in(value)
+
+
 class PlanningCatalog:
     """Provides planning information about a view, and records the facts that the plan depends on.
 
@@ -80,10 +85,10 @@ class PlanningCatalog:
             self._online = [i for i in self.view.indexes() if self.view.index_state(i.name).is_online]
         return self._online
 
-    def pin(self, parameter: str) -> str | list[str] | None:
-        """Return the name or names that a parameter holds, and record that the plan depends on the result."""
-        names = self.pinned[parameter] = names_in(self.parameters.get(parameter))
-        return names
+    def pin(self, parameter: str) -> str | list[str] | int | None:
+        """Return the names or the length that a parameter holds, and record that the plan depends on the result."""
+        value = self.pinned[parameter] = pinnable(self.parameters.get(parameter))
+        return value
 
     def trial(self) -> PlanningCatalog:
         """Return a catalog for a candidate plan. It records facts and choices separately until ``adopt``."""

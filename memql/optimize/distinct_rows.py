@@ -6,8 +6,6 @@ further matches pass that property down. LIMIT, SKIP, other aggregates, writes a
 
 from __future__ import annotations
 
-from typing import Final
-
 from ..plan import expr as e
 from ..plan import nodes
 from ..plan.memo import remembered
@@ -16,18 +14,15 @@ from ..plan.properties import expressions_of, is_volatile, plan_is_volatile, wri
 from ..plan.transform import children
 from ..syntax.ast_expr import SubqueryKind
 
-_ONCE: Final = frozenset(("min", "max"))
-"""The aggregates that are insensitive to duplicates."""
-
 
 @remembered
 def matches_as_sets(root: LogicalNode) -> frozenset[int]:
-    """Return the ``id`` of each Match in ``root`` whose output is consumed as a set."""
+    """Return the ``id`` of each Match and PathSearch in ``root`` whose output is consumed as a set."""
     sets: set[int] = set()
     bags: set[int] = set()
 
     def visit(node: LogicalNode, as_set: bool) -> None:
-        if isinstance(node, nodes.Match):
+        if isinstance(node, nodes.Match | nodes.PathSearch):
             (sets if as_set else bags).add(id(node))
         expressions = expressions_of(node)
         for expr in expressions:
@@ -55,14 +50,16 @@ def _counted(node: LogicalNode, as_set: bool, expressions: list[e.Expr]) -> list
         case nodes.Distinct():
             return [False]
         case nodes.Aggregation(_, _, aggregates):
-            return [not all(a.distinct or a.function in _ONCE for a in aggregates)]
+            return [not all(a.ignores_duplicates for a in aggregates)]
         case nodes.Union(_, _, keeps_repeats):
             return [keeps_repeats and not as_set] * len(below)
         case nodes.Apply(outer, inner, kind):
             if kind is ApplyKind.UNIT or writes(inner) or writes(outer) or plan_is_volatile(inner):
                 return all_counted
             return [not as_set, kind not in (ApplyKind.SEMI, ApplyKind.ANTI) and not as_set]
-        case nodes.Match() | nodes.Selection() | nodes.Projection() | nodes.Unwind() | nodes.Sort():
+        case (
+            nodes.Match() | nodes.PathSearch() | nodes.Selection() | nodes.Projection() | nodes.Unwind() | nodes.Sort()
+        ):
             return [not as_set] * len(below)
         case _:
             return all_counted

@@ -182,7 +182,7 @@ def _is_tree(graph: PatternGraph) -> bool:
 
 
 def _is_short(relationship: PatternRelationship) -> bool:
-    if relationship.shortest is not None or relationship.hop_predicate is not None:
+    if relationship.shortest is not None or relationship.hop_predicate is not None or relationship.length_only:
         return False
     length = relationship.length
     if length is None:

@@ -49,8 +49,7 @@ def foldings(graph: PatternGraph, required: frozenset[str], catalog: PlanningCat
     for relationship in graph.relationships:
         if relationship.length is not None or relationship.variable in graph.arguments:
             core |= {relationship.source, relationship.target}
-        if relationship.hop_predicate is not None:
-            core |= free_variables(relationship.hop_predicate)
+        core |= relationship.hop_reads
     nodes = {n.variable for n in graph.nodes}
     roots = [frozenset(core)] if core & nodes else [frozenset(core | {n}) for n in sorted(nodes)]
     read = core.union(*map(free_variables, graph.predicates))

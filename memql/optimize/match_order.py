@@ -39,7 +39,7 @@ def ordered(
         steps = order_pattern(folding.graph, catalog, rows, available, joins)
         steps = _failing_last(with_counts(steps, folding, catalog, rows))
         considered.append((steps, f"folded from {', '.join(show_variable(tree.variable) for tree in folding.trees)}"))
-        if _cost(steps) <= _cost(best[1]):
+        if cost_of(steps) <= cost_of(best[1]):
             best, chosen = (folding.graph, steps), folding.catalog
     if chosen is not None:
         catalog.adopt(chosen)
@@ -82,5 +82,6 @@ def _failing_last(steps: Sequence[Costed]) -> Sequence[Costed]:
     return [*early, *last]
 
 
-def _cost(steps: Sequence[Costed]) -> float:
+def cost_of(steps: Sequence[Costed]) -> float:
+    """Return the total cost of a plan."""
     return steps[-1].cost if steps else 0.0

@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING
 from memoradb.core.lazy_modules import LazyModule
 
 if TYPE_CHECKING:
-    from ..exec.paths import intersect, path_search, reach, shortest_path, var_expand
+    from ..exec.paths import intersect
     from ..exec.rows import distinct, hash_join, procedure, sort, union, unwind, value_join
     from ..exec.scans import load_csv
     from ..exec.subqueries import apply, by_names, in_transactions
@@ -18,10 +18,12 @@ if TYPE_CHECKING:
         index_ordering,
         merging,
         outer_join,
+        physical_paths,
         physical_search,
         physical_subquery,
         row_names,
         search_start,
+        spellings,
         subtracting,
         update_bodies,
         value_joins,
@@ -29,10 +31,6 @@ if TYPE_CHECKING:
     from .eager_aggregation import step as eager_aggregation
 else:
     intersect = LazyModule("memoradb.memql.exec.paths.intersect")
-    path_search = LazyModule("memoradb.memql.exec.paths.path_search")
-    reach = LazyModule("memoradb.memql.exec.paths.reach")
-    shortest_path = LazyModule("memoradb.memql.exec.paths.shortest_path")
-    var_expand = LazyModule("memoradb.memql.exec.paths.var_expand")
     distinct = LazyModule("memoradb.memql.exec.rows.distinct")
     hash_join = LazyModule("memoradb.memql.exec.rows.hash_join")
     procedure = LazyModule("memoradb.memql.exec.rows.procedure")
@@ -54,9 +52,11 @@ else:
     index_ordering = LazyModule("memoradb.memql.optimize.index_ordering")
     merging = LazyModule("memoradb.memql.optimize.merging")
     outer_join = LazyModule("memoradb.memql.optimize.outer_join")
+    physical_paths = LazyModule("memoradb.memql.optimize.physical_paths")
     physical_search = LazyModule("memoradb.memql.optimize.physical_search")
     physical_subquery = LazyModule("memoradb.memql.optimize.physical_subquery")
     row_names = LazyModule("memoradb.memql.optimize.row_names")
+    spellings = LazyModule("memoradb.memql.optimize.spellings")
     search_start = LazyModule("memoradb.memql.optimize.search_start")
     subtracting = LazyModule("memoradb.memql.optimize.subtracting")
     update_bodies = LazyModule("memoradb.memql.optimize.update_bodies")

@@ -29,7 +29,7 @@ from ..exec.writes import update as write
 from ..plan import nodes
 from ..plan.expr import Call, Expr, Literal, Subquery, Variable, free_variables, is_expression, map_children
 from ..plan.nodes import ApplyKind, LogicalNode
-from ..plan.pattern import PatternGraph
+from ..plan.pattern import LISTED_HOPS_MAX, PatternGraph
 from ..plan.properties import (
     ANY,
     argument_variables,
@@ -41,6 +41,7 @@ from ..plan.properties import (
     plan_is_volatile,
     writes,
 )
+from ..rewrite.repetitions import sorted_length
 from ..syntax.ast_expr import SubqueryKind
 from .catalog import PlanningCatalog
 from .distinct_rows import matches_as_sets
@@ -58,7 +59,7 @@ from .on_demand import (
     merge,
     merging,
     outer_join,
-    path_search,
+    physical_paths,
     physical_search,
     physical_subquery,
     procedure,
@@ -154,8 +155,10 @@ class PhysicalPlanner:
     # --- reading
 
     def _is_set(self, node: nodes.Match) -> bool:
-        """Return whether ``node`` has a variable-length relationship whose duplicate rows cannot affect the result."""
-        return any(r.length is not None for r in node.graph.relationships) and id(node) in matches_as_sets(self._root)
+        """Return whether ``node`` may have a repeated relationship, and its duplicates cannot affect the result."""
+        relationships = node.graph.relationships
+        may_repeat = len(relationships) > LISTED_HOPS_MAX or any(r.length is not None for r in relationships)
+        return may_repeat and id(node) in matches_as_sets(self._root)
 
     def _argument(self, node: nodes.Argument, required: frozenset[str], context: PlanContext) -> Operator:
         return ArgumentScan(node.variables, estimate=Estimate(context.argument_rows))
@@ -240,18 +243,18 @@ class PhysicalPlanner:
         return id(node.graph) in self._stable
 
     def _path_search(self, node: nodes.PathSearch, required: frozenset[str], context: PlanContext) -> Operator:
+        as_set = id(node) in matches_as_sets(self._root)
         node = search_start.from_smaller_end(node, self._catalog)
         expressions = expressions_of(node)
         below = ((required | _read(expressions)) - node.path.variables).union(node.path.bound)
         source = _unweighted_for(expressions, self.plan(node.input, below, context))
         (path,) = self._items((replace(node.path, steps=self._items(node.path.steps, context)),), context)
-        bidirectional = path_search.suits_bidirectional(path) and self._catalog.enabled("bidirectional_selector")
-        if bidirectional:
-            self._catalog.use("bidirectional_selector")
+        if as_set:
+            path = physical_paths.for_distinct_ends(path, required, _rows(source), self._catalog)
         walked = _rows(source) * PATHS_GUESS
         rows = _rows(source) if len(path.bound) == 2 else walked
         estimate = Estimate(rows, _cost(source) + walked * self._costs.var_expand_row_ns)
-        return path_search.PathSearch(source, path, required, bidirectional, estimate=estimate)
+        return physical_paths.path_search(source, path, required, self._catalog).with_fields(estimate=estimate)
 
     def _search(self, node: nodes.Search, required: frozenset[str], context: PlanContext) -> Operator:
         expressions = expressions_of(node)
@@ -395,7 +398,12 @@ class PhysicalPlanner:
 
     def _top(self, node: nodes.Top, required: frozenset[str], context: PlanContext) -> Operator:
         keys = [key.expression for key in node.keys]
-        source = _unweighted_for(keys, self.plan(node.input, required | _read(keys), context.blocking()))
+        by_length = sorted_length(node) if self._catalog.enabled("length_bound") else None
+        inside = replace(context, limited=by_length is not None)
+        source = _unweighted_for(keys, self.plan(node.input, required | _read(keys), inside))
+        if by_length is not None:
+            self._catalog.use("length_bound")
+            source = physical_paths.bounded_by(node, *by_length, source)
         skip = None if node.skip is None else self._expression(node.skip, context)
         count = self._expression(node.limit, context)
         plan = partial(self._plan_for_order, required | _read(keys))

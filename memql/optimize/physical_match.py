@@ -34,19 +34,18 @@ from ..plan.pattern import PatternGraph, PatternNode, PatternRelationship
 from ..plan.properties import expressions_of, graph_variables, is_volatile
 from .catalog import PlanningCatalog
 from .join_errors import with_error_checks
-from .match_order import ordered
+from .match_order import cost_of, ordered
 from .on_demand import (
     apply,
     folded_tree,
     hash_join,
     intersect,
     merge,
+    physical_paths,
     procedure,
-    reach,
-    shortest_path,
+    spellings,
     union,
     value_join,
-    var_expand,
 )
 from .patterns.bitsets import FEW
 from .patterns.parts import name_of, parts_of
@@ -116,14 +115,22 @@ def plan_match(
     base = 0.0 if input.estimate is None else input.estimate.cost
     # A build side is evaluated eagerly: wasteful if the consumer stops early, and wrong if the input writes.
     joins = joins and fold and not _writes(input)
-    planned, costed = ordered(graph, catalog, rows, available, required, fold, joins)
+    if as_set or any(r.length is not None for r in graph.relationships):
+        candidates = [
+            (form, trial, *ordered(form, trial, rows, available, required, fold, joins))
+            for form, trial in spellings.spellings(graph, required, as_set, fold, catalog)
+        ]
+        graph, chosen, planned, costed = min(candidates, key=lambda candidate: cost_of(candidate[-1]))
+        catalog.adopt(chosen)
+    else:
+        planned, costed = ordered(graph, catalog, rows, available, required, fold, joins)
 
     def variant(pattern: PatternGraph, outputs: frozenset[str], inputs: frozenset[str]) -> Operator:
         """Plan the pattern with other predicates or arguments, as an inner plan."""
         reads = (_reads(pattern) | outputs) & inputs
         pattern, steps = ordered(pattern, catalog, 1.0, inputs, outputs, fold, False)
         start = _tested_arguments(pattern, ArgumentScan(tuple(sorted(reads)), estimate=Estimate(1.0)), Estimate(1.0))
-        return _Match(pattern, catalog, inputs, physical_expression, False, is_stable).whole(steps, start, outputs, 0.0)
+        return _Match(pattern, catalog, inputs, physical_expression, is_stable).whole(steps, start, outputs, 0.0)
 
     input = with_error_checks(input, graph, costed, catalog, available, is_stable, variant)
     for patterns in split_patterns(graph, catalog):
@@ -139,7 +146,7 @@ def plan_match(
                 input, union.Union(arms, made, True, estimate=each), ApplyKind.CROSS, made, arguments, estimate=estimate
             )
     graph = planned
-    match = _Match(graph, catalog, available, physical_expression, as_set, is_stable)
+    match = _Match(graph, catalog, available, physical_expression, is_stable)
     if not isinstance(input, ArgumentScan) and _is_correlated(costed):
         # Both join sides start from the input rows, so an Apply passes them in as the argument.
         outer = _tested_arguments(graph, input, Estimate(rows, base))
@@ -191,11 +198,9 @@ class _Match:
         catalog: PlanningCatalog,
         available: frozenset[str],
         physical_expression: Callable[[Expr], Expr],
-        as_set: bool,
         is_stable: Callable[[], bool],
     ) -> None:
         self._is_stable = is_stable
-        self._as_set = as_set
         self._graph = graph
         self._catalog = catalog
         self._available = available
@@ -322,9 +327,7 @@ class _Match:
                 reads = {step.source} | (self._uniqueness.of(relationship.variable) & solved)
                 if step.into:
                     reads.add(step.target)
-                if relationship.hop_predicate is not None:
-                    reads |= free_variables(relationship.hop_predicate) - {relationship.hop_variable or ""}
-                return frozenset(reads)
+                return relationship.hop_reads | reads
             case Intersection(_, legs):
                 apart = frozenset().union(*(self._uniqueness.of(leg.relationship.variable) for leg in legs))
                 return frozenset(leg.source for leg in legs) | (apart & solved)
@@ -377,7 +380,7 @@ class _Match:
             source == target,
         )
         tests = [_labels_hold(node) for node in labelled]
-        tests += [_differs(relationship, self._relationship(other)) for other in apart]
+        tests += [differs(relationship.variable, self._relationship(other)) for other in apart]
         if tests:
             operator = operator.with_fields(estimate=Estimate(costed.rows, base + costed.cost))
             operator = Filter(operator, conjunction(tuple(tests)))
@@ -459,67 +462,18 @@ class _Match:
         labels = target_node.labels if target_node is not None and not step.into and not step.bare else ()
         if relationship.length is None or relationship.length.low > 0:
             labels = self._catalog.labels_to_check(relationship.types, step.direction, labels)
-        hop = relationship.hop_predicate
-        hop = None if hop is None else self._expression(hop)
-        if relationship.shortest is not None:
-            assert relationship.length is not None
-            return shortest_path.ShortestPath(
-                input,
-                relationship.source,
-                relationship.target,
-                variable,
-                relationship.types,
-                relationship.direction,
-                relationship.length.low,
-                relationship.length.high,
-                relationship.shortest == "all",
-                relationship.hop_variable,
-                hop,
-                relationship.reversed,
-            )
         if relationship.length is not None:
-            low, high = relationship.length.low, relationship.length.high
-            ends_only = self._as_set and reach.is_reachability(low, high, shown is not None, bool(unique))
-            if ends_only and self._catalog.enabled("reachability"):
-                self._catalog.use("reachability")
-                return reach.Reach(
-                    input,
-                    step.source,
-                    step.target if step.into or step.target in live else None,
-                    relationship.types,
-                    step.direction,
-                    low,
-                    high,
-                    relationship.hop_variable,
-                    hop,
-                    labels,
-                    step.into,
-                )
-            return var_expand.VarLengthExpand(
-                input,
-                step.source,
-                shown,
-                step.target if step.into or step.target in live else None,
-                relationship.types,
-                step.direction,
-                relationship.length.low,
-                relationship.length.high,
-                relationship.hop_variable,
-                hop,
-                unique,
-                labels,
-                step.into,
-                step.backwards != relationship.reversed,
-            )
+            avoided = [self._relationship(other) for other in unique]
+            return physical_paths.repetition(step, input, live, avoided, labels, self._catalog, self._expression)
         if step.into:
             return ExpandInto(input, step.source, shown, step.target, relationship.types, step.direction, unique)
         target = step.target if step.target in live else None
         return Expand(input, step.source, shown, target, relationship.types, step.direction, labels, unique, live)
 
 
-def _differs(relationship: PatternRelationship, other: PatternRelationship) -> Expr:
+def differs(relationship: str, other: PatternRelationship) -> Expr:
     """Build the predicate that ``relationship`` differs from ``other``, or from all its hops."""
-    mine, its = Variable(relationship.variable), Variable(other.variable)
+    mine, its = Variable(relationship), Variable(other.variable)
     return Call("<>", (mine, its)) if other.length is None else Call("NOT", (Call("IN", (mine, its)),))
 
 

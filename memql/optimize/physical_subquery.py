@@ -1,19 +1,26 @@
 """Alternatives to running a subquery once per outer row.
 
-An uncorrelated subquery runs only once. An EXISTS whose whole pattern folds into one bound node becomes a semijoin.
+An uncorrelated subquery runs only once. An EXISTS becomes a semijoin if its whole pattern folds into one bound node, or
+if it asks whether that node reaches certain others.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
 
+from msgspec.structs import replace
+
 from ..exec.runtime.operator import Estimate, Operator
 from ..exec.scans.node_scan import ArgumentScan
 from ..exec.subqueries.uncorrelated import Once
 from ..exec.trees.semijoin import Semijoin
 from ..plan import nodes
-from ..plan.expr import Expr
+from ..plan.expr import Expr, free_variables
+from ..plan.failure import plan_is_safe
 from ..plan.nodes import LogicalNode
+from ..plan.pattern import PatternGraph
+from ..plan.properties import graph_variables
+from ..plan.tree import TreeNode
 from .catalog import PlanningCatalog
 from .folding import foldings
 from .physical_match import plan_match
@@ -38,6 +45,13 @@ def semijoin(
             return search
     if not catalog.enabled("semijoin_exists") or source not in {n.variable for n in graph.nodes}:
         return search
+    if _leads_to_anchor(graph, source) and plan_is_safe(logical):
+        catalog.use("semijoin_exists")
+        start, wanted = ArgumentScan((), estimate=Estimate(1.0)), frozenset((source,))
+        free = replace(graph, arguments=frozenset())
+        whole = plan_match(free, start, catalog, wanted, frozenset(), physical_expression, as_set=True)
+        argument = ArgumentScan(variables, estimate=Estimate(1.0))
+        return Semijoin(argument, search, TreeNode(source), whole, estimate=search.estimate)
     for folding in foldings(graph, frozenset(), catalog):
         left, (root, *others) = folding.graph, folding.trees
         if left.relationships or others or root.variable != source or any(node.pairs for node in root.nodes()):
@@ -49,3 +63,12 @@ def semijoin(
         tested = plan_match(left, argument, catalog, frozenset((source,)), available, physical_expression)
         return Semijoin(tested, search, root, estimate=search.estimate)
     return search
+
+
+def _leads_to_anchor(graph: PatternGraph, source: str) -> bool:
+    """Return whether a breadth-first search from the nodes that the predicates select finds all matching sources."""
+    repeated = [r for r in graph.relationships if r.length is not None]
+    if not repeated or any(graph.rivals(r) or r.hop_reads or r.rechecks or r.shortest for r in repeated):
+        return False
+    reads = frozenset[str]().union(*map(free_variables, graph.predicates))
+    return bool(reads - {source}) and reads <= graph_variables(graph) - {r.variable for r in repeated}

@@ -73,7 +73,7 @@ class PhysicalPlan(Struct, frozen=True):
     deep: bool = False
     """Running the plan needs ``depth.STACK_ROOM``."""
     pinned: Mapping[str, Value] = field(default_factory=dict)
-    """The parameters that supply labels, types or keys, with the values built in (None: correct for any)."""
+    """The parameters that supply labels, types, keys or lengths, with the values built in (None: correct for any)."""
     dynamic_labels: frozenset[str] = frozenset()
     """The pinned parameters that are written as ``$($name)``."""
     other_values: set[str] = field(default_factory=set)

@@ -65,7 +65,7 @@ class Uniqueness:
 
         The facts that rule this out are recorded in ``catalog``, by default the one given to the constructor.
         """
-        if not self._compete(a, b):
+        if not self._graph.compete(a, b):
             return False
         if a.length is not None or b.length is not None:
             return True
@@ -104,7 +104,7 @@ class Uniqueness:
         apart: set[tuple[tuple[str, ...], tuple[str, ...]]] = set()
         partners: dict[str, str] = {}
         for a, b in combinations(sorted(relationships, key=lambda r: r.length is not None), 2):
-            if not self._compete(a, b):
+            if not self._graph.compete(a, b):
                 continue
             if a.length is not None or Direction.BOTH in (a.direction, b.direction):
                 return None
@@ -120,12 +120,6 @@ class Uniqueness:
                 else:
                     return None
         return Guard(frozenset(loop_free), frozenset(apart)), partners
-
-    def _compete(self, a: PatternRelationship, b: PatternRelationship) -> bool:
-        """Return whether two relationships come from the same MATCH and can have the same type."""
-        if a.types and b.types and set(a.types).isdisjoint(b.types):
-            return False
-        return any(a.variable in group and b.variable in group for group in self._graph.uniqueness)
 
     def _forced_loops(
         self, a: PatternRelationship, b: PatternRelationship, start: _Pair, end: _Pair

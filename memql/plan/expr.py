@@ -92,6 +92,12 @@ class IsNull(Struct, frozen=True):
     negated: bool = False
 
 
+class Lenient(Struct, frozen=True):
+    """True where ``predicate`` is true or raises an error, and otherwise false. Searches prune with it."""
+
+    predicate: Expr
+
+
 class Coalesce(Struct, frozen=True):
     """The first non-null operand; later operands are evaluated only if needed."""
 
@@ -214,6 +220,7 @@ Expr: TypeAlias = (
     | And
     | Or
     | IsNull
+    | Lenient
     | Coalesce
     | Case
     | HasLabels
@@ -230,6 +237,7 @@ Expr: TypeAlias = (
 
 TRUE = Literal(True)
 NULL = Literal(None)
+ONE = Literal(1)
 
 EXPRESSION_CLASSES: tuple[type, ...] = (
     Literal,
@@ -240,6 +248,7 @@ EXPRESSION_CLASSES: tuple[type, ...] = (
     And,
     Or,
     IsNull,
+    Lenient,
     Coalesce,
     Case,
     HasLabels,

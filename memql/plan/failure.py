@@ -35,7 +35,7 @@ def cannot_fail(predicate: e.Expr) -> bool:
             return all(map(cannot_fail, operands))
         case e.IsNull(operand):
             return is_safe(operand)
-        case e.HasLabels(e.Variable()):
+        case e.HasLabels(e.Variable()) | e.Lenient():
             return True
         case e.Subquery(SubqueryKind.EXISTS, plan) if is_logical(plan):
             return plan_is_safe(plan)  # pyright: ignore[reportArgumentType]

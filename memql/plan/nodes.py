@@ -16,7 +16,7 @@ from memoradb.core.spans import NOWHERE, Located, Span
 from memoradb.storage.view import Direction, Element, IndexDefinition
 
 from ..syntax.ast_pattern import PathMode
-from .expr import TRUE, Expr
+from .expr import ONE, TRUE, Expr
 from .pattern import Length, PatternGraph
 
 
@@ -75,6 +75,12 @@ class SearchedPath(Struct, frozen=True):
     bound: tuple[str, ...] = ()
     """The ends that the input binds; the search starts at the first."""
 
+    @staticmethod
+    def shortest(variable: str, first: str, step: PathStep, last: str, groups: bool) -> SearchedPath:
+        """Create the search for one shortest trail of a repeated ``step`` between bound nodes, or for all of them."""
+        steps = (PathStep((first,)), step, PathStep((last,)))
+        return SearchedPath(variable, steps, TRUE, PathMode.WALK, True, ONE, groups, (first, last))
+
     @property
     def ends(self) -> tuple[str, str]:
         """The variables of the first and the last node."""
@@ -120,6 +126,11 @@ class Aggregate(Located, frozen=True):
     arguments: tuple[Expr, ...]
     distinct: bool = False
     span: Span = NOWHERE
+
+    @property
+    def ignores_duplicates(self) -> bool:
+        """Whether the result is the same however often a row occurs."""
+        return self.distinct or self.function in ("min", "max")
 
 
 class Aggregation(Struct, frozen=True):

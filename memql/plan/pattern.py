@@ -6,11 +6,25 @@ clauses become ordinary predicates. Required labels stay on the node; other labe
 
 from __future__ import annotations
 
+from typing import Final
+
 from msgspec import Struct
+from msgspec.structs import replace
 
 from memoradb.storage.view import Direction
 
-from .expr import Expr
+from .expr import Expr, free_variables
+
+LISTED_HOPS_MAX: Final = 2
+"""Up to this length, listing trails examines no more relationships than a breadth-first search does."""
+
+SEARCHED_LOW_MAX: Final = 32
+"""The greatest least length of a breadth-first search, which stores that many hops for each node that it visits."""
+
+
+def hop_ends(hop_variable: str) -> tuple[str, str]:
+    """Return the variables for the nodes before and after one hop, in written order."""
+    return f"{hop_variable}_from", f"{hop_variable}_to"
 
 
 class PatternNode(Struct, frozen=True):
@@ -26,13 +40,19 @@ class Length(Struct, frozen=True):
     low: int
     high: int | None
 
+    @property
+    def is_short(self) -> bool:
+        """Whether trails have at most ``LISTED_HOPS_MAX`` hops."""
+        return self.high is not None and self.high <= LISTED_HOPS_MAX
+
 
 class PatternRelationship(Struct, frozen=True):
     """A relationship from ``source`` to ``target`` (OUT or BOTH; an incoming arrow is stored turned round).
 
-    With ``length`` the variable is a list of relationships, and ``hop_predicate``, over the single relationship
-    ``hop_variable``, must hold on every hop. ``shortest``: None, ``"one"`` or ``"all"`` (shortestPath,
-    allShortestPaths). A variable already bound by the input (``PatternGraph.arguments``) is matched against it.
+    With ``length`` it is a *repeated relationship*, the form that all spellings of a repetition share, and the variable
+    is a list. ``hop_predicate``, over ``hop_variable`` and its ``hop_ends``, must hold on every hop. ``shortest`` keeps
+    ``"one"`` or ``"all"`` of the shortest trails between each two nodes. A variable already bound by the input
+    (``PatternGraph.arguments``) is matched against it.
     """
 
     variable: str
@@ -46,6 +66,24 @@ class PatternRelationship(Struct, frozen=True):
     shortest: str | None = None
     reversed: bool = False
     """Written with ``<-``: the list of a variable-length relationship then runs from target to source."""
+    rechecks: tuple[Expr, ...] = ()
+    """Predicates that ``hop_predicate`` approximates. A path that repeats no node satisfies them, unless they fail."""
+    length_only: bool = False
+    """The variable is the number of hops instead of their list."""
+    ends_only: bool = False
+    """Set by the optimizer: one row for each two nodes, or for each length between them, suffices."""
+
+    @property
+    def written_ends(self) -> tuple[str, str]:
+        """The endpoints from left to right."""
+        return (self.target, self.source) if self.reversed else (self.source, self.target)
+
+    @property
+    def hop_reads(self) -> frozenset[str]:
+        """The variables besides the hop's own that ``hop_predicate`` reads."""
+        if self.hop_predicate is None or self.hop_variable is None:
+            return frozenset()
+        return free_variables(self.hop_predicate) - {self.hop_variable, *hop_ends(self.hop_variable)}
 
     def other_end(self, node: str) -> str:
         """Return the endpoint opposite ``node``."""
@@ -65,3 +103,18 @@ class PatternGraph(Struct, frozen=True):
     arguments: frozenset[str] = frozenset()
     uniqueness: tuple[frozenset[str], ...] = ()
     """Groups of relationship variables that must be pairwise different (one group for each original MATCH)."""
+
+    def compete(self, a: PatternRelationship, b: PatternRelationship) -> bool:
+        """Return whether two relationships come from the same MATCH and can have the same type."""
+        if a.types and b.types and set(a.types).isdisjoint(b.types):
+            return False
+        return any(a.variable in group and b.variable in group for group in self.uniqueness)
+
+    def rivals(self, relationship: PatternRelationship) -> list[PatternRelationship]:
+        """Return the other relationships that ``relationship`` competes with."""
+        return [r for r in self.relationships if r.variable != relationship.variable and self.compete(r, relationship)]
+
+    def with_relationship(self, changed: PatternRelationship) -> PatternGraph:
+        """Replace the relationship that has the same variable."""
+        relationships = tuple(changed if r.variable == changed.variable else r for r in self.relationships)
+        return replace(self, relationships=relationships)

@@ -79,6 +79,8 @@ def show(expr: e.Expr) -> str:
             return " OR ".join(map(_operand, operands))
         case e.IsNull(operand, negated):
             return f"{_operand(operand)} IS {'NOT ' if negated else ''}NULL"
+        case e.Lenient(predicate):
+            return f"({show(predicate)} or fails)"
         case e.Coalesce(operands):
             return f"coalesce({', '.join(map(show, operands))})"
         case e.Case(branches, otherwise):
@@ -150,6 +152,10 @@ def show_relationship(relationship: PatternRelationship) -> str:
     if relationship.length is not None:
         high = "" if relationship.length.high is None else relationship.length.high
         inner += f"*{relationship.length.low}..{high}"
+    if relationship.length_only:
+        inner += " as length"
+    if relationship.hop_predicate is not None:
+        inner += _where(relationship.hop_predicate)
     source, target = show_variable(relationship.source), show_variable(relationship.target)
     text = f"({source}){left}[{inner}]{right}({target})"
     return f"{relationship.shortest} shortest {text}" if relationship.shortest else text

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import cache
 from typing import Any, Final
 
@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from memoradb.core.cancellation import check_cancelled
 
 from . import nodes
+from .expr import Expr, conjunction
 from .nodes import LogicalNode
 
 _LOGICAL: tuple[type, ...] = (
@@ -94,3 +95,8 @@ def map_children(node: LogicalNode, rule: Callable[[LogicalNode], LogicalNode]) 
 def rewrite_up(node: LogicalNode, rule: Callable[[LogicalNode], LogicalNode]) -> LogicalNode:
     """Apply ``rule`` to every node, leaves first."""
     return rule(map_children(node, lambda child: rewrite_up(child, rule)))
+
+
+def filtered(plan: LogicalNode, terms: Sequence[Expr]) -> LogicalNode:
+    """Put a Selection on ``plan`` if there are terms."""
+    return nodes.Selection(plan, conjunction(tuple(terms))) if terms else plan

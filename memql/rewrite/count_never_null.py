@@ -15,8 +15,8 @@ from msgspec.structs import replace
 
 from memoradb.storage.view import NeverNull
 
-from ..plan.expr import Expr, Property, Variable
-from ..plan.nodes import Aggregate, Aggregation, LogicalNode
+from ..plan.expr import Expr, PathOf, Property, Variable
+from ..plan.nodes import Aggregate, Aggregation, LogicalNode, Match, Projection
 from ..plan.properties import bound_elements
 from .rule import RuleCatalog, rule
 
@@ -30,7 +30,7 @@ def count_never_null(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
 
             def counted(item: Aggregate) -> Aggregate:
                 plain = item.function == "count" and not item.distinct and len(item.arguments) == 1
-                if plain and _never_null(item.arguments[0], bound, catalog):
+                if plain and (_never_null(item.arguments[0], bound, catalog) or _is_path(item.arguments[0], input)):
                     return replace(item, arguments=())
                 return item
 
@@ -39,6 +39,14 @@ def count_never_null(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
             return node if same else Aggregation(input, keys, changed)
         case _:
             return node
+
+
+def _is_path(expr: Expr, input: LogicalNode) -> bool:
+    match expr, input:
+        case Variable(name), Projection(Match(), items):
+            return isinstance(dict(items).get(name), PathOf)
+        case _:
+            return False
 
 
 def _never_null(expr: Expr, bound: dict[str, tuple[str, ...]], catalog: RuleCatalog) -> bool:

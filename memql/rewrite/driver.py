@@ -19,6 +19,7 @@ from ..plan.nodes import LogicalNode
 from ..plan.properties import expressions_of
 from ..plan.transform import children, is_logical, map_children
 from .call_to_count import call_to_count
+from .conditions_to_hops import conditions_to_hops
 from .count_distinct_element import count_distinct_element
 from .count_never_null import count_never_null
 from .count_optional_hits import count_optional_hits
@@ -30,13 +31,16 @@ from .fetch_after_top import fetch_after_top
 from .fold_constants import fold_constants
 from .group_by_element import group_by_element
 from .label_tests_to_pattern import label_tests_to_pattern
+from .length_to_bounds import length_to_bounds
 from .merge_matches import merge_matches
 from .merge_projections import merge_projections
+from .min_length_to_shortest import min_length_to_shortest
 from .name_tests_to_pattern import name_tests_to_pattern
 from .optional_to_match import optional_to_match
 from .order_by_distance_to_knn import order_by_distance_to_knn
 from .order_by_limit_to_top import order_by_limit_to_top
 from .order_terms import order_terms
+from .path_to_length import path_to_length
 from .push_filter_below_grouping import push_filter_below_grouping
 from .push_filter_below_rows import push_filter_below_rows
 from .push_filter_down import push_filter_down
@@ -47,6 +51,7 @@ from .push_top_down import push_top_down
 from .quantifier_to_in import quantifier_to_in
 from .remove_redundant_distinct import remove_redundant_distinct
 from .rule import Rule, RuleCatalog
+from .search_to_pattern import search_to_pattern
 from .simplify_exists import simplify_exists
 from .simplify_predicates import simplify_predicates
 from .size_to_count import size_to_count
@@ -55,6 +60,7 @@ from .unnest_apply import unnest_apply
 from .unwind_before_match import unwind_before_match
 
 RULES: Final[tuple[Rule, ...]] = (
+    search_to_pattern,
     fold_constants,
     simplify_predicates,
     quantifier_to_in,
@@ -74,10 +80,14 @@ RULES: Final[tuple[Rule, ...]] = (
     name_tests_to_pattern,
     label_tests_to_pattern,
     merge_matches,
+    length_to_bounds,
+    conditions_to_hops,
     transitive_equalities,
     drop_existing_not_null,
     remove_redundant_distinct,
     count_never_null,
+    path_to_length,
+    min_length_to_shortest,
     count_distinct_element,
     count_optional_hits,
     group_by_element,

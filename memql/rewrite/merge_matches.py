@@ -5,7 +5,7 @@
 
 Also applies across a projection that only drops columns, such as ``WITH p, i``; later clauses cannot refer to the
 dropped variables. Relationship uniqueness holds per original MATCH, so the uniqueness groups stay separate. Does not
-apply to shortest-path searches, whose endpoints must be bound first. Nor does it apply if g1 has a predicate that is
+apply if g1 has a shortest path, whose search g2 could only repeat. Nor does it apply if g1 has a predicate that is
 volatile or can fail: that must be evaluated once per match of g1, including matches that g2 discards.
 """
 
@@ -48,7 +48,7 @@ def _mergeable(first: PatternGraph, second: PatternGraph) -> bool:
     relationships = first.relationships + second.relationships
     if len(relationships) > MERGED_MAX or len({n.variable for n in first.nodes + second.nodes}) > MERGED_MAX:
         return False  # too large to plan as one pattern
-    if any(r.shortest is not None for r in relationships) or any(map(is_volatile, first.predicates)):
+    if any(r.shortest is not None for r in first.relationships) or any(map(is_volatile, first.predicates)):
         return False
     if not all(map(cannot_fail, first.predicates)):
         return False

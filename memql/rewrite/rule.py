@@ -36,8 +36,8 @@ class RuleCatalog(Protocol):
         """Return every relationship type, and make the plan depend on that fact; empty if facts are not used."""
         ...
 
-    def pin(self, parameter: str) -> str | list[str] | None:
-        """Return the name or names that a parameter holds, if any; the plan becomes specific to the result."""
+    def pin(self, parameter: str) -> str | list[str] | int | None:
+        """Return the names or the length that a parameter holds, if any; the plan becomes specific to the result."""
         ...
 
 

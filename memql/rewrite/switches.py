@@ -37,6 +37,9 @@ ALTERNATIVES: Final[dict[str, str]] = {
     "bidirectional_selector": "Search from both bound ends for the shortest paths over one quantified relationship.",
     "smaller_end": "Search for the paths of a selector from the end that has fewer nodes.",
     "reachability": "Find each endpoint of a variable-length pattern once, when only the endpoints are used.",
+    "contract_chain": "Search a chain of like hops as one repeated relationship, when only its distinct ends are used.",
+    "unroll_repetition": "Match a repeated relationship of a fixed length as single hops.",
+    "length_bound": "Stop listing paths that are too long for a Top that sorts by their length.",
     "straight_line": "Run a point lookup, or a CREATE of constant nodes, without batches.",
 }
 """The physical alternatives, each with the description that EXPLAIN shows."""

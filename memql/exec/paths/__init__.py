@@ -4,9 +4,12 @@
 - ``intersect``: multiway intersection, which closes cycles in a pattern. ``common_neighbours`` only counts.
   Both read ``neighbour_lists``.
 - ``connecting_relationships``: batched lookup of the relationships between node pairs, used by both operators.
-- ``var_expand``: variable-length patterns, by enumerating trails (paths that repeat no relationship).
-- ``reach``: variable-length patterns of which only the distinct endpoints matter.
-- ``shortest_path``: shortestPath and allShortestPaths.
-- ``breadth_first``, ``bidirectional``, ``closed_trails``, ``frontier``: the searches behind the last two.
-- ``path_search``: path selectors, path modes and quantified paths, with ``automaton``, ``distances`` and ``selection``.
+
+A repeated relationship has three operators, by what the query reads. The first two derive from ``repetition``.
+
+- ``reach``: its distinct ends and their lengths, with ``breadth_first``, ``closed_trails`` and ``witnessed``.
+- ``var_expand``: all its trails or their number, with ``trails`` and ``meeting``. ``length_bound`` stops it early.
+- ``path_search``: its shortest paths, with ``automaton``, ``distances`` and ``selection``. It also matches path modes
+  and repeated chains.
+- They share ``hops``, ``bidirectional``, ``components``, ``frontier`` and ``gathering``.
 """

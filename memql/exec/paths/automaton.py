@@ -22,7 +22,7 @@ from ...plan.nodes import PathStep
 from ...syntax.ast_pattern import PathMode
 from ..runtime.context import Context
 from ..runtime.traversal import degree_slices
-from .var_expand import CHUNK_HOPS
+from .trails import chunk_rows
 
 
 class Walks(Struct, frozen=True):
@@ -66,11 +66,6 @@ class Walks(Struct, frozen=True):
         size = chunk_rows(self.length, context)
         for start in range(0, len(self), size):
             yield self if len(self) <= size else self.take(np.arange(start, min(len(self), start + size)))
-
-
-def chunk_rows(length: int, context: Context) -> int:
-    """Return how many walks of ``length`` hops fit in a chunk."""
-    return max(1, min(context.expand_rows_max, CHUNK_HOPS // (length + 1)))
 
 
 class Transition:

@@ -8,23 +8,18 @@ of bounded size.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Generator, Iterator
-from contextlib import closing
-from typing import TypeAlias
+from collections.abc import Generator, Iterator
 
 import numpy as np
 from msgspec import Struct
 
 from memoradb.core.arrays import first_places
 from memoradb.core.columns import IntArray
-from memoradb.storage.view import Direction
 
-from ..runtime.context import Context
+from ..runtime.context import Held
 from ..runtime.traversal import degree_slices
 from .frontier import Marks
-
-Allowed: TypeAlias = Callable[[IntArray], IntArray]
-"""A filter that takes relationship slots and returns the positions of those that may be traversed."""
+from .hops import Hops, some_moves
 
 
 class _Level(Struct, frozen=True):
@@ -38,9 +33,9 @@ class _Level(Struct, frozen=True):
 class _Side:
     """The state of the forward or the backward search."""
 
-    def __init__(self, marks: Marks, start: int, direction: Direction) -> None:
+    def __init__(self, marks: Marks, start: int, hops: Hops) -> None:
         self.marks = marks
-        self.direction = direction
+        self.hops = hops
         self.frontier = np.array([start], np.int64)
         self.levels: list[_Level] = []
         marks.add(self.frontier)
@@ -53,70 +48,65 @@ class _Side:
 
 
 class Bidirectional:
-    """Runs successive bidirectional searches on one view, reusing the visited sets."""
+    """Runs successive bidirectional searches for the rows of ``hops``, reusing the visited sets."""
 
-    def __init__(self, types: tuple[str, ...], direction: Direction, context: Context) -> None:
-        self._types = types or None
-        self._direction = direction
-        self._context = context
-        top = context.view.nodes_top
+    def __init__(self, hops: Hops, memory: Held) -> None:
+        self._hops, self._back = hops, hops.reversed()
+        self._context = hops.context
+        top = hops.context.view.nodes_top
+        memory.add(2 * top)
         self._marks = (Marks(top), Marks(top))
 
-    @property
-    def bytes(self) -> int:
-        """The size of both visited sets, in bytes."""
-        return 2 * self._marks[0].bytes
-
-    def reaches(self, source: int, target: int, high: int | None, allowed: Allowed | None = None) -> bool:
-        """Return whether a path of 1 to ``high`` hops connects two distinct nodes."""
-        with closing(self.paths(source, target, high, allowed, every=False)) as paths:
-            return next(paths, None) is not None
+    def distance(self, row: int, source: int, target: int, high: int | None) -> int:
+        """Return the least length, up to ``high``, of a path between two distinct nodes, or -1."""
+        before, after = _Side(self._marks[0], source, self._hops), _Side(self._marks[1], target, self._back)
+        meeting = self._meet(before, after, high, row, every=False)
+        before.forget(source)
+        after.forget(target)
+        return len(before.levels) + len(after.levels) if len(meeting) else -1
 
     def paths(
-        self, source: int, target: int, high: int | None, allowed: Allowed | None, every: bool
+        self, row: int, source: int, target: int, high: int | None, every: bool
     ) -> Generator[IntArray, None, None]:
         """Yield the shortest paths of at most ``high`` hops between two distinct nodes.
 
         Each result is a matrix of relationship slots with one path per row. Unless ``every`` is set, only one path is
         produced.
         """
-        before = _Side(self._marks[0], source, self._direction)
-        after = _Side(self._marks[1], target, self._direction.reversed)
+        before, after = _Side(self._marks[0], source, self._hops), _Side(self._marks[1], target, self._back)
         try:
-            meeting = self._meet(before, after, high, allowed, every)
+            meeting = self._meet(before, after, high, row, every)
             if len(meeting):
                 yield from self._read_off(meeting, before.levels, after.levels, every)
         finally:
             before.forget(source)
             after.forget(target)
 
-    def _meet(self, before: _Side, after: _Side, high: int | None, allowed: Allowed | None, every: bool) -> IntArray:
+    def _meet(self, before: _Side, after: _Side, high: int | None, row: int, every: bool) -> IntArray:
         hops = 0
         while len(before.frontier) and len(after.frontier) and (high is None or hops < high):
             hops += 1
             side, other = (before, after) if len(before.frontier) <= len(after.frontier) else (after, before)
-            self._advance(side, allowed, every)
+            self._advance(side, row, every)
             meeting = side.frontier.compress(other.marks.seen(side.frontier))
             if len(meeting):
                 return meeting
         return np.zeros(0, np.int64)
 
-    def _advance(self, side: _Side, allowed: Allowed | None, every: bool) -> None:
+    def _advance(self, side: _Side, row: int, every: bool) -> None:
         """Advance the frontier of ``side`` by one level."""
-        context, view, sources = self._context, self._context.view, side.frontier
+        context, hops = self._context, side.hops
         parts: list[tuple[IntArray, IntArray, IntArray]] = []
-        degrees = view.degrees(sources, self._types, side.direction)
-        for start, stop in degree_slices(degrees, context.expand_rows_max):
+        for start, stop in degree_slices(hops.degrees(side.frontier), context.expand_rows_max):
             context.check()
-            found = view.expand(sources[start:stop], self._types, side.direction)
-            nodes, relationships = found.node, found.relationship
-            kept = (side.marks.seen(nodes) == 0).nonzero()[0]
-            if allowed is not None and len(kept):
-                kept = kept.take(allowed(relationships.take(kept)))
-            if not len(kept):
+            sources = side.frontier[start:stop]
+            found = context.view.expand(sources, hops.types, hops.direction)
+            found = some_moves(found, (side.marks.seen(found.node) == 0).nonzero()[0])
+            if hops.is_filtered:
+                found = hops.allowed(found, sources, np.full(len(sources), row, np.int64))
+            if not len(found.node):
                 continue
-            nodes, relationships = nodes.take(kept), relationships.take(kept)
-            origins = sources.take(found.source_position.take(kept) + start)
+            nodes, origins, relationships = found.node, sources.take(found.source_position), found.relationship
             if not every:
                 nodes, one = first_places(nodes)
                 side.marks.see(nodes)

@@ -13,51 +13,36 @@ import numpy as np
 from memoradb.core.columns import BoolArray, IntArray
 from memoradb.storage.view import Direction
 
-from ..runtime.context import Context
 from ..runtime.traversal import degree_slices
-from .closed_trails import Allowed, closed_trails
+from .closed_trails import closed_trails
 from .frontier import Marks
+from .hops import Hops
 
-Found: TypeAlias = tuple[IntArray, IntArray]
-"""Parallel arrays of search numbers and the node slots that those searches reached."""
+Found: TypeAlias = tuple[IntArray, IntArray, int]
+"""Parallel arrays of search numbers and the node slots that those searches reached, and the number of hops."""
+
+_Frontier: TypeAlias = tuple[IntArray, IntArray]
 
 
-class BreadthFirst:
-    """A group of breadth-first searches that share one visited set, keyed by ``search * nodes_top + node``."""
+class Searches:
+    """Searches for the ends of trails of ``low`` to ``high`` hops; number i is row i of ``hops``, from ``starts[i]``.
 
-    def __init__(
-        self,
-        types: tuple[str, ...],
-        direction: Direction,
-        hops: tuple[int, int | None],
-        starts: IntArray,
-        allowed: Allowed | None,
-        wanting: Callable[[IntArray], IntArray | None],
-        context: Context,
-    ) -> None:
-        """Set up one search per entry of ``starts``.
+    They share arrays that are indexed by the *key* ``number * nodes_top + node``.
+    """
 
-        Args:
-            types: the relationship types to traverse; empty means all.
-            direction: the traversal direction.
-            hops: the minimum (0 or 1) and maximum path length.
-            starts: the start node of each search.
-            allowed: an optional filter on relationships.
-            wanting: takes search numbers and returns the positions of those that must continue, or None for all.
-            context: the statement's execution context.
-        """
-        self._types = types
-        self._direction = direction
-        self._low, self._high = hops
-        self._starts = starts
-        self._top = context.view.nodes_top
-        self._allowed = allowed
-        self._wanting = wanting
-        self._context = context
-        self._marks = Marks(self._top * len(starts))
+    def __init__(self, hops: Hops, starts: IntArray, low: int, high: int | None) -> None:
+        self._hops, self._starts = hops, starts
+        self._low, self._high = low, high
+        self._top = hops.context.view.nodes_top
         self._finished: BoolArray | None = None
+        self.is_wanted: Callable[[IntArray], BoolArray] | None = None
+        """If set, tells which keys matter. Others may be left out."""
         self.looked_at = 0
         """The number of relationships examined so far."""
+
+    def found(self) -> Iterator[Found]:
+        """Yield each end once per search, with the least length of a trail to it."""
+        raise NotImplementedError
 
     def finish(self, number: IntArray) -> IntArray:
         """Stop the given searches and return the distinct numbers of those that were still running."""
@@ -69,81 +54,88 @@ class BreadthFirst:
         self._finished |= fresh
         return np.flatnonzero(fresh)
 
-    def found(self) -> Iterator[Found]:
-        """Yield each reachable node once per search."""
-        return self.found_from(np.arange(len(self._starts)), self._starts)
-
-    def found_from(self, number: IntArray, nodes: IntArray) -> Iterator[Found]:
-        """Yield the reachable nodes, with search ``number[i]`` starting at ``nodes[i]``."""
-        context = self._context
-        single = len(self._starts) == 1
-        undirected = self._direction is Direction.BOTH
-        if self._low == 0 or undirected:
-            self._marks.add(number * self._top + nodes)
-        if self._low == 0:
-            yield number, nodes
-        elif undirected and self._high != 0:
-            closed = closed_trails(self._types, self._high, self._starts, self._allowed, context)
-            if len(closed):
-                yield closed, self._starts.take(closed)
-        hops = 0
-        frontier: list[Found] = [(number, nodes)] if len(nodes) else []
-        while frontier and (self._high is None or hops < self._high):
-            hops += 1
-            reached: list[Found] = []
-            for number, nodes in _in_runs(frontier, context.expand_rows_max):
-                degrees = context.view.degrees(nodes, self._types or None, self._direction)
-                self.looked_at += int(degrees.sum())
-                for start, stop in degree_slices(degrees, context.expand_rows_max):
-                    context.check()
-                    for fresh in self._step(number[start:stop], nodes[start:stop]):
-                        found = (np.zeros(len(fresh), np.int64), fresh) if single else _divided(fresh, self._top)
-                        reached.append(found)
-                        yield found
-            frontier = reached
-
-    def _step(self, number: IntArray, nodes: IntArray) -> Iterator[IntArray]:
-        """Expand ``nodes`` by one hop and yield the keys that were not visited before."""
-        open_ = self._wanting(number)
-        if open_ is not None and len(open_) < len(number):
-            number, nodes = number.take(open_), nodes.take(open_)
+    def _open(self, keys: IntArray) -> IntArray:
+        """Keep the keys that are worth a search of their own."""
         if self._finished is not None:
-            kept = np.flatnonzero(~self._finished.take(number))
-            number, nodes = number.take(kept), nodes.take(kept)
-        if not len(nodes):
-            return
-        # A single node's degree can exceed the step size, so neighbours arrive in chunks.
-        for ends, owners in self._ends(number, nodes):
-            if not len(ends):
+            keys = keys.compress(~self._finished.take(keys // self._top))
+        return keys if self.is_wanted is None else keys.compress(self.is_wanted(keys))
+
+    def _by_length(self, keys: IntArray, lengths: IntArray) -> Iterator[Found]:
+        """Yield the keys whose length is positive."""
+        for length in sorted(set(lengths.tolist()) - {0}):
+            number, nodes = np.divmod(keys.compress(lengths == length), self._top)
+            yield number, nodes, length
+
+
+class BreadthFirst(Searches):
+    """The searches for a ``low`` of 0 or 1, where a shortest walk is a trail.
+
+    The exception is an undirected walk that leaves its start and returns over one relationship. So ``closed_trails``
+    decides whether such a search reaches its own start.
+    """
+
+    def found(self) -> Iterator[Found]:
+        number = np.arange(len(self._starts))
+        yield from self._levels(number, self._starts)
+        if self._low and self._hops.direction is Direction.BOTH:
+            keys = self._open(number * self._top + self._starts)
+            number, starts = np.divmod(keys, self._top)
+            if len(keys):
+                yield from self._by_length(keys, closed_trails(self._hops.of_rows(number), starts, self._high))
+
+    def found_from_all(self, nodes: IntArray) -> Iterator[Found]:
+        """Run a single search from all of the distinct ``nodes`` instead of from its start."""
+        return self._levels(np.zeros(len(nodes), np.int64), nodes)
+
+    def _levels(self, number: IntArray, nodes: IntArray) -> Iterator[Found]:
+        """Yield the reachable nodes, nearest first, with search ``number[i]`` starting at ``nodes[i]``."""
+        context = self._hops.context
+        single = len(self._starts) == 1
+        marks = Marks(self._top * len(self._starts))
+        if self._low == 0 or self._hops.direction is Direction.BOTH:
+            marks.see(number * self._top + nodes)
+        if self._low == 0:
+            yield number, nodes, 0
+        length = 0
+        frontier: list[_Frontier] = [(number, nodes)] if len(nodes) else []
+        with context.held() as memory:
+            memory.add(marks.bytes)
+            while frontier and length != self._high:
+                length += 1
+                reached: list[_Frontier] = []
+                for number, nodes in _in_runs(frontier, context.expand_rows_max):
+                    for keys in self._neighbours(number, nodes):
+                        if len(fresh := marks.add(keys)):
+                            found = (np.zeros(len(fresh), np.int64), fresh) if single else _divided(fresh, self._top)
+                            reached.append(found)
+                            yield *found, length
+                frontier = reached
+
+    def _neighbours(self, all_numbers: IntArray, all_nodes: IntArray) -> Iterator[IntArray]:
+        """Expand the nodes of the running searches by one hop, and yield bounded chunks of keys."""
+        hops, size = self._hops, self._hops.context.expand_rows_max
+        degrees = hops.degrees(all_nodes)
+        for start, stop in degree_slices(degrees, size):
+            hops.context.check()
+            self.looked_at += int(degrees[start:stop].sum())
+            number, nodes = all_numbers[start:stop], all_nodes[start:stop]
+            if self._finished is not None:
+                kept = np.flatnonzero(~self._finished.take(number))
+                number, nodes = number.take(kept), nodes.take(kept)
+            if not len(nodes):
                 continue
-            fresh = self._marks.add(ends if owners is None else owners * self._top + ends)
-            if len(fresh):
-                yield fresh
-
-    def _ends(self, number: IntArray, nodes: IntArray) -> Iterator[tuple[IntArray, IntArray | None]]:
-        """Yield bounded chunks of (neighbours, search numbers); the numbers may be None for a single search."""
-        context, allowed = self._context, self._allowed
-        types, size = self._types or None, context.expand_rows_max
-        if allowed is None and len(self._starts) == 1:
-            ends = context.view.far_ends(nodes, types, self._direction)
-            for start in range(0, len(ends), size):
-                yield ends[start : start + size], None
-            return
-        found = context.view.expand(nodes, types, self._direction)
-        owners = number.take(found.source_position)
-        for start in range(0, len(owners), size):
-            part = slice(start, start + size)
-            ends, mine = found.node[part], owners[part]
-            if allowed is not None:
-                context.check()
-                kept = allowed(found.relationship[part], mine)
-                ends, mine = ends.take(kept), mine.take(kept)
-            yield ends, mine
+            if hops.is_filtered or len(self._starts) > 1:
+                for moves in hops.moves_of_slice(nodes, number, 0, len(nodes), size):
+                    yield number.take(moves.source_position) * self._top + moves.node
+            else:
+                ends = hops.context.view.far_ends(nodes, hops.types, hops.direction)
+                for first in range(0, len(ends), size):
+                    yield ends[first : first + size]
 
 
-def _in_runs(parts: list[Found], size: int) -> Iterator[Found]:
+def _in_runs(parts: list[_Frontier], size: int) -> Iterator[_Frontier]:
     """Coalesce small frontier chunks into chunks of up to ``size`` nodes."""
-    held: list[Found] = []
+    held: list[_Frontier] = []
     rows = 0
     for part in parts:
         if held and rows + len(part[1]) > size:
@@ -154,12 +146,12 @@ def _in_runs(parts: list[Found], size: int) -> Iterator[Found]:
     yield _together(held)
 
 
-def _together(parts: list[Found]) -> Found:
+def _together(parts: list[_Frontier]) -> _Frontier:
     if len(parts) == 1:
         return parts[0]
     return np.concatenate([number for number, _ in parts]), np.concatenate([nodes for _, nodes in parts])
 
 
-def _divided(keys: IntArray, top: int) -> Found:
+def _divided(keys: IntArray, top: int) -> _Frontier:
     number = keys // top
     return number, keys - number * top

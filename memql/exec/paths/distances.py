@@ -7,7 +7,6 @@ at once: a *key* is ``search * nodes_top + node``.
 from __future__ import annotations
 
 from math import inf
-from typing import Final
 
 import numpy as np
 
@@ -18,9 +17,7 @@ from memoradb.core.columns import BoolArray, IntArray
 from ..runtime.context import Context, Held
 from ..runtime.scratch import Scratch
 from .automaton import Automaton, Walks
-
-UNREACHABLE: Final = (1 << 31) - 1
-"""The distance of a node from which the pattern cannot be completed."""
+from .trails import UNREACHABLE
 
 
 class Distances:

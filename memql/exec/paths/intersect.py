@@ -40,8 +40,8 @@ from ..runtime.traversal import (
 )
 from .common_neighbours import Side, common_neighbours, has_room, pays_off
 from .connecting_relationships import between, ranked
+from .gathering import growing
 from .neighbour_lists import FILTERED_BYTES, WholeLists
-from .var_expand import growing
 
 LOOK_UP_NS: Final = 20
 """The approximate cost of one probe into an adjacency list, in nanoseconds."""

@@ -14,29 +14,28 @@ from memoradb.core.arrays import distinct, first_places
 from memoradb.core.batch import Batch
 from memoradb.core.columns import (
     Column,
-    ConstantColumn,
     IntArray,
-    Kind,
     PathColumn,
     RaggedColumn,
-    TypedColumn,
     node_column,
     relationship_column,
 )
 from memoradb.core.errors import ArgumentError
 
 from ...kernels.compile import compile_expression, compile_predicate
-from ...plan.expr import TRUE, Literal, free_variables
-from ...plan.nodes import SearchedPath
+from ...plan.expr import TRUE, Lenient, Literal, free_variables
+from ...plan.nodes import PathStep, SearchedPath
 from ...plan.printer import show_path
-from ..runtime.context import Context
+from ..runtime.context import Context, Held, batch_bytes
 from ..runtime.operator import Demand, Frame, Operator
-from ..runtime.traversal import HopTest, Predicate, hop_test, with_nodes
+from ..runtime.traversal import Predicate, with_nodes
 from .automaton import Automaton, Walks, depth_first
 from .bidirectional import Bidirectional
 from .distances import Distances
+from .gathering import coalesced, gathered, growing
+from .hops import Hops, HopTest, is_uniform
 from .selection import Selection
-from .var_expand import gathered, growing
+from .trails import MANY_PATHS_HINT, UNREACHABLE
 
 DISTANCES_MAX: Final = 1 << 21
 """Searches run together while their states times the graph's nodes stay below this number."""
@@ -52,7 +51,7 @@ COUNT_MAX: Final = 1 << 40
 
 
 def suits_bidirectional(path: SearchedPath) -> bool:
-    """Return whether the path is one quantified relationship between bound nodes, with no condition on others."""
+    """Return whether the path is one quantified relationship between bound nodes, with no other condition."""
     if path.count is None or len(path.bound) != 2 or len(path.steps) != 3 or path.predicate != TRUE:
         return False
     first, step, last = path.steps
@@ -60,7 +59,7 @@ def suits_bidirectional(path: SearchedPath) -> bool:
         return False
     if isinstance(path.count, Literal) and path.count.value != 1:
         return False
-    return first.predicate == last.predicate == TRUE and free_variables(step.predicate).isdisjoint(step.nodes)
+    return first.predicate == last.predicate == TRUE
 
 
 def pays_to_share(ends: Sequence[IntArray], context: Context) -> bool:
@@ -86,7 +85,7 @@ class PathSearch(Operator):
     _compiled: Automaton | None = None
     _turned: Callable[[], PathSearch] | None = None
     _holds: Predicate | None = None
-    _allowed: HopTest | None = None
+    _test: HopTest | None = None
 
     def __post_init__(self) -> None:
         path = self.path
@@ -94,8 +93,8 @@ class PathSearch(Operator):
         self._compiled = Automaton(path.steps, flipped, path.trail, path.mode)
         self._turned = cache(partial(PathSearch, self.input, replace(path, bound=path.bound[::-1]), self.live))
         self._holds = None if path.predicate == TRUE else compile_predicate(path.predicate)
-        if self.bidirectional and path.steps[1].predicate != TRUE:
-            self._allowed, _ = hop_test(path.steps[1].predicate, path.steps[1].hops[0].variable)
+        if self.bidirectional and (step := path.steps[1]).predicate != TRUE:
+            self._test = HopTest(step.predicate, step.hops[0].variable, step.nodes)
 
     @property
     def _automaton(self) -> Automaton:
@@ -113,15 +112,25 @@ class PathSearch(Operator):
                 found = self._all(batch, ends, frame.demand if frame.n > 1 else None, context)
             elif count == 1 and self.bidirectional and not pays_to_share(self.shareable(batch, ends), context):
                 found = self._from_both_ends(batch, ends, context)
+            elif count == 1 and len(ends) == 2 and not self.path.groups:
+                found = self._in_row_order(batch, ends, context)
             else:
                 found = self.selected(batch, ends, count, context)
-            for out in gathered(found, context.rows_max) if frame.demand is None else found:
-                for start in range(0, out.length, context.rows_max):
-                    yield out.slice(start, start + context.rows_max)
+            yield from gathered(found, frame, context)
+
+    def _in_row_order(self, batch: Batch, ends: list[IntArray], context: Context) -> Iterator[Batch]:
+        """Find one path for each pair. Shared searches must give the same order of rows as separate ones."""
+        numbered = Batch(batch.columns, batch.length, np.arange(batch.length), batch.weight)
+        with context.held() as memory:
+            for paths in coalesced(self.selected(numbered, ends, 1, context), 4 * batch.length):
+                memory.keep_only(batch_bytes(paths))
+                paths = paths.take(paths.rows().argsort(kind="stable"))
+                rows = None if batch.row is None else batch.row.take(paths.rows())
+                yield Batch(paths.columns, paths.length, rows, paths.weight)
 
     def shareable(self, batch: Batch, ends: list[IntArray]) -> list[IntArray]:
         """Return those of ``ends`` at which rows with the same node can share a search."""
-        varying = {name for name in self._automaton.reads if not _is_uniform(batch.columns[name])}
+        varying = {name for name in self._automaton.reads if not is_uniform(batch.columns[name])}
         return [nodes for name, nodes in zip(self.path.bound, ends, strict=True) if varying <= {name}]
 
     def selected(self, batch: Batch, ends: list[IntArray], count: int, context: Context) -> Iterator[Batch]:
@@ -136,22 +145,50 @@ class PathSearch(Operator):
     def _count(self, context: Context) -> int | None:
         if self.path.count is None:
             return None
-        count = compile_expression(self.path.count)(Batch({}, 1), context).item(0)
+        if isinstance(self.path.count, Literal):
+            count = self.path.count.value
+        else:
+            count = compile_expression(self.path.count)(Batch({}, 1), context).item(0)
         if type(count) is not int or count < 1:
             raise ArgumentError("The count of a path selector is an integer of 1 or more.")
         return min(count, COUNT_MAX)
 
     def _all(self, batch: Batch, ends: list[IntArray], demand: Demand | None, context: Context) -> Iterator[Batch]:
+        automaton = self._automaton
+        distances: Distances | None = None
+        count = 0
+
         def longer(walks: Walks) -> Iterator[Walks]:
+            nonlocal count, distances
             if demand is not None:
                 walks = walks.take(np.flatnonzero(~demand.satisfied.take(batch.rows().take(walks.origin))))
-            return self._automaton.longer(walks, batch, walks.origin, context)
+            count += len(walks)
+            if count > context.expand_rows_max:
+                context.advise(MANY_PATHS_HINT)
+            # Measuring distances pays once the walks outnumber the nodes that it may have to visit.
+            if distances is None and len(ends) == 2 and count > batch.length * context.view.nodes_top:
+                distances = self._distances_for_pruning(batch, ends[1], context, memory)
+            if distances is not None:
+                left = distances.of(walks.state, walks.origin * distances.top + walks.nodes[:, -1])
+                walks = walks.take(np.flatnonzero(left + walks.length <= min(automaton.longest, UNREACHABLE - 1)))
+            return automaton.longer(walks, batch, walks.origin, context)
 
-        for walks in depth_first(Walks.at(ends[0]), longer, self._automaton.accepts, context):
-            if len(ends) == 2:
-                walks = walks.take(np.flatnonzero(walks.nodes[:, -1] == ends[1].take(walks.origin)))
-            if walks := self._accepted(batch, context, walks):
-                yield self._rows(batch, walks, self.live)
+        with context.held() as memory:
+            for walks in depth_first(Walks.at(ends[0]), longer, automaton.accepts, context):
+                if len(ends) == 2:
+                    walks = walks.take(np.flatnonzero(walks.nodes[:, -1] == ends[1].take(walks.origin)))
+                if walks := self._accepted(batch, context, walks):
+                    yield self._rows(batch, walks, self.live)
+
+    def _distances_for_pruning(self, batch: Batch, ends: IntArray, context: Context, memory: Held) -> Distances | None:
+        """Measure the distances to ``ends``, if they fit. That visits nodes which no match has, so it must not fail."""
+        path, automaton = self.path, self._automaton
+        if batch.length > max(1, DISTANCES_MAX // (context.view.nodes_top * automaton.final)):
+            return None
+        steps = tuple(s if s.predicate == TRUE else replace(s, predicate=Lenient(s.predicate)) for s in path.steps)
+        distances = Distances(Automaton(steps, automaton.flipped, path.trail, path.mode), batch, ends, context, memory)
+        distances.grow(UNREACHABLE)
+        return distances
 
     def _selected(
         self, batch: Batch, ends: list[IntArray], shared: bool, count: int, context: Context
@@ -183,23 +220,26 @@ class PathSearch(Operator):
 
     def _from_both_ends(self, batch: Batch, ends: list[IntArray], context: Context) -> Iterator[Batch]:
         """Search from both ends. A shortest walk between different nodes repeats nothing, so it suits every mode."""
-        step, test = self.path.steps[1], self._allowed
+        step, flipped = self.path.steps[1], self._automaton.flipped
         assert step.length is not None
         hop = step.hops[0]
-        search = Bidirectional(hop.types, hop.direction.reversed if self._automaton.flipped else hop.direction, context)
+        subgraph = Hops(hop.types or None, hop.direction, batch, context, self._test)
         with context.held() as memory:
-            memory.add(search.bytes)
-            for row in np.flatnonzero(ends[0] != ends[1]).tolist():
-                source, target = int(ends[1][row]), int(ends[0][row])
-                allowed = test and (lambda slots, row=row: test(batch, slots, np.full(len(slots), row), context))
-                with closing(search.paths(source, target, step.length.high, allowed, self.path.groups)) as found:
+            search = Bidirectional(subgraph.reversed() if flipped else subgraph, memory)
+            for row, (target, source) in enumerate(zip(ends[0].tolist(), ends[1].tolist(), strict=True)):
+                if source == target:
+                    if not step.length.low:
+                        empty = Walks.at(ends[0][row : row + 1], np.array([row]))
+                        yield self._rows(batch, replace(empty, entered=(0, 0)), self.live)
+                    continue
+                with closing(search.paths(row, source, target, step.length.high, self.path.groups)) as found:
                     for hops in found:
                         # Each hop leads to the one of its two endpoints that it does not come from.
                         both = np.bitwise_xor(*context.view.endpoints(hops.reshape(-1))).reshape(hops.shape)
                         nodes = np.bitwise_xor.accumulate(np.column_stack((np.full(len(hops), source), both)), 1)
                         walks = Walks(np.full(len(hops), row), nodes, hops, entered=(0, hops.shape[1]))
                         yield self._rows(batch, walks, self.live)
-        if len(closed := np.flatnonzero(ends[0] == ends[1])):
+        if step.length.low and len(closed := np.flatnonzero(ends[0] == ends[1])):
             yield from self.selected(batch.take(closed), [end.take(closed) for end in ends], 1, context)
 
     def _accepted(self, batch: Batch, context: Context, walks: Walks) -> Walks:
@@ -244,8 +284,15 @@ class PathSearch(Operator):
         return show_path(self.path)
 
 
-def _is_uniform(column: Column) -> bool:
-    """Return whether all rows are known to have the very same value."""
-    if isinstance(column, TypedColumn):
-        return column.kind != Kind.FLOAT and column.mask is None and bool((column.data == column.data[0]).all())
-    return isinstance(column, ConstantColumn) or len(set(map(id, column.values()))) == 1
+def least_lengths(input: Operator, step: PathStep, hops: Hops, starts: IntArray, ends: IntArray) -> IntArray:
+    """Return for each row of ``hops`` the length of a shortest trail of a repeated ``step``, or 0 if there is none."""
+    variable = step.hops[0].variable
+    path = SearchedPath.shortest(" path", " start", step, " end", groups=False)
+    reads = () if hops.test is None else hops.test.reads
+    pairs = Batch({name: hops.batch.columns[name] for name in reads}, len(starts), np.arange(len(starts)))
+    lengths = np.zeros(len(starts), np.int64)
+    for found in PathSearch(input, path, frozenset((variable,))).selected(pairs, [starts, ends], 1, hops.context):
+        lists = found.columns[variable]
+        assert isinstance(lists, RaggedColumn)
+        lengths[found.rows()] = np.diff(lists.offsets)
+    return lengths

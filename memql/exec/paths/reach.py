@@ -1,20 +1,7 @@
-"""Reachability: find the distinct endpoints of a variable-length pattern without enumerating its trails.
+"""Reachability: find the distinct endpoints of a repeated relationship without enumerating its trails.
 
-A trail repeats no relationship; a walk may. If ``low`` is 0 or 1 and the hop predicate depends only on the hop and the
-input row, trails and walks of ``low`` to ``high`` hops have the same endpoints:
-
-- Every trail is a walk.
-- Removing the cycles from a walk of at most k hops to another node leaves a path of 1 to k hops, which is a trail.
-- A directed walk back to its start reduces in the same way to a simple cycle, which is a trail of at least one hop. An
-  undirected walk, however, can leave and return over one relationship. For undirected patterns with ``low`` 1, the
-  start is therefore an endpoint only if it lies on a cycle, which ``closed_trails`` checks separately.
-
-The equivalence fails if ``low`` is 2 or more: the walk a-b-a-b has no corresponding trail of two or three hops. It also
-fails if the trail must avoid other relationships of the pattern. ``is_reachability`` tests these conditions.
-Multiplicities are lost, so the consumer must be insensitive to duplicates (``optimize.distinct_rows``).
-
-Breadth-first searches from several nodes run together as long as their shared visited set stays small. Each step
-expands a bounded number of relationships, so that the statement can be cancelled.
+Multiplicities are lost, so the consumer must be insensitive to duplicates (``optimize.distinct_rows``), or ask for one
+shortest path. Searches from several nodes run together as long as their shared visited set stays small.
 """
 
 from __future__ import annotations
@@ -27,18 +14,24 @@ import numpy as np
 
 from memoradb.core.arrays import distinct, run_starts, slots_of
 from memoradb.core.batch import Batch
-from memoradb.core.columns import BoolArray, IntArray, node_column, ragged_positions
+from memoradb.core.columns import BoolArray, IntArray, Kind, TypedColumn, node_column, ragged_positions
 from memoradb.storage.view import Direction
 
-from ...plan.expr import Expr
+from ...plan.expr import TRUE
+from ...plan.nodes import PathHop, PathStep
+from ...plan.pattern import Length, hop_ends
 from ..runtime.context import Context
-from ..runtime.operator import Frame, Operator
+from ..runtime.operator import ColumnUse, Frame
 from ..runtime.scratch import Scratch
-from ..runtime.traversal import HopTest, arrow, hop_test, labelled, with_nodes
+from ..runtime.traversal import labelled
 from .bidirectional import Bidirectional
-from .breadth_first import BreadthFirst
-from .closed_trails import Allowed
-from .var_expand import gathered
+from .breadth_first import BreadthFirst, Searches
+from .components import within_components
+from .gathering import growing
+from .hops import Hops
+from .path_search import least_lengths
+from .repetition import Repetition
+from .witnessed import Witnessed
 
 MARK_BYTES: Final = 1 << 24
 """The maximum size of a shared visited set, in bytes; larger arrays gain little from CPU caches."""
@@ -53,137 +46,178 @@ TWO_SIDED_ROWS_MAX: Final = 64
 """The maximum pairs per shared endpoint for bidirectional search: a pair takes 0.2 ms, a full search 20 ms."""
 
 
-def is_reachability(low: int, high: int | None, list_is_read: bool, apart: bool) -> bool:
-    """Return whether breadth-first search finds exactly the distinct endpoints of a variable-length pattern.
+class Reach(Repetition):
+    """Emit, for each input row, the distinct nodes at which a trail ends. ``unique`` must be empty.
 
-    Args:
-        low: the minimum number of hops.
-        high: the maximum number of hops, or None if unbounded.
-        list_is_read: whether the query reads the list of relationships.
-        apart: whether those relationships must differ from others in the pattern.
-    """
-    return low in (0, 1) and (high is None or high >= low) and not list_is_read and not apart
-
-
-class Reach(Operator):
-    """Emit, for each input row, the distinct nodes that are ``low`` to ``high`` hops away from ``source``.
-
-    If ``target`` is None, keep the rows that reach any node. If ``into`` is set, ``target`` is already bound and the
-    rows that reach it are kept.
+    If ``target`` is None, keep the rows that reach any node. With ``into``, keep the rows that reach it, in order.
+    ``relationship`` gets the least length, or with ``each_length`` every length up to ``high`` that a trail has.
     """
 
-    input: Operator
-    source: str
-    target: str | None
-    types: tuple[str, ...]
-    direction: Direction
-    low: int
-    high: int | None
-    hop_variable: str | None = None
-    hop_predicate: Expr | None = None
-    target_labels: tuple[str, ...] = ()
-    into: bool = False
-    _allowed: HopTest | None = None
-    _reads: tuple[str, ...] = ()
-
-    def __post_init__(self) -> None:
-        self._allowed, self._reads = hop_test(self.hop_predicate, self.hop_variable)
+    each_length: bool = False
+    drops_input: bool = False
+    """Only the set of targets is read later, so one search from all sources at once may find it."""
 
     @property
     def makes_rows(self) -> bool:
-        return not self.into and self.target is not None
+        return self.each_length or (not self.into and self.target is not None)
 
-    def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
-        for batch in context.batches(self.input, frame):
-            bound = (self.target,) if self.into and self.target is not None else ()
-            batch, (sources, *ends) = with_nodes(batch, self.source, *bound)
-            targets = ends[0] if ends else None
-            if not batch.length:
-                continue
-            found = (
-                self._reached(batch, sources, frame, context)
-                if targets is None
-                else self._pairs(batch, sources, targets, context)
-            )
-            yield from gathered(found, context.rows_max)
+    @property
+    def column_use(self) -> ColumnUse | None:
+        return None if self.drops_input else super().column_use
 
-    def _reached(self, batch: Batch, sources: IntArray, frame: Frame, context: Context) -> Iterator[Batch]:
+    def input_batches(self, frame: Frame, context: Context) -> Iterator[Batch]:
+        batches = context.batches(self.input, frame)
+        return growing(batches, context) if self.into else batches
+
+    def matches(self, hops: Hops, sources: IntArray, targets: IntArray | None, frame: Frame) -> Iterator[Batch]:
+        ranges = [Length(self.low, self.high)]
+        if self.each_length:
+            assert self.high is not None
+            ranges = [Length(length, length) for length in range(self.low, self.high + 1)]
+        if targets is not None:
+            hops = within_components(hops, sources, targets, self.high)
+        for length in ranges:
+            if targets is None:
+                yield from self._reached(hops, sources, length, frame)
+            else:
+                lengths = self._between(hops, sources, targets, length)
+                rows = np.flatnonzero(lengths >= 0)
+                yield self._with_lengths(hops.batch.take(rows), lengths.take(rows))
+
+    def _with_lengths(self, batch: Batch, lengths: IntArray | int) -> Batch:
+        if self.relationship is None:
+            return batch
+        column = TypedColumn(Kind.INTEGER, np.full(batch.length, lengths, np.int64))
+        return batch.with_columns({self.relationship: column})
+
+    # --- the searches
+
+    def _needs_witnesses(self, length: Length) -> bool:
+        """Return whether ``BreadthFirst`` is inexact. ``closed_trails`` assumes that each hop is allowed both ways."""
+        is_one_way = self.direction is Direction.BOTH and self._test is not None and self._test.reads_ends
+        return length.low > 1 or (length.low == 1 and is_one_way)
+
+    def _side_by_side(self, length: Length, context: Context) -> int:
+        """Return the number of searches that may share their arrays."""
+        has_wide_marks = length.low > 1 or (length.low == 1 and self.direction is Direction.BOTH)
+        search_bytes = max(context.view.nodes_top, 1) * (8 if has_wide_marks else 1)
+        return max(1, min(min(MARK_BYTES, context.memory_limit // 4) // search_bytes, SEARCHES_MAX, context.rows_max))
+
+    def _searches(self, hops: Hops, starts: IntArray, leaders: IntArray, length: Length) -> Searches:
+        """Set up one search for each of the rows ``leaders``."""
+        hops, starts = hops.of_rows(leaders), starts.take(leaders)
+        if not self._needs_witnesses(length):
+            return BreadthFirst(hops, starts, length.low, length.high)
+        ends = hop_ends(self.hop_variable)
+        hop = PathHop(self.hop_variable, self.types, hops.direction)
+        step = PathStep(ends[::-1] if hops.backwards else ends, (hop,), length, self.hop_predicate or TRUE)
+        return Witnessed(hops, starts, length.low, length.high, partial(least_lengths, self.input, step))
+
+    # --- to any node
+
+    def _reached(self, hops: Hops, sources: IntArray, length: Length, frame: Frame) -> Iterator[Batch]:
+        batch, context = hops.batch, hops.context
+        if self.target is None and length.low == 1 and not self.target_labels and not hops.is_filtered:
+            yield batch.take(np.flatnonzero(hops.degrees(sources)))
+            return
+        if self.drops_input and frame.n == 1 and len(sources) > 1 and self._walks_suffice and hops.is_shared:
+            search = BreadthFirst(hops, sources[:1], length.low, length.high)
+            for number, nodes, _ in search.found_from_all(distinct(sources)):
+                yield from self._rows_of(hops, np.arange(1), np.arange(2), *self._labelled(number, nodes, context))
+            return
         satisfied = None if frame.demand is None or frame.n == 1 else frame.demand.satisfied
-        most = _side_by_side(context)
+        most = self._side_by_side(length, context)
         looks = context.kept(self, Looks) if self._may_be_set() else None
-        first = most if looks is None else 1
-        for rows in _shared(sources, most, bool(self._reads) or satisfied is not None, first):
-            if looks is not None and (members := looks.set_for(self, context)) is not None:
-                hits = rows[0].compress(members.take(sources.take(rows[0])))
-                if len(hits):
-                    yield batch.take(hits)
+        apart = satisfied is not None or not hops.is_shared
+        for rows, offsets in _shared(sources, most, apart, most if looks is None else 1):
+            if looks is not None and (members := looks.set_for(self, hops)) is not None:
+                yield batch.take(rows.compress(members.take(sources.take(rows))))
                 continue
-            group = _Group(self, self.direction, batch, sources, rows, satisfied, context)
-            with context.held() as memory:
-                memory.add(context.view.nodes_top * group.searches)
-                yield from group.batches(looks)
+            search = self._searches(hops, sources, rows.take(offsets[:-1]), length)
+            arguments = None if satisfied is None else batch.rows().take(rows)
+            for number, nodes, distance in search.found():
+                number, nodes = self._labelled(number, nodes, context)
+                if self.target is None:
+                    number = search.finish(number)
+                for found in self._rows_of(hops, rows, offsets, number, nodes):
+                    yield self._with_lengths(found, distance)
+                if satisfied is not None and arguments is not None:
+                    search.finish(np.flatnonzero(satisfied.take(arguments)))
+            if looks is not None:
+                looks.relationships += search.looked_at
+
+    def _labelled(self, number: IntArray, nodes: IntArray, context: Context) -> tuple[IntArray, IntArray]:
+        for label in self.target_labels:
+            kept = np.flatnonzero(context.view.has_label(nodes, label))
+            number, nodes = number.take(kept), nodes.take(kept)
+        return number, nodes
+
+    def _rows_of(
+        self, hops: Hops, rows: IntArray, offsets: IntArray, number: IntArray, nodes: IntArray
+    ) -> Iterator[Batch]:
+        """Join search results to the input rows that they serve, in batches of bounded size."""
+        if len(rows) >= len(offsets):  # some rows share a search
+            repeats, number = ragged_positions(offsets, number)
+            if self.target is not None:
+                nodes = np.repeat(nodes, np.diff(repeats))
+        size = hops.context.rows_max
+        for start in range(0, len(number), size):
+            out = hops.batch.take(rows.take(number[start : start + size]))
+            if self.target is not None:
+                out = out.with_columns({self.target: node_column(nodes[start : start + size])})
+            yield out
+
+    @property
+    def _walks_suffice(self) -> bool:
+        """Whether every shortest walk is a trail, so that a search need not know where it began."""
+        return self.low == 0 or (self.low == 1 and self.direction is not Direction.BOTH)
 
     def _may_be_set(self) -> bool:
-        """Return whether one backward search from all labelled targets can replace the searches from the sources.
+        """Return whether one backward search from all labelled targets can replace the searches from the sources."""
+        reads_row = self._test is not None and bool(self._test.reads)
+        return self.target is None and bool(self.target_labels) and not reads_row and self._walks_suffice
 
-        The result must depend only on the source. Undirected patterns with ``low`` 1 are excluded, because the backward
-        walk could leave and return over one relationship, which is not a trail.
-        """
-        backwards_too = self.direction is not Direction.BOTH or self.low == 0
-        return self.target is None and bool(self.target_labels) and not self._reads and backwards_too
-
-    def sources(self, context: Context) -> BoolArray:
+    def sources(self, hops: Hops) -> BoolArray:
         """Return a mask, by slot, of the nodes that reach a labelled target, using one backward search."""
-        view = context.view
+        view = hops.context.view
         ends = slots_of(labelled(self.target_labels, view))
-        allowed = self.allowed_on(Batch({}, 1), context)
         members = np.zeros(view.nodes_top, np.bool_)
-        one, hops = np.zeros(1, np.int64), (self.low, self.high)
-        search = BreadthFirst(self.types, self.direction.reversed, hops, one, allowed, lambda _: None, context)
-        for _, nodes in search.found_from(np.zeros(len(ends), np.int64), ends):
+        search = BreadthFirst(hops.reversed(), np.zeros(1, np.int64), self.low, self.high)
+        for _, nodes, _ in search.found_from_all(ends):
             members[nodes] = True
         return members
 
-    def _pairs(self, batch: Batch, sources: IntArray, targets: IntArray, context: Context) -> Iterator[Batch]:
-        """Yield the rows whose target is reachable, searching bidirectionally or from the smaller side."""
-        starts, ends, direction = sources, targets, self.direction
-        from_sources, from_targets = len(distinct(sources)), len(distinct(targets))
-        if from_targets < from_sources:
-            starts, ends, direction = targets, sources, direction.reversed
-        rows = np.arange(batch.length)
-        searches = min(from_sources, from_targets)
-        if context.view.nodes_top >= TWO_SIDED_NODES_MIN and len(rows) <= TWO_SIDED_ROWS_MAX * searches:
-            apart = np.flatnonzero(sources != targets)
-            yield from self._two_sided(batch, sources, targets, apart, context)
-            rows = np.flatnonzero(sources == targets)
-            batch, starts, ends = batch.take(rows), starts.take(rows), ends.take(rows)
-        for some in _shared(starts, _side_by_side(context), bool(self._reads)):
-            group = _Group(self, direction, batch, starts, some, None, context)
+    # --- to a bound node
+
+    def _between(self, hops: Hops, sources: IntArray, targets: IntArray, length: Length) -> IntArray:
+        """Return each row's least length, or -1. Search bidirectionally, or from the side with fewer nodes."""
+        context = hops.context
+        lengths = np.full(len(sources), -1, np.int64)
+        left = np.arange(len(sources))
+        if hops.components is not None and length.low:
+            left = _with_hops(hops, sources)
+            if length == Length(1, None) and self._test is None and self.relationship is None:
+                lengths[left] = 1  # each hop within a component lies on a cycle, whose length nothing reads
+                return lengths
+        from_sources, from_targets = (len(distinct(nodes)) for nodes in (sources, targets))
+        apart = not hops.is_shared
+        searches = len(sources) if apart else min(from_sources, from_targets)
+        is_large = context.view.nodes_top >= TWO_SIDED_NODES_MIN or len(sources) == 1
+        if length.low <= 1 and is_large and len(sources) <= TWO_SIDED_ROWS_MAX * searches:
             with context.held() as memory:
-                memory.add(2 * context.view.nodes_top * group.searches)
-                yield from group.into(ends)
-
-    def _two_sided(
-        self, batch: Batch, sources: IntArray, targets: IntArray, rows: IntArray, context: Context
-    ) -> Iterator[Batch]:
-        if not len(rows):
-            return
-        search = Bidirectional(self.types, self.direction, context)
-        with context.held() as memory:
-            memory.add(search.bytes)
-            for row in rows.tolist():
-                context.check()
-                allowed = self.allowed_on(batch, context)
-                here = None if allowed is None else partial(_on_row, allowed, row)
-                if search.reaches(int(sources[row]), int(targets[row]), self.high, here):
-                    yield batch.slice(row, row + 1)
-
-    def allowed_on(self, batch: Batch, context: Context) -> Allowed | None:
-        """Bind the hop predicate to the rows of ``batch``; return None if there is no predicate."""
-        test = self._allowed
-        if test is None:
-            return None
-        return lambda relationships, rows: test(batch, relationships, rows, context)
+                search = Bidirectional(hops, memory)
+                for row in np.flatnonzero(sources != targets).tolist():
+                    lengths[row] = search.distance(row, int(sources[row]), int(targets[row]), length.high)
+            left = left.compress(sources.take(left) == targets.take(left))
+        if not len(left):
+            return lengths
+        if from_targets < from_sources:
+            hops, sources, targets = hops.reversed(), targets, sources
+        for positions, offsets in _shared(sources.take(left), self._side_by_side(length, context), apart):
+            rows = left.take(positions)
+            group = self._searches(hops, sources, rows.take(offsets[:-1]), length)
+            lengths[rows] = _lengths_to(group, offsets, targets.take(rows), context)
+        return lengths
 
     @property
     def adjacency(self) -> str:
@@ -194,9 +228,36 @@ class Reach(Operator):
         return ("reachability",)
 
     def describe(self) -> str:
-        high = "" if self.high is None else self.high
-        length = f"*{self.low}..{high}"
-        return arrow(self.source, None, self.target, self.types, self.direction, self.target_labels, length) + "  bits"
+        return f"{super().describe()}  bits"
+
+
+def _with_hops(hops: Hops, nodes: IntArray) -> IntArray:
+    """Return the rows whose node has an allowed hop."""
+    has_hop = np.zeros(len(nodes), np.bool_)
+    for moves in hops.moves(nodes, np.arange(len(nodes))):
+        has_hop[moves.source_position] = True
+    return np.flatnonzero(has_hop)
+
+
+def _lengths_to(search: Searches, offsets: IntArray, ends: IntArray, context: Context) -> IntArray:
+    """Return the length to each of ``ends``, or -1. ``offsets`` divides them among the searches, which stop early."""
+    top, count = context.view.nodes_top, len(offsets) - 1
+    keys = np.repeat(np.arange(count), np.diff(offsets)) * top + ends
+    different = distinct(keys)
+    lengths = np.full(len(different), -1, np.int64)
+    missing = np.bincount(different // top, minlength=count)
+    with context.held() as memory:
+        memory.add(count * top)
+        wanted = Scratch(count * top, np.bool_)
+        wanted.put(different, True)
+        search.is_wanted = wanted.array.take
+        for number, nodes, length in search.found():
+            met = number * top + nodes
+            if len(met := met.compress(wanted.array.take(met))):
+                lengths[different.searchsorted(met)] = length
+                missing -= np.bincount(met // top, minlength=count)
+                search.finish(np.flatnonzero(missing == 0))
+    return lengths.take(different.searchsorted(keys))
 
 
 def _shared(sources: IntArray, most: int, apart: bool, size: int | None = None) -> Iterator[tuple[IntArray, IntArray]]:
@@ -222,15 +283,6 @@ def _shared(sources: IntArray, most: int, apart: bool, size: int | None = None) 
         first, size = first + size, min(2 * size, most)
 
 
-def _on_row(allowed: Allowed, row: int, relationships: IntArray) -> IntArray:
-    return allowed(relationships, np.full(len(relationships), row, np.int64))
-
-
-def _side_by_side(context: Context) -> int:
-    """Return the number of searches that may share one visited set."""
-    return max(1, min(MARK_BYTES // max(context.view.nodes_top, 1), SEARCHES_MAX, context.rows_max))
-
-
 class Looks:
     """Tracks the cost of per-source searches and switches to a precomputed set of qualifying sources.
 
@@ -245,117 +297,8 @@ class Looks:
         self.relationships = 0
         self.members: BoolArray | None = None
 
-    def set_for(self, plan: Reach, context: Context) -> BoolArray | None:
+    def set_for(self, plan: Reach, hops: Hops) -> BoolArray | None:
         """Return the mask of qualifying sources, or None while individual searches are still cheaper."""
-        if self.members is None and self.relationships > context.view.statistics.relationships():
-            self.members = plan.sources(context)
+        if self.members is None and self.relationships > hops.context.view.statistics.relationships():
+            self.members = plan.sources(hops)
         return self.members
-
-
-class _Group:
-    """A group of searches that run together, and the input rows that each one serves."""
-
-    def __init__(
-        self,
-        plan: Reach,
-        direction: Direction,
-        batch: Batch,
-        starts: IntArray,
-        rows: tuple[IntArray, IntArray],
-        satisfied: BoolArray | None,
-        context: Context,
-    ) -> None:
-        """Take each row's start node in ``starts`` and one result of ``_shared`` in ``rows``."""
-        self._plan = plan
-        self._direction = direction
-        self._batch = batch
-        self._rows, self._offsets = rows
-        self.searches = len(self._offsets) - 1
-        self._starts = starts.take(self._rows.take(self._offsets[:-1]))
-        self._satisfied = satisfied
-        self._context = context
-
-    def batches(self, looks: Looks | None) -> Iterator[Batch]:
-        """Run the searches and yield their output rows."""
-        plan, context = self._plan, self._context
-        if plan.target is None and plan.low == 1 and not plan.target_labels and plan.hop_predicate is None:
-            degrees = context.view.degrees(self._starts, plan.types or None, self._direction)
-            yield from self._rows_of(np.flatnonzero(degrees), None)
-            return
-        search = self._search()
-        for number, nodes in search.found():
-            for label in plan.target_labels:
-                kept = np.flatnonzero(context.view.has_label(nodes, label))
-                number, nodes = number.take(kept), nodes.take(kept)
-            if plan.target is None:
-                number = search.finish(number)
-            if len(number):
-                yield from self._rows_of(number, None if plan.target is None else nodes)
-        if looks is not None:
-            looks.relationships += search.looked_at
-
-    def into(self, ends: IntArray) -> Iterator[Batch]:
-        """Yield the rows that reach their node in ``ends``. A search stops once all its rows are answered."""
-        top = self._context.view.nodes_top
-        number = np.repeat(np.arange(self.searches), np.diff(self._offsets))
-        keys = number * top + ends.take(self._rows)
-        order = np.argsort(keys, kind="stable")
-        keys, rows = keys.take(order), self._rows.take(order)
-        wanted = Scratch(self.searches * top, np.bool_)
-        wanted.put(keys, True)
-        # Rows can share an endpoint, so count the distinct endpoints that each search has yet to find.
-        left = np.bincount(distinct(keys) // top, minlength=self.searches)
-        search = self._search()
-        for found_by, nodes in search.found():
-            met = found_by * top + nodes
-            met = met.compress(wanted.array.take(met))
-            if not len(met):
-                continue
-            left -= np.bincount(met // top, minlength=self.searches)
-            search.finish(np.flatnonzero(left == 0))
-            first = np.searchsorted(keys, met, "left")
-            counts = np.searchsorted(keys, met, "right") - first
-            total = np.cumsum(counts)
-            places = np.repeat(first - (total - counts), counts) + np.arange(int(total[-1]))
-            hits = rows.take(places)
-            for start in range(0, len(hits), self._context.rows_max):
-                yield self._batch.take(hits[start : start + self._context.rows_max])
-
-    def _search(self) -> BreadthFirst:
-        allowed = self._plan.allowed_on(self._batch, self._context)
-
-        def of_search(relationships: IntArray, number: IntArray) -> IntArray:
-            assert allowed is not None
-            return allowed(relationships, self._rows.take(self._offsets.take(number)))
-
-        plan = self._plan
-        return BreadthFirst(
-            plan.types,
-            self._direction,
-            (plan.low, plan.high),
-            self._starts,
-            None if allowed is None else of_search,
-            self._wanting,
-            self._context,
-        )
-
-    def _rows_of(self, number: IntArray, nodes: IntArray | None) -> Iterator[Batch]:
-        """Join search results to their input rows and yield batches of bounded size."""
-        size = self._context.rows_max
-        if len(self._rows) == self.searches:
-            rows = self._rows.take(number)
-        else:
-            offsets, inner = ragged_positions(self._offsets, number)
-            rows = self._rows.take(inner)
-            nodes = None if nodes is None else np.repeat(nodes, np.diff(offsets))
-        for start in range(0, len(rows), size):
-            out = self._batch.take(rows[start : start + size])
-            if nodes is not None and self._plan.target is not None:
-                out = out.with_columns({self._plan.target: node_column(nodes[start : start + size])})
-            yield out
-
-    def _wanting(self, number: IntArray) -> IntArray | None:
-        """Return the positions of the searches whose argument row needs more results, or None for all."""
-        if self._satisfied is None:
-            return None
-        return np.flatnonzero(~self._satisfied.take(self._batch.rows().take(self._rows.take(number))))

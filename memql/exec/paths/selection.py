@@ -22,8 +22,9 @@ from memoradb.core.columns import IntArray
 
 from ..runtime.context import Context
 from ..runtime.traversal import degree_slices
-from .automaton import Walks, chunk_rows, depth_first
-from .distances import UNREACHABLE, Distances
+from .automaton import Walks, depth_first
+from .distances import Distances
+from .trails import UNREACHABLE, chunk_rows
 
 ROUNDS: Final = 7
 """The rounds of deepening for k paths. The first follows k prefixes per pair, each later one four times as many."""

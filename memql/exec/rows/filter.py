@@ -5,13 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import Final
 
-import numpy as np
 from msgspec import Struct
 
 from memoradb.core.batch import Batch
 from memoradb.core.columns import IntArray
-from memoradb.core.errors import MemQLError
 
+from ...kernels.boolean import kept_or_failing
 from ...kernels.compile import compile_count, compile_predicate
 from ...plan.expr import Call, Expr, Literal, Parameter, Property, Variable, conjuncts, free_variables
 from ...plan.printer import show, show_variable
@@ -133,14 +132,10 @@ class Filter(Operator):
     def _found(self, batch: Batch, context: Context) -> IntArray:
         """Return the positions of the rows for which the predicate is true or raises."""
         assert self._positions is not None
-        try:
-            return self._positions(batch, context)
-        except MemQLError:
+        found, has_failed = kept_or_failing(self._positions, batch, context)
+        if has_failed:
             context.memo[self.attempt] = True
-            if batch.length == 1:
-                return np.zeros(1, np.int64)
-        rows = [i for i in range(batch.length) if len(self._found(batch.slice(i, i + 1), context))]
-        return np.array(rows, np.int64)
+        return found
 
     def describe(self) -> str:
         return show(self.predicate) + (" (or fails)" if self.lenient else "")

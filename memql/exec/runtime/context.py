@@ -204,6 +204,11 @@ class Context:
         """Add a notification to the statement's summary, unless it has one of this kind from its run."""
         self.notifications.setdefault(kind, Notification(*kind.value, description))
 
+    def advise(self, hint: str) -> None:
+        """Say how to ask more cheaply, in case the statement runs into its time limit."""
+        if self.cancellation is not None:
+            self.cancellation.advise(hint)
+
     # --- procedures
 
     def execute(self, text: str, parameters: Mapping[str, Value] | None = None) -> StatementResult:

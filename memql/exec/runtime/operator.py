@@ -21,11 +21,11 @@ from copy import copy
 from typing import TYPE_CHECKING, Self
 
 import numpy as np
-from msgspec import Struct
+from msgspec import Struct, field
 from msgspec.structs import force_setattr
 
 from memoradb.core.batch import Batch
-from memoradb.core.columns import BoolArray
+from memoradb.core.columns import BoolArray, IntArray
 
 from ...plan.expr import Subquery, subqueries_in
 
@@ -88,6 +88,8 @@ class Demand(Struct):
 
     satisfied: BoolArray
     rows: int
+    longest: dict[str, IntArray] = field(default_factory=dict)
+    """For some repeated relationships, the greatest length that each argument row still wants."""
 
     @staticmethod
     def of(argument_rows: int, rows: int) -> Demand:

@@ -21,7 +21,6 @@ from memoradb.core.columns import (
     RaggedColumn,
     TypedColumn,
     ragged_positions,
-    relationship_column,
 )
 from memoradb.core.errors import TypeMismatch
 from memoradb.core.semantics import type_name
@@ -29,17 +28,12 @@ from memoradb.core.values import NodeRef, RelationshipRef
 from memoradb.core.weights import multiplied
 from memoradb.storage.view import Direction, GraphView
 
-from ...kernels.compile import compile_predicate
-from ...plan.expr import Expr, free_variables
 from .context import Context
 from .operator import DEMAND_GROWTH
 from .scratch import Scratch
 
 Predicate: TypeAlias = Callable[[Batch, Context], IntArray]
 """A compiled predicate, which returns the positions of the matching rows of a batch."""
-
-HopTest: TypeAlias = Callable[[Batch, IntArray, IntArray, Context], IntArray]
-"""A filter that takes a batch, relationships and the batch row of each, and returns the positions to keep."""
 
 
 def element_slots(column: Column, kind: Kind) -> tuple[IntArray, IntArray | None]:
@@ -83,21 +77,6 @@ def labelled(labels: Sequence[str], view: GraphView) -> BitMap:
     if not labels:
         return view.nodes()
     return reduce(and_, map(view.nodes_with_label, labels))
-
-
-def hop_test(predicate: Expr | None, variable: str | None) -> tuple[HopTest | None, tuple[str, ...]]:
-    """Compile an optional per-hop predicate and return it with the names of the outer columns that it reads."""
-    if predicate is None:
-        return None, ()
-    assert variable is not None
-    holds, reads = compile_predicate(predicate), tuple(sorted(free_variables(predicate) - {variable}))
-
-    def test(batch: Batch, relationships: IntArray, rows: IntArray, context: Context) -> IntArray:
-        columns = {name: batch.columns[name].take(rows) for name in reads}
-        columns[variable] = relationship_column(relationships)
-        return holds(Batch(columns, len(rows)), context)
-
-    return test, reads
 
 
 def relationship_conflicts(batch: Batch, name: str, relationships: IntArray, positions: IntArray) -> BoolArray:

@@ -18,6 +18,7 @@ from memoradb.core.batch import Batch
 from memoradb.core.columns import BoolArray, IntArray, Kind
 
 from ...kernels.compile import compile_predicate
+from ...plan.printer import show_variable
 from ...plan.tree import TreeEdge, TreeNode
 from ..runtime.context import Context
 from ..runtime.operator import Frame, Operator
@@ -41,12 +42,14 @@ class _Probes(Struct):
 class Semijoin(Operator):
     """Keeps the rows of ``input`` for which the tree has a match at the row's ``root`` node.
 
-    ``search`` is the equivalent correlated plan, which runs until the set is built.
+    ``search`` is the equivalent correlated plan, which runs until the set is built. A pattern with a repeated
+    relationship is no tree. Its set comes from the uncorrelated plan ``whole``, once the searches would cost more.
     """
 
     input: Operator
     search: Operator
     root: TreeNode
+    whole: Operator | None = None
 
     @property
     def makes_rows(self) -> bool:
@@ -60,16 +63,29 @@ class Semijoin(Operator):
         probes = context.kept(self, _Probes)
         probes.rows += frame.n
         if probes.members is None:
-            if probes.rows * SET_SHARE < context.view.statistics.nodes():
+            if not self._is_set_cheaper(probes.rows, context):
                 yield from context.batches(self.search, frame)
                 return
-            probes.members = _members(self.root, slots_of(context.view.nodes()), context)
+            probes.members = self._set(context)
         for batch in context.batches(self.input, frame):
             slots, live = element_slots(batch.columns[self.root.variable], Kind.NODE)
             hits = np.flatnonzero(probes.members.take(slots, mode="clip"))
             hits = hits if live is None else live.take(hits)
             if len(hits):
                 yield batch if len(hits) == batch.length else batch.take(hits)
+
+    def _is_set_cheaper(self, probes: int, context: Context) -> bool:
+        if self.whole is None or self.whole.estimate is None or self.search.estimate is None:
+            return probes * SET_SHARE >= context.view.statistics.nodes()
+        return probes * self.search.estimate.cost > self.whole.estimate.cost
+
+    def _set(self, context: Context) -> BoolArray:
+        if self.whole is None:
+            return _members(self.root, slots_of(context.view.nodes()), context)
+        members = np.zeros(context.view.nodes_top, np.bool_)
+        for batch in context.batches(self.whole, Frame.top()):
+            members[element_slots(batch.columns[self.root.variable], Kind.NODE)[0]] = True
+        return members
 
     @property
     def adjacency(self) -> str:
@@ -80,7 +96,7 @@ class Semijoin(Operator):
         return ("semijoin_exists",)
 
     def describe(self) -> str:
-        return show_tree(self.root)
+        return show_tree(self.root) if self.whole is None else f"({show_variable(self.root.variable)})"
 
 
 def _members(node: TreeNode, everywhere: IntArray, context: Context) -> BoolArray:

@@ -146,10 +146,7 @@ class PatternIndex:
 
     def hop_is_readable(self, relationship: PatternRelationship, state: State) -> bool:
         """Return whether all variables that the per-hop predicate of ``relationship`` reads are bound."""
-        if relationship.hop_predicate is None:
-            return True
-        reads = free_variables(relationship.hop_predicate) - {relationship.hop_variable or ""}
-        return self.mask_of(reads) & ~state.bound == 0
+        return relationship.hop_predicate is None or self.mask_of(relationship.hop_reads) & ~state.bound == 0
 
     def is_between(self, relationship: PatternRelationship, state: State) -> bool:
         """Return whether both endpoints are bound and the relationship does not come from the input."""

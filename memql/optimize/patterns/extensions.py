@@ -17,13 +17,14 @@ from memoradb.core.cancellation import check_cancelled
 from memoradb.core.pieces import checked
 from memoradb.storage.view import Direction
 
-from ...cost.cardinality import label_rows, relationship_rows, trail_rows
+from ...cost.cardinality import label_rows, relationship_rows
 from ...plan.failure import cannot_fail
 from ...plan.pattern import PatternRelationship
 from .access_path import AccessPath
 from .bitsets import PatternIndex
 from .estimates import Estimates
 from .partial_plan import State
+from .repetitions import Repetitions
 from .steps import (
     BindNode,
     BindRelationship,
@@ -46,7 +47,7 @@ class Extensions:
         self._pattern = pattern
         self._costs = pattern.catalog.costs
         self._estimates = estimates
-        self._known_trails: dict[tuple[object, ...], tuple[float, float]] = {}
+        self._repetitions = Repetitions(pattern, estimates)
         self._has_subqueries = any(pattern.has_subquery)
         self._intersects = pattern.catalog.enabled("multiway_intersection")
         self._filters_lists = pattern.catalog.enabled("filter_adjacency")
@@ -168,14 +169,14 @@ class Extensions:
         """Return one plan for each bound endpoint from which ``relationship`` can be expanded now."""
         forwards = self._pattern.bit[relationship.source] & state.bound != 0
         backwards = self._pattern.bit[relationship.target] & state.bound != 0
-        if relationship.shortest is not None and not (forwards and backwards):
-            return []
+        if relationship.shortest == "all" and not (forwards and backwards):
+            return []  # all shortest paths to a node that a later step rejects may be countless
         if not self._pattern.hop_is_readable(relationship, state):
             return []
         choices: list[Follow] = []
         if forwards:
             choices.append(self._pattern.step_of(relationship, False, backwards))
-        if backwards and relationship.shortest is None and relationship.source != relationship.target:
+        if backwards and relationship.source != relationship.target:
             choices.append(self._pattern.step_of(relationship, True, forwards))
         return [self.followed(state, choice) for choice in choices]
 
@@ -186,22 +187,9 @@ class Extensions:
         mean, kept = self._estimates.degrees(state, step)
         if step.bare:
             kept = mean
-        length = relationship.length
-        if relationship.shortest is not None:
-            rows, work = state.rows, state.rows * 50 * self._costs.var_expand_row_ns
-        elif length is not None:
-            source = self._pattern.labels.get(step.source, ())
-            trails = (source, relationship.types, target, step.direction, length.low, length.high)
-            found = self._known_trails.get(trails)
-            if found is None:
-                found = self._known_trails[trails] = trail_rows(self._estimates.statistics, *trails)
-            rows, walked = state.rows * found[0], state.rows * found[1]
-            if self._pattern.catalog.corrections:
-                rows *= self._estimates.correction(step)
-                walked *= max(1.0, self._estimates.correction(step))
-            work = walked * self._costs.var_expand_row_ns
-            if step.into:
-                rows /= self._estimates.nodes_with(target)
+        if relationship.length is not None:
+            correction = self._estimates.correction(step) if self._pattern.catalog.corrections else 1.0
+            rows, work = self._repetitions.estimate(state, step, correction)
         elif step.into:
             rows = state.rows * kept / self._estimates.nodes_with(target) * self._estimates.target_weight(state, step)
             work = state.rows * self._costs.into_row_ns

@@ -19,7 +19,6 @@ from typing import Final
 from msgspec.structs import replace
 
 from ...exec.runtime.operator import Alternative
-from ...plan.expr import free_variables
 from ...plan.pattern import PatternGraph
 from ..catalog import PlanningCatalog
 from .access_path import AccessPath
@@ -176,20 +175,20 @@ class PatternPlanner:
 
     def _is_free(self, root: State) -> bool:
         """Return whether the pattern is independent of the input columns."""
-        hops = (r.hop_predicate for r in self._pattern.graph.relationships if r.hop_predicate is not None)
         reads = [mask for number, mask in enumerate(self._pattern.reads) if not root.done >> number & 1]
         reads += [self._pattern.mask_of(p.needs) for paths in self._pattern.paths.values() for p in paths]
         reads += [self._pattern.mask_of(p.needs) for _, p in self._pattern.relationship_paths]
-        reads += [self._pattern.mask_of(free_variables(hop)) for hop in hops]
+        reads += [self._pattern.mask_of(r.hop_reads) for r in self._pattern.slow]
         return not self._pattern.graph.arguments and not any(mask & self._pattern.input for mask in reads)
 
     def _unite(self, best: dict[int, list[State]], key: int, first: int, second: int) -> None:
         """Offer every plan for ``key`` that extends a plan for ``first`` with the vertices ``second``."""
         lefts = best.get(first, ())
+        may_cross = (self._may_cross or bool(self._pattern.slow)) and self._is_worth_crossing(first, second)
         for left in lefts:
             for states in self._extensions.extended(left, second):
                 self._offer(best, key, states)
-            if self._may_cross and not any(ends & first and ends & second for ends in self._pattern.ends.values()):
+            if may_cross:
                 for right in best.get(second, ()):
                     for crossed in self._joining.crossed(left, right, False):
                         self._offer(best, key, self._extensions.closed(crossed, None))
@@ -207,6 +206,14 @@ class PatternPlanner:
                     continue
                 for states in self._joining.joined(left, right, correlated, bound):
                     self._offer(best, key, states)
+
+    def _is_worth_crossing(self, first: int, second: int) -> bool:
+        """Return whether to try all pairs of two parts. Repeated relationships between them then have both ends."""
+        ends = self._pattern.ends
+        between = [
+            r for r in self._pattern.graph.relationships if ends[r.variable] & first and ends[r.variable] & second
+        ]
+        return all(r.length is not None for r in between) if between else self._may_cross
 
     def _offer(self, best: dict[int, list[State]], key: int, states: Sequence[State]) -> None:
         """Keep the cheapest plan for each set of solved relationships."""

@@ -26,6 +26,7 @@ from tests.memql.plan_cases import PlanCases
         "ordered_scans",
         "path_selectors",
         "reachability",
+        "repetitions",
         "row_by_row",
         "by_names",
         "subqueries",

@@ -564,6 +564,71 @@ def reachability(p: Pieces) -> str:
     return f"{head} RETURN {shown}"
 
 
+def _starred(p: Pieces, name: str = "r", lengths=("*1..3", "*0..3", "*2..4", "*..2")) -> str:
+    return p.one(("-[{}]->", "<-[{}]-", "-[{}]-")).format(name + p.one(("", ":R", ":R|S")) + p.one(lengths))
+
+
+def _path(p: Pieces) -> str:
+    more = p.one(("", "", "", "-[:T]->()", "--()"))
+    return f"{p.one(('', '', 'MATCH (a) OPTIONAL '))}MATCH p = (a{p.label()}){_starred(p)}(b{p.label()}){more}"
+
+
+def _length(p: Pieces) -> str:
+    return p.one(("length(p)", "size(r)", "size(nodes(p))", "length(p) - 1"))
+
+
+def search_to_pattern(p: Pieces) -> str:
+    test = p.one(("true", "r.x > 0", "x.x <= y.x", "y.x <> a.x", "EXISTS { (y)-[:R]->() }"))
+    part = f"((x){p.arrow('r')}(y) WHERE {test}){p.one(('{1,3}', '{0,2}', '{2}'))}"
+    selector, shown = p.one((("", "p, x, y, r"), ("", "count(*)"), ("ANY SHORTEST", "size(y)")))
+    return f"MATCH p = {selector} (a{p.label()}){part}(b){p.one(('', '', '--()'))} RETURN a, {shown}"
+
+
+def conditions_to_hops(p: Pieces) -> str:
+    items = p.one(("r", "relationships(p)", "nodes(p)", "tail(nodes(p))", "nodes(p)[..-1]", "nodes(p)[1..-1]"))
+    test = p.one(("e.x > 0", "e.x IS NULL", "e.x <> a.x", "2 / e.x > 1", "e.x IN [1, 2]"))
+    shown = p.one(("p", "count(*)", "DISTINCT a, b", "b, min(length(p))"))
+    return f"{_path(p)} WHERE {p.one(('all', 'none', 'NOT any'))}(e IN {items} WHERE {test}) RETURN {shown}"
+
+
+def length_to_bounds(p: Pieces) -> str:
+    comparison = f"{p.one(('<', '<=', '=', '>=', '>'))} {p.one(('0', '1', '2', '3', '$p'))}"
+    where = p.one((f"WHERE {_length(p)}", f"WITH a, b, {_length(p)} AS hops WHERE hops"))
+    return f"{_path(p)} {where} {comparison} RETURN {p.one(('', 'DISTINCT'))} a, b"
+
+
+def path_to_length(p: Pieces) -> str:
+    between = p.one(("", "WITH p, r, b", "WITH DISTINCT p, r, b", "UNWIND [1, 2] AS i", "MATCH (b)--()"))
+    return f"{_path(p)} {between} RETURN {p.one(('', 'DISTINCT'))} b, {_length(p)}{p.one(('', '', ', r[0]'))}"
+
+
+def min_length_to_shortest(p: Pieces) -> str:
+    where = p.one(("", "", "WHERE b.x > 0", "WHERE hops <> 1"))
+    other = p.one(("", "", ", count(DISTINCT a)", ", count(*)", ", max(hops)"))
+    return f"{_path(p)} WITH a, b, {_length(p)} AS hops {where} RETURN b, min(hops){other}"
+
+
+def contract_chain(p: Pieces) -> str:
+    arrow = p.one(("-[{}]->", "<-[:R|S{}]-", "-[:R{}]-"))
+    hops = map(arrow.format, p.one((("", "", ""), ("", "*1..3"), ("*0..2", "*1..2"), ("*0..1", "", "*1..2"))))
+    return f"MATCH (a){p.one(('()', '()', '(:A)')).join(hops)}({p.one('bba')}) RETURN DISTINCT *"
+
+
+def unroll_repetition(p: Pieces) -> str:
+    step = _starred(p, "", ("*1", "*2", "*3"))
+    return f"MATCH (a{p.label()}){step}({p.one('bba')}{p.label()}){p.one(('', '--()'))} RETURN a, count(*)"
+
+
+def length_bound(p: Pieces) -> str:
+    where = p.one(("", "WHERE b.x > 0", "WHERE length(p) <> 1"))
+    shown, keys = p.one((("", ""), (", b.id AS i", ", i")))
+    page = f"{p.one(('', 'SKIP 1'))} LIMIT {p.one('1235')}"
+    query = (
+        f"{_path(p)} {where} RETURN {p.one(('', 'DISTINCT'))} {_length(p)} AS hops{shown} ORDER BY hops{keys} {page}"
+    )
+    return p.one((query, f"MATCH (a) CALL (a) {{ {query} }} RETURN *"))
+
+
 def straight_line(p: Pieces) -> str:
     test = p.one((f"n.id = {p.draw.integer(0, 6)}", "n.id = $p", "n.x = 1"))
     hop, shown = p.one((("", p.value("n")), (f"{p.arrow('r')}(m{p.label()})", p.one((p.value("m"), "r.x")))))
@@ -760,6 +825,14 @@ BIASED: Final[dict[str, Biased]] = {
         ordered_index_scan,
         first_nodes,
         bidirectional_selector,
+        search_to_pattern,
+        conditions_to_hops,
+        length_to_bounds,
+        path_to_length,
+        min_length_to_shortest,
+        contract_chain,
+        unroll_repetition,
+        length_bound,
         reachability,
         straight_line,
         semijoin_exists,
@@ -767,7 +840,7 @@ BIASED: Final[dict[str, Biased]] = {
         reachability,
     )
 } | {
-    **{f"kernel {o}": _binary(o) for o in ("=", "<>", "<", "<=", ">", ">=", "+", "-", "*", "/", "%")},
+    **{f"kernel {o}": _binary(o) for o in ("=", "<>", "<", "<=", ">", ">=", "+", "-", "*", "/", "%", "^")},
     **{f"kernel {o}": _text("{} " + o + " {}") for o in ("STARTS WITH", "ENDS WITH", "CONTAINS", "=~")},
     **{f"kernel {f}": _text(f + "({})") for f in ("tolower", "lower", "toupper", "upper")},
     **{f"kernel {f}": _of_path(f) for f in ("length", "nodes", "relationships", "rels")},

@@ -26,7 +26,7 @@ from memoradb.memql.kernels import compile as compiler
 from memoradb.memql.kernels import numeric
 from memoradb.memql.kernels.repeated import REPEATED
 from memoradb.memql.optimize import outer_join, search_start, subtracting
-from memoradb.memql.optimize.patterns import lookups
+from memoradb.memql.optimize.patterns import lookups, repetitions
 from memoradb.memql.rewrite.switches import KERNEL, all_but
 from memoradb.memql.session import Options
 from memoradb.memql.syntax import parser
@@ -123,6 +123,8 @@ def check_switch(name: str, seeds: range, monkeypatch: pytest.MonkeyPatch) -> No
     if name == "type_scan":
         monkeypatch.setattr(lookups, "RARE_NODES_MIN", 0)
         monkeypatch.setattr(lookups, "RARE_RATIO", 0)
+    if name == "contract_chain":
+        monkeypatch.setattr(repetitions, "LEVEL_OPERATORS", 0)
     if name == "smaller_end":
         monkeypatch.setattr(search_start, "SMALLER_RATIO", 0)
     watched = Watched(monkeypatch) if of_kernels else None

@@ -8,10 +8,11 @@ from hypothesis import strategies as st
 from memoradb.core.errors import TypeMismatch
 from memoradb.core.values import NodeRef, RelationshipRef
 from memoradb.memql.exec.paths.expand import Expand, ExpandInto, ProjectEndpoints
-from memoradb.memql.exec.paths.shortest_path import ShortestPath
+from memoradb.memql.exec.paths.path_search import PathSearch
 from memoradb.memql.exec.paths.var_expand import VarLengthExpand
 from memoradb.memql.exec.runtime.traversal import degree_slices
 from memoradb.memql.exec.scans.node_scan import ArgumentScan, NodeScan
+from memoradb.memql.plan.nodes import PathHop, PathStep, SearchedPath
 from memoradb.memql.plan.pattern import Length
 from memoradb.storage.view import Direction
 from tests.memql.exec.simple_graph import SimpleGraph, a_frame, run, same_at_every_bound
@@ -98,7 +99,7 @@ def trails(graph, start, types, direction, low, high):
             stack.extend((b, (*path, r)) for r, b in graph.steps(node, types or None, direction) if r not in path)
 
 
-@given(graphs, some_types, directions, st.integers(0, 2), st.sampled_from([0, 1, 2, 3]), st.booleans(), st.booleans())
+@given(graphs, some_types, directions, st.integers(0, 2), st.integers(0, 4), st.booleans(), st.booleans())
 def test_variable_length_gives_every_trail_once(graph, types, direction, low, high, into, backwards):
     def plan():
         source = NodeScan(scan(), "b") if into else scan()
@@ -132,14 +133,14 @@ def test_unbounded_trails_end_when_relationships_run_out():
 def test_shortest_paths_are_the_shortest_trails(graph, direction, every):
     def plan():
         pairs = NodeScan(scan(), "b")
-        return ShortestPath(pairs, "a", "b", "r", (), direction, 1, 4, every)
+        step = PathStep(("x", "y"), (PathHop("r", (), direction),), Length(1, 4))
+        return PathSearch(pairs, SearchedPath.shortest("p", "a", step, "b", every), frozenset("r"), bidirectional=True)
 
     found = run(plan(), graph, "a", "b", "r")
     expected: dict[tuple[int, int], list[tuple[int, ...]]] = {}
     for a in range(NODES):
         for b, path in trails(graph, a, (), direction, 1, 4):
-            if a != b:
-                expected.setdefault((a, b), []).append(path)
+            expected.setdefault((a, b), []).append(path)
     shortest = {pair: {p for p in paths if len(p) == min(map(len, paths))} for pair, paths in expected.items()}
     got: dict[tuple[int, int], set[tuple[int, ...]]] = {}
     for _, a, b, path in found:

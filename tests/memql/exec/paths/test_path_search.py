@@ -13,7 +13,7 @@ from memoradb.fuzz.oracles.reference.run import Exhausted
 from memoradb.fuzz.strategies.drawing import RandomDraw
 from memoradb.fuzz.strategies.queries import Query
 from memoradb.fuzz.strategies.searched_paths import searched_match
-from memoradb.memql.exec.paths import automaton, path_search, selection
+from memoradb.memql.exec.paths import automaton, path_search, selection, trails
 
 
 def random_graph(seed):
@@ -32,7 +32,7 @@ def test_generated_patterns_agree_with_the_reference(seed, monkeypatch):
         monkeypatch.setattr(selection, "ROUNDS", seed % 2)
         monkeypatch.setattr(selection, "EMPTY_ROUNDS", seed % 2)
     if seed % 3 == 2:
-        monkeypatch.setattr(automaton, "CHUNK_HOPS", 24)
+        monkeypatch.setattr(trails, "CHUNK_HOPS", 24)
         monkeypatch.setattr(path_search, "DISTANCES_MAX", 40)
     bench, draw, numbers = Bench(random_graph(seed)), RandomDraw(str(seed)), itertools.count()
     with_rows = 0

@@ -10,10 +10,11 @@ from memoradb.core.cancellation import Cancellation
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import Cancelled
 from memoradb.core.values import NodeRef
-from memoradb.memql.exec.paths import reach
+from memoradb.memql.exec.paths import components, reach
 from memoradb.memql.exec.paths.frontier import Marks
-from memoradb.memql.exec.paths.reach import MARK_BYTES, Looks, Reach, is_reachability
+from memoradb.memql.exec.paths.reach import MARK_BYTES, Looks, Reach
 from memoradb.memql.exec.paths.var_expand import VarLengthExpand
+from memoradb.memql.exec.paths.witnessed import Witnessed
 from memoradb.memql.exec.runtime.operator import Frame
 from memoradb.memql.exec.scans.node_scan import ArgumentScan, NodeScan
 from memoradb.memql.plan.expr import Call, Literal, Variable
@@ -27,7 +28,7 @@ edges = st.lists(st.tuples(st.sampled_from("TU"), st.integers(0, NODES - 1), st.
 graphs = st.builds(lambda n, e: SimpleGraph([(labels, {}) for labels in n], e), nodes, edges)
 directions = st.sampled_from(list(Direction))
 some_types = st.sampled_from([(), ("T",), ("T", "U"), ("Absent",)])
-lows = st.integers(0, 1)
+lows = st.integers(0, 3)
 highs = st.sampled_from([1, 2, 3, None])
 some_labels = st.sampled_from([(), ("A",), ("A", "B")])
 
@@ -45,7 +46,7 @@ def scan(variable: str = "a") -> NodeScan:
 @given(graphs, some_types, directions, lows, highs, some_labels)
 def test_the_ends_are_those_of_trails_each_once(graph, types, direction, low, high, labels):
     ends = same_at_every_bound(
-        lambda: Reach(scan(), "a", "b", types, direction, low, high, target_labels=labels), graph, "a", "b"
+        lambda: Reach(scan(), "a", None, "b", types, direction, low, high, target_labels=labels), graph, "a", "b"
     )
     trails = VarLengthExpand(scan(), "a", None, "b", types, direction, low, high, target_labels=labels)
     assert ends == sorted(set(run(trails, graph, "a", "b")), key=repr)
@@ -57,7 +58,9 @@ def test_the_ends_are_those_of_trails_each_once(graph, types, direction, low, hi
 def test_a_bound_end_is_found_where_a_trail_leads_to_it(nodes_min, graph, types, direction, low, high):
     reach.TWO_SIDED_NODES_MIN = nodes_min  # selects bidirectional or one-sided search
     pairs = NodeScan(scan(), "b")
-    ends = same_at_every_bound(lambda: Reach(pairs, "a", "b", types, direction, low, high, into=True), graph, "a", "b")
+    ends = same_at_every_bound(
+        lambda: Reach(pairs, "a", None, "b", types, direction, low, high, into=True), graph, "a", "b"
+    )
     trails = VarLengthExpand(pairs, "a", None, "b", types, direction, low, high, into=True)
     assert ends == sorted(set(run(trails, graph, "a", "b")), key=repr)
 
@@ -66,7 +69,7 @@ def test_a_bound_end_is_found_where_a_trail_leads_to_it(nodes_min, graph, types,
 @given(graphs, directions, lows, highs, some_labels)
 def test_an_end_that_nothing_reads_leaves_one_row_where_there_is_any(graph, direction, low, high, labels):
     ends = same_at_every_bound(
-        lambda: Reach(scan(), "a", None, (), direction, low, high, target_labels=labels), graph, "a"
+        lambda: Reach(scan(), "a", None, None, (), direction, low, high, target_labels=labels), graph, "a"
     )
     trails = VarLengthExpand(scan(), "a", None, None, (), direction, low, high, target_labels=labels)
     assert ends == sorted(set(run(trails, graph, "a")), key=repr)
@@ -75,7 +78,7 @@ def test_an_end_that_nothing_reads_leaves_one_row_where_there_is_any(graph, dire
 @few
 @given(graphs, directions, lows, highs, some_labels, st.integers(0, 30))
 def test_whether_a_label_lies_within_reach_is_the_same_by_a_set_of_sources(graph, direction, low, high, labels, paid):
-    plan = Reach(scan(), "a", None, ("T",), direction, low, high, target_labels=labels)
+    plan = Reach(scan(), "a", None, None, ("T",), direction, low, high, target_labels=labels)
     context = a_context(graph, 2, unchanging=True)
     context.kept(plan, Looks).relationships = paid  # the set is built once this exceeds the relationship count
     by_set = sorted(rows_of(plan.run(Frame.top(), context), "a", bound=2), key=repr)
@@ -99,7 +102,7 @@ def test_a_hop_that_a_predicate_forbids_is_not_there(graph, direction, low, high
         return lambda: operator(target, hop)
 
     def ends_of(target, hop):
-        return Reach(scan(), "a", target, (), direction, low, high, "hop", hop)
+        return Reach(scan(), "a", None, target, (), direction, low, high, "hop", hop)
 
     def trails(target, hop):
         return VarLengthExpand(scan(), "a", None, target, (), direction, low, high, "hop", hop)
@@ -109,7 +112,7 @@ def test_a_hop_that_a_predicate_forbids_is_not_there(graph, direction, low, high
     assert {row[:2] for row in ends} == set(same_at_every_bound(forbids(ends_of, None), graph, "a"))
     for reach.TWO_SIDED_NODES_MIN in (0, 1_000):
         hop = Call("<>", (Call("id", (Variable("hop"),)), Literal(100 + forbidden)))
-        pairs = Reach(NodeScan(scan(), "b"), "a", "b", (), direction, low, high, "hop", hop, into=True)
+        pairs = Reach(NodeScan(scan(), "b"), "a", None, "b", (), direction, low, high, "hop", hop, into=True)
         assert ends == same_at_every_bound(lambda pairs=pairs: pairs, graph, "a", "b")
 
 
@@ -120,7 +123,7 @@ def test_rows_with_one_source_share_a_search_and_keep_their_own_row(graph, direc
         return a_frame(a=[NodeRef(2), NodeRef(0), NodeRef(2)])
 
     def plan():
-        return Reach(ArgumentScan(("a",)), "a", "b", (), direction, low, high)
+        return Reach(ArgumentScan(("a",)), "a", None, "b", (), direction, low, high)
 
     found = same_at_every_bound(plan, graph, "b", frame=frame)
     alone = [run(plan(), graph, "b", frame=a_frame(a=[NodeRef(slot)])) for slot in (2, 0, 2)]
@@ -130,7 +133,7 @@ def test_rows_with_one_source_share_a_search_and_keep_their_own_row(graph, direc
 @few
 @given(graphs, directions, highs)
 def test_who_wants_only_one_row_gets_at_least_that(graph, direction, high):
-    plan = Reach(ArgumentScan(("a",)), "a", "b", (), direction, 1, high)
+    plan = Reach(ArgumentScan(("a",)), "a", None, "b", (), direction, 1, high)
     frame = a_frame(a=[NodeRef(slot) for slot in range(NODES)]).asked(1)
     assert frame.demand is not None
     satisfied = set()
@@ -141,17 +144,31 @@ def test_who_wants_only_one_row_gets_at_least_that(graph, direction, high):
     assert satisfied == {row[0] for row in everything}
 
 
-def test_the_law_holds_for_no_fewest_hops_of_two():
-    # Going back and forth between a and b gives walks that are not trails.
-    graph = SimpleGraph([((), {}), ((), {})], [("T", 0, 1), ("T", 1, 0)])
-    trails = VarLengthExpand(scan(), "a", None, "b", (), Direction.OUT, 3, 3)
-    assert run(trails, graph, "a", "b") == []
-    assert not is_reachability(2, 3, list_is_read=False, apart=False)
-    assert not is_reachability(1, 3, list_is_read=True, apart=False)
-    assert not is_reachability(1, 3, list_is_read=False, apart=True)
-    assert not is_reachability(1, 0, list_is_read=False, apart=False)
-    assert is_reachability(0, 0, list_is_read=False, apart=False)
-    assert is_reachability(1, None, list_is_read=False, apart=False)
+@pytest.mark.parametrize("lists_trails", [True, False])
+@few
+@given(graph=graphs, direction=directions, low=lows, high=st.integers(1, 5), into=st.booleans(), each=st.booleans())
+def test_lengths_are_those_of_the_trails(lists_trails, graph, direction, low, high, into, each):
+    shape = (NodeScan(scan(), "b") if into else scan(), "a", "r", "b", (), direction, low, high)
+    expected = set(run(VarLengthExpand(*shape, into=into, length_only=True), graph, "a", "b", "r"))
+    if not each:
+        expected = {min(other for other in expected if other[:3] == row[:3]) for row in expected}
+    with pytest.MonkeyPatch.context() as patch:
+        if not lists_trails:  # as in a dense graph
+            patch.setattr(Witnessed, "_listed", lambda *_: None)
+        found = run(Reach(*shape, into=into, length_only=True, each_length=each), graph, "a", "b", "r")
+    assert sorted(found, key=repr) == sorted(expected, key=repr)
+
+
+@few
+@given(graphs, directions, lows, highs)
+def test_components_lose_no_cycle(graph, direction, low, high):
+    trails = VarLengthExpand(scan(), "a", None, "b", (), direction, low, high)
+    expected = sorted((row[:2] for row in run(trails, graph, "a", "b") if row[1] == row[2]), key=repr)
+    shape = (scan(), "a", None, "a", (), direction, low, high)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(components, "CYCLES_MANY", 1)
+        assert sorted(run(VarLengthExpand(*shape, into=True), graph, "a"), key=repr) == expected
+        assert run(Reach(*shape, into=True), graph, "a") == sorted(set(expected), key=repr)
 
 
 class Watching(SimpleGraph):
@@ -169,7 +186,7 @@ def test_a_step_takes_a_bounded_number_of_relationships_and_can_be_cancelled():
     # A binary tree of 2,000 nodes: levels of up to a thousand.
     graph = Watching([((), {})] * 2_000, [("T", (i - 1) // 2, i) for i in range(1, 2_000)])
     graph.sizes = []
-    plan = Reach(ArgumentScan(("a",)), "a", "b", ("T",), Direction.OUT, 1, None)
+    plan = Reach(ArgumentScan(("a",)), "a", None, "b", ("T",), Direction.OUT, 1, None)
     frame = Frame(a_frame(a=[NodeRef(0)]).argument, 1)
     assert len(rows_of(plan.run(frame, a_context(graph, 16)), "b", bound=16)) == 1_999
     assert max(graph.sizes) <= 16

@@ -1,0 +1,52 @@
+"""Keep the search for directed cycles inside strongly connected components (Johnson 1975)."""
+
+from __future__ import annotations
+
+from typing import Final
+
+import numpy as np
+from msgspec.structs import replace
+
+from memoradb.core.arrays import distinct
+from memoradb.core.columns import IntArray
+from memoradb.storage.view import Direction
+
+from .frontier import Marks
+from .hops import Hops
+
+CYCLES_MANY: Final = 1_024
+"""Fewer searches prune by distance alone, which spares a process the half second that importing SciPy takes."""
+
+
+def within_components(hops: Hops, sources: IntArray, targets: IntArray, high: int | None) -> Hops:
+    """Restrict ``hops`` to components if many rows ask for cycles, and otherwise return it unchanged."""
+    if hops.direction is Direction.BOTH or len(sources) < CYCLES_MANY or not np.array_equal(sources, targets):
+        return hops
+    if high is not None and high <= 2:  # such a search reads only the node's own relationships
+        return hops
+    from scipy.sparse import csgraph, csr_array
+
+    top = hops.context.view.nodes_top
+    starts, ends = _reachable_hops(hops.relaxed(), distinct(sources), high)
+    matrix = csr_array((np.ones(len(starts), np.bool_), (starts, ends)), shape=(top, top))
+    _, components = csgraph.connected_components(matrix, connection="strong")
+    return replace(hops, components=components)
+
+
+def _reachable_hops(hops: Hops, nodes: IntArray, high: int | None) -> tuple[IntArray, IntArray]:
+    """Return both ends of each relationship within ``high`` hops of ``nodes``, in the 32 bits that csgraph needs."""
+    marks = Marks(hops.context.view.nodes_top)
+    marks.see(nodes)
+    starts, ends = [nodes[:0]], [nodes[:0]]
+    length = 0
+    with hops.context.held() as memory:
+        while len(nodes) and length != high:
+            length += 1
+            reached = [nodes[:0]]
+            for moves in hops.moves(nodes, np.zeros(len(nodes), np.int64)):
+                memory.add(2 * moves.node.nbytes)
+                starts.append(nodes.take(moves.source_position))
+                ends.append(moves.node)
+                reached.append(marks.add(moves.node))
+            nodes = np.concatenate(reached)
+    return np.concatenate(starts, dtype=np.int32), np.concatenate(ends, dtype=np.int32)
