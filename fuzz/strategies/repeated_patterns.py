@@ -245,7 +245,12 @@ class _Spelling:
             return f"MATCH (a)\n{draw.choice(subqueries)}"
         if draw.chance(15):
             match = f"MATCH (a)\nOPTIONAL {match}"
-        of_paths = ("RETURN p", f"RETURN b.id, {self.relationship_lists[-1]}", f"RETURN {self.node_lists[-1]}")
+        of_paths = (
+            "RETURN p",
+            "RETURN reduce(s = a.id, e IN relationships(p) | 2 * s + e.x)",
+            f"RETURN b.id, {self.relationship_lists[-1]}",
+            f"RETURN {self.node_lists[-1]}",
+        )
         returns = draw.weighted(((3, _OF_COUNTS), (4, _OF_ENDS), (4, _OF_LENGTHS), (0 if breaks_ties else 3, of_paths)))
         limit = draw.choice(("1", "1", "2", "5", "$p"))
         return f"{match}\n{draw.choice(returns).format(length=self._length(), limit=limit)}"

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from memoradb.core.allocation import SHORT_LIST, counted, new_list, require
-from memoradb.core.batch import Batch
+from memoradb.core.batch import Batch, concat_batches
 from memoradb.core.columns import (
     BoolArray,
     Column,
@@ -281,9 +281,28 @@ def _quantify_one(
 def reduction(accumulator: str, initial: Evaluator, variable: str, source: Evaluator, step: Evaluator) -> Evaluator:
     """Return an evaluator for ``reduce(accumulator = initial, variable IN source | step)``."""
 
+    def by_columns(batch: Batch, held: Column, items: RaggedColumn, context: Context) -> Column:
+        rows, places = np.arange(batch.length), items.offsets[:-1]
+        finished: list[Batch] = []
+        while True:
+            context.check()
+            has_more = places < items.offsets.take(rows + 1)
+            if not has_more.all():
+                ended, going = np.flatnonzero(~has_more), np.flatnonzero(has_more)
+                finished.append(Batch({accumulator: held.take(ended)}, len(ended), rows.take(ended)))
+                if not len(going):
+                    break
+                batch, held, rows, places = batch.take(going), held.take(going), rows.take(going), places.take(going)
+            held = step(batch.with_columns({accumulator: held, variable: items.child.take(places)}), context)
+            places = places + 1
+        results = concat_batches(finished)
+        return results.columns[accumulator].take(results.rows().argsort(kind="stable"))
+
     def evaluate(batch: Batch, context: Context) -> Column:
-        held = list(initial(batch, context).values())
-        lists = source(batch, context).values()
+        first, items = initial(batch, context), source(batch, context)
+        if isinstance(items, RaggedColumn) and items.mask is None and batch.length >= max(1, context.kernel_rows_min):
+            return by_columns(batch, first, items, context)
+        held, lists = list(first.values()), items.values()
         for value in lists:
             if value is not None and type(value) is not list:
                 raise TypeMismatch(f"reduce() takes a list, not {type_name(value)}.")
