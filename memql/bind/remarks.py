@@ -216,7 +216,8 @@ class _Reader:
                     if element.length.high is None and not shortest:
                         description = (
                             "`{}` follows paths of any length, of which there may be very many. "
-                            "An upper bound, such as [*..5], keeps it quick."
+                            "Their distinct ends and least lengths are quick to find. Listing them all may need "
+                            "an upper bound, such as [*..5], which leaves out longer ones."
                         )
                         kind = NotificationKind.UNBOUNDED_PATTERN
                         self._add(Remark(kind, description, element.span, quoted=(pattern.span,)), element.span)

@@ -21,7 +21,7 @@ from ..runtime.traversal import degree_slices
 from .breadth_first import BreadthFirst
 from .frontier import Marks
 from .hops import Hops
-from .trails import MANY_PATHS_HINT, UNREACHABLE, LengthLimit, Trails, chunk_rows, extensions
+from .trails import UNREACHABLE, LengthLimit, Trails, chunk_rows, extensions
 
 SIDE_CHUNKS: Final = 8
 """The size of one side, in chunks: at most 16 MB of relationships, and this fraction of the memory limit."""
@@ -68,7 +68,6 @@ class Meeting:
                     heads, tails, ahead, behind = self._paired(heads, tails)
                 side_bytes = 8 * min(ahead, behind) * (max(heads.length, tails.length) + 3)
                 if min(ahead, behind) > SIDE_CHUNKS * chunk or side_bytes * SIDE_CHUNKS > context.memory_limit:
-                    context.advise(MANY_PATHS_HINT)
                     if heads.row[0] != heads.row[-1]:
                         return _halves(heads, tails)
                     yield from self._depth_first(heads, tails, to_target)

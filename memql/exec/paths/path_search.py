@@ -25,6 +25,7 @@ from memoradb.core.errors import ArgumentError
 from ...kernels.compile import compile_expression, compile_predicate
 from ...plan.expr import TRUE, Lenient, Literal, free_variables
 from ...plan.nodes import PathStep, SearchedPath
+from ...plan.pattern import LISTED_HOPS_MAX
 from ...plan.printer import show_path
 from ..runtime.context import Context, Held, batch_bytes
 from ..runtime.operator import Demand, Frame, Operator
@@ -157,14 +158,14 @@ class PathSearch(Operator):
         automaton = self._automaton
         distances: Distances | None = None
         count = 0
+        if automaton.longest > LISTED_HOPS_MAX:
+            context.advise(MANY_PATHS_HINT)
 
         def longer(walks: Walks) -> Iterator[Walks]:
             nonlocal count, distances
             if demand is not None:
                 walks = walks.take(np.flatnonzero(~demand.satisfied.take(batch.rows().take(walks.origin))))
             count += len(walks)
-            if count > context.expand_rows_max:
-                context.advise(MANY_PATHS_HINT)
             # Measuring distances pays once the walks outnumber the nodes that it may have to visit.
             if distances is None and len(ends) == 2 and count > batch.length * context.view.nodes_top:
                 distances = self._distances_for_pruning(batch, ends[1], context, memory)

@@ -25,9 +25,10 @@ UNREACHABLE: Final = (1 << 31) - 1
 """The distance of a node from which the pattern cannot be completed."""
 
 MANY_PATHS_HINT: Final = (
-    "A repeated relationship has too many paths to list. If its ends suffice, return them with DISTINCT or use EXISTS, "
-    "and give each repeated relationship a MATCH of its own. Otherwise ask for ANY SHORTEST or min(length(p)), or "
-    "lower the upper bound, as in [*..3]."
+    "The statement lists all paths of a repeated relationship, and there may be very many. If only their ends matter, "
+    "use DISTINCT or EXISTS, with no condition on a whole path and one such relationship in each MATCH. For the fewest "
+    "hops, use ANY SHORTEST. For the lowest sum of a property, CALL db.path.cheapest(a, b, 'key') YIELD path, weight. "
+    "A lower upper bound, as in [*..3], also helps, but leaves out longer paths."
 )
 
 
@@ -121,7 +122,6 @@ def extensions(
     """Yield the trails that extend ``first``. ``pruned`` chooses and orders the trails that are worth extending."""
     context = hops.context
     stack: list[tuple[Trails, Iterator[Trails]]] = []
-    count = 0
     with context.held() as memory:
 
         def descend(trails: Trails) -> None:
@@ -137,8 +137,5 @@ def extensions(
                 memory.add(-shorter.bytes)
                 stack.pop()
                 continue
-            count += len(trails)
-            if count > context.expand_rows_max:
-                context.advise(MANY_PATHS_HINT)
             yield trails
             descend(trails)

@@ -11,13 +11,14 @@ from memoradb.core.batch import Batch
 from memoradb.core.columns import Column, IntArray, Kind, RaggedColumn, TypedColumn, node_column, relationship_column
 from memoradb.storage.view import Direction
 
+from ...plan.pattern import LISTED_HOPS_MAX
 from ..runtime.operator import Frame
 from ..runtime.traversal import counted_rows, weighted_rows
 from .components import within_components
 from .hops import Hops
 from .meeting import Meeting
 from .repetition import Repetition
-from .trails import LengthLimit, Trails, extensions
+from .trails import MANY_PATHS_HINT, LengthLimit, Trails, extensions
 
 
 class VarLengthExpand(Repetition):
@@ -25,6 +26,8 @@ class VarLengthExpand(Repetition):
 
     def matches(self, hops: Hops, sources: IntArray, targets: IntArray | None, frame: Frame) -> Iterator[Batch]:
         limit = LengthLimit(self.high, hops, frame.demand, self.relationship)
+        if limit.high > LISTED_HOPS_MAX:
+            hops.context.advise(MANY_PATHS_HINT)
         first = Trails.at(sources)
         is_counted = self.relationship is None and (self.target is None or self.into)
         counts_last_hop = is_counted and bool(self.high) and not (self.into or self.target_labels or hops.is_filtered)
