@@ -49,6 +49,11 @@ class Cancellation:
         """Whether other clients are waiting for this statement's checks, so that it should take smaller steps."""
         return bool(self._others) and any(other.is_contended for other in self._others)
 
+    def before_wait(self) -> None:
+        """Raise DeadlineExceeded if this thread must not block. A server then runs the statement again in a worker."""
+        for other in self._others:
+            other.before_wait()
+
     def for_commit(self) -> Cancellation | None:
         """Return a token for applying a large commit, whose checks may pause briefly but never raise."""
         return next(filter(None, (other.for_commit() for other in self._others)), None)
@@ -71,6 +76,12 @@ def check_cancelled() -> None:
     """Check the current statement's token. For code without a context, such as the parser and scalar functions."""
     if (cancellation := CURRENT.get()) is not None:
         cancellation.check()
+
+
+def before_wait() -> None:
+    """Announce that the current statement is about to wait for another client, a thread or the network."""
+    if (cancellation := CURRENT.get()) is not None:
+        cancellation.before_wait()
 
 
 @contextmanager
