@@ -37,6 +37,8 @@ class CallBuilder:
     """The actions of the procedures that it calls."""
     procedures: frozenset[str] = frozenset()
     """Their names."""
+    can_restart = True
+    """Whether all of them declare that they can be restarted."""
     _committing: frozenset[str] = frozenset()
 
     def __init__(self, builder: StatementBuilder) -> None:
@@ -60,6 +62,7 @@ class CallBuilder:
         self.calls_undeclared |= found.mode == UNDECLARED
         self.actions |= {found.action}
         self.procedures |= {found.name}
+        self.can_restart &= found.can_restart
         if found.commits:
             self._committing |= {found.name}
         return found

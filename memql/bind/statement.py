@@ -379,4 +379,5 @@ def plan_statement(
         calls=builder.calls.actions | builder.expressions.actions,
         reads_files=builder.reads_files or Action.READ_FILES in builder.calls.actions,
         procedures=builder.calls.procedures,
+        calls_can_restart=builder.calls.can_restart and not builder.expressions.actions,
     )

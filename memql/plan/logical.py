@@ -33,11 +33,15 @@ class LogicalPlan(Struct, frozen=True):
     reads_files: bool = False
     procedures: frozenset[str] = frozenset()
     """The names of the procedures in its CALL clauses."""
+    calls_can_restart: bool = False
+    """Whether everything in ``calls`` comes from procedures that declare ``can_restart``."""
 
     @property
     def can_restart(self) -> bool:
         """Whether it may be stopped at any point and run again, without repeating an effect or a long commit."""
-        return not (self.calls or self.reads_files or self.is_batched or self.statement_type == "s")
+        if self.calls and not self.calls_can_restart:
+            return False
+        return not (self.reads_files or self.is_batched or self.statement_type == "s")
 
     @property
     def sole_call(self) -> str | None:

@@ -91,6 +91,7 @@ def create_vector_index(context: Context, index: str, label: str, key: str, dime
     "db.index.vector.queryNodes",
     inputs=[("indexName", "STRING"), ("numberOfNearestNeighbours", "INTEGER"), ("query", "VECTOR")],
     outputs=[("node", "NODE"), ("score", "FLOAT")],
+    can_restart=True,
 )
 def query_vector(context: Context, index: Value, count: Value, vector: Value, name: str = "node") -> Rows:
     """Find the nodes most similar to a vector."""
@@ -107,6 +108,7 @@ def query_vector(context: Context, index: Value, count: Value, vector: Value, na
     "db.index.vector.queryRelationships",
     inputs=[("indexName", "STRING"), ("numberOfNearestNeighbours", "INTEGER"), ("query", "VECTOR")],
     outputs=[("relationship", "RELATIONSHIP"), ("score", "FLOAT")],
+    can_restart=True,
 )
 def query_vector_relationships(context: Context, index: Value, count: Value, vector: Value) -> Rows:
     """Find the relationships most similar to a vector."""
@@ -117,6 +119,7 @@ def query_vector_relationships(context: Context, index: Value, count: Value, vec
     "db.index.fulltext.queryNodes",
     inputs=[("indexName", "STRING"), ("queryString", "STRING"), ("options", "MAP?")],
     outputs=[("node", "NODE"), ("score", "FLOAT")],
+    can_restart=True,
     optional=1,
 )
 def query_text(context: Context, index: Value, text: Value, options: Value = None, name: str = "node") -> Rows:
@@ -140,6 +143,7 @@ def query_text(context: Context, index: Value, text: Value, options: Value = Non
     "db.index.fulltext.queryRelationships",
     inputs=[("indexName", "STRING"), ("queryString", "STRING"), ("options", "MAP?")],
     outputs=[("relationship", "RELATIONSHIP"), ("score", "FLOAT")],
+    can_restart=True,
     optional=1,
 )
 def query_text_relationships(context: Context, index: Value, text: Value, options: Value = None) -> Rows:

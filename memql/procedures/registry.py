@@ -164,6 +164,8 @@ class Procedure(Struct, frozen=True):
     catch_up: CatchUp = CatchUp.AT_FIRST
     batching: Batching | None = None
     """A faster way to make the calls of many rows."""
+    can_restart: bool = False
+    """Whether it only reads its statement's view, and announces each wait by ``before_wait``."""
 
     @property
     def is_void(self) -> bool:
@@ -429,6 +431,7 @@ def procedure(
     further: tuple[str, ...] = (),
     awaits_purge: bool = False,
     batching: Batching | None = None,
+    can_restart: bool = False,
 ) -> Callable[[_Function], _Function]:
     """Declare a built-in procedure. The function takes the context, then the inputs.
 
@@ -439,7 +442,14 @@ def procedure(
     def declare(function: _Function) -> _Function:
         description = " ".join(f"{function.__doc__ or ''} {notes}".split())
         made = make_procedure(name, inputs, outputs, function, mode, description, True, optional, action=action)
-        made = structs.replace(made, commits=commits, further=further, awaits_purge=awaits_purge, batching=batching)
+        made = structs.replace(
+            made,
+            commits=commits,
+            further=further,
+            awaits_purge=awaits_purge,
+            batching=batching,
+            can_restart=can_restart,
+        )
         if family_of(name):
             _OF_FAMILIES[name.lower()] = made
         else:
