@@ -49,7 +49,7 @@ def shrunk(
         plan: plans the input again with another catalog.
     """
     consumer = _consumer(keys, aggregates, runs, catalog)
-    if consumer is None:
+    if consumer is None or not _follows_relationships(planned):
         return None
     best = _candidate(planned, consumer, catalog.trial())
     if catalog.enabled("hash_join") and _joins_or_subtracts(planned, catalog):
@@ -67,6 +67,11 @@ def shrunk(
         return None
     catalog.adopt(best.catalog)
     return best.operator, best.cost
+
+
+def _follows_relationships(operator: Operator) -> bool:
+    """Return whether rows come from the graph. Programs use a product of ranges to test their own time limits."""
+    return bool(operator.adjacency) or any(map(_follows_relationships, operator.children))
 
 
 def _joins_or_subtracts(operator: Operator, catalog: PlanningCatalog) -> bool:
