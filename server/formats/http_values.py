@@ -132,6 +132,9 @@ def json_pieces(value: Any) -> Iterator[bytes]:
 
 def json_result(result: StatementResult) -> Payload:
     """Encode a result as ``{"columns": [...], "rows": [[...]], "summary": {...}}``."""
+    if is_short(result):
+        rows = b"".join(json_run(result.values, True))
+        return Payload((json_opening(result.columns) + rows + json_ending(result),), is_owed=True)
 
     def pieces() -> Iterator[bytes]:
         yield json_opening(result.columns)

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable
+from functools import partial
 from socket import socket
 from ssl import SSLContext
+from time import monotonic
 from typing import Any, Final
 
 from tornado.httpserver import HTTPServer
@@ -19,16 +22,20 @@ from .errors import refusal
 HOST_MAX: Final = 261
 """Maximum characters in a ``Host`` header: a domain name and a port."""
 
+IDLE_SECONDS: Final = 3_600
+"""Time after which a connection without a request is closed."""
+
 
 class _ShortHost(HTTPMessageDelegate):
     """Answers 400 to an overlong ``Host``. Tornado logs a traceback and hangs up if a port has thousands of digits."""
 
-    def __init__(self, inner: HTTPMessageDelegate) -> None:
-        self._inner = inner
+    def __init__(self, inner: HTTPMessageDelegate, on_headers: Callable[[], object]) -> None:
+        self._inner, self._on_headers = inner, on_headers
         self.data_received, self.finish = inner.data_received, inner.finish
         self.on_connection_close = inner.on_connection_close
 
     def headers_received(self, start_line: Any, headers: HTTPHeaders) -> Any:
+        self._on_headers()
         if len(headers.get("Host", "")) > HOST_MAX:
             raise HTTPInputError("The Host header is too long")
         return self._inner.headers_received(start_line, headers)
@@ -78,6 +85,9 @@ class HttpListener(HTTPServer):
         self._note_activity = note_activity
         self._watchdogs: dict[IOStream, Watchdog] = {}
         self._half_sent: set[IOStream] = set()
+        self._idle_since: dict[IOStream, float] = {}
+        # Tornado would start and cancel a timer for each request, whereas ``_inspect`` has one for the connection.
+        self.conn_params.header_timeout = None
 
     def handle_stream(self, stream: IOStream, address: tuple[Any, ...]) -> None:
         self._serve(_NotingStream(stream, self._note_activity), address)
@@ -102,7 +112,10 @@ class HttpListener(HTTPServer):
         super().handle_stream(stream, address)
 
     def _inspect(self, stream: IOStream) -> None:
-        """Close a connection found twice inside its handshake or the same headers. Idle ones stay open."""
+        """Close a connection found twice inside its handshake or the same headers, or one that has long been idle."""
+        if monotonic() - self._idle_since.get(stream, math.inf) > IDLE_SECONDS:
+            stream.close()
+            return
         if not (stream.reading() and stream._read_buffer_size) and not getattr(stream, "_ssl_accepting", False):
             self._half_sent.discard(stream)
         elif stream in self._half_sent:
@@ -115,10 +128,13 @@ class HttpListener(HTTPServer):
 
     def start_request(self, server_conn: Any, request_conn: HTTPConnection) -> HTTPMessageDelegate:
         self._half_sent.discard(server_conn.stream)
-        return _ShortHost(super().start_request(server_conn, request_conn))
+        self._idle_since[server_conn.stream] = monotonic()
+        on_headers = partial(self._idle_since.pop, server_conn.stream, None)
+        return _ShortHost(super().start_request(server_conn, request_conn), on_headers)
 
     def on_close(self, server_conn: Any) -> None:
         connections.discard(server_conn.stream)
         self._half_sent.discard(server_conn.stream)
+        self._idle_since.pop(server_conn.stream, None)
         self._watchdogs.pop(server_conn.stream).stop()
         super().on_close(server_conn)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from functools import lru_cache
 from typing import Final
 
 from memoradb.core.errors import RemoteProtocolError
@@ -12,6 +13,7 @@ from ..config import is_loopback
 _AUTHORITY: Final = re.compile(r"(?:\[([0-9a-f:.]+)\]|([0-9a-z.]+))(?::[0-9]{0,5})?")
 
 
+@lru_cache(maxsize=64)  # only accepted headers are kept, and a client sends the same with each request
 def check_local(host: str, origin: str | None) -> None:
     """Raise ``RemoteProtocolError`` unless ``host`` is this machine and ``origin``, if any, is the server itself.
 

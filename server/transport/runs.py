@@ -60,10 +60,11 @@ def is_light(value: Any) -> bool:
 
 
 def is_short(result: StatementResult) -> bool:
-    """Return whether a result is at most one light row. Splitting it would cost more than a point read."""
+    """Return whether a result is only a few light values. Splitting it would cost more than a point read."""
     if not result.columns:
         return True
-    return result.row_count <= 1 and _weight([*chain(*result.values)], SHORT_WEIGHT) <= SHORT_WEIGHT
+    is_few = result.row_count <= 1 or result.row_count * len(result.columns) * OBJECT_WEIGHT <= SHORT_WEIGHT
+    return is_few and _weight([*chain(*result.values)], SHORT_WEIGHT) <= SHORT_WEIGHT
 
 
 def estimated_bytes(result: StatementResult) -> int:
