@@ -7,6 +7,7 @@ from bisect import bisect_left
 from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass, field
+from time import thread_time_ns
 from typing import Final
 from weakref import WeakValueDictionary
 
@@ -19,18 +20,10 @@ from memoradb.storage.transactions.transaction import Transaction
 
 from .request import Request, Route
 from .scheduler import Scheduler, Task
+from .short_statements import LOOP_BUDGET_NS, ShortStatements
 from .statement_log import StatementLog
 from .transactions import OpenTransactions
 from .workers import Workers
-
-SHORT_NS: Final = 500_000
-"""Reads that finish within this many nanoseconds run on the loop next time. A handoff costs about a tenth of it."""
-
-SHORT_TEXT_MAX: Final = 4_096
-"""Maximum length, in characters, of a statement remembered as short."""
-
-SHORT_MAX: Final = 10_000
-"""Maximum number of statements remembered as short."""
 
 PRINCIPALS_MAX: Final = 1_000
 """Maximum principals with their own counters. Further ones count as ``(other)``."""
@@ -90,8 +83,7 @@ class SessionCore:
         """The workers of each open endpoint."""
         self.logs: list[StatementLog] = []
         """The statement log of each running server that keeps one."""
-        self.short: set[str] = set()
-        """The statements that may run on an event loop."""
+        self.short = ShortStatements()
         self.forwarded_position = 0
         """The leader's position after the latest forwarded request. Reads wait for it."""
         self._noting = threading.Lock()
@@ -123,23 +115,20 @@ class SessionCore:
     def execute(
         self, request: Request, task: Task, options: Options, inside: Transaction | None = None
     ) -> StatementResult:
-        """Run a statement in this thread, and remember whether it is a short read that can be restarted."""
-        text, engine = request.text, self.database.query_engine
-        if (stream := request.stream) is not None and task.thread is not None:  # the loop must not wait for a client
+        """Run a statement in this thread, and record what it has cost."""
+        if (stream := request.stream) is not None:
             if inside is not None:
                 stream.reads_in(inside)
-            if stream.takes_running:
+            if stream.takes_running and task.thread is not None:  # the loop must not wait for a client
                 options = structs.replace(options, sink=stream)
-        result = engine.execute(text, request.parameters, transaction=inside, options=options)
-        summary, plan = result.summary, result.plan
+        engine, began_ns = self.database.query_engine, thread_time_ns()
+        result = engine.execute(request.text, request.parameters, transaction=inside, options=options)
+        summary = result.summary
         if options.commit != "submit":  # a failure would tell the client that the write had no effect
             task.is_shielded = summary.query_type != "r" or summary.transaction is not None
-        if summary.time_ns - summary.compile_ns > SHORT_NS:
-            self.short.discard(text)
-        elif text not in self.short and plan and plan.read_only and plan.can_restart and len(text) <= SHORT_TEXT_MAX:
-            if len(self.short) >= SHORT_MAX:
-                self.short.clear()
-            self.short.add(text)
+        # The first leaves out waits, and the second leaves out planning. A later run would have neither.
+        used_ns = min(thread_time_ns() - began_ns, summary.time_ns - summary.compile_ns)
+        self.short.ran(request.text, result, LOOP_BUDGET_NS if stream and stream.has_begun else used_ns, inside)
         return result
 
 

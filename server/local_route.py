@@ -1,20 +1,13 @@
-"""Run requests in this process.
-
-Statements normally run in worker threads. A read that proved short runs directly on the loop next time, because a
-thread handoff costs more than a point read. If it overruns its budget there, it is aborted and restarted in a worker,
-which is safe only for reads.
-"""
+"""Run requests in this process, on the event loop or in a worker as ``on_loop`` decides."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from contextlib import nullcontext
 from functools import partial
-from typing import Final, TypeVar, cast
+from typing import TypeVar, cast
 
 from memoradb.core.caller import Caller
-from memoradb.core.cancellation import CURRENT, Cancellation
-from memoradb.core.errors import DeadlineExceeded
 from memoradb.core.origin import Origin
 from memoradb.memql.options import CommitMode, Options
 from memoradb.memql.result import StatementResult
@@ -22,6 +15,7 @@ from memoradb.storage.history import Answered
 from memoradb.storage.transactions.transaction import Committed, Isolation, Transaction
 
 from .core import SessionCore
+from .on_loop import OnLoop
 from .options import RequestOptions, ServerStatus, max_age_ms, unknown_bookmark
 from .request import Request, signed
 from .scheduler import Task
@@ -31,9 +25,6 @@ from .writes import Write, identified
 
 T = TypeVar("T")
 
-LOOP_BUDGET_NS: Final = 2_000_000
-"""Nanoseconds that a statement may block the loop, and thus all other clients, before it moves to a worker."""
-
 
 class LocalRoute:
     """The ``Route`` of a single server or holder. A member has one that refuses to commit, for its reads."""
@@ -41,27 +32,29 @@ class LocalRoute:
     def __init__(self, core: SessionCore, workers: Workers, commits: CommitMode = "wait") -> None:
         self._core, self._workers, self._engine = core, workers, core.database.query_engine
         self._commits: CommitMode = commits
+        self._on_loop = OnLoop(core, workers)
 
     async def run(self, caller: Caller, request: Request, task: Task, present: Callable[[StatementResult], T]) -> T:
         core, name = self._core, request.transaction
         if request.options.bookmark and self._commits == "wait":
             await self.freshen(request.options, task)
-        if name is None:
-            # The loop must not wait for a sync folder.
-            if request.as_of is None and request.text in core.short and self._engine.arrivals is None:
-                task.check_stopped()
-                if shown := self._on_loop(caller, request, task, present):
-                    task.was_on_loop = True
-                    return shown[0]
-            core.short.discard(request.text)
-            if self._commits == "wait" and not request.read_only and request.has_id:
-                origin = await identified(caller, request, task, self._workers)
-                write = self._write(task, signed(caller, origin), request.options)
-                result = await write.statement(request, self.options(caller, request, task))
-                return await self.presented(result, task, present)
         with nullcontext() if name is None else core.transactions.use(request.owner, name) as inside:
-            options = self.options(caller, request, task, inside)
-            return await self._workers.run(task, lambda: present(self._core.execute(request, task, options, inside)))
+
+            def answer(options: Options) -> T:
+                return present(core.execute(request, task, options, inside))
+
+            options, usage = self.options(caller, request, task, inside), self._on_loop.usage(request, task)
+            if usage is not None and not usage.writes:
+                for shown in self._on_loop.attempt(usage, task, options, answer):
+                    return shown
+            if name is None and self._commits == "wait" and not request.read_only and request.has_id:
+                origin = await identified(caller, request, task, self._workers)
+                result = await self._write(task, signed(caller, origin), request.options).statement(request, options)
+            elif usage is not None and usage.writes:
+                result = await self._on_loop.execute(request, task, options, inside)
+            else:
+                return await self._workers.run(task, partial(answer, options))
+            return await self.presented(result, task, present)
 
     def options(self, caller: Caller, request: Request, task: Task, inside: Transaction | None = None) -> Options:
         """Return the engine's options for a request."""
@@ -80,21 +73,6 @@ class LocalRoute:
         """Return ``present`` of a result, on the loop if it is short."""
         return present(result) if is_short(result) else await self._workers.run(task, partial(present, result))
 
-    def _on_loop(
-        self, caller: Caller, request: Request, task: Task, present: Callable[[StatementResult], T]
-    ) -> list[T]:
-        """Return the result in a list, which is empty if the statement overran its budget."""
-        clock = self._engine.clock
-        budget = Cancellation(clock, clock.monotonic_ns() + LOOP_BUDGET_NS)
-        options = Options(cancellation=budget, read_only=True, origin=caller.origin, import_directory="", caller=caller)
-        previous = CURRENT.set(budget)
-        try:
-            return [present(self._core.execute(request, task, options))]
-        except DeadlineExceeded:
-            return []
-        finally:
-            CURRENT.reset(previous)
-
     async def begin(self, caller: Caller, request: Request, task: Task) -> None:
         def begin() -> Transaction:
             isolation = cast(Isolation, request.isolation)
@@ -112,7 +90,7 @@ class LocalRoute:
         return await self._write(task, origin, request.options).commit(transaction)
 
     def _write(self, task: Task, origin: Origin, options: RequestOptions) -> Write:
-        return Write(self._core, self._workers, task, origin, options)
+        return Write(self._on_loop, task, origin, options)
 
     async def freshen(self, options: RequestOptions, task: Task, position: int = 0) -> None:
         if options.bookmark > self._core.bookmark and max_age_ms(options.read) is None:

@@ -22,7 +22,7 @@ HELP: Final = {
     "statements_by_protocol": "Statements finished, by protocol",
     "statements_by_principal": "Statements finished, by principal",
     "statement_time_ms": "Total elapsed time of statements, in milliseconds",
-    "statements_on_loop": "Short reads answered without a worker",
+    "statements_on_loop": "Short statements that ran without a worker",
     "statements_in_readers": "Long reads answered by a reader process",
     "statements_slow": "Statements that took slow_statement_ms or longer",
     "statements_running": "Requests running or waiting for a worker",

@@ -124,6 +124,11 @@ class Task(Cancellation):
         return self._clock
 
     @property
+    def deadline_ns(self) -> int | None:
+        """The end of its time limit."""
+        return self._deadline_ns
+
+    @property
     def is_cancelled(self) -> bool:
         """Whether it was cancelled, even if it is shielded."""
         return self._cancelled

@@ -247,7 +247,7 @@ class StoredRoute(LocalRoute):
         return await super().run(caller, structs.replace(request, options=RequestOptions()), task, present)
 
     def _write(self, task: Task, origin: Origin, options: RequestOptions) -> Write:
-        write = _StoredWrite(self._core, self._workers, task, origin, options)
+        write = _StoredWrite(self._on_loop, task, origin, options)
         write.route = self
         return write
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 from collections import deque
 from collections.abc import Callable, Hashable
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor, wait
 from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any, Final, NamedTuple, TypeVar
@@ -17,7 +17,7 @@ from typing import Any, Final, NamedTuple, TypeVar
 from memoradb.core.errors import MemoraDBError
 from memoradb.storage.transactions.writer_lock import WriterLock
 
-from .scheduler import LEASE_NS, Scheduler, Task
+from .scheduler import LEASE_NS, LONG_NS, Scheduler, Task
 
 T = TypeVar("T")
 
@@ -37,6 +37,7 @@ class _Job(NamedTuple):
     task: Task
     work: Callable[[], Any]
     done: asyncio.Future[Any]
+    computes: bool
 
 
 @dataclass(slots=True)
@@ -59,6 +60,8 @@ class Workers:
         self._executor: ThreadPoolExecutor = (
             lender._executor if lender else ThreadPoolExecutor(THREADS_MAX, thread_name_prefix="memoradb-query")
         )
+        self._fresh: dict[Task, Future[None]] = lender._fresh if lender else {}
+        """The running jobs that the loop has not given way to yet."""
         self.tasks: set[Task] = set()
         """The tasks that are queued or running, even if their client has gone."""
         self.awaited: set[Task] = set()
@@ -68,12 +71,12 @@ class Workers:
         """Return the tasks of all requests that are under way. Any thread may call this."""
         return self.tasks.copy() | self.awaited.copy()
 
-    async def run(self, task: Task, work: Callable[[], T]) -> T:
-        """Run ``work`` in a thread. Cancelling the caller cancels ``task``."""
+    async def run(self, task: Task, work: Callable[[], T], computes: bool = True) -> T:
+        """Run ``work`` in a thread. Cancelling the caller cancels ``task``. Unless it ``computes``, it only waits."""
         done: asyncio.Future[T] = asyncio.get_running_loop().create_future()
         share = self._shares.get(task.client) or self._shares.setdefault(task.client, _Share())
         task.writer_lock = self._writer_lock
-        share.waiting.append(_Job(task, work, done))
+        share.waiting.append(_Job(task, work, done, computes))
         self.tasks.add(task)
         self._admit(task.client)
         try:
@@ -83,6 +86,15 @@ class Workers:
             raise
         finally:
             del done  # an error's traceback would form a cycle with it, and retain the statement's memory
+
+    def give_way(self) -> None:
+        """Block the loop until new jobs are done, or for as long as a short one takes.
+
+        A loop that runs statements releases the interpreter too briefly for a worker to take it.
+        """
+        if self._fresh:
+            wait(self._fresh.values(), LONG_NS / 1e9)
+            self._fresh.clear()
 
     def _admit(self, client: Hashable) -> None:
         loop, share = asyncio.get_running_loop(), self._shares[client]
@@ -94,7 +106,9 @@ class Workers:
             share.room[job.task] = now + LEASE_NS / 1e9
             share.started += 1
             with suppress(RuntimeError):  # the system refuses another thread; the job stays queued for an existing one
-                self._executor.submit(self._work, [job])
+                running = self._executor.submit(self._work, [job])
+                if job.computes and not (job.task.is_background or job.task.is_long):
+                    self._fresh[job.task] = running
         if share.review is None:
             if share.waiting:
                 share.review = loop.call_later(REVIEW_SECONDS, self._review, client)
@@ -130,6 +144,7 @@ class Workers:
     def _finish(self, job: _Job, value: object, error: BaseException | None) -> None:
         share = self._shares[job.task.client]
         share.room.pop(job.task, None)
+        self._fresh.pop(job.task, None)
         share.started -= 1
         self._settle(job, value, error)
         self._admit(job.task.client)

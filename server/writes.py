@@ -21,8 +21,8 @@ from memoradb.storage.transactions.transaction import Committed, Transaction
 from memoradb.storage.view import Counters
 
 from .attempts import OUTDATED, REFUSALS, VERDICTS, in_doubt, lost_transaction
-from .core import SessionCore
 from .formats.messages import encode_value, to_wire
+from .on_loop import OnLoop
 from .options import RequestOptions
 from .request import Request
 from .retried import check_kept_error, kept_answer, kept_error, kept_result
@@ -76,12 +76,10 @@ class Write:
 
     _commits: CommitMode = "wait"
 
-    def __init__(
-        self, core: SessionCore, workers: Workers, task: Task, origin: Origin, options: RequestOptions
-    ) -> None:
-        self._core, self._workers, self._task, self._is_repeated = core, workers, task, options.repeated
+    def __init__(self, on_loop: OnLoop, task: Task, origin: Origin, options: RequestOptions) -> None:
+        self._on_loop, self._workers, self._task, self._is_repeated = on_loop, on_loop.workers, task, options.repeated
         self._origin = structs.replace(origin, after=options.after)
-        self._storage = core.database.storage
+        self._storage = on_loop.core.database.storage
         # Keeping the whole store would keep its files mapped, and on Windows block a purge that the request awaits.
         self._requests = cast(RequestTable, self._storage.store.requests)
 
@@ -92,7 +90,7 @@ class Write:
         options = structs.replace(options, origin=self._origin, answer=kept_answer, commit=self._commits)
         try:
             try:
-                result = await self._execute(request, options)
+                result = await self._on_loop.execute(request, self._task, options)
             except REFUSALS as error:
                 if self._is_applied():  # earlier batches of IN TRANSACTIONS
                     raise in_doubt(error.message) from error
@@ -114,24 +112,22 @@ class Write:
                 await self._record(kept_error(lost_transaction()))
                 raise lost_transaction()
             self._origin = structs.replace(self._origin, after=None)  # it is still open, so this is the first attempt
-            committed = await self._workers.run(self._task, partial(self._submit, transaction))
+            submit = partial(self._submit, transaction)
+            committed = await self._on_loop.commit(transaction, self._task, submit, self._commits == "wait")
         except DuplicateRequest as duplicate:
             check_kept_error(first := await self._first(duplicate))
             return Committed(first.position, first.transaction, Counters())
         await self._committed(committed.position)
         return committed
 
-    def _submit(self, transaction: Transaction) -> Committed:
+    def _submit(self, transaction: Transaction, wait: bool) -> Committed:
         overlay = transaction.overlay
         if overlay.counters != Counters() or not overlay.changeset().is_empty:
             transaction.origin = self._origin  # its request id would put even a reader into the log
-        return transaction.commit(wait=self._commits == "wait")
+        return transaction.commit(wait)
 
     def _is_applied(self) -> bool:
         return self._requests.find(self._origin.request or "") is not None
-
-    async def _execute(self, request: Request, options: Options) -> StatementResult:
-        return await self._workers.run(self._task, partial(self._core.execute, request, self._task, options))
 
     async def _committed(self, position: int) -> None:
         """Wait until what was applied up to ``position`` is committed, or raise ``OutcomeUnknown``."""

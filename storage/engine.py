@@ -521,7 +521,7 @@ class Engine:
         position = None if store.requests is None else store.requests.find(request, after)
         if position is None:
             return None
-        self._publish(store, position)
+        self.await_commit(store, position)
         return self.history.answer_at(position)
 
     def _check_new(self, origin: Origin) -> None:
@@ -550,7 +550,7 @@ class Engine:
             try:
                 # It may have committed before it was applied.
                 if wait or self._sequencer.committed >= committed.position:
-                    self._publish(store, committed.position)
+                    self.await_commit(store, committed.position)
             except OutcomeUnknown:
                 if committed.transaction is None:
                     raise store_replaced() from None
@@ -686,7 +686,7 @@ class Engine:
             self._passed_us = max(self._passed_us, min(time_us, self._clock.now_ns() // 1_000 - 1))
             store, position = self.store, self._appended
         with suppress(ReadOnlyDatabase, ConsensusError):  # the pending commits will never become visible
-            self._publish(store, position)
+            self.await_commit(store, position)
             while self.position < position and self.store is store and self._failed is None and not self._closed:
                 self.history.wait_beyond(position - 1, 1.0)  # a writer is about to apply this position
 
@@ -716,7 +716,7 @@ class Engine:
                 f"A commit failed half-way: {self._failed!r}.", hint="Nothing is lost: open the database again."
             )
 
-    def _publish(self, store: GraphStore, position: int) -> None:
+    def await_commit(self, store: GraphStore, position: int) -> None:
         """Wait until ``position`` of ``store`` is committed, then publish it."""
         if store.snapshot().position >= position:
             return
@@ -728,7 +728,7 @@ class Engine:
     def _publish_whole(self, store: GraphStore, position: int) -> None:
         """Publish a state for a checkpoint, which must not contain half a commit or skip one in the log."""
         self._check_writable()
-        self._publish(store, position)
+        self.await_commit(store, position)
 
     def publish(self, position: int) -> None:
         """Make the changes up to ``position``, which must be committed, visible to readers."""
@@ -987,7 +987,7 @@ class Engine:
         if self.path is None or not is_blocked(self.path):
             return
         with suppress(MemoraDBError):  # a commit that waits for its sync must not find the store replaced
-            self._publish(self.store, self.store.position)
+            self.await_commit(self.store, self.store.position)
         for transaction in self.open_transactions():
             transaction.abort(self._closed_error)
         self.store = self.store.without_graph()

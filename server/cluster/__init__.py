@@ -4,6 +4,6 @@ What the members do among themselves, such as voting, replicating and joining, i
 Start with ``route``, which decides where each request runs.
 
 - ``member`` is what a route needs of the cluster, and ``gateway`` lets an event loop wait for it.
-- ``writes`` runs writes on the leader. ``texts`` remembers which statements write, and ``group_commit`` batches them.
+- ``writes`` runs writes on the leader, and ``group_commit`` batches them.
 - ``../forwarding/`` sends requests to the leader, and ``forwarded`` accepts them there.
 """

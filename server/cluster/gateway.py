@@ -18,13 +18,9 @@ from ..forwarding.waits import Hold, Waits
 from ..scheduler import Task
 from .group_commit import GroupCommit
 from .member import Member
-from .texts import WriteTexts
 
 BARRIER_SECONDS: Final = 0.5
 """Time after which an unanswered read barrier is asked for again."""
-
-DETOUR_SECONDS: Final = 0.1
-"""How long short writes wait for one that had to go to a worker."""
 
 FAREWELL_SECONDS: Final = 0.1
 """How long a former leader has to answer once its successor is known."""
@@ -36,12 +32,9 @@ class Gateway(Waits):
     def __init__(self, member: Member, core: SessionCore) -> None:
         super().__init__()
         self.member, self.core = member, core
-        self.texts = WriteTexts()
         self.group = GroupCommit(self.member)
         self._asked = self._confirmed = -math.inf
         """When the latest read barrier began, and when the latest successful one did."""
-        self.detours: set[object] = set()
-        """The short writes that have lately gone to a worker, and are still there."""
         self._notes: object = None
         self._links: dict[int, Link] = {}
         self._in_transit = 0
@@ -66,18 +59,6 @@ class Gateway(Waits):
             self.core.database.backend.local().resume_models()
 
     # --- waiting
-
-    @contextmanager
-    def detour(self) -> Generator[None]:
-        """Count the block among the ``detours``, for at most ``DETOUR_SECONDS``."""
-        self.detours.add(mark := object())
-        timer = asyncio.get_running_loop().call_later(DETOUR_SECONDS, self.detours.discard, mark)
-        try:
-            yield
-        finally:
-            timer.cancel()
-            self.detours.discard(mark)
-            self._wake()
 
     async def catch_up(self, task: Task, wait: Hold, position: float = math.inf) -> None:
         """Wait until this member has all that the cluster has committed so far, or has ``position``.

@@ -29,9 +29,11 @@ from ..forwarding.link import Link
 from ..forwarding.sender import Remote, Sender
 from ..forwarding.waits import REVIEW_SECONDS, Hold
 from ..local_route import LocalRoute
+from ..on_loop import OnLoop
 from ..options import RequestOptions, ServerStatus, max_age_ms, restricted, unknown_bookmark
 from ..request import Request, signed
 from ..scheduler import Task
+from ..short_statements import SHORT_MAX, SHORT_TEXT_MAX
 from ..workers import Workers
 from ..writes import identified
 from .gateway import Gateway
@@ -48,6 +50,10 @@ class ClusterRoute(Sender):
         super().__init__(core, workers)
         self.member = member
         self._gateway, self._local = Gateway(member, core), LocalRoute(core, workers, "refuse")
+        storage, group = core.database.storage, self._gateway.group
+        self._on_loop = OnLoop(core, workers, lambda: group.join(storage.store.position))
+        self._write_texts: set[str] = set()
+        """The statements that are known to need the leader."""
 
     # --- reads
 
@@ -84,7 +90,7 @@ class ClusterRoute(Sender):
         age_ms = max_age_ms(options.read)
         if member.committed < self._needed(options) if age_ms is None else member.age_ns >= age_ms * 1_000_000:
             # Planning in a worker first is the price of a read that is going to wait anyway.
-            is_known = request.text in self._core.short
+            is_known = self._core.short.get(request.text) is not None
             if is_known or not (plan := await self._plan(request, task)) or ADMINISTRATION.isdisjoint(plan.calls):
                 await self.freshen(options, task)
 
@@ -97,11 +103,14 @@ class ClusterRoute(Sender):
             result = await self._run_remotely(caller, request, task)
         else:
             is_read = request.read_only or request.as_of is not None
-            if is_read or not (caller.is_forwarded or request.text in self._gateway.texts):
+            if is_read or not (caller.is_forwarded or request.text in self._write_texts):
                 await self._freshen_for(request, task)
                 with suppress(*() if is_read else (NotLeader,)):  # it turns out to write
                     return await self._local.run(caller, request, task, present)
-            self._gateway.texts.add(request.text)
+            if len(self._write_texts) >= SHORT_MAX:
+                self._write_texts.clear()
+            if len(request.text) <= SHORT_TEXT_MAX:
+                self._write_texts.add(request.text)
             result = await self._write(caller, request, task)
         task.is_shielded = True
         return await self._local.presented(result, task, present)
@@ -114,7 +123,7 @@ class ClusterRoute(Sender):
             if link is not None:
                 run = Run(0, request.text, origin=origin, terms=restricted(_forwarded(options), caller.spaces))
                 return await self._forward(link, run, caller, request, task, wait)
-            write = LeaderWrite(self._gateway, self._workers, task, origin, options, wait)
+            write = LeaderWrite(self._gateway, self._on_loop, task, origin, options, wait)
             return await write.statement(request, self._local.options(caller, request, task))
 
         if self.member.leader not in (0, self.member.number):
@@ -203,7 +212,7 @@ class ClusterRoute(Sender):
             options = RequestOptions(after=after, hold_ms=request.options.hold_ms)
             if not isinstance(transaction, Remote):
                 own = signed(caller, origin, transaction and transaction.origin)
-                return await LeaderWrite(self._gateway, self._workers, task, own, options, wait).commit(transaction)
+                return await LeaderWrite(self._gateway, self._on_loop, task, own, options, wait).commit(transaction)
             return await self._commit_remotely(transaction, caller, origin, options, task, wait)
 
         if not request.has_id or transactions.find(request.owner, name) is not None:

@@ -1,21 +1,13 @@
 """Run writes on the leader, so that no outcome lacks a majority or rests on an outdated state.
 
-A write is applied and proposed in one step. Its wait for a majority then happens on the event loop. A short write also
-runs there, which saves two handoffs between threads.
+A write is applied and proposed in one step. Its wait for a majority then happens on the event loop.
 """
 
 from __future__ import annotations
 
-from functools import partial
-from time import thread_time_ns
 from typing import Final
 
-from msgspec import structs
-
-from memoradb.core.cancellation import Cancellation
-from memoradb.core.clock import Clock
 from memoradb.core.errors import (
-    DeadlineExceeded,
     DiskFull,
     NotLeader,
 )
@@ -26,11 +18,10 @@ from memoradb.storage.transactions.transaction import Committed, Transaction
 
 from ..attempts import in_doubt
 from ..forwarding.waits import CANCEL_SECONDS, Hold
-from ..local_route import LOOP_BUDGET_NS
+from ..on_loop import OnLoop
 from ..options import RequestOptions
 from ..request import Request
 from ..scheduler import Task
-from ..workers import Workers
 from ..writes import Write
 from .gateway import Gateway
 
@@ -41,33 +32,16 @@ QUORUM_SECONDS: Final = 60.0
 """Maximum wait for a majority while this member leads. A leader without one steps down much sooner."""
 
 
-class _Budget(Cancellation):
-    """Limits a write on the loop by processor time, so that a busy machine does not send it to a worker."""
-
-    def __init__(self, clock: Clock) -> None:
-        self._began_ns, self._end_ns = clock.monotonic_ns(), 0
-        super().__init__(clock, self._began_ns + 10 * LOOP_BUDGET_NS)  # in case it waits for something
-
-    def check(self) -> None:
-        if (
-            self._clock.monotonic_ns() > self._began_ns + LOOP_BUDGET_NS // 2
-        ):  # reading the processor time is a system call
-            self._end_ns = self._end_ns or thread_time_ns() + LOOP_BUDGET_NS // 2
-            if thread_time_ns() > self._end_ns:
-                self.end_by(0)
-            super().check()
-
-
 class LeaderWrite(Write):
     """One attempt at a write, in one term of this member's leadership."""
 
     _commits = "submit"
 
     def __init__(
-        self, gateway: Gateway, workers: Workers, task: Task, origin: Origin, options: RequestOptions, wait: Hold
+        self, gateway: Gateway, on_loop: OnLoop, task: Task, origin: Origin, options: RequestOptions, wait: Hold
     ) -> None:
         self._store = gateway.core.database.storage.store  # first, so that the request table is not an older one
-        super().__init__(gateway.core, workers, task, origin, options)
+        super().__init__(on_loop, task, origin, options)
         self._gateway, self._wait, self._term = gateway, wait, gateway.member.leading
 
     async def statement(self, request: Request, options: Options) -> StatementResult:
@@ -92,30 +66,6 @@ class LeaderWrite(Write):
         if self._gateway.member.make_way() and not self._is_applied():
             if await self._gateway.until(lambda: not self._leads(), MAKE_WAY_SECONDS):
                 raise NotLeader("The leader's disk is full, and it is handing over.")
-
-    async def _execute(self, request: Request, options: Options) -> StatementResult:
-        gateway, lock, task = self._gateway, self._storage.writer_lock, self._task
-        in_worker = partial(super()._execute, request, options)
-        if not gateway.texts.is_short(request.text):
-            gateway.texts.ran(request.text, (result := await in_worker()).plan)
-            return result
-        while not lock.try_acquire():
-            # Only one short write waits in a worker. A queue there would keep the lock from the loop for good.
-            if not gateway.detours:
-                with gateway.detour():
-                    return await in_worker()
-            await gateway.until(lambda: not gateway.detours or task.is_stopped)
-            task.check_stopped()
-        try:
-            budget = _Budget(self._core.database.query_engine.clock)
-            gateway.group.join(self._store.position)
-            return self._core.execute(request, task, structs.replace(options, cancellation=budget))
-        except DeadlineExceeded:
-            pass  # it had no effect, and starts again in a worker
-        finally:
-            lock.release()
-        gateway.texts.overran(request.text)
-        return await in_worker()
 
     async def _committed(self, position: int) -> None:
         store, storage, member, task = self._store, self._storage, self._gateway.member, self._task

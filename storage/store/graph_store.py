@@ -20,7 +20,7 @@ import numpy as np
 from pyroaring import BitMap
 
 from memoradb.core.arrays import slots_of
-from memoradb.core.cancellation import CURRENT
+from memoradb.core.cancellation import CURRENT, before_wait
 from memoradb.core.columns import Column, ConstantColumn, IntArray
 from memoradb.core.errors import StorageError, TransactionError
 from memoradb.core.footprint import bitmap_bytes
@@ -397,6 +397,7 @@ class GraphStore:
         if self.builder is None or CURRENT.get() is None:
             build()
         else:
+            before_wait()
             self.builder.await_build(build)
 
     def filled_index(self, definition: IndexDefinition, position: int, rows: Rows | None = None) -> Index:

@@ -20,9 +20,8 @@ from memoradb.memql.result import StatementResult
 from memoradb.server.config import ServerConfig
 from memoradb.server.core import SessionCore
 from memoradb.server.endpoint import Endpoint
-from memoradb.server.local_route import LOOP_BUDGET_NS
 from memoradb.server.request import Request
-from memoradb.server.scheduler import Task
+from memoradb.server.scheduler import LEASE_NS, Task
 from memoradb.server.session import Session
 from tests.server.served import LONG
 from tests.waiting import eventually_async
@@ -63,8 +62,10 @@ def test_a_read_that_was_short_runs_on_the_loop_afterwards() -> None:
     with_core(work, ManualClock())
 
 
-@pytest.mark.parametrize("text", ["CREATE (:Written)", "CALL db.labels()", "SHOW TRANSACTIONS"])
-def test_writes_and_calls_never_run_on_the_loop(text: str) -> None:
+@pytest.mark.parametrize(
+    "text", ["CREATE INDEX IF NOT EXISTS FOR (n:N) ON (n.k)", "CALL db.labels()", "SHOW TRANSACTIONS"]
+)
+def test_what_cannot_be_restarted_never_runs_on_the_loop(text: str) -> None:
     async def work(session: Session, core: SessionCore) -> None:
         for _ in range(4):
             await ask(session, text)
@@ -88,11 +89,10 @@ def test_a_read_that_was_short_and_no_longer_is_moves_to_a_worker() -> None:
 
     async def work(session: Session, core: SessionCore) -> None:
         text = "UNWIND range(1, 2) AS a UNWIND range(1, 2) AS b RETURN count(*)"
-        for step in (0, 0, 0, LOOP_BUDGET_NS, LOOP_BUDGET_NS):
+        for step in (0, 0, 0, LEASE_NS, LEASE_NS):
             clock.step = step
             assert await ask(session, text) == [[4]]
         assert (core.served.statements, core.served.on_loop, core.served.errors) == (5, 2, 0)
-        assert text not in core.short
 
     with_core(work, clock)
 

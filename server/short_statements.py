@@ -1,0 +1,72 @@
+"""Remember which statements and transactions are cheap enough for an event loop; see ``on_loop``."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Final
+from weakref import WeakKeyDictionary
+
+from memoradb.memql.result import StatementResult
+from memoradb.storage.transactions.transaction import Transaction
+
+SHORT_NS: Final = 5_000_000
+"""The mean processor time of a short statement. A worker would keep the interpreter from the loop as long."""
+
+LOOP_BUDGET_NS: Final = 10_000_000
+"""Processor time for which one run may block the loop, and thus all other clients, before it moves to a worker."""
+
+SHORT_ROWS_MAX: Final = 1_000
+"""A larger result takes long to encode, however quickly it was found."""
+
+SHORT_TEXT_MAX: Final = 4_096
+"""Maximum length, in characters, of a statement that is remembered."""
+
+SHORT_MAX: Final = 10_000
+"""Maximum number of statements that are remembered."""
+
+
+@dataclass(slots=True)
+class Usage:
+    """What the runs of one statement have shown."""
+
+    writes: bool
+    mean_ns: int
+
+    def add(self, used_ns: int) -> None:
+        """Update the moving mean. One outlier, as from a garbage collection, leaves a quick statement short."""
+        self.mean_ns += (min(used_ns, LOOP_BUDGET_NS) - self.mean_ns) // 4
+
+
+class ShortStatements:
+    """The recent processor time of statements that can be restarted. Any thread may use it."""
+
+    def __init__(self) -> None:
+        self._usages: dict[str, Usage] = {}
+        self._transactions_ns: WeakKeyDictionary[Transaction, int] = WeakKeyDictionary()
+
+    def get(self, text: str) -> Usage | None:
+        """Return the usage of a statement if it is short."""
+        usage = self._usages.get(text)
+        return usage if usage is not None and usage.mean_ns <= SHORT_NS else None
+
+    def ran(self, text: str, result: StatementResult, used_ns: int, inside: Transaction | None) -> None:
+        """Record a run that has succeeded."""
+        plan = result.plan
+        if plan is None or not plan.can_restart:
+            self._usages.pop(text, None)
+            used_ns = LOOP_BUDGET_NS
+        elif len(text) <= SHORT_TEXT_MAX:
+            if result.row_count > SHORT_ROWS_MAX:
+                used_ns = LOOP_BUDGET_NS
+            if (usage := self._usages.get(text)) is not None:
+                usage.add(used_ns)
+            else:
+                if len(self._usages) >= SHORT_MAX:
+                    self._usages.clear()
+                self._usages[text] = Usage(not plan.read_only, min(used_ns, LOOP_BUDGET_NS))
+        if inside is not None:
+            self._transactions_ns[inside] = self._transactions_ns.get(inside, 0) + used_ns
+
+    def is_small(self, transaction: Transaction) -> bool:
+        """Return whether a transaction has done so little that its commit is short too."""
+        return self._transactions_ns.get(transaction, 0) < LOOP_BUDGET_NS

@@ -1,0 +1,131 @@
+"""Short writes and commits run on the event loop, yet the loop waits for neither the disk nor another writer."""
+
+import asyncio
+import threading
+from contextlib import asynccontextmanager
+
+import pytest
+
+import memoradb
+from memoradb.core.clock import ManualClock
+from memoradb.core.errors import ReadOnlyDatabase, StorageError
+from memoradb.core.origin import Origin
+from memoradb.server import on_loop
+from memoradb.server.config import ServerConfig
+from memoradb.server.endpoint import Endpoint
+from memoradb.server.request import Request
+from memoradb.server.session import Session
+from memoradb.storage.log.writer import LogWriter
+from tests.waiting import eventually_async
+
+ADD = "MATCH (c:Counter) SET c.n = c.n + 1 RETURN c.n"
+READ = "MATCH (c:Counter) RETURN c.n"
+
+
+async def ask(session, text, **fields):
+    return await session.run(Request(text, **fields), lambda result: result.values[0][0])
+
+
+async def add_alone(session):
+    return await ask(session, ADD)
+
+
+async def add_with_id(session):
+    return await ask(session, ADD, origin=Origin(request="only once"))
+
+
+async def add_in_transaction(session):
+    await session.begin(Request(transaction=1))
+    found = await ask(session, ADD, transaction=1)
+    await session.commit(Request(transaction=1))
+    return found
+
+
+each_way = pytest.mark.parametrize("add", [add_alone, add_with_id, add_in_transaction])
+
+
+@asynccontextmanager
+async def served(path):
+    """Yield a session and its core. The counter is 1, and both statements are known to be short."""
+    with memoradb.open(path, clock=ManualClock()) as database:
+        database.execute("CREATE (:Counter {n: 0})")
+        endpoint = Endpoint(database, ServerConfig())
+        session = Session(endpoint, "test")
+        try:
+            assert await ask(session, ADD) == await ask(session, READ) == 1
+            yield session, endpoint.core
+        finally:
+            await endpoint.drain(0)
+            endpoint.close()
+
+
+@each_way
+def test_a_write_is_neither_answered_nor_visible_before_its_sync(tmp_path, monkeypatch, add):
+    is_syncing, may_sync, sync = threading.Event(), threading.Event(), LogWriter._sync_file
+
+    def slow_sync(*arguments):
+        is_syncing.set()
+        may_sync.wait(20)
+        sync(*arguments)
+
+    async def run():
+        async with served(tmp_path) as (session, core):
+            monkeypatch.setattr(LogWriter, "_sync_file", slow_sync)
+            adding = asyncio.create_task(add(session))
+            await eventually_async(is_syncing.is_set)
+            assert await ask(session, READ) == 1
+            assert not adding.done()
+            may_sync.set()
+            assert await adding == await ask(session, READ) == 2
+            assert core.served.on_loop == 3
+
+    asyncio.run(run())
+
+
+@each_way
+def test_a_failed_sync_fails_the_write(tmp_path, monkeypatch, add):
+    sync = LogWriter._sync_file
+
+    class BrokenFile:
+        def sync(self):
+            raise StorageError("The disk has failed.")
+
+    async def run():
+        async with served(tmp_path) as (session, _):
+            monkeypatch.setattr(LogWriter, "_sync_file", lambda writer, _: sync(writer, BrokenFile()))
+            with pytest.raises(ReadOnlyDatabase):
+                await add(session)
+            assert await ask(session, READ) == 1
+
+    asyncio.run(run())
+
+
+@each_way
+def test_a_write_waits_for_the_writer_lock_in_a_worker(add):
+    async def run():
+        async with served(None) as (session, core):
+            lock = core.database.storage.writer_lock
+            with lock:
+                adding = asyncio.create_task(add(session))
+                await eventually_async(lambda: lock.waiting)
+                assert await ask(session, READ) == 1
+            assert await adding == await ask(session, READ) == 2
+
+    asyncio.run(run())
+
+
+@each_way
+@pytest.mark.parametrize("checks", range(0, 12, 2))
+def test_a_write_that_leaves_the_loop_at_any_point_happens_once(monkeypatch, add, checks):
+    allowed = iter(range(checks))
+
+    def check(budget):
+        if next(allowed, None) is None:
+            budget.before_wait()
+
+    async def run():
+        async with served(None) as (session, _):
+            monkeypatch.setattr(on_loop._Budget, "check", check)
+            assert await add(session) == await ask(session, READ) == 2
+
+    asyncio.run(run())
