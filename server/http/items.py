@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from typing import Any, ClassVar
 
 from memoradb.core.errors import ArgumentError, EntityNotFound
@@ -18,14 +18,14 @@ class ItemHandler(Handler):
 
     needs_engine = True
 
-    async def perform(self, work: Callable[[Items], object]) -> None:
+    async def perform(self, work: Callable[[Items], Awaitable[object]]) -> None:
         """Run ``work`` in the request's session, and send its result as JSON."""
-        await self.send_json(await self.session.perform(lambda access: work(Items(access))))
+        await self.send_json(await work(Items(self.session)))
 
-    async def create(self, work: Callable[[Items, dict[str, Any]], object]) -> None:
+    async def create(self, work: Callable[[Items, dict[str, Any]], Awaitable[object]]) -> None:
         """Like ``perform``, for a write that the request's body describes."""
         body = await self.body()
-        await self.send_json(await self.session.perform(lambda access: work(Items(access), body)), 201)
+        await self.send_json(await work(Items(self.session), body), 201)
 
 
 def identity_of(text: str) -> int:
