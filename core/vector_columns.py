@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, Final
 import numpy as np
 from numpy.typing import DTypeLike, NDArray
 
-from .arrays import distinct, is_run, run_starts
+from .arrays import is_run, run_starts
 from .limits import VECTOR_DIMENSIONS_MAX
 from .packed_vectors import FLOAT32_LIST, FLOAT64_LIST, LIST_MIN, Layout, Packed, narrowed, pack
 from .pieces import checked, spend
@@ -231,7 +231,7 @@ def matrix_of(column: Column, dimensions: int, dtype: DTypeLike | None = None) -
     """
     parts: list[tuple[Block, IntArray, IntArray]] = []
     if isinstance(column, VectorColumn):
-        if (whole := _uniform_rows(column, dimensions, dtype)) is not None:
+        if (whole := _joined_rows(column, dimensions, dtype)) is not None:
             return np.arange(len(whole)), whole
         parts += (part for part in column.by_block() if part[0].layout.dimensions == dimensions)
         if column.others is not None:
@@ -251,21 +251,19 @@ def matrix_of(column: Column, dimensions: int, dtype: DTypeLike | None = None) -
     return held, matrix
 
 
-def _uniform_rows(column: VectorColumn, dimensions: int, dtype: DTypeLike | None) -> NDArray[Any] | None:
-    """Return the matrix of a short column of one layout that needs no conversion, or None for any other column.
+def _joined_rows(column: VectorColumn, dimensions: int, dtype: DTypeLike | None) -> NDArray[Any] | None:
+    """Return the matrix of a short column of packed vectors that needs no rounding, or None for any other column.
 
     Joining single rows is faster than grouping them by block.
     """
     if not 0 < len(column) <= JOINED_ROWS_MAX or not all(references := column.references.tolist()):
         return None
-    blocks = {number: column.blocks[number] for number in distinct(column.references >> ROW_BITS).tolist()}
-    first = blocks[references[0] >> ROW_BITS]
-    if first.layout.dimensions != dimensions or np.dtype(dtype or first.layout.dtype) != first.layout.dtype:
-        return None
-    if any(block.layout != first.layout for block in blocks.values()):
-        return None
+    blocks = {number: column.blocks[number] for number in {reference >> ROW_BITS for reference in references}}
+    for block in blocks.values():
+        if block.layout.dimensions != dimensions or (dtype is not None and np.dtype(dtype) != block.layout.dtype):
+            return None
     if len(blocks) == 1:
-        return first.read(column.references & ROW_MASK)
+        return blocks[references[0] >> ROW_BITS].read(column.references & ROW_MASK)
     matrices = {number: block.matrix for number, block in blocks.items()}
     rows = [matrices[reference >> ROW_BITS][reference & ROW_MASK] for reference in references]
     return np.concatenate(rows).reshape(len(rows), dimensions)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from itertools import islice
 from typing import TYPE_CHECKING, Final
 
 from memoradb.core.caller import Action
@@ -14,7 +13,7 @@ from memoradb.core.vectors import as_floats
 from memoradb.storage.view import Element, IndexKind, Scored
 
 from ..syntax.print_expressions import print_name
-from .registry import Rows, procedure
+from .registry import Rows, Table, procedure
 
 if TYPE_CHECKING:
     from ..exec.runtime.context import Context
@@ -93,7 +92,7 @@ def create_vector_index(context: Context, index: str, label: str, key: str, dime
     outputs=[("node", "NODE"), ("score", "FLOAT")],
     can_restart=True,
 )
-def query_vector(context: Context, index: Value, count: Value, vector: Value, name: str = "node") -> Rows:
+def query_vector(context: Context, index: Value, count: Value, vector: Value, name: str = "node") -> Table:
     """Find the nodes most similar to a vector."""
     from ..exec.scans.search_request import find_index, wanted
 
@@ -110,7 +109,7 @@ def query_vector(context: Context, index: Value, count: Value, vector: Value, na
     outputs=[("relationship", "RELATIONSHIP"), ("score", "FLOAT")],
     can_restart=True,
 )
-def query_vector_relationships(context: Context, index: Value, count: Value, vector: Value) -> Rows:
+def query_vector_relationships(context: Context, index: Value, count: Value, vector: Value) -> Table:
     """Find the relationships most similar to a vector."""
     return query_vector(context, index, count, vector, "relationship")
 
@@ -122,7 +121,7 @@ def query_vector_relationships(context: Context, index: Value, count: Value, vec
     can_restart=True,
     optional=1,
 )
-def query_text(context: Context, index: Value, text: Value, options: Value = None, name: str = "node") -> Rows:
+def query_text(context: Context, index: Value, text: Value, options: Value = None, name: str = "node") -> Table:
     """Find the nodes that match a full-text query. The options are `skip` and `limit`."""
     from ..exec.scans.search_request import find_index, wanted
 
@@ -136,7 +135,7 @@ def query_text(context: Context, index: Value, text: Value, options: Value = Non
 
     skip, limit = count("skip") or 0, count("limit")
     hits = context.view.text_search(index, text, limit and skip + limit)
-    return islice(_hits(hits, name), skip, None)
+    return _hits(Scored(hits.slots[skip:], hits.scores[skip:]), name)
 
 
 @procedure(
@@ -146,7 +145,7 @@ def query_text(context: Context, index: Value, text: Value, options: Value = Non
     can_restart=True,
     optional=1,
 )
-def query_text_relationships(context: Context, index: Value, text: Value, options: Value = None) -> Rows:
+def query_text_relationships(context: Context, index: Value, text: Value, options: Value = None) -> Table:
     """Find the relationships that match a full-text query."""
     return query_text(context, index, text, options, "relationship")
 
@@ -188,7 +187,7 @@ def _check_element(element: Element, name: str, index: Value) -> None:
         )
 
 
-def _hits(hits: Scored, name: str) -> Rows:
+def _hits(hits: Scored, name: str) -> Table:
     kind = Kind.NODE if name == "node" else Kind.RELATIONSHIP
-    for value, score in zip(TypedColumn(kind, hits.slots).values(), hits.scores.tolist(), strict=True):
-        yield {name: value, "score": score}
+    columns = {name: TypedColumn(kind, hits.slots), "score": TypedColumn(Kind.FLOAT, hits.scores)}
+    return Table(len(hits.slots), columns.__getitem__)

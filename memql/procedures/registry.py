@@ -96,7 +96,11 @@ def fits(value: Value, type: Type) -> bool:
     >>> fits("a", Type.INTEGER), fits([1], Type.LIST), fits(2, Type.NUMBER)
     (False, True, True)
     """
-    name = type_name(value)
+    return _name_fits(type_name(value), type)
+
+
+@cache
+def _name_fits(name: str, type: Type) -> bool:
     kind = _NAMED.get(name) or _TYPES.get(name, Type.ANY)
     return bool(kind & type & ~Type.NULL)
 

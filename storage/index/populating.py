@@ -19,7 +19,7 @@ import numpy as np
 from msgspec import Struct
 
 from memoradb.core.arrays import slots_of
-from memoradb.core.cancellation import check_cancelled, uninterrupted
+from memoradb.core.cancellation import before_wait, check_cancelled, uninterrupted
 from memoradb.core.columns import Column, IntArray, concat, lift
 from memoradb.core.errors import SnapshotTooOld
 from memoradb.core.values import Value
@@ -208,6 +208,7 @@ class PopulatingIndex:
     def awaited(self, position: int) -> Index:
         """Wait until a resumed build covers ``position``, and return its target. Any thread may call this."""
         self.is_awaited = True
+        before_wait()
         while self.is_resumed and (not self._filled.wait(0.002) or self._apply_next(position)):
             check_cancelled()
         if not self.is_resumed:

@@ -13,7 +13,7 @@ from contextlib import AbstractContextManager, nullcontext, suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
-from memoradb.core.cancellation import CURRENT, Cancellation, check_cancelled
+from memoradb.core.cancellation import CURRENT, Cancellation, before_wait, check_cancelled
 from memoradb.core.clock import SystemClock
 from memoradb.core.errors import Cancelled, SnapshotTooOld
 from memoradb.core.heap import give_back_freed_memory
@@ -185,6 +185,7 @@ class IndexBuilder:
 
         Cancellation ends only the wait. Otherwise statements with a short time limit would never get their index.
         """
+        before_wait()
         done, errors = found = self._deferred.setdefault(build, mine := (threading.Event(), []))
 
         def run() -> None:

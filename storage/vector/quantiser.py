@@ -6,6 +6,7 @@ distances, so a scan of codes loses no neighbour: data that quantises badly only
 
 from __future__ import annotations
 
+from functools import cache
 from importlib import import_module
 from typing import Any, Final
 
@@ -40,9 +41,14 @@ def signs(matrix: NDArray[Any]) -> NDArray[np.uint64]:
     return np.ascontiguousarray(padded.view(np.uint64).T)
 
 
+@cache
+def _kernel(name: str) -> Any:
+    return getattr(import_module("numkong"), name)
+
+
 def compared(kernel: str, codes: NDArray[Any], members: IntArray, code: NDArray[Any]) -> NDArray[np.float64]:
     """Apply a NumKong kernel to ``code`` and each of ``codes[members]``. NumPy has no fast product of bytes."""
-    function = getattr(import_module("numkong"), kernel)
+    function = _kernel(kernel)
     is_dense = 2 * len(members) > len(codes)  # gathering a row costs as much as comparing it
     found = np.empty(len(codes) if is_dense else len(members))
     step = STEP_BYTES * (16 if is_dense else 1) // code.nbytes

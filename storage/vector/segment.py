@@ -9,12 +9,13 @@ from __future__ import annotations
 import threading
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
+from functools import cached_property
 from typing import Any, Final
 
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.cancellation import check_cancelled
+from memoradb.core.cancellation import before_wait, check_cancelled
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.core.footprint import array_bytes
 from memoradb.core.hnsw import HEADER_BYTES, LIBRARIES, Graph, Image, Settings, image_of
@@ -54,7 +55,12 @@ class Segment:
     """The checkpoint files that hold this segment."""
     _searching: threading.Lock = field(default_factory=threading.Lock, init=False)
 
-    @property
+    @cached_property
+    def error_max(self) -> float:
+        """The greatest error of a member."""
+        return float(self.errors.max())
+
+    @cached_property
     def codes(self) -> NDArray[Any]:
         """The matrix of codes, as a view of the image."""
         return np.ndarray((len(self.rows), len(self.quantiser.centre)), self.quantiser.dtype, self.image, HEADER_BYTES)
@@ -124,9 +130,12 @@ class Segment:
     # --- searching
 
     def shortlist(
-        self, query: Points, k: int, allowed: BoolArray, is_exact: bool
+        self, query: Points, k: int, allowed: BoolArray, is_exact: bool, radius: float
     ) -> tuple[IntArray, FloatArray, FloatArray]:
-        """Return rows that include the ``k`` nearest allowed members, with both bounds on their distances."""
+        """Return rows that include the ``k`` nearest allowed members, with both bounds on their distances.
+
+        Members that are certainly farther away than ``radius`` may be left out.
+        """
         probe, found = _Probe(self, query), None
         if not is_exact:
             count = int(np.count_nonzero(allowed))
@@ -135,12 +144,14 @@ class Segment:
                 found = self._by_graph(probe, k, allowed, fetched(len(allowed), count, k, self.ef))
             if found is None and costs.signs < costs.scan and hasattr(np, "bitwise_count"):  # new in NumPy 2
                 found = self._by_signs(probe, k, allowed.nonzero()[0])
-        members, squared = found or probe.measured(allowed.nonzero()[0])
+        members, squared = found or probe.within(allowed.nonzero()[0], radius)
         return self.rows.take(members), *probe.bounds(members, squared, is_exact)
 
     def _by_graph(self, probe: _Probe, k: int, allowed: BoolArray, ef: int) -> tuple[IntArray, FloatArray] | None:
         """Return near members and their squared distances, unless too few are allowed or their codes are too alike."""
         assert self.graph is not None
+        if self._searching.locked():
+            before_wait()
         with self._searching:
             members = self.graph.search(probe.code, ef)
         members = members.compress(allowed.take(members))
@@ -227,6 +238,16 @@ class _Probe:
             return members, compared("sqeuclidean", segment.codes, members, self.code)
         products = compared("dot", segment.codes, members, self._factor.astype(np.int8))
         return members, np.abs(self._square - 2 * self._step * products + segment.squares.take(members))
+
+    def within(self, members: IntArray, radius: float) -> tuple[IntArray, FloatArray]:
+        """Like ``measured``, but drop members beyond a true distance of ``radius``, which saves their ``bounds``."""
+        members, squared = self.measured(members)
+        if radius == np.inf or self._factor is not None:
+            return members, squared
+        segment = self._segment
+        steps = 1.0001 * (radius / segment.quantiser.step + segment.error_max + self.error)
+        near = (squared <= steps * steps).nonzero()[0]
+        return members.take(near), squared.take(near)
 
     def bounds(self, members: IntArray, squared: FloatArray, is_exact: bool) -> tuple[NDArray[Any], NDArray[Any]]:
         """Return the least and the greatest true distances that agree with the result of ``measured``."""

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from math import sqrt
+from math import hypot, sqrt
 from typing import Any, Final
 
 import numpy as np
@@ -15,6 +15,7 @@ from memoradb.core.errors import ArgumentError
 from memoradb.core.packed_vectors import narrowed
 from memoradb.core.values import Value
 from memoradb.core.vector_columns import matrix_of, vector_column
+from memoradb.core.vectors import Vector
 
 from ..view import IndexDefinition
 
@@ -43,6 +44,12 @@ class Similarity:
             if len(points):
                 yield positions[good] + start, points
 
+    def is_ordinary(self, value: Value) -> bool:
+        """Return True if a value certainly has a point. For one value, this costs far less than ``points``."""
+        if type(value) not in (list, Vector) or len(value) != self.dimensions:
+            return False
+        return set(map(type, value)) == {float} and 1e-30 < hypot(*value) < 1e30  # well within float32
+
     def _converted(self, matrix: NDArray[Any]) -> tuple[NDArray[np.bool_], Points]:
         """Return a mask of the rows that have a point, and those points."""
         if not self.is_cosine:
@@ -52,7 +59,7 @@ class Similarity:
         wide = matrix.astype(np.float64)
         lengths = np.sqrt(np.einsum("ij,ij->i", wide, wide))
         good = (lengths > 0) & (lengths < np.inf)
-        if not good.all():
+        if np.count_nonzero(good) < len(good):
             wide, lengths = wide[good], lengths[good]
         wide *= 1 / lengths[:, None]
         return good, wide.astype(np.float32)
@@ -61,7 +68,7 @@ class Similarity:
         """Return the point of a query; raise ArgumentError if it has none."""
         if len(numbers) != self.dimensions:
             raise ArgumentError(f"Index `{self._name}` has {self.dimensions} dimensions, the query {len(numbers)}.")
-        wide = np.asarray(numbers, np.float64)
+        wide = np.fromiter(numbers, np.float64, len(numbers))
         if self.is_cosine and 0 < (square := float(np.einsum("j,j", wide, wide))) < np.inf:
             return (wide * (1 / sqrt(square))).astype(np.float32)
         _, points = self._converted(wide[None])

@@ -20,7 +20,8 @@ import numpy as np
 from pyroaring import BitMap
 
 from memoradb.core.arrays import slots_of
-from memoradb.core.columns import BoolArray, Column, IntArray
+from memoradb.core.cancellation import before_wait
+from memoradb.core.columns import BoolArray, Column, FloatArray, IntArray
 from memoradb.core.footprint import array_bytes
 from memoradb.core.growth import grown
 from memoradb.core.hnsw import Settings, chosen
@@ -76,6 +77,11 @@ def _joined(parts: Sequence[Sequence[Any]]) -> Sequence[Any]:
     return parts[0] if len(parts) == 1 else [*map(np.concatenate, zip(*parts, strict=True))]
 
 
+def _radius(most: FloatArray, k: int, rounding: float) -> float:
+    """Return a distance that includes the ``k`` best scores, given upper bounds on the distances of some rows."""
+    return (kth(most, k) ** 2 * 1.0001 + rounding) ** 0.5
+
+
 class VectorIndex:
     """A nearest-neighbour index on one label and one key."""
 
@@ -119,6 +125,9 @@ class VectorIndex:
 
     def add(self, slots: IntArray, values: Sequence[Column], position: int) -> None:
         self.settle()
+        if len(slots) == 1 and self._similarity.is_ordinary(values[0].values()[0]):
+            self._append(slots, position)
+            return
         for positions, _ in self._similarity.points(values[0]):
             self._append(slots.take(positions), position)
 
@@ -184,11 +193,16 @@ class VectorIndex:
             visible[omitted] = False
             parts.append(omitted)
         exact = is_exact(self._living, count)
-        found = [s.shortlist(point, k, allowed, exact) for s in segments if (allowed := s.of_members(visible)).any()]
+        rounding = 2e-6 if self._similarity.is_cosine else 1e-15  # of a score, as a squared distance
+        found, radius = [], np.inf
+        for segment in segments:
+            if np.count_nonzero(allowed := segment.of_members(visible)):
+                found.append(segment.shortlist(point, k, allowed, exact, radius))
+                if radius == np.inf:
+                    radius = _radius(found[-1][2], k, rounding)
         if found:
             rows, least, most = _joined(found)
-            rounding = 2e-6 if self._similarity.is_cosine else 1e-15  # of a score, as a squared distance
-            parts.append(rows.compress(least <= (kth(most, k) ** 2 * 1.0001 + rounding) ** 0.5))
+            parts.append(rows.compress(least <= (radius if len(found) == 1 else _radius(most, k, rounding))))
         return np.concatenate(parts)
 
     def _top(self, position: int) -> int:
@@ -385,6 +399,7 @@ class VectorIndex:
         """Load the checkpoint. One of version 0.1.0 has no segments, so all its rows are fresh."""
         if (pending := self._pending) is None:
             return
+        before_wait()
         sections, prefix = pending
         slots, segments, top = sections[prefix].arrays["slots"], [], 0
         for i in range(sections[prefix].metadata.get("segments", 0)):

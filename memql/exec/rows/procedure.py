@@ -15,7 +15,7 @@ from memoradb.core.garbage import free_gradually
 from memoradb.core.pieces import slices
 from memoradb.core.values import NodeRef, RelationshipRef, Value
 
-from ...kernels.compile import compile_expression
+from ...kernels.compile import Evaluator, compile_expression
 from ...kernels.per_string import Memo
 from ...plan.expr import Expr
 from ...plan.printer import show
@@ -57,15 +57,18 @@ class ProcedureCall(Operator):
     writes: bool = False
     per_row: bool = False
     subjects: tuple[str, ...] = ()
+    _arguments: tuple[Evaluator, ...] = ()
+
+    def __post_init__(self) -> None:
+        self._arguments = tuple(map(compile_expression, self.arguments))
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         procedure = context.procedures.lookup(self.procedure)
         if procedure is None:
             raise ProcedureError(f"There is no procedure `{self.procedure}`.", phase="runtime")
-        arguments = [compile_expression(a) for a in self.arguments]
         for batch in self._pieces(frame, context):
             latest = _latest(context)
-            columns = [a(batch, latest).values() for a in arguments]
+            columns = [a(batch, latest).values() for a in self._arguments]
             if procedure.batching is None or context.kernels == "never":
                 for i in range(batch.length):
                     yield from self._single(procedure, batch, i, [c[i] for c in columns], context)
@@ -86,7 +89,8 @@ class ProcedureCall(Operator):
         if procedure.is_void:
             yield batch.slice(row, row + 1)
         elif not isinstance(rows, list):
-            yield from self._joined(batch, np.broadcast_to(np.int64(row), rows.length), rows, context)
+            owners = np.ndarray(rows.length, np.int64, np.int64(row).tobytes(), strides=(0,))  # a quick broadcast_to
+            yield from self._joined(batch, owners, rows, context)
         else:
             try:
                 for some in slices(rows, context.rows_max):

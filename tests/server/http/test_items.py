@@ -203,3 +203,17 @@ def test_an_index_of_other_dimensions_that_is_there_decides(api: Served) -> None
 def test_reading_makes_no_schema(api: Served) -> None:
     get(api, "/nodes/5", 404)
     assert api.query("SHOW INDEXES").json()["rows"] == []
+
+
+def test_single_writes_name_a_missing_node_once_the_schema_exists(api: Served) -> None:
+    post(api, "/nodes", {"id": 1})
+    assert "node 7" in post(api, "/edges", {"from": 1, "to": 7}, 404)["detail"]
+    assert "node 8" in post(api, "/vectors", {"id": 8, "dims": unit(0)}, 404)["detail"]
+    post(api, "/nodes", {"id": 2, "nested": {"a": 1}}, 400)
+    assert api.query("RETURN COUNT { () }, COUNT { ()-->() }").json()["rows"] == [[1, 0]]
+
+
+def test_a_traversal_that_is_too_large_for_the_event_loop_is_complete(api: Served) -> None:
+    api.query("CREATE (a:Item {id: 0}) FOREACH (id IN range(1, 600) | CREATE (a)-[:OWNS]->(:Item {id: id}))")
+    for _ in range(3):
+        assert get(api, "/nodes/0/related")["count"] == 600

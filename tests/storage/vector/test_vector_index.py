@@ -1,6 +1,8 @@
 """Vector search: exact against a loop, HNSW against exact, visibility, filters, dump and load."""
 
 import math
+from contextvars import copy_context
+from unittest.mock import Mock
 
 import numpy as np
 import pytest
@@ -8,6 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from pyroaring import BitMap
 
+from memoradb.core.cancellation import CURRENT
 from memoradb.core.columns import ListColumn
 from memoradb.core.errors import ArgumentError
 from memoradb.core.hnsw import LIBRARIES
@@ -320,3 +323,33 @@ def test_signs_are_not_trusted_on_data_without_structure(monkeypatch: pytest.Mon
     index = an_index(rows.tolist(), "euclidean")
     hits = [np.isin(((rows - q) ** 2).sum(axis=1).argsort()[:10], index.search(q, 10, 1).slots) for q in queries]
     assert np.mean(hits) >= 0.98
+
+
+@pytest.mark.parametrize("similarity", ["cosine", "euclidean"])
+def test_single_values_are_indexed_like_a_batch(similarity: str) -> None:
+    rows = [[first, 0.0, 0.0] for first in (1.0, 0.0, 1, True, None, 1e-200, 1e39, 1e200, math.nan, math.inf)]
+    rows += [[1.0], "abc", Vector((1, 2, 3))]
+    singly = Stored(definition(similarity))
+    for slot, row in enumerate(rows):
+        singly.add(np.array([slot]), [ListColumn([row])], 1)
+    assert singly.contents() == an_index(rows, similarity).contents()
+
+
+def test_a_scan_of_several_segments_is_exact(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("memoradb.storage.vector.vector_index.HNSW_ROWS_MIN", 200)
+    rows = random_rows(800, 32, 1)
+    rows[250::50] *= 3  # their codes are clipped
+    index = an_index(rows.tolist(), "euclidean")
+    for query in rows[::25] * 0.7:
+        nearest = np.linalg.norm(rows - query, axis=1).argsort()[:5]
+        assert index.search(query.tolist(), 5, 1).slots.tolist() == nearest.tolist()
+
+
+def test_only_the_search_that_loads_a_checkpoint_announces_a_wait() -> None:
+    index = an_index([[1.0, 0.0, 0.0]], "cosine")
+    index = index.reloaded(index.dump("v"))
+    context, token = copy_context(), Mock()
+    context.run(CURRENT.set, token)
+    for _ in range(2):
+        context.run(index.search, [1.0, 0.0, 0.0], 1, 1)
+        token.before_wait.assert_called_once()
