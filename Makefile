@@ -16,6 +16,7 @@ COMMIT ?= HEAD
 SCALE ?= 1
 MEMORIES ?= 100000
 COUNT ?= 60
+SERVERS ?= .cache/servers
 # A soak keeps its seed until it has passed, so that it can go on after an interruption.
 SOAK_SEED := build/tests/soak-seed
 SEED := $(or $(SEED),$(shell cat $(SOAK_SEED) 2>/dev/null),$(shell date +%s))
@@ -35,7 +36,7 @@ BENCHMARKS := $(patsubst bench/%/run.py,bench-%,$(wildcard bench/*/run.py))
 .PHONY: $(BENCHMARKS) run demo-cluster demo-gossip demo-memory docs test test-all test-changed lint types unit soak \
 	check-release mutants test-graphiti test-clients test-langgraph test-conformance test-assistants test-objects \
 	test-spark test-windows bundle check-wheels test-cognee test-memory-kit test-embed test-model pictures sweep \
-	sweep-storage sweep-sharing windows-sample data test-tck figures clean help
+	sweep-storage sweep-sharing windows-sample data test-tck bench-servers figures clean help
 
 # These tests get an environment of their own, with the packages listed here. RUN is its Python.
 packages.test-cognee := -e '.[cognee,test]' pytest-asyncio
@@ -232,8 +233,9 @@ options.copies = --only '$(ONLY)' --scale $(SCALE)
 options.engine = --only '$(ONLY)' --rounds $(ROUNDS)
 options.fleet = $(if $(LOCOMO),--locomo '$(LOCOMO)')
 options.forms = --only '$(ONLY)' --scale $(SCALE) --rounds $(ROUNDS)
-options.manual = --stores '$(STORES)' --packages '$(PACKAGES)' --only '$(ONLY)'
+options.manual = $(options.mixed) --packages '$(PACKAGES)'
 options.memory = --locomo '$(LOCOMO)' --beam '$(BEAM)' --hops '$(HOPS)' --kit '$(KIT)'
+options.mixed = --stores '$(STORES)' --servers '$(SERVERS)' --against '$(AGAINST)' --only '$(ONLY)'
 options.public = --ldbc '$(LDBC)' --lsqb '$(LSQB)' --only '$(ONLY)' --scale $(SCALE) --rounds $(ROUNDS)
 options.real = --packages '$(PACKAGES)' --only '$(ONLY)'
 options.retrieval = --only '$(ONLY)' --memories $(MEMORIES) --stores '$(STORES)'
@@ -245,7 +247,7 @@ options.window = --memories $(MEMORIES) --stores '$(STORES)'
 options.years = --beam '$(BEAM)' --stores '$(STORES)' --only '$(ONLY)'
 before.retrieval = -$(PIP) apsw sqlite-vec tantivy
 after.cluster = $(if $(ONLY),,$(BIN)/python -m bench cluster faults)
-ONE_BLAS_THREAD := beliefs manual retrieval
+ONE_BLAS_THREAD := beliefs manual mixed retrieval
 
 $(BENCHMARKS): bench-%: $(VENV)/.all ## Run a benchmark; `python -m bench` lists the subjects
 	$(before.$*)
@@ -254,6 +256,9 @@ $(BENCHMARKS): bench-%: $(VENV)/.all ## Run a benchmark; `python -m bench` lists
 
 bench-manual: ## Measure and write the tables of docs/performance.md; ONLY names some
 bench-against: ## Compare the speed of this checkout with that of COMMIT
+
+bench-servers: $(VENV)/.all ## Install FalkorDB and PostgreSQL into SERVERS, for the mixed workload; needs micromamba
+	$(BIN)/python -m bench mixed peers --servers '$(SERVERS)'
 
 figures: ## Write the saved benchmark results into README.md and docs/performance.md, without measuring
 	@$(PYTHON) -m bench manual pages

@@ -43,6 +43,11 @@ def git(*arguments: str) -> bytes:
     return done.stdout
 
 
+def resolved(revision: str) -> str:
+    """Return the abbreviated hash of a branch, tag or commit."""
+    return git("rev-parse", "--short=10", "--verify", f"{revision}^{{commit}}").decode().strip()
+
+
 def source_of(commit: str) -> Path:
     """Export a commit on first use, and return the folder from which its ``memoradb`` is imported."""
     tree = CACHE / "against" / commit
@@ -119,7 +124,7 @@ def main() -> None:
     engine_names = [*SUITES["engine"], *(operation.name for operation in OPERATIONS)]
     if unknown := set(only) - {*SUITES, *engine_names, *SUITES["storage"]}:
         parser.error(f"unknown section or operation: {', '.join(sorted(unknown))}")
-    commit = git("rev-parse", "--short=10", "--verify", f"{options.commit}^{{commit}}").decode().strip()
+    commit = resolved(options.commit)
     os.environ["PYTHONHASHSEED"] = "0"  # the same hash collisions in both versions
     for source in (SOURCE, source_of(commit)):
         compile_source(source)

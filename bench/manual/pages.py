@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from bench.parts import ROOT
+from bench.report import rounded
 from bench.saved import RESULTS, Record, load
 
 README: Final = ROOT / "README.md"
@@ -48,6 +49,13 @@ def markdown(table: Table) -> str:
     return "\n".join(f"| {' | '.join(map(_cell, row))} |" for row in (head, ["---"] * len(head), *rows))
 
 
+def show(table: Table) -> Table:
+    """Print a table with rounded figures, and return it as printed."""
+    table = [[rounded(cell) if isinstance(cell, float) else cell for cell in row] for row in table]
+    print(f"\n{markdown(table)}\n", flush=True)
+    return table
+
+
 def _with_caption(result: Record) -> str:
     """Return a table with its command, and when and where it was measured."""
     caption = "Measured by `make bench-manual ONLY={name}` on {taken}, on {machine}.".format(**result)
@@ -73,7 +81,13 @@ def _summary(tables: dict[str, Table]) -> Table:
     def insert(column: str) -> str:
         return cell("others", "insert of one node, durable", column) + " µs"
 
-    return [
+    def served(clients: str, column: str) -> list[str]:
+        measured = {row[0] for row in tables["mixed"]}
+        peers = [peer for peer in ("FalkorDB", "PostgreSQL") if f"{clients}: {peer}" in measured]
+        theirs = [f"{peer}: {cell('mixed', f'{clients}: {peer}', column)} ms" for peer in peers]
+        return [cell("mixed", f"{clients}: MemoraDB, wire", column) + " ms", ", ".join(theirs)]
+
+    summary: Table = [
         ["Benchmark", "MemoraDB", "Compared with"],
         [
             "Long chats (LoCoMo): share of all relevant messages that a top-ten search finds",
@@ -84,6 +98,12 @@ def _summary(tables: dict[str, Table]) -> Table:
         ["Read one node by its key (embedded, read-only)", *query("one node by its key")],
         ["Insert one node and sync it to disk (embedded)", insert("MemoraDB"), f"SQLite: {insert('Reference')}"],
     ]
+    if "mixed" in tables:
+        summary += [
+            ["Mixed reads and writes (server, one client): CPU time of each", *served("1 client", "Server CPU, ms")],
+            ["The same with 64 clients: 99th percentile of latency", *served("64 clients", "99th percentile, ms")],
+        ]
+    return summary
 
 
 def blocks() -> dict[Path, dict[str, str]]:

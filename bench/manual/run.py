@@ -1,9 +1,9 @@
 """Measures the tables of docs/performance.md, and writes them into that page and README.md.
 
-    make bench-manual [ONLY=decisions,contexts] [STORES=DIR] [PACKAGES=FILE]
+    make bench-manual [ONLY=decisions,contexts] [STORES=DIR] [PACKAGES=FILE] [SERVERS=DIR] [AGAINST=COMMIT]
 
 ``ONLY`` measures some tables, and keeps the others. Missing data sets are cloned as by ``make data``, and the systems
-to compare with are installed into ``.cache/peers``.
+to compare with are installed into ``.cache/peers``. For ``SERVERS`` and ``AGAINST``, see ``bench mixed``.
 """
 
 from __future__ import annotations
@@ -26,12 +26,15 @@ from bench.datasets import clone
 from bench.memory.data import Conversation, beam, hotpotqa, locomo, musique
 from bench.memory.run import PlainBM25, Store, quality
 from bench.memory.vectors import CachedModel
+from bench.mixed import items
+from bench.mixed import run as mixed
+from bench.mixed.peers import versions as server_versions
 from bench.parts import PEER_PACKAGES, ROOT, require_peers
 from bench.public.comparing import ratio
 from bench.public.run import ENGINES
 from bench.real import run as real_graphs
 from bench.real import twins
-from bench.report import ROUNDS, rounded
+from bench.report import ROUNDS
 from bench.saved import RESULTS, load, save
 from bench.small.run import cell_name
 from bench.small.sizes import MEASURES
@@ -243,7 +246,7 @@ def others() -> Table:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--stores", default="", help="a folder that keeps the filled stores between runs")
+    mixed.add_options(parser)
     parser.add_argument("--packages", default="", help=real_graphs.PACKAGES_HELP)
     parser.add_argument("--only", default="", help="the names of some tables, with commas")
     options = parser.parse_args()
@@ -254,6 +257,9 @@ def main() -> None:
         "queries": queries,
         "real": lambda: real_graphs.table(options.packages),
         "twins": twins.table,
+        "mixed": lambda: mixed.table("mixed", options.stores, options.servers, options.against),
+        "counter": lambda: mixed.table("counter", options.stores, options.servers),
+        "items": lambda: items.table(options.stores),
         "small": small,
         "sizes": sizes,
         "memories": lambda: memories(locomo(clone("locomo"))),
@@ -269,8 +275,9 @@ def main() -> None:
     peers = sorted({package for name in names for package in PEERS.get(name, ())})
     require_peers(peers, *peers, "huggingface_hub", "tokenizers")
     for name in names:
-        table = [[rounded(cell) if isinstance(cell, float) else cell for cell in row] for row in measures[name]()]
+        table = pages.show(measures[name]())
         versions = {package: version(package) for package in PEERS.get(name, ())}
-        print(f"\n{pages.markdown(table)}\n", flush=True)
+        if name in mixed.Benchmark.PARTS:
+            versions |= server_versions(options.servers)
         save(pages.SAVED, [{"name": name, "table": table, "versions": versions}], partial=True)
         pages.main()
