@@ -28,6 +28,13 @@ from .sparse_csr import SparseCsr, build_sparse
 Triple: TypeAlias = tuple[Int32Array, Int32Array, Int32Array]
 """One end, the other end and the slot of some relationships."""
 
+Listed: TypeAlias = tuple[list[int], list[int], list[int]]
+"""The source position, the neighbour and the slot of a few relationships."""
+
+FEW_SOURCES: Final = 16
+FEW_EDGES: Final = 192
+"""Up to this many sources and relationships, merging base and delta is faster with lists than with arrays."""
+
 SET_BYTES: Final = 400
 """Fixed overhead of a cached neighbour set."""
 
@@ -91,6 +98,35 @@ class AdjacencyState(Struct):
         positions, nodes, relationships = (np.concatenate(pair) for pair in zip(found, more, strict=True))
         order = (positions << 32 | relationships).argsort(kind="stable")  # fast on sorted runs
         return positions.take(order), nodes.take(order), relationships.take(order)
+
+    def follow_few(self, sources: IntArray, outgoing: bool) -> Listed | None:
+        """Return what ``follow`` does as lists, or None if that would take longer."""
+        if len(sources) > FEW_SOURCES:
+            return None
+        delta, keys = self.delta, sources.tolist()
+        csr, chains = (self.outgoing, delta.outgoing) if outgoing else (self.incoming, delta.incoming)
+        added = chains.few_edges(keys, FEW_EDGES)
+        if added is None:
+            return None
+        ends = delta.target if outgoing else delta.source  # read after the chains, so that it has all their edges
+        positions: list[int] = []
+        nodes: list[int] = []
+        relationships: list[int] = []
+        base_nodes, base_relationships, room = csr.node, csr.relationship, FEW_EDGES
+        for position, key in enumerate(keys):
+            row = csr.row(key)
+            degree = row.stop - row.start
+            room -= degree
+            if room < 0:
+                return None
+            nodes += base_nodes[row].tolist()
+            relationships += base_relationships[row].tolist()
+            if key in added:
+                degree += len(added[key])
+                nodes += map(ends.item, added[key])
+                relationships += map(delta.relationship.item, added[key])
+            positions += [position] * degree
+        return positions, nodes, relationships
 
     def neighbours(self, node: int, outgoing: bool, top: int, dead: BitMap) -> BitMap | None:
         """Return a node's distinct neighbours over relationships below ``top`` that are not in ``dead``.

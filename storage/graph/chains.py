@@ -13,14 +13,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from memoradb.core.arrays import run_starts
-from memoradb.core.columns import IntArray
 from memoradb.core.footprint import ENTRY_BYTES, array_bytes
 from memoradb.core.growth import grown
 
 from .csr import DENSE_ROWS_MAX, NO_SLOTS, Int32Array
-
-FEW: Final = 32
-"""Up to this many sources and edges, following links one by one is faster than with arrays."""
 
 LOOKUPS_MAX: Final = 1_024
 """The dictionary lookups that take as long as the fixed cost of ``np.isin``."""
@@ -128,19 +124,21 @@ class Chains:
         """Return the length of the list that begins with each edge; 0 for -1."""
         return np.where(edges < 0, 0, self.length.take(edges))
 
-    def few_edges(self, keys: IntArray) -> tuple[list[int], list[int]] | None:
-        """Return the key's position and the number of each edge in some lists, or None if they are not ``FEW``."""
-        if len(keys) > FEW:
-            return None
-        positions, edges = list[int](), list[int]()
-        for position, edge in enumerate(self.newest(keys).tolist()):
+    def few_edges(self, keys: list[int], most: int) -> dict[int, list[int]] | None:
+        """Return the edges, oldest first, of those nodes that have any; None if there are more than ``most``."""
+        found: dict[int, list[int]] = {}
+        for key in keys if self.longest else ():
+            if (edge := self._newest_of(key)) < 0:
+                continue
+            most -= self.length.item(edge)
+            if most < 0:
+                return None
+            edges = found[key] = []
             while edge >= 0:
-                if len(edges) == FEW:
-                    return None
-                positions.append(position)
                 edges.append(edge)
                 edge = self.next.item(edge)
-        return positions, edges
+            edges.reverse()
+        return found
 
 
 def _looked_up(head: dict[int, int], keys: NDArray[Any]) -> Int32Array:

@@ -108,9 +108,8 @@ class Csr(ReadLater):
 
     def row(self, node: int) -> slice:
         """Return the slice of the arrays that holds a node's relationships."""
-        if node >= self.rows:
-            return slice(0, 0)
-        return slice(int(self.offsets[node]), int(self.offsets[node + 1]))
+        bounds = self.offsets[node : node + 2].tolist()
+        return slice(*bounds) if len(bounds) == 2 else slice(0, 0)
 
     @property
     def most(self) -> int | None:
@@ -175,7 +174,7 @@ class Csr(ReadLater):
         if count and ends.item(-1) == count and degrees.all():  # every source has degree 1
             positions = ascending(0, count)
         else:
-            positions = np.repeat(ascending(0, count), degrees)
+            positions = ascending(0, count).repeat(degrees)
         return positions, *gather_rows(self.offsets, self.node, self.relationship, sources, starts, ends)
 
 

@@ -15,6 +15,9 @@ from .csr import NO_SLOTS, Int32Array
 
 _NONE = np.zeros(0, np.int64)
 
+FEW = 32
+"""Up to this many sources and edges, following links one by one is faster than with arrays."""
+
 ROUND_EDGES = 500
 """The edges that a scan reads in the time of one round of ``walk``, which takes a round for each edge of a list."""
 
@@ -102,10 +105,12 @@ class Delta:
     def walk(self, sources: IntArray, outgoing: bool) -> tuple[IntArray, IntArray, IntArray]:
         """Follow the sources' lists and return unordered (source position, neighbour, relationship) arrays."""
         chains = self.outgoing if outgoing else self.incoming
-        if few := chains.few_edges(sources):
-            if not few[0]:
+        if len(sources) <= FEW and (few := chains.few_edges(keys := sources.tolist(), FEW)) is not None:
+            if not few:
                 return _NONE, _NONE, _NONE
-            return self._with_ends(np.array(few[0], np.int64), np.array(few[1], np.int32), outgoing)
+            owners = [position for position, key in enumerate(keys) for _ in few.get(key, ())]
+            listed = [edge for key in keys for edge in few.get(key, ())]
+            return self._with_ends(np.array(owners, np.int64), np.array(listed, np.int32), outgoing)
         edges = chains.newest(sources)
         inside = (edges >= 0).nonzero()[0]
         edges = edges.take(inside)

@@ -254,6 +254,9 @@ class RelationshipTable(ElementTable):
         """Group relationships by their type code, keeping their order."""
         if not len(slots):
             return
+        if len(slots) == 1:
+            yield self.type_code.item(slots.item(0)), slots
+            return
         codes = self.type_code.take(slots)
         order = codes.argsort(kind="stable")
         codes, slots = codes.take(order), slots.take(order)

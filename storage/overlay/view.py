@@ -253,6 +253,8 @@ class OverlayView(TextSearches):
     # --- adjacency
 
     def expand(self, sources: IntArray, types: Sequence[str] | None, direction: Direction) -> Neighbours:
+        if self._has_base_adjacency:
+            return self.base.expand(sources, types, direction)
         return self._merged(self.base.expand, sources, types, direction)
 
     def _merged(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial, reduce
-from itertools import product
+from itertools import compress, product
 from operator import add, or_
 from typing import Any
 
@@ -15,7 +15,7 @@ from pyroaring import BitMap
 from memoradb.core.arrays import all_true, distinct, slots_of
 from memoradb.core.columns import BoolArray, IntArray
 
-from ..graph.adjacency import AdjacencyState
+from ..graph.adjacency import AdjacencyState, Listed
 from ..graph.bitmaps import bitmap_of, contained
 from ..graph.sums import listed_sums, neighbour_sums
 from ..view import (
@@ -126,10 +126,34 @@ class RelationshipReads(Pinned):
 
     def _follow(self, state: AdjacencyState, sources: IntArray, outgoing: bool) -> Followed:
         """Return ordered (source position, neighbour, relationship) arrays visible in this snapshot."""
+        if not self._is_plain(state) and (few := self._follow_few(state, sources, outgoing)):
+            return _arrays(few)
         return self._visible_part(state, state.follow(sources, outgoing))
+
+    def _follow_few(self, state: AdjacencyState, sources: IntArray, outgoing: bool) -> Listed | None:
+        """Return what ``_follow`` does as lists, or None if that would take longer."""
+        found = state.follow_few(sources, outgoing)
+        if found is None or not found[2]:
+            return found
+        positions, nodes, slots = found
+        top, dead = self.relationships_top, self._dead_relationships
+        if max(slots) < top and not (self._may_hide(state) and dead.intersect(BitMap(slots, optimize=False))):
+            return found
+        keep = [slot < top and slot not in dead for slot in slots]
+        return list(compress(positions, keep)), list(compress(nodes, keep)), list(compress(slots, keep))
+
+    def _ends(self, state: AdjacencyState, sources: IntArray, outgoing: bool) -> IntArray:
+        """Return only the neighbour array of ``_follow``."""
+        if self._is_plain(state):
+            return (state.outgoing if outgoing else state.incoming).ends(sources)
+        if few := self._follow_few(state, sources, outgoing):
+            return np.array(few[1], np.int64)
+        return self._visible_part(state, state.follow(sources, outgoing))[1]
 
     def _follow_first(self, state: AdjacencyState, sources: IntArray, outgoing: bool, count: int) -> Followed:
         """Like ``_follow``, but may stop after the first ``count`` relationships of each source."""
+        if few := self._follow_few(state, sources, outgoing):
+            return _arrays(few)
         csr = state.outgoing if outgoing else state.incoming
         degrees, length = csr.degrees(sources), count
         while len(hubs := (degrees > length).nonzero()[0]):
@@ -149,11 +173,10 @@ class RelationshipReads(Pinned):
     def far_ends(self, sources: IntArray, types: Sequence[str] | None, direction: Direction) -> IntArray:
         parts: list[IntArray] = []
         for state in self._states(types, len(sources)):
-            is_plain = self._is_plain(state)
-            for outgoing in (True, False):
-                if direction is not (Direction.IN if outgoing else Direction.OUT):
-                    csr = state.outgoing if outgoing else state.incoming
-                    parts.append(csr.ends(sources) if is_plain else self._follow(state, sources, outgoing)[1])
+            if direction is not Direction.IN:
+                parts.append(self._ends(state, sources, True))
+            if direction is not Direction.OUT:
+                parts.append(self._ends(state, sources, False))
         if len(parts) == 1:
             return parts[0]
         return np.concatenate(parts) if parts else _NONE
@@ -187,7 +210,7 @@ class RelationshipReads(Pinned):
                     most = (state.outgoing if outgoing else state.incoming).most
                     if most is None:
                         return None
-                    total += most + state.delta.count
+                    total += most + (state.delta.outgoing if outgoing else state.delta.incoming).longest
         return total
 
     def neighbour_sums(
@@ -266,6 +289,10 @@ class RelationshipReads(Pinned):
 
 
 Followed = tuple[IntArray, IntArray, IntArray]
+
+
+def _arrays(few: Listed) -> Followed:
+    return np.array(few[0], np.int64), np.array(few[1], np.int64), np.array(few[2], np.int64)
 
 
 def _expanded(

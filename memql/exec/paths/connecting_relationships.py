@@ -18,7 +18,7 @@ import numpy as np
 from msgspec import Struct
 from numpy.typing import NDArray
 
-from memoradb.core.arrays import distinct
+from memoradb.core.arrays import distinct, true_positions
 from memoradb.core.columns import IntArray, ragged_positions
 from memoradb.storage.view import Direction
 
@@ -43,6 +43,9 @@ SCAN_DEGREE: Final = 8
 
 SAMPLE_PAIRS: Final = 128
 """The approximate number of pairs from which that mean is estimated."""
+
+UNCOUNTED_MAX: Final = 1_024
+"""The number of neighbours that are compared in less time than it takes to choose another method."""
 
 HASHED_PAIRS_MIN: Final = 4_096
 """The fewest pairs of a statement for which all relationships are hashed."""
@@ -112,25 +115,42 @@ def between(
     """
     if not len(starts):
         return
-    step = 1 + len(starts) // SAMPLE_PAIRS
     sides = ((starts, ends, direction), (ends, starts, direction.reversed))
+    if len(starts) <= SAMPLE_PAIRS:
+        for near, far, way in sides:
+            most = context.view.degree_max(types or None, way)
+            if most is not None and most * len(near) <= UNCOUNTED_MAX:
+                yield _compared(near, far, types, way, context)
+                return
+    step = 1 + len(starts) // SAMPLE_PAIRS
     is_shared = step > SCAN_DEGREE and _suits_marks(starts, ends)
     for near, far, way in sides:
         sample = context.view.degrees(near[::step].copy(), types or None, way)
+        if step == 1 and int(sample.sum()) <= UNCOUNTED_MAX:
+            yield _compared(near, far, types, way, context)
+            return
         if int(sample.sum()) <= (2 if is_shared else SCAN_DEGREE) * len(sample):
             degrees = sample if step == 1 else context.view.degrees(near, types or None, way)
             if int(degrees.sum()) <= 2 * SCAN_DEGREE * len(near):
                 for first, stop in degree_slices(degrees, 4 * context.expand_rows_max):
                     context.check()
-                    found = context.view.expand(near[first:stop], types or None, way)
-                    hits = np.flatnonzero(found.node == far[first:stop].take(found.source_position))
-                    yield found.source_position.take(hits) + first, found.relationship.take(hits)
+                    pairs, relationships = _compared(near[first:stop], far[first:stop], types, way, context)
+                    yield pairs + first, relationships
                 return
     table = _pair_table(len(starts), types, direction is Direction.BOTH, context)
     if table is None:
         yield from _by_lookup(starts, ends, types, direction, context)
     else:
         yield from table.find(*((ends, starts) if direction is Direction.IN else (starts, ends)), context)
+
+
+def _compared(
+    near: IntArray, far: IntArray, types: tuple[str, ...], direction: Direction, context: Context
+) -> tuple[IntArray, IntArray]:
+    """Return (pair index, relationship) arrays, by comparing all neighbours of each near node with its far node."""
+    found = context.view.expand(near, types or None, direction)
+    hits = true_positions(found.node == far.take(found.source_position))
+    return found.source_position.take(hits), found.relationship.take(hits)
 
 
 class _PairTable:

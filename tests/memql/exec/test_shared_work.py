@@ -116,6 +116,7 @@ def test_sharing_changes_no_answer(form, seeds, monkeypatch):
     monkeypatch.setattr(intersect, "SIEVE_CELLS", 24)
     monkeypatch.setattr(intersect, "pays_to_filter", lambda listed, _: listed % 3 != 0)
     monkeypatch.setattr(connecting_relationships, "SCAN_DEGREE", 0)
+    monkeypatch.setattr(connecting_relationships, "UNCOUNTED_MAX", 0)
     monkeypatch.setattr(connecting_relationships, "HASHED_PAIRS_MIN", 8)
     monkeypatch.setattr(grouping, "SHARED_ITEMS_MIN", 1)
     for seed in seeds[::10]:

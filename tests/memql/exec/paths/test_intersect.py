@@ -31,6 +31,8 @@ labels = st.sampled_from([(), ("A",), ("A", "B")])
 @pytest.fixture(params=["as it is", "by marks", "by search", "many tables"])
 def look_up(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> str:
     """Force each strategy for looking up node pairs in turn."""
+    if request.param in ("by marks", "by search", "many tables"):
+        monkeypatch.setattr(between, "UNCOUNTED_MAX", 0)
     if request.param == "by marks":
         monkeypatch.setattr(between, "SORT_NS", 1_000_000)
     elif request.param == "by search":
