@@ -10,6 +10,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 import numpy as np
+from msgspec import Struct
 from pyroaring import BitMap
 
 from memoradb.core.arrays import run_of
@@ -28,17 +29,25 @@ LOOP_PART = 1 << 20
 _NO_LOOPS = BitMap()
 
 
+class _EndsProof(Struct, frozen=True):
+    """A base and the first ``count`` relationships of its delta end in these copy-on-write bitmaps."""
+
+    members: BitMap
+    deleted: BitMap
+    count: int
+
+
 def holds(fact: Fact, snapshot: Elements) -> bool:
     """Return whether ``fact`` holds in ``snapshot``. Deleted relationships are conservatively included."""
     match fact:
         case NeverNull(label, key):
+            if snapshot.store.measured.null_proofs.is_proven(snapshot, label, key):
+                return True
             if any(_requires(definition, label, key) for definition in snapshot.indexes()):
                 return True
             return snapshot.store.measured.null_proofs.all_have(snapshot, label, key)
-        case EndsLabelled(type, outgoing, label):
-            # Allow deleted nodes: only deleted relationships can have them as endpoints.
-            allowed = snapshot.nodes_with_label(label) | snapshot.deleted_nodes
-            return _ends_labelled(type, outgoing, allowed, snapshot)
+        case EndsLabelled():
+            return _ends_labelled(fact, snapshot)
         case OnlyTypes(types):
             return snapshot.counts_by_type.keys() <= set(types)
         case LoopFree(type):
@@ -52,10 +61,31 @@ def _requires(definition: IndexDefinition, label: str, key: str) -> bool:
     return node and definition.labels == (label,) and key in definition.keys
 
 
-def _ends_labelled(type: str, outgoing: bool, allowed: BitMap, snapshot: Elements) -> bool:
-    state = snapshot.adjacency_state(type)
-    if state is None or allowed.contains_range(0, snapshot.nodes_top):
-        return True  # no such relationships, or every node is allowed
+def _ends_labelled(fact: EndsLabelled, snapshot: Elements) -> bool:
+    """Decide ``fact``. While the nodes are those of the last proof, only newer relationships are checked."""
+    state = snapshot.adjacency_state(fact.type)
+    if state is None:
+        return True
+    members, deleted, count = snapshot.nodes_with_label(fact.label), snapshot.deleted_nodes, state.delta.count
+    proof: _EndsProof | None = state.facts.get(fact)
+    if proof is not None and proof.members is members and proof.deleted is deleted:
+        if proof.count >= count:
+            return True
+        ends = state.delta.target if fact.outgoing else state.delta.source
+        if bitmap_of(ends[proof.count : count]) <= members:
+            state.facts[fact] = _EndsProof(members, deleted, count)
+            return True
+    # Allow deleted nodes: only deleted relationships can have them as endpoints.
+    allowed = members | deleted if deleted else members
+    if allowed.contains_range(0, snapshot.nodes_top):
+        return True
+    if not _ends_within(state, fact.outgoing, allowed):
+        return False
+    state.facts[fact] = _EndsProof(members, deleted, count)
+    return True
+
+
+def _ends_within(state: AdjacencyState, outgoing: bool, allowed: BitMap) -> bool:
     if state.delta.count and not _new_ends(state, outgoing) <= allowed:
         return False
     if not state.size:

@@ -48,13 +48,15 @@ class NullProofs:
         """Record that nodes lose a property. Writer only."""
         self._removed[key] = _Nodes(position, self._removed.get(key, _NOTHING).slots | bitmap_of(slots))
 
+    def is_proven(self, snapshot: Elements, label: str, key: str) -> bool:
+        """Return whether the last proof covers ``snapshot`` as it is, so that no value needs to be read."""
+        proof = self._with_value.get((label, key), _NOTHING)
+        return self._still_known(snapshot, key, proof) is snapshot.nodes_with_label(label)
+
     def all_have(self, snapshot: Elements, label: str, key: str) -> bool:
         """Return whether every node with ``label`` has the property ``key``."""
         members, proof = snapshot.nodes_with_label(label), self._with_value.get((label, key), _NOTHING)
-        known = self._still_known(snapshot, key, proof)
-        if known is members:
-            return True
-        doubtful = members - known
+        doubtful = members - self._still_known(snapshot, key, proof)
         # While the answer is no, the first of these usually proves it.
         if doubtful and snapshot.item(Element.NODE, doubtful.min(), key) is None:
             return False

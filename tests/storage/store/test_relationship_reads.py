@@ -25,6 +25,7 @@ def small_thresholds(monkeypatch):
     for name, value in {
         "graph.adjacency.EARLY_FOLD_MIN": 20,
         "graph.adjacency.DELTA_EDGES_MAX": 50,
+        "graph.adjacency.FEW_EDGES": 12,
         "graph.combined.DELTA_EDGES_MAX": 60,
         "graph.combined.BUILD_EDGES_MIN": 20,
         "graph.chains.LOOKUPS_MAX": 8,
@@ -84,6 +85,7 @@ def check_expansions(view, chance):
     assert set(view.neighbours(sources.item(0), types, direction)) == set(found.node[found.source_position == 0])
     degrees = np.bincount(found.source_position, minlength=len(sources))
     assert view.degrees(sources, types, direction).tolist() == degrees.tolist()
+    assert (most := view.degree_max(types, direction)) is None or most >= degrees.max()
     values = np.arange(NODES) * chance.choice((1, 0.5))
     sums = view.neighbour_sums(sources, values, types, direction)
     assert sums.tolist() == sums_of(found, values, len(sources)).tolist()
@@ -153,3 +155,15 @@ def test_the_last_release_reads_the_checkpoint_of_a_cluster_that_is_not_finalize
         expected = db.execute(degrees).column("d")
     with release_process(LAST_RELEASE, tmp_path) as old:
         assert old(f"db.execute({degrees!r}).column('d')") == expected
+
+
+@pytest.mark.parametrize("change", ["CREATE (a)-[:T]->(a)", "REMOVE b:B"])
+def test_a_proof_of_labelled_ends_lasts_only_while_it_is_true(change):
+    fact = EndsLabelled("T", True, "B")
+    with memoradb.open() as db:
+        db.execute("CREATE (:A)-[:T]->(:B), (:B)")
+        for harmless in ("SET a.k = 1", "SET a.k = 2", "CREATE (a)-[:T]->(b)"):
+            db.execute(f"MATCH (a:A)-->(b) {harmless}")
+            assert db.storage.snapshot().fact(fact)
+        db.execute(f"MATCH (a:A)-->(b) {change}")
+        assert not db.storage.snapshot().fact(fact)
