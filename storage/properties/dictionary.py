@@ -39,7 +39,10 @@ SEARCHES_MAX: Final = 64
 """Number of strings that are found by comparing all hashes, which take about as long as building a lookup."""
 
 UNREAD_SHARE: Final = 8
-"""A smaller dictionary is decoded once it has been asked for more than one in this many of its strings."""
+"""A smaller dictionary decodes this many strings for each that it is asked for."""
+
+DECODED_AT_ONCE: Final = 1 << 10
+"""Minimum number of strings in one such step, which takes about 0.5 ms."""
 
 WHOLE_MAX: Final = 1 << 10
 """Maximum number of strings for which a dictionary is decoded eagerly on load."""
@@ -54,9 +57,10 @@ def pack(strings: Sequence[str]) -> dict[str, NDArray[Any]]:
     return {"offsets": offsets, "text": np.frombuffer(b"".join(raw), np.uint8), "hashes": hashes}
 
 
-def unpack(section: Section) -> list[str]:
-    """Decode all strings of a section produced by ``pack``."""
-    offsets, text = section.arrays["offsets"].tolist(), section.arrays["text"].tobytes()
+def unpack(section: Section, start: int = 0, stop: int | None = None) -> list[str]:
+    """Decode the strings ``[start:stop]`` of a section produced by ``pack``."""
+    bounds = section.arrays["offsets"][start : None if stop is None else stop + 1]
+    offsets, text = (bounds - bounds[0]).tolist(), section.arrays["text"][bounds[0] : bounds[-1]].tobytes()
     if text.isascii():  # byte offsets equal character offsets, and decoding once is three times faster
         whole = text.decode("ascii")
         return [whole[a:b] for a, b in pairwise(offsets)]
@@ -159,7 +163,15 @@ class _Unread(PackedStrings):
     def __init__(self, parts: Sequence[Section], count: int) -> None:
         super().__init__(parts, [])
         self.packed = count  # the last part need not be full
-        self.left = count // UNREAD_SHARE
+        self.asked = 0
+        self.decoded: list[str] = []
+        """The first strings. They are decoded in steps, so that no single read pays for all."""
+
+    def decode_until(self, stop: int) -> None:
+        """Extend ``decoded`` to ``stop`` strings, or to all."""
+        while len(self.decoded) < min(stop, self.packed):
+            part, place = divmod(len(self.decoded), PART)
+            self.decoded += unpack(self._parts[part], place, stop - part * PART)
 
 
 class _Lookup:
@@ -175,7 +187,7 @@ class _Lookup:
             self.codes = {s: i for i, s in enumerate(strings.fresh, strings.packed)}
         else:
             self._hashes, self._order = np.zeros(0, np.uint32), np.zeros(0, np.int32)
-            self.codes = {s: i for i, s in enumerate(strings)}
+            self.codes = dict(zip(strings, range(len(strings)), strict=True))
 
     def find(self, string: str) -> int:
         found = self.codes.get(string)
@@ -237,24 +249,29 @@ class StringDictionary:
     def __len__(self) -> int:
         return len(self._strings)
 
-    def _read(self) -> None:
-        """Decode an ``_Unread`` dictionary into a list. Call with the lock held, before adding strings."""
-        if isinstance(self._strings, _Unread):
-            self._strings = list(self._strings)
-            self._string_bytes = _bytes_of(self._strings)
+    def _read(self, stop: int = sys.maxsize) -> None:
+        """Decode an ``_Unread`` dictionary, at last into a list. Call with the lock held, before adding strings."""
+        strings = self._strings
+        if isinstance(strings, _Unread):
+            known = len(strings.decoded)
+            strings.decode_until(min(stop, len(strings)))
+            self._string_bytes += _bytes_of(strings.decoded[known:])
+            if stop >= len(strings):
+                self._strings = strings.decoded
+
+    def _asked(self, strings: _Unread, count: int) -> Sequence[str]:
+        """Note ``count`` reads, decode as many strings as they justify, and return what to read from."""
+        strings.asked += count
+        stop = strings.asked * UNREAD_SHARE
+        if stop >= min(len(strings.decoded) + DECODED_AT_ONCE, strings.packed):
+            with self._building:
+                self._read(stop)
+        return self._strings
 
     def string(self, code: int) -> str:
         strings = self._strings
-        if strings.__class__ is _Unread:
-            return self._one(code)
-        return strings[code]
-
-    def _one(self, code: int) -> str:
-        strings = self._strings
-        if isinstance(strings, _Unread):
-            strings.left -= 1
-            if strings.left < 0:
-                return self.strings()[code]
+        if type(strings) is _Unread:
+            strings = self._asked(strings, 1)
         return strings[code]
 
     def strings(self) -> Sequence[str]:
@@ -266,9 +283,7 @@ class StringDictionary:
     def decode(self, codes: list[int]) -> list[str]:
         strings = self._strings
         if isinstance(strings, _Unread):
-            strings.left -= len(codes)
-            if strings.left < 0:
-                strings = self.strings()
+            strings = self._asked(strings, len(codes))
         return strings.decode(codes) if isinstance(strings, PackedStrings) else [strings[code] for code in codes]
 
     def code(self, string: str) -> int:

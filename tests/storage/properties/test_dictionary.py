@@ -66,3 +66,15 @@ def test_only_dense_reads_decode_a_whole_part(monkeypatch: pytest.MonkeyPatch, s
     monkeypatch.setattr("memoradb.storage.properties.dictionary.unpack", lambda part: calls.append(part) or strings)
     assert PackedStrings([Section("part", pack(strings))], [])[::stride] == strings[::stride]
     assert len(calls) == decoded
+
+
+def test_no_single_read_decodes_much_of_a_loaded_dictionary():
+    strings = [f"näme {number}" for number in range(20_000)]
+    whole = StringDictionary(strings)
+    loaded = StringDictionary.load(list(whole.dump("d", len(strings))), len(strings))
+    for code in range(0, len(strings) - 2, 7):
+        before = loaded.memory_bytes
+        assert [loaded.string(code), *loaded.decode([code + 1, code + 2])] == strings[code : code + 3]
+        assert loaded.memory_bytes - before < whole.memory_bytes / 10
+    assert loaded.memory_bytes == whole.memory_bytes
+    assert loaded.strings() == strings
