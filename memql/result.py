@@ -60,7 +60,7 @@ class RowSink(Protocol):
 class StatementResult:
     """A statement's rows, stored by column. Array values are converted to Python objects on demand."""
 
-    __slots__ = ("_pieces", "_values", "columns", "plan", "row_count", "summary")
+    __slots__ = ("_pieces", "_values", "columns", "is_small", "plan", "row_count", "summary")
 
     def __init__(
         self,
@@ -76,6 +76,8 @@ class StatementResult:
         self.summary = summary
         self.plan: LogicalPlan | None = None
         """The plan, if the statement ran in this process and on the present graph."""
+        self.is_small = False
+        """Whether the operators produced too few rows for plan feedback, however long they took."""
         self._pieces = pieces
         self._values = values if pieces is None else None
 

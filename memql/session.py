@@ -295,7 +295,7 @@ class QueryEngine:
         summary.time_ns = self.clock.monotonic_ns() - started
         if prepared is not None:
             result.plan = prepared.plan.logical
-            if summary.time_ns > SLOW_NS:
+            if summary.time_ns > SLOW_NS and not result.is_small:
                 _took(prepared, given, summary.time_ns - summary.compile_ns)
         return result
 
@@ -571,7 +571,9 @@ class QueryEngine:
             summary.notifications = [*summary.notifications, *context.notifications.values()]
         if profile is not None and logical.mode is StatementMode.PROFILE:
             self._describe(summary, physical, profile, view)
-        return StatementResult(logical.columns, [], count, summary, pieces)
+        result = StatementResult(logical.columns, [], count, summary, pieces)
+        result.is_small = context.rows_passed < feedback.ROWS_MIN
+        return result
 
     def _straight(
         self, text: str, physical: PhysicalPlan, view: GraphView, parameters: Mapping[str, Value]

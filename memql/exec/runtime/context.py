@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping
 from copy import copy
 from dataclasses import dataclass, field
+from math import inf
 from typing import TYPE_CHECKING, Any, Final, Literal, Protocol, TypeAlias, TypeVar, cast
 
 from msgspec.structs import replace
@@ -189,6 +190,8 @@ class Context:
     """The first notification of each kind that arose at run time; shared by the contexts of one statement."""
     endings: list[Callable[[], None]] | None = field(default=None, init=False, repr=False)
     """What procedures have left for the end of the statement; None if it does not write in one transaction."""
+    rows_passed: float = field(default=0, init=False, repr=False)
+    """The rows that operators have passed on under a token. Infinite after weights, which are not worth summing."""
     _held_bytes: int = field(default=0, repr=False)
     _disk_bytes: int = field(default=0, init=False, repr=False)
     _spills: tuple[Spill, ...] = field(default=(), init=False, repr=False)
@@ -407,6 +410,7 @@ class Context:
         check = (token or self).check
         for batch in batches:
             check()
+            self.rows_passed += batch.length if batch.weight is None else inf
             if batch.length > CONTENDED_ROWS and token is not None and token.is_contended and self.unchanging:
                 for start in range(0, batch.length, CONTENDED_ROWS):
                     yield batch.slice(start, start + CONTENDED_ROWS)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from contextlib import suppress
 from dataclasses import replace
+from itertools import count
 
 import pytest
 
@@ -121,8 +122,9 @@ def test_a_statement_is_planned_again_a_bounded_number_of_times(db, monkeypatch,
 
 @pytest.mark.parametrize("error", [None, Cancelled, DeadlineExceeded])
 def test_after_a_slow_run_the_next_with_its_values_is_watched(db, monkeypatch, error):
-    def slow(engine, *arguments):
+    def slow(engine, physical, context, columns):
         engine.clock.advance(10**9)
+        context.rows_passed = feedback.ROWS_MIN
         if error is not None:
             raise error("Stopped.")
         return [], 0
@@ -158,3 +160,12 @@ def test_what_was_learnt_ends_with_the_statistics_that_it_was_learnt_of(db, wron
 def test_corrections_build_on_each_other_and_are_bounded():
     assert corrected(10.0, 5.0) == 50.0
     assert corrected(10.0, 1e30) == FACTOR_MAX
+
+
+@pytest.mark.parametrize(("label", "is_watched"), [("B", False), ("A", True)])
+def test_a_run_of_few_rows_is_not_watched_again_however_long_it_took(db, monkeypatch, label, is_watched):
+    text = f"MATCH (n:{label}) RETURN n.k"
+    db.execute(text)
+    monkeypatch.setattr(ManualClock, "monotonic_ns", count(step=2 * feedback.SLOW_NS).__next__)
+    db.execute(text)
+    assert current(db, text).runs.watched == is_watched
