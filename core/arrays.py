@@ -10,6 +10,9 @@ from pyroaring import BitMap
 
 T = TypeVar("T", bound=np.generic)
 
+COPIED_MAX: Final = 4_096
+"""The length up to which searching a copy of a mask's bytes is faster than a call into numpy."""
+
 
 def true_positions(mask: NDArray[np.bool_]) -> NDArray[np.int64]:
     """Return the indices at which ``mask`` is true.
@@ -23,11 +26,13 @@ def true_positions(mask: NDArray[np.bool_]) -> NDArray[np.int64]:
 
 
 def all_true(mask: NDArray[np.bool_]) -> bool:
-    """Return ``mask.all()``, whose fixed cost is several times that of counting a short mask.
+    """Return ``mask.all()``, whose fixed cost is several times that of reading a short mask.
 
     >>> all_true(np.array([True, False])), all_true(np.array([], np.bool_))
     (False, True)
     """
+    if mask.size <= COPIED_MAX:
+        return 0 not in mask.tobytes()
     return bool(np.count_nonzero(mask) == mask.size)
 
 
@@ -39,7 +44,8 @@ def distinct(values: NDArray[T]) -> NDArray[T]:
     >>> distinct(np.array([3, 1, 3]))
     array([1, 3])
     """
-    ordered: NDArray[Any] = np.sort(values)
+    ordered: NDArray[Any] = values.copy()
+    ordered.sort()
     first = _changes(ordered)
     return ordered if all_true(first) else ordered.compress(first)
 
@@ -94,8 +100,9 @@ def run_of(members: BitMap) -> range | None:
     return range(first, first + count) if members.max() == first + count - 1 else None
 
 
+SHARED_MIN: Final = 4_096
 SHARED_MAX: Final = 1 << 20
-"""Maximum length of the shared array that ``ascending`` slices (8 MB)."""
+"""Minimum and maximum length of the shared array that ``ascending`` slices (8 MB)."""
 
 _shared: NDArray[np.int64] = np.arange(0)
 
@@ -103,8 +110,8 @@ _shared: NDArray[np.int64] = np.arange(0)
 def ascending(start: int, stop: int) -> NDArray[np.int64]:
     """Return ``arange(start, stop)``. The caller must not modify the result.
 
-    Up to ``SHARED_MAX`` the result is a view of one shared array. This saves an allocation per label scan or batch, and
-    lets ``is_run`` recognise the result without scanning it.
+    Up to ``SHARED_MAX`` a long result is a view of one shared array. This saves an allocation per label scan or batch,
+    and lets ``is_run`` recognise the result without scanning it.
 
     >>> ascending(2, 5)
     array([2, 3, 4])
@@ -114,7 +121,9 @@ def ascending(start: int, stop: int) -> NDArray[np.int64]:
         return np.arange(start, stop)
     shared = _shared
     if stop > len(shared):
-        shared = np.arange(min(max(stop, 2 * len(shared), 4_096), SHARED_MAX))
+        if stop - start < SHARED_MIN < stop:  # a few high slots do not justify milliseconds of filling
+            return np.arange(start, stop)
+        shared = np.arange(min(max(stop, 2 * len(shared), SHARED_MIN), SHARED_MAX))
         shared.flags.writeable = False
         _shared = shared
     return shared[start:stop]

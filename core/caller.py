@@ -126,7 +126,7 @@ def refusal(caller: Caller, action: Action, is_read_only: bool = False) -> Memor
         message = f"{who} may only read, and {problem}."
     elif caller.is_restricted and Need.ALL_SPACES in action.needs:
         return outside_spaces(action.words)
-    elif missing := caller.lacks & action.needs:
+    elif caller.lacks and (missing := caller.lacks & action.needs):
         who = "an administrator" if Need.ADMIN in missing else "an architect"
         who = "a user with the privilege ERASE" if Need.ERASER in missing else who
         return MemQLError(f"Only {who} may {action.words}.", code=_FORBIDDEN, gqlstatus="42NFF")

@@ -113,8 +113,8 @@ class ListColumn:
         return ListColumn(self.items[start:stop])
 
     def nulls(self) -> BoolArray | None:
-        mask = np.fromiter(map(is_, self.items, repeat(None)), np.bool_, len(self.items))
-        return mask if mask.any() else None
+        flags = bytearray(map(is_, self.items, repeat(None)))
+        return np.frombuffer(flags, np.bool_) if True in flags else None
 
 
 class ConstantColumn:

@@ -78,8 +78,11 @@ class Statement(Cancellation):
     def check(self) -> None:
         if self._cancelled:
             raise Cancelled("The transaction was terminated.")
-        if self._others or self._deadline_ns is not None:
+        if self._deadline_ns is not None:
             Cancellation.check(self)
+        else:
+            for other in self._others:
+                other.check()
         if (own := self.own) is not None and own.store.position != own.position and own.is_doomed:
             raise Cancelled("Another writer committed first.")
 

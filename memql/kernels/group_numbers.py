@@ -15,7 +15,7 @@ from typing import Any, Final, TypeAlias
 import numpy as np
 from msgspec import Struct
 
-from memoradb.core.arrays import ascending, true_positions
+from memoradb.core.arrays import all_true, ascending, true_positions
 from memoradb.core.columns import (
     BoolArray,
     Column,
@@ -111,9 +111,10 @@ class _Part(Struct):
         return self.high - self.low + 2
 
     def decoded(self, cells: IntArray) -> Column:
-        mask = cells == 0
-        data = np.where(mask, 0, cells + (self.low - 1)) if mask.any() else cells + (self.low - 1)
-        nulls = mask if mask.any() else None
+        data = cells + (self.low - 1)
+        nulls = None if all_true(cells != 0) else cells == 0
+        if nulls is not None:
+            data[nulls] = 0
         form = self.form
         if isinstance(form, TemporalKind):
             return TemporalColumn(form, (data,), None, nulls)
@@ -258,7 +259,7 @@ class GroupNumbers:
         dense = self._dense
         assert dense is not None
         numbers = dense.take(keys)
-        if numbers.all():
+        if self.count and numbers.all():
             numbers -= 1
             return numbers, np.zeros(0, np.int64)
         missing = true_positions(numbers == 0)

@@ -30,7 +30,6 @@ from memoradb.core.columns import (
 from memoradb.core.footprint import step_size, weighed
 from memoradb.core.garbage import GradualList
 from memoradb.core.lazy_columns import CodedLists, ElementIds
-from memoradb.core.limits import GROUPING_ROWS_MIN
 from memoradb.core.pieces import CHECKED_ITEMS, ITEMS, fair_step, paced, paced_sorted, slices
 from memoradb.core.semantics import equivalence_key, order_key
 from memoradb.core.temporal_columns import TemporalColumn
@@ -249,6 +248,9 @@ def row_keys(
 
 # --- order ------------------------------------------------------------------
 
+SORTED_PLAINLY: Final = 256
+"""The number of rows below which ``np.lexsort`` is faster than packing the keys or selecting the least first."""
+
 RANGES_MIN: Final = 128
 """The minimum number of ranges that the top-k prefilter splits its input into."""
 
@@ -331,7 +333,7 @@ def _packed_with_position(arrays: Sequence[IntArray]) -> tuple[IntArray, int] | 
     Return None if they do not fit, or if there are too few rows to benefit.
     """
     length = len(arrays[0])
-    if length < GROUPING_ROWS_MIN:
+    if length < SORTED_PLAINLY:
         return None
     bits = length.bit_length()
     room = 1 << bits
@@ -378,6 +380,8 @@ def least_positions(keys: Sequence[tuple[Column, bool]], count: int) -> IntArray
     """
     if not count:
         return np.zeros(0, np.int64)
+    if len(keys[0][0]) < SORTED_PLAINLY and all(type(column) is TypedColumn for column, _ in keys):
+        return sort_positions(keys, None)[:count]
     chosen: list[IntArray] = []
     pool: IntArray | None = None  # None: all rows
     for column, descending in keys:

@@ -57,15 +57,17 @@ def declare(
 def touches(changeset: Changeset, definition: IndexDefinition) -> bool:
     """Return whether a changeset may affect the index with this definition."""
     labels = definition.labels
-    if any(c.element is definition.element and c.key in definition.keys for c in changeset.properties):
-        return True
+    for change in changeset.properties:
+        if change.element is definition.element and change.key in definition.keys:
+            return True
     if definition.element is Element.RELATIONSHIP:
         return any(new.type in labels for new in changeset.new_relationships) or len(changeset.delete_relationships) > 0
-    return (
-        any(not set(labels).isdisjoint(new.labels) for new in changeset.new_nodes)
-        or any(change.label in labels for change in changeset.labels)
-        or len(changeset.delete_nodes) > 0
-    )
+    for new in changeset.new_nodes:
+        if not set(labels).isdisjoint(new.labels):
+            return True
+    if changeset.labels and any(change.label in labels for change in changeset.labels):
+        return True
+    return len(changeset.delete_nodes) > 0
 
 
 def created(

@@ -99,6 +99,12 @@ class Snapshot(Elements, TextSearches):
         return found
 
     def index_seek(self, name: str, values: Sequence[Value]) -> tuple[IntArray, IntArray]:
+        if len(values) == 1:
+            found = self.index_find(name, values[0])
+            return np.zeros(len(found), np.int64), np.array(found, np.int64)
+        return self._seek_all(name, values)
+
+    def _seek_all(self, name: str, values: Sequence[Value]) -> tuple[IntArray, IntArray]:
         index = self._range_index(name)
         owners, slots = index.seek_all(values, self.position)
         if index.last_change > self.position:  # check after the seek, because the writer runs concurrently
@@ -114,7 +120,7 @@ class Snapshot(Elements, TextSearches):
         index, position = self._range_index(name), self.position
         found = index.seek(value, position)
         if index.last_change > position:
-            return self.index_seek(name, (value,))[1].tolist()
+            return self._seek_all(name, (value,))[1].tolist()
         top = self.nodes_top if index.definition.element is Element.NODE else self.relationships_top
         return [slot for slot in found if slot < top] if found and found[-1] >= top else found
 

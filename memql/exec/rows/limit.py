@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 import numpy as np
 
-from memoradb.core.arrays import run_starts
+from memoradb.core.arrays import all_true, run_starts
 from memoradb.core.batch import Batch
 from memoradb.core.columns import BoolArray, IntArray
 from memoradb.core.values import INTEGER_MAX
@@ -35,7 +35,7 @@ class Window:
     def satisfied(self) -> bool:
         """Return whether every argument row has reached the limit."""
         full = self.full()
-        return full is not None and bool(full.all())
+        return full is not None and all_true(full)
 
     def take(self, batch: Batch) -> Batch | None:
         """Advance over ``batch`` and return its rows inside the window, or None if there are none."""

@@ -351,13 +351,16 @@ class Delete(Operator):
     input: Operator
     targets: tuple[Expr, ...]
     detach: bool
+    _targets: tuple[Evaluator, ...] = ()
+
+    def __post_init__(self) -> None:
+        self._targets = tuple(map(compile_expression, self.targets))
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
-        targets = [compile_expression(t) for t in self.targets]
         for batch in context.batches(self.input, frame.whole()):
             nodes: set[int] = set()
             relationships: set[int] = set()
-            for target in targets:
+            for target in self._targets:
                 column = target(batch, context)
                 if isinstance(column, TypedColumn) and column.kind in (Kind.NODE, Kind.RELATIONSHIP):
                     slots, _ = element_slots(column, column.kind)
@@ -378,7 +381,8 @@ class Delete(Operator):
 
 def _ascending(slots: set[int], context: Context) -> Iterator[IntArray]:
     """Yield the slots in order, in arrays of up to ``WRITE_ROWS``."""
-    ordered = np.sort(np.fromiter(slots, np.int64, len(slots)))
+    ordered = np.fromiter(slots, np.int64, len(slots))
+    ordered.sort()
     for start in range(0, len(ordered), WRITE_ROWS):
         context.check()
         yield ordered[start : start + WRITE_ROWS]

@@ -8,6 +8,7 @@ from hypothesis import strategies as st
 from memoradb.core.columns import Kind, TypedColumn, concat, lift
 from memoradb.core.semantics import equivalence_key, order_key
 from memoradb.memql.kernels.grouping import (
+    SORTED_PLAINLY,
     group_rows,
     least_positions,
     ranks,
@@ -85,6 +86,7 @@ def test_distinct_keeps_the_first_of_each_class(column):
     st.booleans(),
 )
 def test_many_rows_are_sorted_as_few_are(pairs, down, again):
+    pairs = pairs * (SORTED_PLAINLY // len(pairs) + 1)
     keys = [(lift([a for a, _ in pairs]), down), (lift([b for _, b in pairs]), again)]
     expected = sorted(range(len(pairs)), key=lambda i: pairs[i][1], reverse=again)
     expected.sort(key=lambda i: pairs[i][0], reverse=down)
