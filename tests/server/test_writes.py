@@ -171,13 +171,14 @@ def test_no_outcome_is_told_before_it_is_durable_and_a_leader_could_ask_its_majo
     steps, commit, position = [], Engine.commit, served.database.storage.position + 1
 
     async def committed(_, at):
-        steps.append("committed" if at == position else at)
+        is_durable = served.database.storage.position >= at
+        steps.append("committed" if at == position and is_durable else at)
 
     async def confirm(_):
         steps.append("confirm")
 
     def committing(engine, transaction, wait=True):
-        steps.append("commit" if wait else "commit without waiting")
+        steps.append("commit")
         return commit(engine, transaction, wait)
 
     monkeypatch.setattr(Write, "_committed", committed)

@@ -37,7 +37,7 @@ def test_no_piece_is_large_wherever_the_bulk_is():
 
 def test_encoding_stops_for_a_cancelled_read_but_not_for_a_write():
     with memoradb.open() as database:
-        read, write = map(database.query_engine.execute, ("RETURN 1", "CREATE () RETURN 1"))
+        read, write = map(database.query_engine.execute, ("RETURN range(1, 999)", "CREATE () RETURN range(1, 999)"))
     with patch.object(runs, "check_cancelled", side_effect=Cancelled("Stop.")):
         assert json_result(write).size
         with pytest.raises(Cancelled):

@@ -12,6 +12,7 @@ from memoradb.core.errors import QueryMemoryExceeded
 from memoradb.server import streaming
 from memoradb.server.formats.frames import encode_frame
 from memoradb.server.formats.messages import Hello, Run, to_frame
+from memoradb.server.http import listener
 from memoradb.server.mcp.large import attached
 from memoradb.server.mcp.lines import Lines
 from memoradb.server.transport import traffic
@@ -76,6 +77,14 @@ def test_a_half_sent_request_times_out(served, protocol, sent, monkeypatch):
         connection.sendall(upload(protocol)[:sent])
         rest(connection)
         eventually(is_quiet)
+
+
+def test_an_idle_http_connection_is_closed_in_the_end(served, monkeypatch):
+    monkeypatch.setattr(traffic, "STALL_SECONDS", 0.02)
+    monkeypatch.setattr(listener, "IDLE_SECONDS", 0.01)
+    with dial(served, "http") as connection:
+        assert not rest(connection)
+    eventually(is_quiet)
 
 
 @pytest.mark.parametrize("protocol", ["http", "wire"])
