@@ -12,7 +12,7 @@ A read finds its start node with a statement and the rest directly in one snapsh
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator
 from functools import partial
 from typing import Any, Final, TypeVar
 
@@ -27,7 +27,7 @@ from memoradb.core.vectors import as_floats
 from memoradb.memql.exec.scans.search_request import find_index
 from memoradb.memql.result import StatementResult
 from memoradb.result import plain
-from memoradb.storage.view import Direction, Element, GraphView, IndexDefinition, IndexKind
+from memoradb.storage.view import Direction, Element, GraphView, IndexKind
 
 from .request import Request
 from .session import Access, Session
@@ -156,11 +156,8 @@ class Items:
     def __init__(self, session: Session) -> None:
         self._session = session
 
-    def _indexes(self) -> Sequence[IndexDefinition]:
-        return self._session.database.snapshot().indexes()
-
     def _has_schema(self) -> bool:
-        return {"item_id", VECTORS} <= {index.name for index in self._indexes()}
+        return {"item_id", VECTORS} <= {index.name for index in self._session.indexes()}
 
     def _prepare(self, access: Access) -> None:
         if not self._has_schema() and self._session.may(Action.CHANGE_SCHEMA):
@@ -225,7 +222,7 @@ class Items:
         return {"status": "ok", "nodes": len(nodes), "edges": len(edges), "vectors": len(vectors)}
 
     def _dimensions(self) -> int:
-        for index in self._indexes():
+        for index in self._session.indexes():
             if index.name == VECTORS:
                 return int(dict(index.options).get("dimensions", DIMENSIONS))
         return DIMENSIONS

@@ -43,7 +43,7 @@ from memoradb.memql.syntax.administration import Command, parse_administration
 from memoradb.result import Result
 from memoradb.storage.history import Answered
 from memoradb.storage.transactions.transaction import Committed
-from memoradb.storage.view import GraphView
+from memoradb.storage.view import GraphView, IndexDefinition
 
 from .administration import administer
 from .authority import FORBIDDEN, Secret
@@ -546,6 +546,11 @@ class Session:
         self._check_database()
         assert self.has_engine, "only the owner has the database"
         return self._engine.storage.snapshot(self._within(self.options).spaces)
+
+    def indexes(self) -> list[IndexDefinition]:
+        """Return the indexes. Unlike ``snapshot``, this never has to work out what a restricted caller may see."""
+        self._check_database()
+        return list(self._engine.storage.snapshot().indexes())
 
     def latest(self) -> tuple[int, int]:
         """Return the log position and the time of the latest question, which change when there is more to read."""
