@@ -66,7 +66,7 @@ class Benchmark:
 
     @contextmanager
     def running(self, stores: str) -> Generator[None]:
-        """Start the servers, and compare their answers."""
+        """Start the servers, compare their answers, and warm them up."""
         with scratch(stores) as folder, ExitStack() as stack:
             for server in self._servers:
                 name = f"mixed-{self._graph.persons}-{server.name}"
@@ -74,7 +74,16 @@ class Benchmark:
                 stack.enter_context(server.running(shutil.copytree(original, folder / server.name)))
             wait_until_idle()
             self._compare_answers()
+            for server in self._servers:
+                self._warm_up(server)
             yield
+
+    def _warm_up(self, server: Server) -> None:
+        """Run each operation, since the first runs make plans and read files."""
+        rng = Random("warm-up")
+        with server.client() as ask:
+            for _, operation in product(range(SAMPLES), OPERATIONS.values()):
+                ask(operation, self._graph.parameters(operation, rng))
 
     def _load(self, server: Server, folder: Path) -> None:
         with server.running(folder):
