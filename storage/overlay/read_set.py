@@ -9,7 +9,7 @@ Every ``GraphView`` method that reads mutable data needs a wrapper in ``Recorder
 
 - ``property``, ``whole``, ``existence``, ``label``, ``labels_of`` for specific elements;
 - ``label_scan``, ``node_scan``, ``relationship_scan`` for scans;
-- ``expansion`` for the relationships of nodes;
+- ``expansion`` for the relationships of nodes, or ``link_lookup`` for those with a given end or properties;
 - ``index_keys``, ``index_test``, ``index_scan`` for index keys, index predicates or a whole index;
 - ``index_nulls`` for the elements that lack an indexed property;
 - ``schema``, ``names_of`` for the lists of indexes, labels, types or keys.
@@ -18,7 +18,8 @@ Every ``GraphView`` method that reads mutable data needs a wrapper in ``Recorder
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Generator, Iterator, Sequence
+from contextlib import contextmanager
 from typing import Any, Final, Literal, TypeAlias
 
 import numpy as np
@@ -26,7 +27,7 @@ from msgspec import Struct, field
 from pyroaring import BitMap
 
 from memoradb.core.arrays import is_run
-from memoradb.core.columns import IntArray
+from memoradb.core.columns import Column, IntArray
 from memoradb.core.semantics import equivalence_key, is_equal_to_itself
 from memoradb.core.values import Value
 
@@ -53,6 +54,27 @@ PENDING_ROWS_MAX: Final = 1 << 20
 
 PENDING_PARTS_MAX: Final = 1_024
 """Maximum number of buffered batches, which bounds transactions with many small statements."""
+
+LINK_KEYS_MAX: Final = 1 << 14
+"""Maximum lookups tracked per ``LinkShape`` (2 MB). Further ones count as reads of all relationships of the node."""
+
+
+class LinkShape(Struct, frozen=True):
+    """What a lookup of relationships specifies, besides the *near* node that it starts from."""
+
+    types: tuple[str, ...]
+    """Empty for any type."""
+    direction: Direction
+    has_far: bool
+    """Whether the node at the other end is given."""
+    properties: tuple[tuple[Element, str], ...] = ()
+    """The keys of the relationship and of the far node whose values are given."""
+
+
+def link_keys(near: IntArray, far: IntArray | None, values: Sequence[Column]) -> Iterator[tuple[object, ...]]:
+    """Return a hashable key for each row of a lookup of relationships."""
+    ends = [near.tolist()] if far is None else [near.tolist(), far.tolist()]
+    return zip(*ends, *(map(equivalence_key, column.values()) for column in values), strict=True)
 
 
 class IndexReads(Struct):
@@ -92,6 +114,10 @@ class SlotSet:
         self._fold()
         return self._set.intersect(slots)
 
+    def among(self, slots: BitMap) -> BitMap:
+        """Return the intersection with ``slots``."""
+        return self._set & slots if self.meets(slots) else BitMap()
+
     def _fold(self) -> None:
         if self._parts:
             self._set |= bitmap_of(np.concatenate(self._parts))
@@ -119,6 +145,11 @@ class ReadSet:
         self.all_nodes = False
         self.expanded: defaultdict[tuple[str | None, bool], SlotSet] = defaultdict(SlotSet)
         """Expanded nodes, keyed by (type or None for any, outgoing)."""
+        self.links: defaultdict[LinkShape, set[tuple[object, ...]]] = defaultdict(set)
+        """The ``link_keys`` of the relationships that were looked up."""
+        self.linked = SlotSet()
+        """The given nodes of those lookups."""
+        self._is_covered = False
         self.indexes: dict[Place, IndexReads] = {}
         self.facts: set[Fact] = set()
         self.names: set[Names] = set()
@@ -175,10 +206,39 @@ class ReadSet:
 
     def expansion(self, sources: IntArray, types: Sequence[str] | None, direction: Direction) -> None:
         """Record an expansion from these nodes over these types (None means any)."""
+        if self._is_covered:
+            return
         for type in (None,) if types is None else types:
             for outgoing in (True, False):
                 if direction is not (Direction.IN if outgoing else Direction.OUT):
                     self.expanded[type, outgoing].add(sources)
+
+    def link_lookup(
+        self, shape: LinkShape, near: IntArray, far: IntArray | None, values: Sequence[Column] = ()
+    ) -> None:
+        """Record a lookup of the relationships from each ``near`` node that have its row's far end and values.
+
+        It covers their creation and deletion. Reads of the properties of existing elements are recorded as usual.
+        """
+        if self._is_covered:
+            return
+        keys = self.links[shape]
+        if len(keys) + len(near) > LINK_KEYS_MAX:
+            self.expansion(near, shape.types or None, shape.direction)
+            return
+        keys.update(link_keys(near, far, values))
+        self.linked.add(near)
+        if far is not None:
+            self.linked.add(far)
+
+    @contextmanager
+    def covered(self) -> Generator[None]:
+        """Record no expansions in a block whose result depends only on what ``link_lookup`` has recorded."""
+        previous, self._is_covered = self._is_covered, True
+        try:
+            yield
+        finally:
+            self._is_covered = previous
 
     # --- indexes
 

@@ -91,6 +91,11 @@ class Recorder(TextSearches):
         return self._overlay
 
     @property
+    def reads(self) -> ReadSet:
+        """The read set, for operators that can describe their reads more narrowly than their calls do."""
+        return self._reads
+
+    @property
     def counters(self) -> Counters:
         return self._overlay.counters
 

@@ -25,13 +25,13 @@ from memoradb.core.values import Value
 
 from ..changeset import Changeset
 from ..graph.bitmaps import below, bitmap_of, contained
-from ..overlay.read_set import IndexReads, Place, ReadSet, index_key
+from ..overlay.read_set import IndexReads, LinkShape, Place, ReadSet, index_key, link_keys
 from ..overlay.write_set import WriteSet
 from ..properties.undo import UndoLog
 from ..store.apply import check
 from ..store.constraints import claimed_values
 from ..store.snapshot import Snapshot
-from ..view import Element, IndexDefinition
+from ..view import Direction, Element, IndexDefinition
 
 if TYPE_CHECKING:
     from ..store.graph_store import GraphStore
@@ -215,6 +215,42 @@ def _expansions_differ(reads: ReadSet, since: Since) -> bool:
     return False
 
 
+def _links_differ(reads: ReadSet, since: Since) -> bool:
+    if not reads.links:
+        return False
+    if reads.linked.meets(since.deleted(Element.NODE)):
+        return True
+    gone = slots_of(since.deleted(Element.RELATIONSHIP))
+    for view, changed in ((since.head, since.created_relationships), (since.base, gone)):
+        starts, ends = view.endpoints(changed)
+        for near, far, opposite in ((starts, ends, Direction.IN), (ends, starts, Direction.OUT)):
+            # The transaction's own new nodes have the same slots as those of concurrent commits.
+            asked = below(reads.linked.among(bitmap_of(near)), since.base.nodes_top)
+            if not asked:
+                continue
+            rows = np.flatnonzero(contained(near, asked))
+            for shape, keys in reads.links.items():
+                if shape.direction is not opposite:
+                    found = _link_keys(shape, view, changed.take(rows), near.take(rows), far.take(rows), since)
+                    if not keys.isdisjoint(found):
+                        return True
+    return False
+
+
+def _link_keys(
+    shape: LinkShape, view: Snapshot, slots: IntArray, near: IntArray, far: IntArray, since: Since
+) -> Iterator[tuple[object, ...]]:
+    """Return the keys with which a lookup of this shape finds these relationships."""
+    fits = np.ones(len(slots), np.bool_)
+    if shape.types:
+        fits &= _covered(view, Element.RELATIONSHIP, shape.types, slots)
+    if shape.has_far:
+        fits &= far < since.base.nodes_top
+    slots, near, far = slots.compress(fits), near.compress(fits), far.compress(fits)
+    values = [view.property(kind, far if kind is Element.NODE else slots, key) for kind, key in shape.properties]
+    return link_keys(near, far if shape.has_far else None, values)
+
+
 def _indexes_differ(reads: ReadSet, since: Since) -> bool:
     return any(_index_differs(since, place, noted) for place, noted in reads.indexes.items())
 
@@ -263,6 +299,7 @@ _CHECKS: dict[str, Callable[[ReadSet, Since], bool]] = {
     "the labels of nodes": _labels_differ,
     "all nodes or relationships": _scans_differ,
     "the relationships of a node": _expansions_differ,
+    "a relationship that it looked for": _links_differ,
     "a place in an index": _indexes_differ,
     "all of a label or type": _facts_differ,
     "the names in use": _names_differ,

@@ -20,6 +20,8 @@ from numpy.typing import NDArray
 
 from memoradb.core.arrays import distinct, true_positions
 from memoradb.core.columns import IntArray, ragged_positions
+from memoradb.storage.overlay.read_set import LinkShape, ReadSet
+from memoradb.storage.overlay.recorder import Recorder
 from memoradb.storage.view import Direction
 
 from ...kernels.integer_table import IntegerTable
@@ -111,8 +113,28 @@ def between(
     """Yield unordered chunks of (pair index, relationship) for the relationships from ``starts`` to ``ends``.
 
     ``direction`` is relative to the start; a self-loop is found once. Depending on estimated cost, the lookup expands
-    all starts, all ends, or the lower-degree endpoint of each pair.
+    all starts, all ends, or the lower-degree endpoint of each pair. A transaction depends only on the pairs.
     """
+    chunks = _between(starts, ends, types, direction, context)
+    if not isinstance(context.view, Recorder):
+        return chunks
+    context.view.reads.link_lookup(LinkShape(types, direction, has_far=True), starts, ends)
+    return _covered(chunks, context.view.reads)
+
+
+def _covered(chunks: Iterator[tuple[IntArray, IntArray]], reads: ReadSet) -> Iterator[tuple[IntArray, IntArray]]:
+    """Compute each chunk without recording expansions. Those of the consumer, between the chunks, are recorded."""
+    while True:
+        with reads.covered():
+            chunk = next(chunks, None)
+        if chunk is None:
+            return
+        yield chunk
+
+
+def _between(
+    starts: IntArray, ends: IntArray, types: tuple[str, ...], direction: Direction, context: Context
+) -> Iterator[tuple[IntArray, IntArray]]:
     if not len(starts):
         return
     sides = ((starts, ends, direction), (ends, starts, direction.reversed))

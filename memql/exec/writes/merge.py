@@ -29,6 +29,7 @@ from ..runtime.traversal import element_slots
 from ..runtime.turns import holds_elements, single_rows
 from ..subqueries.expressions import argument_frame
 from .merge_keys import KeyColumns, KeyWrites, Place, hashable, numbered, zipped
+from .merge_reads import Lookup, looking_up, lookups_of
 from .update import Creation, Effect, apply_items, compile_items, end_slots, in_pieces, row_by_row, update_turns
 
 SHARED_ROWS_MIN: Final = 8
@@ -67,6 +68,7 @@ class Merge(Operator):
     seek: Operator | None = None
     candidates: Operator | None = None
     _keys: list[tuple[Place, Evaluator]] = field(default_factory=list)
+    _lookups: list[Lookup] = field(default_factory=list)
     _bound: tuple[str, ...] = ()
     _names: list[Evaluator] = field(default_factory=list)
     _checks: list[tuple[Evaluator, str]] = field(default_factory=list)
@@ -84,6 +86,7 @@ class Merge(Operator):
             if isinstance(element.properties, MapOf):
                 entries = element.properties.entries
                 self._keys.extend(((element.variable, key), compile_expression(value)) for key, value in entries)
+        self._lookups = lookups_of(self.nodes, self.relationships, self.undirected)
         ends = (name for r in self.relationships for name in (r.source, r.target))
         self._bound = tuple(name for name in ends if name not in self.variables)
 
@@ -133,7 +136,8 @@ class Merge(Operator):
     def _row(self, row: Batch, context: Context) -> Batch:
         context.check()
         self._check(row, context)
-        found = self._matches(row, context)
+        with looking_up(self._lookups, row, context):
+            found = self._matches(row, context)
         if found:
             out = self._joined(row, concat_batches(found).expanded())
             for i in range(out.length if self.on_match else 0):
@@ -226,7 +230,8 @@ class Merge(Operator):
         context.check()
         groups, first = numbered(keys)
         leaders = batch if len(first) == batch.length else batch.take(first)
-        found = self._matches_by_key(leaders, keys, context)
+        with looking_up(self._lookups, leaders, context):
+            found = self._matches_by_key(leaders, keys, context)
         hit = np.zeros(len(first), np.bool_)
         parts: list[tuple[IntArray, dict[str, Column]]] = []  # (group of each match, columns by variable)
         if found:
