@@ -54,6 +54,12 @@ class Cancellation:
         for other in self._others:
             other.before_wait()
 
+    def check_asleep(self) -> None:
+        """Raise like ``check`` during a wait for another client, which a server must neither pace nor count as work."""
+        for other in self._others:
+            other.check_asleep()
+        self.check()
+
     def for_commit(self) -> Cancellation | None:
         """Return a token for applying a large commit, whose checks may pause briefly but never raise."""
         return next(filter(None, (other.for_commit() for other in self._others)), None)

@@ -258,6 +258,11 @@ class WriteConflict(TransactionError):
     code = "Neo.TransientError.Transaction.Outdated"
     gqlstatus = "40001"
     retryable = True
+    turn: int | None = None
+    """The argument of ``tx.awaitTurn`` with which the next attempt can queue up behind its rivals."""
+
+    def to_dict(self) -> dict[str, object]:
+        return super().to_dict() | ({} if self.turn is None else {"turn": self.turn})
 
 
 class DuplicateRequest(TransactionError):

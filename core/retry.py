@@ -1,7 +1,8 @@
 """Retry of optimistic transactions after a conflict.
 
 Transactions that retry immediately would conflict again. Each one therefore waits a random time, up to a bound that
-doubles with every failure (exponential backoff with full jitter).
+doubles with every failure (exponential backoff with full jitter). If the conflict names a turn, the next attempt also
+waits for that.
 """
 
 from __future__ import annotations
@@ -11,7 +12,7 @@ from contextlib import AbstractContextManager
 from typing import Final, TypeVar
 
 from .clock import Clock
-from .errors import ConfigurationError, MemoraDBError
+from .errors import ConfigurationError, MemoraDBError, WriteConflict
 from .rng import Random
 
 X = TypeVar("X")
@@ -33,6 +34,7 @@ def run_retried(
     attempts: int,
     clock: Clock,
     random: Random,
+    await_turn: Callable[[X, int], None] | None = None,
 ) -> T:
     """Run ``work`` in a transaction from ``begin``, making up to ``attempts`` attempts on retryable errors.
 
@@ -40,12 +42,16 @@ def run_retried(
         MemoraDBError: the last attempt failed, or the error is not retryable.
         ConfigurationError: ``attempts`` is less than 1.
     """
+    turn = None
     for attempt in range(1, attempts + 1):
         try:
             with begin() as transaction:
+                if turn is not None and await_turn is not None:
+                    await_turn(transaction, turn)
                 return work(transaction)
         except MemoraDBError as error:
             if not error.retryable or attempt == attempts:
                 raise
+            turn = error.turn if isinstance(error, WriteConflict) else None
         clock.sleep(int(random.random() * min(PAUSE_FIRST_NS << (attempt - 1), PAUSE_MAX_NS)))
     raise ConfigurationError("attempts must be at least 1.")

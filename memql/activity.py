@@ -41,6 +41,9 @@ _IMPORT_STEPS: Final = (nodes.Create, nodes.Unwind, nodes.Projection, nodes.Sele
 class Statement(Cancellation):
     """A running top-level statement, and its cancellation token."""
 
+    asked_turn: int | None = None
+    """The argument of its call of ``tx.awaitTurn``."""
+
     def __init__(
         self,
         clock: Clock,
@@ -166,6 +169,7 @@ class Activity:
 
         begun = [transaction for transaction in self._storage.open_transactions() if is_near(transaction.spaces)]
         found = {t.number: Active(t.principal, t.began_ns, [t.terminate]) for t in begun}
+        blocked = self._storage.writer_lock.waiting | self._storage.contention.waiting
         for statement in self.statements.copy():
             if not is_near(statement.options.caller.spaces):
                 continue
@@ -175,7 +179,7 @@ class Activity:
             active.stops.append(statement.cancel)
             if statement.is_terminated:
                 active.status = "Terminated"
-            elif statement.thread in self._storage.writer_lock.waiting:
+            elif statement.thread in blocked:
                 active.status = "Blocked"
         sees_others = not refusal(caller, Action.SEE_OTHERS, me.options.read_only)
         return {

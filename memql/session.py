@@ -10,10 +10,13 @@ It is thread-safe and holds no client state: callers own their transactions and 
 
 from __future__ import annotations
 
+import re
 import time
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import closing, contextmanager, nullcontext
 from dataclasses import dataclass, field
+from functools import partial
+from threading import get_ident
 from traceback import clear_frames
 from typing import TYPE_CHECKING, Final
 
@@ -45,7 +48,9 @@ from memoradb.core.spans import Span
 from memoradb.core.values import Value
 from memoradb.storage.overlay import Overlay
 from memoradb.storage.overlay.indexes import checking_uniqueness
-from memoradb.storage.transactions.transaction import check_begin
+from memoradb.storage.transactions.contender import written_by
+from memoradb.storage.transactions.transaction import ExplicitTransaction, check_begin
+from memoradb.storage.transactions.turns import Turn
 from memoradb.storage.view import Counters, GraphView, GraphWriter
 
 from . import nested
@@ -84,6 +89,9 @@ if TYPE_CHECKING:
 
 _NOTHING_CHANGED: Final = Counters()
 _NO_KERNELS: Final[frozenset[str]] = frozenset()
+_LITERAL: Final = r"""'[^']*'|"[^"]*"|-?\b\d[\d.]*"""
+_SHAPE_LENGTH: Final = 4_096
+"""Characters of a statement that identify it after a conflict, which happens under the writer lock."""
 
 
 @dataclass(slots=True)
@@ -162,6 +170,11 @@ class QueryEngine:
         """Call ``undo`` if the calling thread's statement fails, or before it runs again."""
         if (statement := self.activity.current()) is not None:
             statement.undos = (undo, *statement.undos)
+
+    def ask_for_turn(self, number: int) -> None:
+        """Let the calling thread's statement end with a wait in this queue, if it is the first of a transaction."""
+        if (statement := self.activity.current()) is not None:
+            statement.asked_turn = number
 
     def begin(
         self,
@@ -250,7 +263,8 @@ class QueryEngine:
                     # Plan on the overlay, so that the planner's reads stay out of the transaction's read set.
                     prepared = self.preparation.prepare(text, transaction.overlay, options.disabled_rules, given=given)
                     compiled = self.clock.monotonic_ns()
-                    result = self._in_transaction(text, prepared, given, transaction, options)
+                    assert statement is not None
+                    result = self._in_turn(statement, prepared, given, transaction, options)
                 finally:
                     transaction.end_statement()
             else:
@@ -341,7 +355,11 @@ class QueryEngine:
         options: Options,
         statement: Statement | None,
     ) -> StatementResult | None:
-        """Run a statement in its own transaction, and again if it conflicts after losing the writer lock."""
+        """Run a statement in its own transaction, and again if it conflicts after losing the writer lock.
+
+        If it turns out to write an element at which a transaction has its turn, it queues up and runs again too.
+        """
+        turn = None
         while True:
             logical = prepared.plan.logical
             try:
@@ -353,6 +371,8 @@ class QueryEngine:
                     raise NotLeader("The statement writes.")
                 if statement is not None and logical.is_batched:
                     return None  # left to ``_in_batches``: committed batches must not run again
+                if turn is not None:
+                    turn.acquire()
                 # Signals wait, so that Ctrl-C cannot come between taking the writer lock and the duty to release it.
                 with signals.held(), self._begin_own(prepared, given, options, statement) as own:
                     overlay = own.overlay
@@ -361,13 +381,38 @@ class QueryEngine:
                             # An index may have been dropped between planning and acquiring the writer lock.
                             prepared = self.preparation.prepare(text, overlay, options.disabled_rules, given=given)
                         result = self.run(text, prepared, given, own.view, options, overlay)
-                    _commit(own, result, options)
-                    return result
-            except (Cancelled, WriteConflict, SnapshotTooOld):
-                if statement is None or not statement.retry():
+                    must_wait = False
+                    if turn is None and self.storage.contention.is_recent:
+                        turn = self._auto_commit_turn(prepared, overlay, options, statement)
+                        must_wait = turn is not None and not turn.try_acquire() and not turn.would_wait_for_itself
+                    if not must_wait:
+                        own.turn = turn
+                        _commit(own, result, options)
+                        return result
+                if statement is not None:
+                    statement.own = None
+                    statement.undo()
+            except BaseException as error:
+                if turn is not None:
+                    turn.release()
+                    turn = None
+                is_overtaken = isinstance(error, Cancelled | WriteConflict | SnapshotTooOld)
+                if not is_overtaken or statement is None or not statement.retry():
                     raise
             snapshot = self.storage.snapshot(options.caller.spaces)
             prepared = self.preparation.prepare(text, snapshot, options.disabled_rules, given=given)
+
+    def _auto_commit_turn(
+        self, prepared: Prepared, overlay: Overlay, options: Options, statement: Statement | None
+    ) -> Turn | None:
+        """Return the turn that a statement needs for what it has written, unless it must not run again."""
+        if self._may_call_out(prepared) or (statement is not None and not statement.is_repeatable):
+            return None
+        queue = self.storage.contention.queue_of(written_by(overlay))
+        return None if queue is None else Turn(queue, _client_thread(options), is_auto_commit=True)
+
+    def _may_call_out(self, prepared: Prepared) -> bool:
+        return self.procedures.has_user_defined and bool(prepared.plan.logical.calls)
 
     def _begin_own(
         self, prepared: Prepared, given: Mapping[str, Value], options: Options, statement: Statement | None
@@ -375,7 +420,7 @@ class QueryEngine:
         """Begin the transaction of an auto-commit write. Only a point statement is sure to keep the writer lock."""
         if statement is None or (prepared.plan.line is not None and self.storage.store.is_settled):
             return self.storage.begin(exclusive=True, origin=options.origin, spaces=options.caller.spaces)
-        may_call_out = self.procedures.has_user_defined and bool(prepared.plan.logical.calls)
+        may_call_out = self._may_call_out(prepared)
         return statement.begin(self.storage, options.origin, may_call_out, is_import(prepared.plan.logical.root, given))
 
     def _in_batches(
@@ -389,6 +434,49 @@ class QueryEngine:
         if missing := prepared.plan.logical.parameters - parameters.keys():
             raise _missing(statement.text, min(missing), given)
         return BatchedRun(self, statement, prepared, parameters, options, schema).result()
+
+    def _in_turn(
+        self,
+        statement: Statement,
+        prepared: Prepared,
+        given: Mapping[str, Value],
+        transaction: Transaction,
+        options: Options,
+    ) -> StatementResult:
+        """Run a statement of a transaction. A first one that proves contended waits for its turn, and runs again."""
+        text, logical, contender = statement.text, prepared.plan.logical, transaction.contender
+        if contender is None:
+            return self._in_transaction(text, prepared, given, transaction, options)
+        assert isinstance(transaction, ExplicitTransaction)
+        overlay, contender.thread = transaction.overlay, _client_thread(options)
+        only_waits = bool(logical.calls) and logical.sole_call == "tx.awaitTurn"
+        if not only_waits:
+            contender.begin_statement(partial(_shape, text), overlay)
+        may_wait = transaction.is_fresh and not options.read_only and logical.mode is not StatementMode.EXPLAIN
+        if may_wait and not only_waits:
+            may_wait = not logical.read_only and transaction.reads is not None and not self._may_call_out(prepared)
+        if not may_wait:
+            return self._in_transaction(text, prepared, given, transaction, options)
+        savepoint = overlay.savepoint()
+        try:
+            result = self._in_transaction(text, prepared, given, transaction, options)
+            if not self.storage.contention.is_recent:
+                return result
+            if only_waits:
+                turn = contender.numbered_turn(statement.asked_turn or 0, overlay)
+            else:
+                turn = contender.first_turn(overlay)
+            if turn is None or not transaction.take_turn(turn) or only_waits:
+                return result
+            statement.undo()
+            overlay.rollback_to(savepoint)  # returns its memory
+            prepared = self.preparation.prepare(text, transaction.overlay, options.disabled_rules, given=given)
+            return self._in_transaction(text, prepared, given, transaction, options)
+        except BaseException as error:
+            overlay.rollback_to(savepoint)
+            contender.withdraw()
+            transaction.is_fresh = isinstance(error, DeadlineExceeded)  # other errors can reveal data
+            raise
 
     def _in_transaction(
         self,
@@ -424,6 +512,7 @@ class QueryEngine:
         if transaction is None:
             return self._as_of(text, given, options)
         transaction.begin_statement()
+        transaction.is_fresh = False
         try:
             return self._as_of(text, given, options)
         finally:
@@ -670,6 +759,16 @@ class QueryEngine:
 def _took(prepared: Prepared, given: Mapping[str, Value], time_ns: int) -> None:
     if prepared.plan.line is None:  # a point statement has no other plan
         feedback.took(prepared.choice, prepared.plan, {**given, **prepared.literals}, time_ns)
+
+
+def _shape(text: str) -> int:
+    """Identify a statement regardless of its literals, without keeping its text."""
+    return hash(re.sub(_LITERAL, "", text[:_SHAPE_LENGTH]))  # a fingerprint would keep some literals
+
+
+def _client_thread(options: Options) -> int | None:
+    """Return the calling thread if it is the client's own, and not a server's."""
+    return None if options.caller.protocol else get_ident()
 
 
 def _commit(transaction: OwnTransaction, result: StatementResult, options: Options) -> Committed:

@@ -83,7 +83,9 @@ class OnLoop:
         try:
             found = work(structs.replace(options, cancellation=budget))
         except DeadlineExceeded:
-            if not budget.would_wait:
+            if budget.would_wait:
+                task.before_wait()
+            else:
                 usage.add(LOOP_BUDGET_NS)
             return []
         finally:
@@ -135,7 +137,8 @@ class OnLoop:
         store = self._storage.store
         if not transaction.is_open or not self.core.short.is_small(transaction) or not store.is_settled:
             return False
-        return store.position - transaction.overlay.base.position <= VALIDATED_COMMITS_MAX
+        behind = store.position - transaction.overlay.base.position
+        return behind <= VALIDATED_COMMITS_MAX and transaction.try_commit_turn()
 
     def _try_lock(self) -> bool:
         self.workers.give_way()  # one of them may hold the lock

@@ -73,6 +73,8 @@ class Task(Cancellation):
     is_shielded = False
     """Whether the task has had its effect, so that it must no longer fail."""
     was_on_loop = False
+    is_waiting = False
+    """Whether it has announced a wait, so that it needs none of its client's places for short work."""
     is_unwinding = False
     is_background = False
     used_ns = 0
@@ -152,6 +154,14 @@ class Task(Cancellation):
         super().cancel()
         if self.wake is not None:
             self.wake.set()
+
+    def before_wait(self) -> None:
+        self.is_waiting = True
+
+    def check_asleep(self) -> None:
+        self.check_stopped()
+        if self.thread == threading.get_ident():
+            self._scheduler.rest(self)
 
     def check_stopped(self) -> None:
         """Raise like ``check``, but never pause."""
@@ -342,6 +352,13 @@ class Scheduler:
                 QUICK_SWITCHES.release()
             if (waiting := self._background.holder) and waiting.wake:
                 waiting.wake.set()
+
+    def rest(self, task: Task) -> None:
+        """Let a waiting task keep nobody waiting, and resume as a short one, since others then wait for it."""
+        if task.is_long:
+            self._lane(task).leave(task)
+        task.used_ns = 0
+        task.looked_ns, task.looked_cpu_ns = self._clock.monotonic_ns(), self._cpu_ns()
 
     def pace(self, task: Task, now: int) -> None:
         """Account for the calling thread's work, and pause it if other work comes first."""

@@ -15,6 +15,7 @@ from dataclasses import dataclass, field
 from typing import Any, Final, NamedTuple, TypeVar
 
 from memoradb.core.errors import MemoraDBError
+from memoradb.storage.transactions.turns import WAITERS_MAX
 from memoradb.storage.transactions.writer_lock import WriterLock
 
 from .scheduler import LEASE_NS, LONG_NS, Scheduler, Task
@@ -25,7 +26,7 @@ ROOM: Final = 8
 """Maximum short tasks that one client runs at a time."""
 
 CLIENT_THREADS_MAX: Final = 256
-"""Maximum started tasks of one client, including long and blocked ones."""
+"""Maximum started tasks of one client, including long and blocked ones, but not those that have announced a wait."""
 
 THREADS_MAX: Final = 2_048
 
@@ -100,14 +101,20 @@ class Workers:
         loop, share = asyncio.get_running_loop(), self._shares[client]
         now = loop.time()
         if len(share.room) >= ROOM:
-            share.room = {task: end for task, end in share.room.items() if now < end and not task.is_long}
-        while share.waiting and len(share.room) < ROOM and share.started < CLIENT_THREADS_MAX:
+            share.room = {
+                task: end for task, end in share.room.items() if now < end and not (task.is_long or task.is_waiting)
+            }
+        threads_max = CLIENT_THREADS_MAX
+        if share.started >= threads_max:  # its waiting writers must leave a thread for the commit that they wait for
+            asleep = sum(1 for task in self.tasks if task.is_waiting and task.thread and task.client == client)
+            threads_max += min(asleep, WAITERS_MAX)
+        while share.waiting and len(share.room) < ROOM and share.started < threads_max:
             job = share.waiting.popleft()
             share.room[job.task] = now + LEASE_NS / 1e9
             share.started += 1
             with suppress(RuntimeError):  # the system refuses another thread; the job stays queued for an existing one
                 running = self._executor.submit(self._work, [job])
-                if job.computes and not (job.task.is_background or job.task.is_long):
+                if job.computes and not (job.task.is_background or job.task.is_long or job.task.is_waiting):
                     self._fresh[job.task] = running
         if share.review is None:
             if share.waiting:

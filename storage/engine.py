@@ -24,7 +24,7 @@ from typing import TYPE_CHECKING, Final, TypeVar
 from weakref import ref
 
 from memoradb.core import signals
-from memoradb.core.cancellation import CURRENT, check_cancelled, uninterrupted
+from memoradb.core.cancellation import CURRENT, before_wait, check_cancelled, uninterrupted
 from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import (
     ConsensusError,
@@ -65,6 +65,8 @@ from .store.prepared import ROWS_MIN, prepared
 from .store.replay import Replay
 from .store.search_indexes import is_vector, vector_index
 from .store.snapshot import Snapshot
+from .transactions.contender import written_by
+from .transactions.contention import Contention
 from .transactions.disk_space import DiskSpace
 from .transactions.gil_handoff import GilHandoff
 from .transactions.new_indexes import NewIndexes
@@ -78,6 +80,7 @@ from .transactions.transaction import (
     check_begin,
     store_replaced,
 )
+from .transactions.turns import LEASE_SECONDS
 from .transactions.validation import check_commit
 from .transactions.writer_lock import WriterLock
 from .view import ERASURES, Statistics
@@ -152,6 +155,7 @@ class Engine:
         self._lock = lock
         self._clock = clock or SystemClock()
         self.writer_lock = WriterLock()
+        self.contention = Contention(self._clock)
         self._publish_lock = threading.Lock()
         self.numbers = count(1)
         """Numbers the transactions as they begin, for operators. The log numbers commits separately."""
@@ -373,6 +377,13 @@ class Engine:
         if self._closed:
             raise self._closed_error()
         return store.snapshot() if spaces is None else store.snapshot().guarded(spaces)
+
+    def await_applied(self) -> None:
+        """Wait briefly until the commits that have been applied so far are published."""
+        position = self.store.position
+        if self.position < position:
+            before_wait()
+            self.history.wait_beyond(position - 1, LEASE_SECONDS)
 
     @property
     def position(self) -> int:
@@ -612,6 +623,8 @@ class Engine:
             for index in preparing:
                 index.prepare(None)
             transaction.end()
+            if transaction.turn is not None:
+                transaction.turn.release()
         return Committed(position, number, overlay.counters)
 
     def _payload(self, changeset: Changeset) -> bytes:
@@ -672,6 +685,8 @@ class Engine:
         self.memory.committed(transaction.overlay.memory, self.store)
         if quota is not None and growth is not None:
             quota.applied(growth, position)
+        if self.contention.is_recent:
+            self.contention.note_change(written_by(transaction.overlay), position)
         self.commits += 1
         return position, number
 

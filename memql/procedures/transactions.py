@@ -65,6 +65,15 @@ def _metadata(context: Context) -> Rows:
     yield {"metadata": dict((context.options and context.options.metadata) or {})}
 
 
+@procedure("tx.awaitTurn", inputs=[("turn", "INTEGER")])
+def _await_turn(context: Context, turn: Value) -> Rows:
+    """As a transaction's whole first statement, wait for the `turn` of a WriteConflict, and take the snapshot then."""
+    assert context.engine is not None
+    if isinstance(turn, int):
+        context.engine.ask_for_turn(turn)
+    return iter(())
+
+
 @procedure(
     "dbms.killTransactions",
     inputs=[("ids", "LIST")],

@@ -68,6 +68,8 @@ def remote_error(fields: Mapping[str, Any], query: str | None = None) -> MemoraD
         error = kind(message, reason=str(fields.get("detail")))
     else:
         error = kind(message)
+    if isinstance(error, errors.WriteConflict):
+        error.turn = fields.get("turn")
     for attribute in ("code", "gqlstatus", "kind", "phase", "detail", "hint"):
         setattr(error, attribute, fields.get(attribute))
     position = fields.get("position")

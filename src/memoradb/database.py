@@ -190,6 +190,10 @@ class Transaction(HasMemory):
             self.commit()
 
 
+def _await_turn(transaction: Transaction, turn: int) -> None:
+    transaction.execute("CALL tx.awaitTurn($turn)", {"turn": turn})
+
+
 class Database(Imports, Exports, HasMemory):
     """A database from ``memoradb.open`` or ``memoradb.connect``. It is thread-safe.
 
@@ -297,8 +301,8 @@ class Database(Imports, Exports, HasMemory):
         ``with db.transaction() as tx`` commits at the end of the block and rolls back on an exception. On a conflict,
         the commit raises an error that is ``retryable``.
 
-        ``db.transaction(work)`` calls ``work(tx)``, commits, and returns its result. On a conflict it retries after a
-        random pause, so ``work`` should have no side effects outside the transaction.
+        ``db.transaction(work)`` calls ``work(tx)``, commits, and returns its result. On a conflict it waits for its
+        turn and retries, so ``work`` should have no side effects outside the transaction.
 
         Args:
             work: the function to run.
@@ -321,7 +325,7 @@ class Database(Imports, Exports, HasMemory):
 
         if work is None:
             return begin()
-        return run_retried(begin, work, attempts, self.backend.clock, self.backend.random)
+        return run_retried(begin, work, attempts, self.backend.clock, self.backend.random, _await_turn)
 
     def restricted(self, spaces: str | Iterable[str] = (), read_spaces: str | Iterable[str] = ()) -> Database:
         """Return this database as a caller sees it who has only some spaces. It is cheap, and needs no closing.

@@ -25,6 +25,10 @@ class WriteSet(Struct, frozen=True):
     relationships: BitMap
     """Relationships that were updated or deleted."""
 
+    def written(self) -> dict[Element, BitMap]:
+        """Return the slots that were updated or deleted, by kind."""
+        return {Element.NODE: self.changed | self.deleted, Element.RELATIONSHIP: self.relationships}
+
     def conflict_with(self, other: WriteSet) -> Element | None:
         """Return the kind of element on which two concurrent write sets conflict, or None."""
         written, theirs = self.changed | self.deleted, other.changed | other.deleted

@@ -33,6 +33,8 @@ from ..overlay.read_set import ReadSet
 from ..overlay.recorder import Recorder
 from ..store.snapshot import Snapshot
 from ..view import Counters, GraphWriter
+from .contender import Contender
+from .turns import Turn
 
 if TYPE_CHECKING:
     from ..engine import Engine
@@ -84,13 +86,22 @@ class Transaction:
     """The number of an explicit transaction; see ``Engine.numbers``."""
     principal: str | None = None
     """The name of the client that the transaction belongs to."""
+    turn: Turn | None = None
+    """The turn of an auto-commit statement, which ``Engine.submit`` passes on before the wait for the disk."""
+    contender: Contender | None = None
+    """Takes the turns of an explicit transaction."""
+    is_fresh = False
+    """Whether it is an explicit transaction whose client has seen nothing of it, so that its snapshot can change."""
 
     def __init__(self, engine: Engine, snapshot: Snapshot) -> None:
         self._engine = engine
-        self._overlay: Overlay | None = Overlay(snapshot) if snapshot.spaces is None else _guarded(snapshot)
+        self._start_at(snapshot)
         self.spaces = snapshot.spaces
-        self._overlay.memory = engine.memory.share()
         self.is_open = True
+
+    def _start_at(self, snapshot: Snapshot) -> None:
+        self._overlay: Overlay | None = Overlay(snapshot) if snapshot.spaces is None else _guarded(snapshot)
+        self._overlay.memory = self._engine.memory.share()
 
     @property
     def overlay(self) -> Overlay:
@@ -118,6 +129,10 @@ class Transaction:
     def keep_lock(self) -> bool:
         """Return whether the transaction holds the writer lock. If so, it keeps the lock until it ends."""
         return True
+
+    def try_commit_turn(self) -> bool:
+        """Take the turn that the commit needs, if any. Return False if the commit would have to wait for it."""
+        return self.contender is None or self.contender.take_commit_turn(self.overlay, waits=False)
 
     def check_committable(self) -> None:
         """Raise a TransactionError if the transaction can no longer commit."""
@@ -190,9 +205,10 @@ class ExplicitTransaction(Transaction):
     def __init__(
         self, engine: Engine, snapshot: Snapshot, isolation: Isolation, timeout_ms: int | None, deadline_ns: int | None
     ) -> None:
+        self._isolation = isolation
         super().__init__(engine, snapshot)
-        self.reads = ReadSet() if isolation == "serializable" else None
-        self._view: GraphWriter | None = None if self.reads is None else Recorder(self.overlay, self.reads)
+        self.contender = self._contender = Contender(engine.contention)
+        self.is_fresh = True
         self._timeout_ms = timeout_ms
         self._deadline_ns = deadline_ns
         self._guard = threading.Lock()
@@ -202,6 +218,35 @@ class ExplicitTransaction(Transaction):
         """Builds the error that tells the owner why the transaction was rolled back."""
         self.number = next(engine.numbers)
         self.began_ns = engine.monotonic_ns()
+
+    def _start_at(self, snapshot: Snapshot) -> None:
+        super()._start_at(snapshot)
+        self.reads = ReadSet() if self._isolation == "serializable" else None
+        self._view: GraphWriter | None = None if self.reads is None else Recorder(self.overlay, self.reads)
+
+    def take_turn(self, turn: Turn) -> bool:
+        """Wait for a turn during the first statement. Return whether the transaction has restarted on a newer snapshot.
+
+        Raises:
+            Cancelled, DeadlineExceeded: see ``Turn.acquire``. The transaction is unchanged.
+            WriteConflict: too many writers are waiting.
+        """
+        if turn.would_wait_for_itself:
+            return False
+        self._contender.turn = turn
+        if not turn.acquire():
+            refusal = WriteConflict("Too many transactions are waiting for their turn.", hint="Run it again later.")
+            refusal.turn = turn.queue.number
+            raise refusal
+        self.check_open()
+        self._engine.await_applied()  # the previous holder passes the turn on before its commit is durable
+        snapshot = self._engine.snapshot(self.spaces)
+        if snapshot.position == self.overlay.base.position:
+            return False
+        origin = self.origin
+        self._start_at(snapshot)
+        self.origin = origin
+        return True
 
     def keep_lock(self) -> bool:
         return False
@@ -214,6 +259,7 @@ class ExplicitTransaction(Transaction):
 
     @property
     def view(self) -> GraphWriter:
+        self.is_fresh = False
         return self._view or self.overlay
 
     @property
@@ -280,11 +326,13 @@ class ExplicitTransaction(Transaction):
             self._aborted, self.is_open = error, False
             if not self._is_running:
                 self._let_go()
+        self._contender.release()
         self._engine.forget(self)
 
     def commit(self, wait: bool = True) -> Committed:
         self.begin_statement()
         try:
+            self._contender.take_commit_turn(self.overlay, waits=not self._engine.writer_lock.is_mine())
             return self._engine.commit(self, wait)
         finally:
             self._is_running = False
@@ -295,6 +343,7 @@ class ExplicitTransaction(Transaction):
             self.is_open = False
             if not self._is_running:
                 self._let_go()
+        self._contender.release()
         if self._deadline_ns is not None:
             self._engine.forget(self)
 

@@ -32,6 +32,7 @@ from ..store.apply import check
 from ..store.constraints import claimed_values
 from ..store.snapshot import Snapshot
 from ..view import Direction, Element, IndexDefinition
+from .contention import Elements, elements_of
 
 if TYPE_CHECKING:
     from ..store.graph_store import GraphStore
@@ -386,6 +387,28 @@ def check_commit(store: GraphStore, transaction: Transaction, changeset: Changes
     if base.position < store.undo.horizon:
         raise WriteConflict("The transaction is too old to be checked.", hint="Run it again.")
     since = Since(base, store.head().guarded(base.spaces), store.undo)
+    try:
+        _check_since(store, transaction, changeset, since)
+    except WriteConflict as conflict:
+        if transaction.contender is not None:
+            conflict.turn = transaction.contender.lost(transaction.overlay, _clashed(transaction, since))
+        raise
+
+
+def _clashed(transaction: Transaction, since: Since) -> Elements:
+    """Return the elements that concurrent commits have changed, and whose properties the transaction relies on."""
+    own, theirs = transaction.overlay.write_set().written(), since.write_set.written()
+    found = {element: own[element] & theirs[element] for element in Element}
+    if (reads := transaction.reads) is not None:
+        for element in Element:
+            found[element] |= reads.elements[element] & theirs[element]
+        for (element, key), slots in reads.properties.items():
+            found[element] |= slots.among(since.written(element, key))
+    return elements_of(found)
+
+
+def _check_since(store: GraphStore, transaction: Transaction, changeset: Changeset, since: Since) -> None:
+    base = since.base
     if base.spaces is not None and transaction.reads is not None and base.deleted_nodes - since.head.deleted_nodes:
         raise WriteConflict("Another transaction moved a node into this one's spaces.", hint="Run it again.")
     if (changeset.create_indexes or changeset.drop_indexes) and _schemas_clash(changeset, since):
