@@ -8,7 +8,8 @@ _DIRECTORY = (
     """CREATE (top:Top) WITH top UNWIND range(1, $size / 10) AS g CREATE (m:Group)-[:IN {ok: true}]->(top)
     WITH m UNWIND range(1, 10) AS u CREATE (:User)-[:IN {ok: true}]->(m)""",
 )
-_FROM_TOP = "MATCH p = ANY SHORTEST (:Top)<-[{}]-+(:User) RETURN count(p), sum(length(p))"
+_OF_PATHS = "RETURN count(nodes(p)), sum(length(p))"  # for the length alone, a single shortest path is never built
+_FROM_TOP = "MATCH p = ANY SHORTEST (:Top)<-[{}]-+(:User) " + _OF_PATHS
 _SEARCHES = {
     "shortestPath from many to one": "p = shortestPath((:User)-[:IN*]->(:Top))",
     "shortestPath from one to many": "p = shortestPath((:Top)<-[:IN*]-(:User))",
@@ -52,7 +53,7 @@ def pairs(people: int) -> list[Pair]:
     found = [
         Pair(
             name,
-            f"MATCH {search} RETURN count(p), sum(length(p))",
+            f"MATCH {search} {_OF_PATHS}",
             _FROM_TOP.format(":IN {ok: true}" if "ok" in search else ":IN"),
             size,
             _DIRECTORY,
