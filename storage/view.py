@@ -704,3 +704,30 @@ class GraphWriter(GraphView, Protocol):
 
     @property
     def counters(self) -> Counters: ...
+
+
+class LinkShape(Struct, frozen=True):
+    """What a lookup of relationships specifies, besides the *near* node that it starts from."""
+
+    types: tuple[str, ...]
+    """Empty for any type."""
+    direction: Direction
+    has_far: bool
+    """Whether the node at the other end is given."""
+    properties: tuple[tuple[Element, str], ...] = ()
+    """The keys of the relationship and of the far node whose values are given."""
+
+
+class LinkReads(Protocol):
+    """The part of a transaction's ``ReadSet`` with which operators describe their lookups of relationships."""
+
+    def link_lookup(
+        self, shape: LinkShape, near: IntArray, far: IntArray | None, values: Sequence[Column] = ()
+    ) -> None: ...
+
+    def covered(self) -> AbstractContextManager[None]: ...
+
+
+def reads_of(view: GraphView) -> LinkReads | None:
+    """Return the read set of a view that records its reads; see ``Recorder.reads``."""
+    return getattr(view, "reads", None)

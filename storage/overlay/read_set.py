@@ -32,7 +32,7 @@ from memoradb.core.semantics import equivalence_key, is_equal_to_itself
 from memoradb.core.values import Value
 
 from ..graph.bitmaps import bitmap_of
-from ..view import Direction, Element, Fact, IndexDefinition
+from ..view import Direction, Element, Fact, IndexDefinition, LinkShape
 
 Place: TypeAlias = tuple[Element, tuple[str, ...], tuple[str, ...]]
 """The data that an index covers: (element kind, labels or relationship types, property keys)."""
@@ -57,18 +57,6 @@ PENDING_PARTS_MAX: Final = 1_024
 
 LINK_KEYS_MAX: Final = 1 << 14
 """Maximum lookups tracked per ``LinkShape`` (2 MB). Further ones count as reads of all relationships of the node."""
-
-
-class LinkShape(Struct, frozen=True):
-    """What a lookup of relationships specifies, besides the *near* node that it starts from."""
-
-    types: tuple[str, ...]
-    """Empty for any type."""
-    direction: Direction
-    has_far: bool
-    """Whether the node at the other end is given."""
-    properties: tuple[tuple[Element, str], ...] = ()
-    """The keys of the relationship and of the far node whose values are given."""
 
 
 def link_keys(near: IntArray, far: IntArray | None, values: Sequence[Column]) -> Iterator[tuple[object, ...]]:

@@ -25,13 +25,13 @@ from memoradb.core.values import Value
 
 from ..changeset import Changeset
 from ..graph.bitmaps import below, bitmap_of, contained
-from ..overlay.read_set import IndexReads, LinkShape, Place, ReadSet, index_key, link_keys
+from ..overlay.read_set import IndexReads, Place, ReadSet, index_key, link_keys
 from ..overlay.write_set import WriteSet
 from ..properties.undo import UndoLog
 from ..store.apply import check
 from ..store.constraints import claimed_values
 from ..store.snapshot import Snapshot
-from ..view import Direction, Element, IndexDefinition
+from ..view import Direction, Element, IndexDefinition, LinkShape
 from .contention import Elements, elements_of
 
 if TYPE_CHECKING:

@@ -20,9 +20,7 @@ from numpy.typing import NDArray
 
 from memoradb.core.arrays import distinct, true_positions
 from memoradb.core.columns import IntArray, ragged_positions
-from memoradb.storage.overlay.read_set import LinkShape, ReadSet
-from memoradb.storage.overlay.recorder import Recorder
-from memoradb.storage.view import Direction
+from memoradb.storage.view import Direction, LinkReads, LinkShape, reads_of
 
 from ...kernels.integer_table import IntegerTable
 from ..runtime.context import Context
@@ -116,13 +114,13 @@ def between(
     all starts, all ends, or the lower-degree endpoint of each pair. A transaction depends only on the pairs.
     """
     chunks = _between(starts, ends, types, direction, context)
-    if not isinstance(context.view, Recorder):
+    if (reads := reads_of(context.view)) is None:
         return chunks
-    context.view.reads.link_lookup(LinkShape(types, direction, has_far=True), starts, ends)
-    return _covered(chunks, context.view.reads)
+    reads.link_lookup(LinkShape(types, direction, has_far=True), starts, ends)
+    return _covered(chunks, reads)
 
 
-def _covered(chunks: Iterator[tuple[IntArray, IntArray]], reads: ReadSet) -> Iterator[tuple[IntArray, IntArray]]:
+def _covered(chunks: Iterator[tuple[IntArray, IntArray]], reads: LinkReads) -> Iterator[tuple[IntArray, IntArray]]:
     """Compute each chunk without recording expansions. Those of the consumer, between the chunks, are recorded."""
     while True:
         with reads.covered():

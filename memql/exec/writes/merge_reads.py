@@ -12,9 +12,7 @@ from msgspec import Struct
 
 from memoradb.core.batch import Batch
 from memoradb.core.errors import MemQLError
-from memoradb.storage.overlay.read_set import LinkShape
-from memoradb.storage.overlay.recorder import Recorder
-from memoradb.storage.view import Direction, Element
+from memoradb.storage.view import Direction, Element, LinkShape, reads_of
 
 from ...kernels.compile import Evaluator, compile_expression
 from ...plan.expr import Expr, MapOf, free_variables, subqueries_in
@@ -64,9 +62,8 @@ def lookups_of(nodes: Sequence[NewNode], relationships: Sequence[NewRelationship
 
 def looking_up(lookups: Sequence[Lookup], batch: Batch, context: Context) -> AbstractContextManager[None]:
     """Record the lookups of these rows, and return a block for their match in which expansions are not recorded."""
-    if not lookups or not isinstance(context.view, Recorder):
+    if not lookups or (reads := reads_of(context.view)) is None:
         return nullcontext()
-    reads = context.view.reads
     try:
         for lookup in lookups:
             far = end_slots(batch.columns, lookup.far) if lookup.shape.has_far else None
