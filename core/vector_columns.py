@@ -258,7 +258,7 @@ def _joined_rows(column: VectorColumn, dimensions: int, dtype: DTypeLike | None)
     """
     if not 0 < len(column) <= JOINED_ROWS_MAX or not all(references := column.references.tolist()):
         return None
-    blocks = {number: column.blocks[number] for number in {reference >> ROW_BITS for reference in references}}
+    blocks = {number: column.blocks[number] for number in sorted({one >> ROW_BITS for one in references})}
     for block in blocks.values():
         if block.layout.dimensions != dimensions or (dtype is not None and np.dtype(dtype) != block.layout.dtype):
             return None
