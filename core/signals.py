@@ -14,8 +14,8 @@ import _signal  # pyright: ignore[reportMissingImports]  # ``signal`` converts t
 import ctypes
 import os
 import sys
-from collections.abc import Callable
-from contextlib import AbstractContextManager, nullcontext
+from collections.abc import Callable, Generator
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from threading import get_ident, main_thread
 from types import FrameType
 from typing import Any, Final, TypeAlias
@@ -142,6 +142,13 @@ def held() -> AbstractContextManager[None]:
 def allowed() -> AbstractContextManager[None]:
     """Return a block inside ``held`` that may be long and is safe to stop, so that signals are handled at once."""
     return _ALLOWING if _catcher.is_holding and get_ident() == _catcher.thread else _UNCHANGED
+
+
+@contextmanager
+def ready_to_hold() -> Generator[None]:
+    """Replace the handlers once for a long block, so that the ``held`` blocks inside it need no system calls."""
+    with held(), allowed():
+        yield
 
 
 def deliver() -> None:

@@ -42,6 +42,18 @@ def test_an_allowed_block_takes_waiting_and_new_signals_and_can_hold_again(event
     assert events == ["handled", "handled", "commit", "handled", "end", "handled"]
 
 
+def test_a_block_that_is_ready_to_hold_replaces_the_handlers_once(events):
+    handler = signal.getsignal(signal.SIGTERM)
+    with signals.ready_to_hold():
+        stand_in = signal.getsignal(signal.SIGTERM)
+        signal.raise_signal(signal.SIGTERM)
+        with signals.held():
+            assert signal.getsignal(signal.SIGTERM) is stand_in
+            signal.raise_signal(signal.SIGTERM)
+            events.append("commit")
+    assert events == ["handled", "commit", "handled"] and signal.getsignal(signal.SIGTERM) is handler
+
+
 def test_a_repeated_signal_does_not_wait(events):
     with signals.held():
         signal.raise_signal(signal.SIGTERM)

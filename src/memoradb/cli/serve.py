@@ -24,6 +24,7 @@ from memoradb.core.clock import SystemClock
 from memoradb.core.errors import ConfigurationError, CorruptionError, ForeignDirectory, StorageError
 from memoradb.core.garbage import short_collections
 from memoradb.core.printable import printable
+from memoradb.core.signals import ready_to_hold
 from memoradb.database import open_here
 from memoradb.server.app import Server, listening_socket, listening_sockets
 from memoradb.server.backup import following
@@ -178,7 +179,7 @@ async def _serve_several(
             lines.insert(0, f"  server {members.me.name}, which has found {len(members.all()) - 1} more")
         await server.start()
         click.echo("\n".join([title, *lines]))
-        await stopped.wait()
+        await _until(stopped)
         click.echo("Stopping.")
         if members is not None:
             members.set_draining(True)  # the others take over while this server finishes its requests
@@ -282,7 +283,7 @@ async def serve_until_stopped(
                 server = Server(database, configure(), listeners)
                 await server.start()
                 tell(contents_of(database))
-                await stopped.wait()
+                await _until(stopped)
                 click.echo("Stopping.")
                 await server.stop()
             failure = database.storage.failure
@@ -300,6 +301,12 @@ async def serve_until_stopped(
 def _may_authenticate(data: str) -> bool:
     """Return False if nobody could sign in. Only the open database can tell whether it has users."""
     return Tokens(data).required or os.path.exists(os.path.join(data, IDENTITY))
+
+
+async def _until(stopped: asyncio.Event) -> None:
+    """Wait for the server's stop. Meanwhile short writes commit on this thread, and each of them holds signals."""
+    with ready_to_hold():
+        await stopped.wait()
 
 
 def stopping() -> asyncio.Event:
