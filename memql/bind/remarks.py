@@ -216,8 +216,7 @@ class _Reader:
                     if element.length.high is None and not shortest:
                         description = (
                             "`{}` follows paths of any length, of which there may be very many. "
-                            "Their distinct ends and least lengths are quick to find. Listing them all may need "
-                            "an upper bound, such as [*..5], which leaves out longer ones."
+                            "An upper bound, such as [*..5], keeps it quick."
                         )
                         kind = NotificationKind.UNBOUNDED_PATTERN
                         self._add(Remark(kind, description, element.span, quoted=(pattern.span,)), element.span)
