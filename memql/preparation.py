@@ -261,7 +261,7 @@ class Preparation(Struct):
         from .syntax.walk import deepest
 
         catalog = GraphCatalog(view, self.functions, self.procedures)
-        labels: dict[str, str | list[str] | None] = {}
+        labels: dict[str, str | list[str] | int | None] = {}
         statement = parse(text, lambda name: names_in(labels.setdefault(name, pinnable(parameters.get(name)))))
 
         def planned() -> PhysicalPlan:

@@ -131,6 +131,8 @@ class Expressions(Struct):
                 items = only(self.term(source, columns), "LIST")
                 tests = each(items, lambda item: boolean(self.test(predicate, {**columns, variable: item})))
                 return when(items.present(), boolean(_quantified(kind, tests)))
+            case e.Lenient():
+                raise refusal("A condition that ignores its errors")
             case e.Reduce():
                 return self._reduced(expr, columns)
             case e.PathOf(elements):

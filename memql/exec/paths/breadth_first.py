@@ -108,7 +108,7 @@ class BreadthFirst(Searches):
                         if len(fresh := marks.add(keys)):
                             found = (np.zeros(len(fresh), np.int64), fresh) if single else _divided(fresh, self._top)
                             reached.append(found)
-                            yield *found, length
+                            yield found[0], found[1], length
                 frontier = reached
 
     def _neighbours(self, all_numbers: IntArray, all_nodes: IntArray) -> Iterator[IntArray]:

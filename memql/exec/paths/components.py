@@ -6,6 +6,7 @@ from typing import Final
 
 import numpy as np
 from msgspec.structs import replace
+from numpy.typing import NDArray
 
 from memoradb.core.arrays import distinct
 from memoradb.core.columns import IntArray
@@ -33,7 +34,7 @@ def within_components(hops: Hops, sources: IntArray, targets: IntArray, high: in
     return replace(hops, components=components)
 
 
-def _reachable_hops(hops: Hops, nodes: IntArray, high: int | None) -> tuple[IntArray, IntArray]:
+def _reachable_hops(hops: Hops, nodes: IntArray, high: int | None) -> tuple[NDArray[np.int32], NDArray[np.int32]]:
     """Return both ends of each relationship within ``high`` hops of ``nodes``, in the 32 bits that csgraph needs."""
     marks = Marks(hops.context.view.nodes_top)
     marks.see(nodes)
