@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import unicodedata
 from collections.abc import Callable
+from contextlib import suppress
 from typing import Any
 
 from memoradb.core.errors import ArgumentError, MemoraDBError, TypeMismatch
@@ -123,7 +124,28 @@ class Expressions:
         try:
             return self.holds(expr, row)
         except MemoraDBError:
-            return self._run.in_doubt
+            return self._run.in_doubt and not self._an_item_rules_out(expr, row)
+
+    def _an_item_rules_out(self, expr: e.Expression | None, row: Row) -> bool:
+        """Return whether one item keeps all(), none() or NOT any() from being true, as one operand of AND would."""
+        match expr:
+            case e.Quantifier(kind=e.QuantifierKind.ALL | e.QuantifierKind.NONE) as quantifier:
+                needed = quantifier.kind is e.QuantifierKind.ALL
+            case e.Unary(operator="NOT", operand=e.Quantifier(kind=e.QuantifierKind.ANY) as quantifier):
+                needed = False
+            case _:
+                return False
+        assert quantifier.predicate is not None
+        try:
+            items = elements_of(self.evaluate(quantifier.source, row), f"{quantifier.kind.value}()")
+        except MemoraDBError:
+            return False
+        for item in items:
+            scope = _looping(row, {quantifier.variable.name: item})
+            with suppress(MemoraDBError):
+                if truth(self.evaluate(quantifier.predicate, scope)) is not needed:
+                    return True
+        return False
 
     # --- access
 

@@ -58,6 +58,13 @@ def test_an_error_may_be_missing_only_for_a_row_that_another_condition_rules_out
     assert judged(bench, "MATCH (n) RETURN 6 / (n.x - 2) = 9 AS x", [False] * 4) is Verdict.WRONG
 
 
+@pytest.mark.parametrize("quantifier", ["all", "none", "NOT any"])
+def test_an_item_of_a_quantifier_rules_out_a_row_like_a_condition(bench, quantifier):
+    text = "MATCH (n) WHERE {}(i IN {} WHERE 6 / i > 0) RETURN n.x AS x"
+    assert judged(bench, text.format(quantifier, "[null, 0]"), []) is Verdict.RULED_OUT
+    assert judged(bench, text.format(quantifier, "[0, 0]"), []) is Verdict.WRONG
+
+
 def test_errors_are_compared_by_class():
     bench = Bench("")
     comparison = Comparison(bench, Prepared.of(Query("RETURN 1 / 0 AS x")))
