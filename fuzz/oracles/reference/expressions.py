@@ -136,15 +136,12 @@ class Expressions:
             case _:
                 return False
         assert quantifier.predicate is not None
-        try:
-            items = elements_of(self.evaluate(quantifier.source, row), f"{quantifier.kind.value}()")
-        except MemoraDBError:
-            return False
-        for item in items:
-            scope = _looping(row, {quantifier.variable.name: item})
-            with suppress(MemoraDBError):
-                if truth(self.evaluate(quantifier.predicate, scope)) is not needed:
-                    return True
+        with suppress(MemoraDBError):  # the list itself may be what fails
+            for item in elements_of(self.evaluate(quantifier.source, row), f"{quantifier.kind.value}()"):
+                scope = _looping(row, {quantifier.variable.name: item})
+                with suppress(MemoraDBError):
+                    if truth(self.evaluate(quantifier.predicate, scope)) is not needed:
+                        return True
         return False
 
     # --- access
