@@ -27,7 +27,7 @@ from memoradb.core.growth import grown
 from memoradb.core.hnsw import Settings, chosen
 from memoradb.core.limits import HNSW_ROWS_MIN
 from memoradb.core.values import Value
-from memoradb.core.vector_columns import vector_column
+from memoradb.core.vector_columns import VectorColumn, vector_column
 
 from ..changeset import Changeset
 from ..disk.section import Section
@@ -125,7 +125,8 @@ class VectorIndex:
 
     def add(self, slots: IntArray, values: Sequence[Column], position: int) -> None:
         self.settle()
-        if len(slots) == 1 and self._similarity.is_ordinary(values[0].values()[0]):
+        is_packed = isinstance(values[0], VectorColumn)
+        if len(slots) == 1 and not is_packed and self._similarity.is_ordinary(values[0].values()[0]):
             self._append(slots, position)
             return
         for positions, _ in self._similarity.points(values[0]):
