@@ -20,7 +20,7 @@ from memoradb.storage.transactions.transaction import Transaction
 
 from .request import Request, Route
 from .scheduler import Scheduler, Task
-from .short_statements import LOOP_BUDGET_NS, ShortStatements
+from .short_statements import LOOP_BUDGET_NS, SHORT_NS, ShortStatements
 from .statement_log import StatementLog
 from .transactions import OpenTransactions
 from .workers import Workers
@@ -126,8 +126,10 @@ class SessionCore:
         summary = result.summary
         if options.commit != "submit":  # a failure would tell the client that the write had no effect
             task.is_shielded = summary.query_type != "r" or summary.transaction is not None
-        # The first leaves out waits, and the second leaves out planning. A later run would have neither.
-        used_ns = min(thread_time_ns() - began_ns, summary.time_ns - summary.compile_ns)
+        # A later run would neither plan nor wait. Only the processor time leaves out waits, but it is a system call.
+        used_ns = summary.time_ns - summary.compile_ns
+        if used_ns > SHORT_NS:
+            used_ns = min(used_ns, thread_time_ns() - began_ns)
         self.short.ran(request.text, result, LOOP_BUDGET_NS if stream and stream.has_begun else used_ns, inside)
         return result
 

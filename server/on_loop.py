@@ -25,7 +25,7 @@ from memoradb.storage.transactions.transaction import Committed, Transaction
 from .core import SessionCore
 from .request import Request
 from .scheduler import LEASE_NS, Task
-from .short_statements import LOOP_BUDGET_NS, Usage
+from .short_statements import LOOP_BUDGET_NS, SHORT_NS, Usage
 from .workers import Workers
 
 T = TypeVar("T")
@@ -42,16 +42,18 @@ class _Budget(Cancellation):
     def __init__(self, task: Task) -> None:
         now_ns = task.clock.monotonic_ns()
         super().__init__(task.clock, now_ns + LEASE_NS)  # in case it waits without saying so
-        self._end_cpu_ns = thread_time_ns() + LOOP_BUDGET_NS
-        self._look_ns = now_ns + LOOP_BUDGET_NS
-        """Before this time no limit can have passed. Reading the processor time is a system call."""
+        self._end_cpu_ns: int | None = None
+        self._look_ns = now_ns + SHORT_NS
+        """The run counts as computing until this time. Most end sooner, and save a system call."""
         if task.deadline_ns is not None:
             self.end_by(task.deadline_ns)
             self._look_ns = min(self._look_ns, task.deadline_ns)
 
     def check(self) -> None:
         if self._clock.monotonic_ns() > self._look_ns:
-            if thread_time_ns() > self._end_cpu_ns:
+            if self._end_cpu_ns is None:
+                self._end_cpu_ns = thread_time_ns() + LOOP_BUDGET_NS - SHORT_NS
+            elif thread_time_ns() > self._end_cpu_ns:
                 self.end_by(0)
             super().check()
 
