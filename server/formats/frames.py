@@ -7,8 +7,9 @@ from __future__ import annotations
 
 import struct
 from collections.abc import Sequence
-from dataclasses import dataclass
 from enum import IntEnum
+
+from msgspec import Struct
 
 from memoradb.core.codec import crc32c
 from memoradb.core.errors import LimitError, RemoteProtocolError
@@ -40,16 +41,19 @@ class FrameType(IntEnum):
     PROGRESS = 14
 
 
-@dataclass(frozen=True, slots=True)
-class Frame:
+_TYPES = {kind.value: kind for kind in FrameType}
+_TYPE_CHECKSUMS = {kind: crc32c(bytes((kind,))) for kind in FrameType}
+"""A frame's checksum begins with its type."""
+
+
+class Frame(Struct, frozen=True):
     """A message type and its encoded payload."""
 
     type: FrameType
     payload: bytes
 
 
-@dataclass(frozen=True, slots=True)
-class Arrival:
+class Arrival(Struct, frozen=True):
     """A frame whose bytes have all arrived. They count as in flight for as long as this is kept."""
 
     type: FrameType
@@ -65,7 +69,7 @@ class Arrival:
 
 
 def _checksum(kind: FrameType, pieces: Sequence[bytes]) -> int:
-    crc = crc32c(bytes((kind,)))
+    crc = _TYPE_CHECKSUMS[kind]
     for piece in pieces:
         crc = crc32c(piece, crc)
     return crc
@@ -133,12 +137,12 @@ class FrameDecoder:
                 raise RemoteProtocolError(f"The peer speaks version {version} of the wire protocol, not {VERSION}.")
             if length > FRAME_BYTES_MAX:
                 raise RemoteProtocolError(f"A frame of {length} bytes is longer than {FRAME_BYTES_MAX}.")
-            if kind not in FrameType._value2member_map_:
+            if kind not in _TYPES:
                 raise RemoteProtocolError(f"Unknown frame type {kind}.")
             at = start + length - self.partial.size
             self.partial.add(data[start:at])
             if self.partial.size == length:
-                arrivals.append(Arrival(FrameType(kind), crc, self.partial))
+                arrivals.append(Arrival(_TYPES[kind], crc, self.partial))
                 self._header, self.partial = b"", Payload(is_owed=self._is_owed)
         return arrivals
 

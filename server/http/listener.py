@@ -52,6 +52,10 @@ class _NotingStream(IOStream):
         super().__init__(unused.socket, unused.max_buffer_size, unused.read_chunk_size)
         self._is_new = not isinstance(self, SSLIOStream)
         self._note_activity = note_activity
+        super().set_nodelay(True)
+
+    def set_nodelay(self, value: bool) -> None:
+        """Leave Nagle's algorithm off. Tornado would switch it twice for each response, but we write no small parts."""
 
     def read_from_fd(self, buf: bytearray | memoryview) -> int | None:
         if not self.is_background:
