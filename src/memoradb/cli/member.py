@@ -22,6 +22,7 @@ from memoradb.core.clock import SystemClock
 from memoradb.core.errors import ConfigurationError, MembershipRefused, StorageError
 from memoradb.core.garbage import short_collections
 from memoradb.core.printable import printable
+from memoradb.core.signals import ready_to_hold
 from memoradb.server.app import Server, listening_socket
 from memoradb.server.config import ServerConfig
 from memoradb.server.proxy import contents_of
@@ -109,9 +110,10 @@ async def _serve(
     server = Server(member.database, config, listeners)
     await server.start()
     announce()
-    while not must_stop():
-        with suppress(TimeoutError):
-            await asyncio.wait_for(stopped.wait(), WATCH_SECONDS)
+    with ready_to_hold():  # short writes commit on this thread
+        while not must_stop():
+            with suppress(TimeoutError):
+                await asyncio.wait_for(stopped.wait(), WATCH_SECONDS)
     click.echo("Stopping.")
     await asyncio.to_thread(member.resign)  # first, so that writes go on while this server drains
     await server.stop()
