@@ -40,7 +40,7 @@ from .workload import COUNTER, OPERATIONS, READS, WRITES, Graph, Operation
 
 PERSONS: Final = 30_000
 CLIENTS: Final = (1, 8, 64)
-ROUNDS: Final = 3
+ROUNDS: Final = 5
 ROUND_SECONDS: Final = 2.0
 COUNTER_SECONDS: Final = 30.0
 SAMPLES: Final = 10
