@@ -122,6 +122,18 @@ def test_short_and_long_writes_of_many_clients_all_commit(cluster: LocalCluster)
     assert count(cluster.leader(), "(:Many)") == 160
 
 
+def test_contending_transactions_take_turns_through_any_member(cluster: LocalCluster) -> None:
+    def add(member: LocalMember) -> list[int]:
+        text = "MATCH (c:Contended) SET c.n = c.n + 1 RETURN c.n"
+        with connect(member) as client:
+            return [client.transaction(lambda tx: tx.execute(text).value()) for _ in range(10)]
+
+    post(cluster.members[0], "/query", {"query": "CREATE (:Contended {n: 0})"})
+    with ThreadPoolExecutor(6) as pool:
+        counts = [number for numbers in pool.map(add, 2 * cluster.members) for number in numbers]
+    assert sorted(counts) == list(range(1, 61))
+
+
 def test_hanging_up_on_a_follower_stops_the_statement_on_the_leader(cluster: LocalCluster) -> None:
     def is_running() -> bool:
         return "Endless" in str(post(cluster.leader(), "/query", {"query": "SHOW TRANSACTIONS"}))

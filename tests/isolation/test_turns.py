@@ -88,7 +88,7 @@ def test_an_idle_holder_loses_its_turn(db, pool, leases):
         holder.commit()
 
 
-def test_a_thread_does_not_eventually_itself(db):
+def test_a_thread_does_not_wait_for_itself(db):
     with pytest.raises(WriteConflict), holding(db):
         assert (add(db), db.execute(ADD).value()) == (2, 3)
 
