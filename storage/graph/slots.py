@@ -52,7 +52,11 @@ class Runs:
         """Map existing slots to ids."""
         if self.plain:
             return np.asarray(slots, np.int64)
-        run = np.searchsorted(self.slots, slots, side="right") - 1
+        if len(slots) == 1:  # the common case in writes
+            slot = slots.item(0)
+            at = bisect.bisect(self.slots.data, slot) - 1
+            return np.array((slot + self.ids.item(at) - self.slots.item(at),), np.int64)
+        run = self.slots.searchsorted(slots, "right") - 1
         return slots + (self.ids.take(run) - self.slots.take(run))
 
     def slots_of(self, ids: IntArray, count: int) -> IntArray:
@@ -70,7 +74,15 @@ class Runs:
         """Return the slot of an id, or -1 if it is unknown."""
         if self.plain:
             return identity if 0 <= identity < count else -1
-        return int(self.slots_of(np.array([identity], np.int64), count)[0])
+        ids, slots = self.ids, self.slots
+        order = range(len(ids)) if self.order is None else self.order.data
+        place = bisect.bisect(order, identity, key=ids.item) - 1
+        if place < 0:
+            return -1
+        run = order[place]
+        slot = slots.item(run) + identity - ids.item(run)
+        stop = slots.item(run + 1) if run + 1 < len(slots) else count
+        return slot if slot < stop else -1
 
     def extended(self, slots: IntArray, ids: IntArray) -> Runs:
         """Return a copy with additional runs appended."""
