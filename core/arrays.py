@@ -36,6 +36,17 @@ def all_true(mask: NDArray[np.bool_]) -> bool:
     return bool(np.count_nonzero(mask) == mask.size)
 
 
+def extremes(numbers: NDArray[Any]) -> tuple[Any, Any]:
+    """Return the minimum and maximum of a non-empty array, without the fixed cost of ``min`` and ``max``.
+
+    >>> extremes(np.array([3, 1, 2]))
+    (1, 3)
+    """
+    if numbers.size <= COPIED_MAX:  # ``argmin`` may copy the array
+        return numbers.item(numbers.argmin()), numbers.item(numbers.argmax())
+    return numbers.min().item(), numbers.max().item()
+
+
 def distinct(values: NDArray[T]) -> NDArray[T]:
     """Return the distinct values of an integer array in ascending order.
 

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, Final
 import numpy as np
 from numpy.typing import DTypeLike, NDArray
 
-from .arrays import is_run, run_starts
+from .arrays import all_true, is_run, run_starts
 from .limits import VECTOR_DIMENSIONS_MAX
 from .packed_vectors import FLOAT32_LIST, FLOAT64_LIST, LIST_MIN, Layout, Packed, narrowed, pack
 from .pieces import checked, spend
@@ -282,5 +282,6 @@ def _unpacked_rows(values: list[Value], dimensions: int) -> Iterator[tuple[Block
     }
     if found:
         matrix = np.frombuffer(b"".join(found.values()), "<f8").reshape(len(found), dimensions)
-        rows = np.flatnonzero(np.isfinite(matrix).all(axis=1))
+        finite = np.isfinite(matrix)
+        rows = np.arange(len(found)) if all_true(finite) else np.flatnonzero(finite.all(axis=1))
         yield Block(Layout(FLOAT64_LIST, dimensions), matrix), np.array(list(found), np.int64).take(rows), rows

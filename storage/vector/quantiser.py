@@ -14,12 +14,16 @@ import numpy as np
 from msgspec import Struct
 from numpy.typing import NDArray
 
+from memoradb.core.arrays import extremes
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import IntArray
 
 from .similarity import Points
 
 CODE_MAX: Final = 127
+
+ROUNDING_MARGIN: Final = 1.0001
+"""Factor that widens a bound on a distance, so that it holds in spite of float32 rounding."""
 
 SCALED_MAX: Final = 1e16
 """Largest coordinate in steps. Sums of its squares still fit float32."""
@@ -77,9 +81,16 @@ class Quantiser(Struct, frozen=True):
 
     def scaled(self, points: Points) -> Points:
         """Return coordinates in steps from the centre."""
+        return self.scaled_with_reach(points)[0]
+
+    def scaled_with_reach(self, points: Points) -> tuple[Points, float]:
+        """Return coordinates in steps from the centre, and the greatest of their absolute values."""
         with np.errstate(over="ignore"):
             scaled = (points - self.centre) / np.float32(self.step)
-        return np.maximum(np.minimum(scaled, SCALED_MAX, out=scaled), -SCALED_MAX, out=scaled)
+        least, most = extremes(scaled)
+        if (reach := max(-least, most)) <= SCALED_MAX:
+            return scaled, reach
+        return scaled.clip(-SCALED_MAX, SCALED_MAX, out=scaled), SCALED_MAX
 
     def rounded(self, scaled: Points) -> tuple[NDArray[Any], NDArray[np.float32]]:
         """Return the codes of scaled points and their errors in steps, which are infinite beyond ``SCALED_MAX``."""

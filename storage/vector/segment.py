@@ -23,7 +23,7 @@ from memoradb.core.regions import allocate
 
 from ..disk.section import Section, place
 from ..vector_costs import EF_MIN, fetched, kept_by_signs, ways
-from .quantiser import CODE_MAX, Quantiser, compared, signs, squares
+from .quantiser import CODE_MAX, ROUNDING_MARGIN, Quantiser, compared, signs, squares
 from .similarity import Points
 
 FILE_BYTES: Final = 2 << 20
@@ -61,6 +61,17 @@ class Segment:
         return float(self.errors.max())
 
     @cached_property
+    def likely_share(self) -> float:
+        """The share of a rounding error that may affect a distance: three standard deviations of a random direction."""
+        return 3 / len(self.quantiser.centre) ** 0.5
+
+    @cached_property
+    def likely_errors(self) -> NDArray[np.float32]:
+        """The errors that an approximate search allows for. Those of clipping are not random, so they count fully."""
+        is_rounding = self.errors < len(self.quantiser.centre) ** 0.5 / 2
+        return np.where(is_rounding, self.errors * self.likely_share, self.errors)
+
+    @cached_property
     def codes(self) -> NDArray[Any]:
         """The matrix of codes, as a view of the image."""
         return np.ndarray((len(self.rows), len(self.quantiser.centre)), self.quantiser.dtype, self.image, HEADER_BYTES)
@@ -69,6 +80,7 @@ class Segment:
     def memory_bytes(self) -> int:
         """Estimated memory use in bytes."""
         private = 0 if self.graph is None else 16 * len(self.rows) + self.graph.copy_bytes * self.codes.size
+        private += self.errors.nbytes  # for ``likely_errors``
         return private + self.image.nbytes + array_bytes(self.rows, self.errors, self.squares, self.signs)
 
     def of_members(self, by_row: NDArray[Any]) -> NDArray[Any]:
@@ -131,10 +143,11 @@ class Segment:
 
     def shortlist(
         self, query: Points, k: int, allowed: BoolArray, is_exact: bool, radius: float
-    ) -> tuple[IntArray, FloatArray, FloatArray]:
+    ) -> tuple[IntArray, tuple[FloatArray, FloatArray] | None]:
         """Return rows that include the ``k`` nearest allowed members, with both bounds on their distances.
 
-        Members that are certainly farther away than ``radius`` may be left out.
+        Members that are certainly farther away than ``radius`` may be left out. If at most ``k`` remain, the bounds
+        are None: they would cost more than scoring those rows.
         """
         probe, found = _Probe(self, query), None
         if not is_exact:
@@ -145,7 +158,7 @@ class Segment:
             if found is None and costs.signs < costs.scan and hasattr(np, "bitwise_count"):  # new in NumPy 2
                 found = self._by_signs(probe, k, allowed.nonzero()[0])
         members, squared = found or probe.within(allowed.nonzero()[0], radius)
-        return self.rows.take(members), *probe.bounds(members, squared, is_exact)
+        return self.rows.take(members), None if len(members) <= k else probe.bounds(members, squared, is_exact)
 
     def _by_graph(self, probe: _Probe, k: int, allowed: BoolArray, ef: int) -> tuple[IntArray, FloatArray] | None:
         """Return near members and their squared distances, unless too few are allowed or their codes are too alike."""
@@ -216,8 +229,8 @@ class _Probe:
 
     def __init__(self, segment: Segment, query: Points) -> None:
         self._segment = segment
-        self.scaled = scaled = segment.quantiser.scaled(query)
-        reach, dtype = float(np.abs(scaled).max()), segment.quantiser.dtype
+        scaled, reach = segment.quantiser.scaled_with_reach(query)
+        self.scaled, dtype = scaled, segment.quantiser.dtype
         self._factor = None
         """The query rounded with a step of its own, if it lies outside the quantiser's range."""
         if reach <= CODE_MAX and dtype == np.int8:
@@ -245,21 +258,18 @@ class _Probe:
         if radius == np.inf or self._factor is not None:
             return members, squared
         segment = self._segment
-        steps = 1.0001 * (radius / segment.quantiser.step + segment.error_max + self.error)
+        steps = ROUNDING_MARGIN * (radius / segment.quantiser.step + segment.error_max + self.error)
         near = (squared <= steps * steps).nonzero()[0]
         return members.take(near), squared.take(near)
 
     def bounds(self, members: IntArray, squared: FloatArray, is_exact: bool) -> tuple[NDArray[Any], NDArray[Any]]:
         """Return the least and the greatest true distances that agree with the result of ``measured``."""
-        segment, share = self._segment, 1.0001
-        errors, step = segment.errors.take(members), segment.quantiser.step
+        segment, share = self._segment, ROUNDING_MARGIN
+        step = segment.quantiser.step
         if is_exact:
-            errors *= share
+            errors = segment.errors.take(members) * share
         else:
-            # Rounding errors point in random directions, so three standard deviations suffice. Clipping errors do not.
-            root = len(self.code) ** 0.5
-            share = 3 / root
-            np.multiply(errors, share, out=errors, where=errors < root / 2)
+            errors, share = segment.likely_errors.take(members), segment.likely_share
         if self._factor is None or self.error == np.inf:
             least = most = np.sqrt(squared)
             errors += self.error * share
@@ -280,7 +290,11 @@ def warn_of_scans(problem: str, error: Exception) -> None:
 
 def kth(numbers: FloatArray, k: int) -> float:
     """Return the ``k``-th smallest number, or infinity if there are fewer."""
-    return np.partition(numbers, k - 1).item(k - 1) if k <= len(numbers) else np.inf
+    if k > len(numbers):
+        return np.inf
+    ordered = numbers.copy()
+    ordered.partition(k - 1)
+    return ordered.item(k - 1)
 
 
 def _files(name: str, image: Image) -> list[tuple[str, Image]]:

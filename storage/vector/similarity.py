@@ -3,19 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from math import hypot, sqrt
+from math import sqrt
 from typing import Any, Final
 
 import numpy as np
 from numpy.typing import NDArray
 
+from memoradb.core.arrays import extremes
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import Column, FloatArray, IntArray
 from memoradb.core.errors import ArgumentError
 from memoradb.core.packed_vectors import narrowed
 from memoradb.core.values import Value
 from memoradb.core.vector_columns import matrix_of, vector_column
-from memoradb.core.vectors import Vector
 
 from ..view import IndexDefinition
 
@@ -37,32 +37,28 @@ class Similarity:
     def points(self, column: Column) -> Iterator[tuple[IntArray, Points]]:
         """Yield the positions of the values that can be indexed and their points, in non-empty pieces."""
         step = max(1, STEP_NUMBERS // max(1, self.dimensions))
-        for start in range(0, len(column), step):
+        count = len(column)
+        for start in range(0, count, step):
             check_cancelled()
-            positions, matrix = matrix_of(column.slice(start, min(start + step, len(column))), self.dimensions)
-            good, points = self._converted(matrix)
+            piece = column if count <= step else column.slice(start, min(start + step, count))
+            positions, points = self._converted(*matrix_of(piece, self.dimensions))
             if len(points):
-                yield positions[good] + start, points
+                yield positions + start if start else positions, points
 
-    def is_ordinary(self, value: Value) -> bool:
-        """Return True if a value certainly has a point. For one value, this costs far less than ``points``."""
-        if type(value) not in (list, Vector) or len(value) != self.dimensions:
-            return False
-        return set(map(type, value)) == {float} and 1e-30 < hypot(*value) < 1e30  # well within float32
-
-    def _converted(self, matrix: NDArray[Any]) -> tuple[NDArray[np.bool_], Points]:
-        """Return a mask of the rows that have a point, and those points."""
-        if not self.is_cosine:
+    def _converted(self, positions: IntArray, matrix: NDArray[Any]) -> tuple[IntArray, Points]:
+        """Return the ``positions`` of the rows that have a point, and those points."""
+        if not self.is_cosine or not len(matrix):
             points = narrowed(matrix)
-            good = np.asarray(np.isfinite(points).all(axis=1))
-            return good, points[good]
+            good = np.isfinite(points).all(axis=1)
+            return positions[good], points[good]
         wide = matrix.astype(np.float64)
         lengths = np.sqrt(np.einsum("ij,ij->i", wide, wide))
-        good = (lengths > 0) & (lengths < np.inf)
-        if np.count_nonzero(good) < len(good):
-            wide, lengths = wide[good], lengths[good]
+        shortest, longest = extremes(lengths)
+        if not 0 < shortest <= longest < np.inf:
+            good = (lengths > 0) & (lengths < np.inf)
+            positions, wide, lengths = positions[good], wide[good], lengths[good]
         wide *= 1 / lengths[:, None]
-        return good, wide.astype(np.float32)
+        return positions, wide.astype(np.float32)
 
     def query(self, numbers: Sequence[float]) -> Points:
         """Return the point of a query; raise ArgumentError if it has none."""
@@ -71,7 +67,7 @@ class Similarity:
         wide = np.fromiter(numbers, np.float64, len(numbers))
         if self.is_cosine and 0 < (square := float(np.einsum("j,j", wide, wide))) < np.inf:
             return (wide * (1 / sqrt(square))).astype(np.float32)
-        _, points = self._converted(wide[None])
+        _, points = self._converted(np.arange(1), wide[None])
         if not len(points):
             raise ArgumentError("A query vector must be finite and, for cosine, not all zeros.")
         return points[0]

@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.core.arrays import slots_of
+from memoradb.core.arrays import extremes, slots_of
 from memoradb.core.cancellation import before_wait
 from memoradb.core.columns import BoolArray, Column, FloatArray, IntArray
 from memoradb.core.footprint import array_bytes
@@ -27,7 +27,7 @@ from memoradb.core.growth import grown
 from memoradb.core.hnsw import Settings, chosen
 from memoradb.core.limits import HNSW_ROWS_MIN
 from memoradb.core.values import Value
-from memoradb.core.vector_columns import VectorColumn, vector_column
+from memoradb.core.vector_columns import vector_column
 
 from ..changeset import Changeset
 from ..disk.section import Section
@@ -35,7 +35,7 @@ from ..graph.bitmaps import contained
 from ..index.rebuilt import PROBLEMS_MAX, differences
 from ..vector_costs import IMAGE_BYTES_MAX, is_exact
 from ..view import ONLINE, Element, IndexDefinition, IndexState, Scored
-from .quantiser import Quantiser, squares
+from .quantiser import ROUNDING_MARGIN, Quantiser, squares
 from .segment import Segment, kth
 from .similarity import Points, Similarity
 
@@ -79,7 +79,7 @@ def _joined(parts: Sequence[Sequence[Any]]) -> Sequence[Any]:
 
 def _radius(most: FloatArray, k: int, rounding: float) -> float:
     """Return a distance that includes the ``k`` best scores, given upper bounds on the distances of some rows."""
-    return (kth(most, k) ** 2 * 1.0001 + rounding) ** 0.5
+    return (kth(most, k) ** 2 * ROUNDING_MARGIN + rounding) ** 0.5
 
 
 class VectorIndex:
@@ -125,10 +125,6 @@ class VectorIndex:
 
     def add(self, slots: IntArray, values: Sequence[Column], position: int) -> None:
         self.settle()
-        is_packed = isinstance(values[0], VectorColumn)
-        if len(slots) == 1 and not is_packed and self._similarity.is_ordinary(values[0].values()[0]):
-            self._append(slots, position)
-            return
         for positions, _ in self._similarity.points(values[0]):
             self._append(slots.take(positions), position)
 
@@ -136,7 +132,7 @@ class VectorIndex:
         first, top = self.count, self.count + len(slots)
         self._slots, self._born, self._died = (grown(a, top, first) for a in (self._slots, self._born, self._died))
         self._slots[first:top], self._born[first:top], self._died[first:top] = slots, position, ALIVE
-        self._row_after = grown(self._row_after, int(slots.max()) + 1, len(self._row_after))
+        self._row_after = grown(self._row_after, extremes(slots)[1] + 1, len(self._row_after))
         self._row_after[slots] = np.arange(first + 1, top + 1)
         self._living += len(slots)
         self.count = top
@@ -197,10 +193,15 @@ class VectorIndex:
         rounding = 2e-6 if self._similarity.is_cosine else 1e-15  # of a score, as a squared distance
         found, radius = [], np.inf
         for segment in segments:
-            if np.count_nonzero(allowed := segment.of_members(visible)):
-                found.append(segment.shortlist(point, k, allowed, exact, radius))
-                if radius == np.inf:
-                    radius = _radius(found[-1][2], k, rounding)
+            if not np.count_nonzero(allowed := segment.of_members(visible)):
+                continue
+            rows, bounds = segment.shortlist(point, k, allowed, exact, radius)
+            if bounds is None:
+                parts.append(rows)
+                continue
+            found.append((rows, *bounds))
+            if radius == np.inf:
+                radius = _radius(bounds[1], k, rounding)
         if found:
             rows, least, most = _joined(found)
             parts.append(rows.compress(least <= (radius if len(found) == 1 else _radius(most, k, rounding))))
@@ -209,6 +210,8 @@ class VectorIndex:
     def _top(self, position: int) -> int:
         """Return the number of rows born by ``position``."""
         count = self.count  # read first, so that the array has this many rows
+        if not count or self._born.item(count - 1) <= position:
+            return count
         return int(self._born[:count].searchsorted(position, "right"))
 
     def _visible(self, position: int, candidates: BitMap | None = None) -> BoolArray:
@@ -234,7 +237,7 @@ class VectorIndex:
             some = rows[start : start + READ_ROWS]
             column = source.read(self.definition.element, self._slots.take(some), self.definition.keys[0])
             for positions, points in self._similarity.points(column):
-                yield some.take(positions), points
+                yield some if len(positions) == len(some) else some.take(positions), points
 
     # --- building
 
