@@ -213,12 +213,18 @@ def _expanded(find: _Find, expand: Expand, shown: Sequence[Expr | None]) -> Stra
         return None
     types, direction, labels = expand.types or None, expand.direction, expand.target_labels
     source, relationship, target = expand.source, expand.relationship, expand.target
+    needs_only_ends = expand.can_use_far_ends and not labels and all(_read_all(expr, {target}) for expr in shown)
 
     def run(view: GraphView, parameters: _Parameters) -> list[list[Value]] | None:
         slots = find(view, parameters)
         if len(slots) > ROWS_MAX:
             return None
         starts = np.array(slots, np.int64)
+        if target is not None and needs_only_ends and len(slots) == 1:  # for several nodes, the order may differ
+            nodes = view.far_ends(starts, types, direction)
+            if len(nodes) > EXPANDED_MAX:
+                return None
+            return [read(view, parameters, {target: (Element.NODE, nodes)}) for read in reads]
         found = view.expand(starts, types, direction)
         positions, nodes, relationships = found.source_position, found.node, found.relationship
         if len(nodes) > EXPANDED_MAX:

@@ -15,7 +15,7 @@ from typing import Any, Final, TypeAlias
 import numpy as np
 from msgspec import Struct
 
-from memoradb.core.arrays import all_true, ascending, true_positions
+from memoradb.core.arrays import all_true, ascending, extremes, true_positions
 from memoradb.core.columns import (
     BoolArray,
     Column,
@@ -258,21 +258,26 @@ class GroupNumbers:
             return numbers, fresh
         dense = self._dense
         assert dense is not None
+        if not self.count:
+            return self._insert_dense(dense, keys)
         numbers = dense.take(keys)
-        if self.count and numbers.all():
+        if numbers.all():
             numbers -= 1
             return numbers, np.zeros(0, np.int64)
         missing = true_positions(numbers == 0)
-        wanted = keys.take(missing)
-        marks = ~ascending(0, len(wanted))
-        dense[wanted[::-1]] = marks[::-1]  # written in reverse, so the first row wins
-        chosen = true_positions(dense.take(wanted) == marks)
-        new = wanted.take(chosen)
+        numbers -= 1
+        numbers[missing], chosen = self._insert_dense(dense, keys.take(missing))
+        return numbers, missing.take(chosen)
+
+    def _insert_dense(self, dense: IntArray, keys: IntArray) -> tuple[IntArray, IntArray]:
+        """Like ``assign``, for packed keys of which none is in the direct-address array yet."""
+        marks = ascending(0, len(keys))
+        dense[keys[::-1]] = marks[::-1]  # written in reverse, so the first row wins
+        chosen = true_positions(dense.take(keys) == marks)
+        new = keys.take(chosen)
         dense[new] = ascending(self.count + 1, self.count + len(new) + 1)
         self._append(new)
-        numbers[missing] = dense.take(wanted)
-        numbers -= 1
-        return numbers, missing.take(chosen)
+        return dense.take(keys) - 1, chosen
 
     def _append(self, keys: IntArray) -> None:
         count = self.count + len(keys)
@@ -428,7 +433,7 @@ def _reaching(part: _Part, data: IntArray, mask: BoolArray | None) -> _Part:
         data = data.compress(~mask)
     if not len(data):
         return part
-    least, most = int(data.min()), int(data.max())
+    least, most = map(int, extremes(data))
     if part.low <= least and most <= part.high:
         return part
     if part.high < part.low:  # empty range: start at 0 for small values, otherwise at the minimum

@@ -108,8 +108,8 @@ class Csr(ReadLater):
 
     def row(self, node: int) -> slice:
         """Return the slice of the arrays that holds a node's relationships."""
-        bounds = self.offsets[node : node + 2].tolist()
-        return slice(*bounds) if len(bounds) == 2 else slice(0, 0)
+        offsets = self.offsets
+        return slice(offsets.item(node), offsets.item(node + 1)) if 0 <= node < len(offsets) - 1 else slice(0, 0)
 
     @property
     def most(self) -> int | None:

@@ -239,15 +239,17 @@ class Expand(Operator):
             columns[self.target] = node_column(nodes)
         yield Batch(columns, out.length, out.row, out.weight)
 
-    def _shows_ends(self, batch: Batch) -> bool:
-        """Return whether the output consists of the target column alone."""
+    @property
+    def can_use_far_ends(self) -> bool:
+        """Whether ``far_ends`` gives the target column of the output, before its labels are checked."""
         if len(self.types) != 1:
             return False  # the order of far_ends would depend on how the types are stored
         plain = self.relationship is None and self.target is not None and not self.unique
-        # With Direction.BOTH, far_ends would report a self-loop twice.
-        return (
-            plain and not batch.columns and batch.row is batch.weight is None and self.direction is not Direction.BOTH
-        )
+        return plain and self.direction is not Direction.BOTH  # far_ends would report a self-loop twice
+
+    def _shows_ends(self, batch: Batch) -> bool:
+        """Return whether the output consists of the target column alone."""
+        return not batch.columns and batch.row is batch.weight is None and self.can_use_far_ends
 
     def _ends(self, nodes: IntArray, context: Context) -> Iterator[Batch]:
         assert self.target is not None
