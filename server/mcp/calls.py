@@ -239,7 +239,9 @@ async def _context_text(session: Session, arguments: Mapping[str, str], place: P
 
 def _notes(result: StatementResult) -> list[str]:
     """Return what the shell would print below a result, warnings first. Without it, a misspelt label means no data."""
-    notes = sorted(result.summary.notifications, key=lambda note: note.severity != "WARNING")
+    missing_index = NotificationKind.MISSING_INDEX.value.code  # the tool only reads, so it cannot create one
+    notes = [note for note in result.summary.notifications if note.code != missing_index]
+    notes.sort(key=lambda note: note.severity != "WARNING")
     return first_part(list(dict.fromkeys(note.description for note in notes)), "notes", NOTES_BYTES)[0]
 
 

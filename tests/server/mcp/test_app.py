@@ -368,3 +368,15 @@ def test_a_server_stops_in_silence_while_a_client_listens(capfd: pytest.CaptureF
     for connection in (talking, listening):
         connection.close()
     assert capfd.readouterr() == ("", "")
+
+
+def test_a_model_is_not_told_to_create_an_index() -> None:
+    query = "MATCH (i:Item {number: 7}) RETURN i.number"
+
+    async def conversation(client: Any) -> None:
+        assert "notes" not in await call(client, "query", query=query)
+
+    with serve(mcp=True) as served:
+        served.database.execute("UNWIND range(1, 2000) AS number CREATE (:Item {number: number})")
+        assert served.database.execute(query).summary.notifications
+        talk(served.mcp_url, conversation)
