@@ -1,12 +1,14 @@
 """Estimate the output rows of scans, expands and groupings from graph statistics.
 
 ``label_rows`` estimates scans, ``degree`` and ``degree_of_reached`` expands, ``pair_share`` expands between two bound
-nodes, ``trail_rows`` variable-length expands, and ``distinct_rows`` DISTINCT and grouping.
+nodes, ``TrailEstimator`` variable-length expands, and ``distinct_rows`` DISTINCT and grouping.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import cached_property, partial
+from itertools import islice
 from math import exp, log1p
 from typing import Final
 
@@ -109,92 +111,99 @@ def pair_share(
     return degree(statistics, source_labels, types, target_labels, direction) / targets if targets else 0.0
 
 
-def trail_rows(
-    statistics: Statistics,
-    source_labels: Sequence[str],
-    types: Sequence[str],
-    target_labels: Sequence[str],
-    direction: Direction,
-    low: int,
-    high: int | None,
-    share: float = 1.0,
-) -> tuple[float, float]:
-    """Estimate (trails, relationships traversed) per source node for ``low`` to ``high`` hops (None: unbounded).
+class TrailEstimator:
+    """Estimates variable-length expands. It keeps what it derives per label, since join ordering asks many times."""
 
-    Hops after the first use ``degree_of_reached``. A condition on each hop keeps the fraction ``share``.
-    """
-    hops = UNBOUNDED_HOPS if high is None else min(high, HOPS_MAX)
-    labels = statistics.labels()
-    if 0 < len(labels) <= LABELS_MAX:
-        return _walk(statistics, labels, source_labels, types, target_labels, direction, low, hops, share)
-    follows = Follows(tuple(types), direction)
-    level = degree(statistics, source_labels, types, (), direction)
-    onward = degree_of_reached(statistics, (), follows, types, (), direction)
-    if direction is Direction.BOTH:
-        onward = max(0.0, onward - 1.0)  # a trail cannot reuse the relationship it arrived by
-    ends = trail_end_share(statistics, types, target_labels, direction)
-    rows = label_share(statistics, target_labels, source_labels) if low == 0 else 0.0
-    walked = 0.0
-    for hop in range(1, hops + 1):
-        walked += level
-        level *= share
-        rows += level * ends if hop >= low else 0.0
-        level *= onward
-    return rows, walked
+    def __init__(self, statistics: Statistics) -> None:
+        self._statistics = statistics
+        self._onward: dict[tuple[str, Follows], tuple[dict[str, float], float]] = {}
 
+    def rows(
+        self,
+        source_labels: Sequence[str],
+        types: Sequence[str],
+        target_labels: Sequence[str],
+        direction: Direction,
+        low: int,
+        high: int | None,
+        share: float = 1.0,
+    ) -> tuple[float, float]:
+        """Estimate (trails, relationships traversed) per source node for ``low`` to ``high`` hops (None: unbounded).
 
-def _walk(
-    statistics: Statistics,
-    labels: Sequence[str],
-    source_labels: Sequence[str],
-    types: Sequence[str],
-    target_labels: Sequence[str],
-    direction: Direction,
-    low: int,
-    hops: int,
-    share: float,
-) -> tuple[float, float]:
-    """Estimate trails hop by hop, tracking how their ends are distributed over labels.
+        Hops after the first use ``degree_of_reached``. A condition on each hop keeps the fraction ``share``.
+        """
+        statistics, follows = self._statistics, Follows(tuple(types), direction)
+        hops = UNBOUNDED_HOPS if high is None else min(high, HOPS_MAX)
+        levels = self._levels if self._counts is None else partial(self._levels_by_label, self._counts)
+        rows = label_share(statistics, target_labels, source_labels) if low == 0 else 0.0
+        walked = 0.0
+        for hop, (ended, traversed) in enumerate(islice(levels(source_labels, follows, target_labels, share), hops), 1):
+            walked += traversed
+            rows += ended if hop >= low else 0.0
+        return rows, walked
 
-    A label that overlaps a larger one is ignored, so that no node is counted twice.
-    """
-    follows = Follows(tuple(types), direction)
-    counts = {label: statistics.nodes_with_label(label) for label in labels}
-    apart = _apart(statistics, counts)
-    onward: dict[str, dict[str, float]] = {}
-    hubs: dict[str, float] = {}
+    @cached_property
+    def _counts(self) -> dict[str, int] | None:
+        """The nodes of pairwise disjoint labels, so that none counts twice; None unless estimates go by label."""
+        labels = self._statistics.labels()
+        if not 0 < len(labels) <= LABELS_MAX:
+            return None
+        counts = {label: self._statistics.nodes_with_label(label) for label in labels}
+        return {label: counts[label] for label in _apart(self._statistics, counts)}
 
-    def steps(label: str) -> dict[str, float]:
-        known = onward.get(label)
+    def _levels(
+        self, source_labels: Sequence[str], follows: Follows, target_labels: Sequence[str], share: float
+    ) -> Iterator[tuple[float, float]]:
+        """Yield, for each hop, the trails that end at a target and the relationships traversed."""
+        statistics, types, direction = self._statistics, follows.types, follows.direction
+        level = degree(statistics, source_labels, types, (), direction)
+        onward = self._degree_onward((), follows)
+        ends = trail_end_share(statistics, types, target_labels, direction)
+        while True:
+            yield level * share * ends, level
+            level = level * share * onward
+
+    def _levels_by_label(
+        self,
+        counts: Mapping[str, int],
+        source_labels: Sequence[str],
+        follows: Follows,
+        target_labels: Sequence[str],
+        share: float,
+    ) -> Iterator[tuple[float, float]]:
+        """Yield the same as ``_levels``, tracking how the ends of the trails are distributed over labels."""
+        statistics = self._statistics
+        begin = min(source_labels, key=statistics.nodes_with_label, default=None)
+        if begin is None:
+            total = max(1.0, sum(counts.values()))
+            at = {label: count / total for label, count in counts.items()}
+        else:
+            at = {begin: 1.0}
+        shares = {to: label_share(statistics, target_labels, (to,)) if target_labels else 1.0 for to in counts}
+        is_first = True
+        while True:
+            reached: dict[str, float] = {}
+            for label, count in at.items():
+                means, hub_factor = self._steps(label, follows, counts)
+                for to, mean in means.items():
+                    reached[to] = reached.get(to, 0.0) + count * mean * (1.0 if is_first else hub_factor)
+            at, is_first = {to: count * share for to, count in reached.items()}, False
+            yield sum(count * shares[to] for to, count in at.items()), sum(reached.values())
+
+    def _steps(self, label: str, follows: Follows, targets: Iterable[str]) -> tuple[dict[str, float], float]:
+        """Return the mean degree from ``label`` to each target label, and its factor for a node that a hop reached."""
+        known = self._onward.get((label, follows))
         if known is None:
-            known = {to: degree(statistics, (label,), types, (to,), direction) for to in apart}
-            onward[label] = known = {to: mean for to, mean in known.items() if mean}
-            mean = sum(known.values())
-            after = degree_of_reached(statistics, (label,), follows, types, (), direction) if mean else 0.0
-            turned = 1.0 if direction is Direction.BOTH else 0.0  # a trail cannot reuse a relationship
-            hubs[label] = max(0.0, after - turned) / mean if mean else 0.0
+            means = {to: degree(self._statistics, (label,), follows.types, (to,), follows.direction) for to in targets}
+            means = {to: mean for to, mean in means.items() if mean}
+            hub_factor = self._degree_onward((label,), follows) / sum(means.values()) if means else 0.0
+            known = self._onward[label, follows] = means, hub_factor
         return known
 
-    begin = min(source_labels, key=statistics.nodes_with_label, default=None)
-    if begin is None:
-        total = max(1.0, sum(counts[label] for label in apart))
-        at = {label: counts[label] / total for label in apart}
-    else:
-        at = {begin: 1.0}
-    rows = label_share(statistics, target_labels, source_labels) if low == 0 else 0.0
-    shares = {to: label_share(statistics, target_labels, (to,)) if target_labels else 1.0 for to in apart}
-    walked = 0.0
-    for hop in range(1, hops + 1):
-        reached: dict[str, float] = {}
-        for label, count in at.items():
-            for to, mean in steps(label).items():
-                reached[to] = reached.get(to, 0.0) + count * mean * (hubs[label] if hop > 1 else 1.0)
-        walked += sum(reached.values())
-        reached = {to: count * share for to, count in reached.items()}
-        if hop >= low:
-            rows += sum(count * shares[to] for to, count in reached.items())
-        at = reached
-    return rows, walked
+    def _degree_onward(self, labels: Sequence[str], follows: Follows) -> float:
+        """Estimate the ways to extend a trail, which cannot reuse the relationship that it arrived by."""
+        after = degree_of_reached(self._statistics, labels, follows, follows.types, (), follows.direction)
+        return max(0.0, after - 1.0) if follows.direction is Direction.BOTH else after
 
 
 def _apart(statistics: Statistics, counts: Mapping[str, int]) -> list[str]:

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from memoradb.storage.view import Direction, Statistics
 
 from ..plan.pattern import PatternGraph
-from .cardinality import degree, label_rows, pair_share, trail_rows
+from .cardinality import TrailEstimator, degree, label_rows, pair_share
 
 if TYPE_CHECKING:
     from .selectivity import Selectivity
@@ -60,7 +60,7 @@ def pattern_rows(
         rows *= _followed(ready.types, labels.get(near, ()), labels.get(far, ()), direction, far in bound, statistics)
         if ready.length is not None:
             ends = (labels.get(near, ()), ready.types, labels.get(far, ()), direction)
-            rows *= max(1.0, trail_rows(statistics, *ends, ready.length.low, ready.length.high)[0])
+            rows *= max(1.0, TrailEstimator(statistics).rows(*ends, ready.length.low, ready.length.high)[0])
         bound |= {near, far}
     for node in graph.nodes:
         if node.variable not in bound:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from ...cost.cardinality import HOPS_MAX, UNBOUNDED_HOPS, relationship_rows, trail_rows
+from ...cost.cardinality import HOPS_MAX, UNBOUNDED_HOPS, TrailEstimator, relationship_rows
 from ...cost.scope import Scope
 from ...plan.expr import conjuncts
 from ...plan.pattern import PatternRelationship
@@ -30,6 +30,7 @@ class Repetitions:
     def __init__(self, pattern: PatternIndex, estimates: Estimates) -> None:
         self._pattern, self._estimates = pattern, estimates
         self._costs = pattern.catalog.costs
+        self._estimator = TrailEstimator(estimates.statistics)
         self._known: dict[tuple[object, ...], tuple[float, float]] = {}
 
     def estimate(self, state: State, step: Follow, correction: float) -> tuple[float, float]:
@@ -41,9 +42,10 @@ class Repetitions:
         rows_per_trail = state.rows / nodes if step.into else state.rows
         high = min(max(length.low, UNBOUNDED_HOPS) if length.high is None else length.high, HOPS_MAX)
         low = min(length.low, high)
-        trails = self._trails(step, target, low, high)[0] * correction
+        trails, walked = self._trails(step, target, low, high)
+        trails *= correction
         if self._is_searched(state, step.relationship):
-            walked = self._trails(step, target, low, high)[1] * max(1.0, correction)
+            walked *= max(1.0, correction)
             return rows_per_trail * min(trails, nodes), self._search_ns(state, step, walked, high)
         # Trails that multiply are listed far beyond the usual length, so only pruning makes such a plan safe.
         high = HOPS_MAX if length.high is None else high
@@ -105,7 +107,7 @@ class Repetitions:
         if key not in self._known:
             source = self._pattern.labels.get(step.source, ())
             shape = (source, relationship.types, target, step.direction, low, high)
-            self._known[key] = trail_rows(self._estimates.statistics, *shape, self._hop_share(relationship))
+            self._known[key] = self._estimator.rows(*shape, self._hop_share(relationship))
         return self._known[key]
 
     def _hop_share(self, relationship: PatternRelationship) -> float:

@@ -6,13 +6,13 @@ from hypothesis import strategies as st
 
 import memoradb
 from memoradb.memql.cost.cardinality import (
+    TrailEstimator,
     degree,
     distinct_rows,
     group_rows,
     label_rows,
     label_share,
     list_rows,
-    trail_rows,
 )
 from memoradb.memql.cost.selectivity import EQUALITY_GUESS, RANGE_GUESS, Selectivity, is_row_independent
 from memoradb.memql.plan.expr import (
@@ -153,10 +153,10 @@ def test_distinct_rows_and_groups_are_bounded_by_rows_and_values():
 
 
 def test_trails_follow_the_labels_that_relationships_lead_to(statistics):
-    assert trail_rows(statistics, ("A",), ("T",), (), Direction.OUT, 1, 5)[0] == pytest.approx(1.0)
-    assert trail_rows(statistics, ("A",), (), ("B",), Direction.OUT, 1, 1)[0] == pytest.approx(1.0)
-    assert trail_rows(statistics, ("A",), ("T",), ("A",), Direction.OUT, 1, 3)[0] == 0.0
-    assert trail_rows(statistics, ("A",), ("T",), ("A",), Direction.OUT, 0, 3)[0] == 1.0
+    assert TrailEstimator(statistics).rows(("A",), ("T",), (), Direction.OUT, 1, 5)[0] == pytest.approx(1.0)
+    assert TrailEstimator(statistics).rows(("A",), (), ("B",), Direction.OUT, 1, 1)[0] == pytest.approx(1.0)
+    assert TrailEstimator(statistics).rows(("A",), ("T",), ("A",), Direction.OUT, 1, 3)[0] == 0.0
+    assert TrailEstimator(statistics).rows(("A",), ("T",), ("A",), Direction.OUT, 0, 3)[0] == 1.0
 
 
 def test_lists_to_unwind_have_their_length():
