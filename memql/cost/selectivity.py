@@ -315,10 +315,11 @@ class Selectivity:
                 return self._label_share(name, test)
             case Call("NOT", (operand,)):
                 return 1.0 - self.of(operand)
-            case Call("=", (left, right)):
-                return self._equality(left, right)
+            case Call("=", (_, _)):
+                return self._equality(predicate)
             case Call("<>", (left, right)):
-                return max(0.0, 1.0 - self._equality(left, right) - self._null_share(left) - self._null_share(right))
+                equal = self._equality(Call("=", (left, right)))
+                return max(0.0, 1.0 - equal - self._null_share(left) - self._null_share(right))
             case Call("IN", (left, right)):
                 return self._membership(predicate, left, right)
             case Call(operator, (left, right)) if operator in RANGE_OPERATORS:
@@ -399,8 +400,9 @@ class Selectivity:
             case _:
                 return EQUALITY_GUESS if isinstance(operand, Property) else 0.0
 
-    def _equality(self, left: Expr, right: Expr) -> float:
+    def _equality(self, predicate: Call) -> float:
         check_cancelled()
+        left, right = predicate.arguments
         for subject, other in ((left, right), (right, left)):
             match subject:
                 case Property(Variable(name), key):
@@ -413,7 +415,7 @@ class Selectivity:
                         pass
                 case _:
                     pass
-        tried = self._tried(Call("=", (left, right)), None)
+        tried = self._tried(predicate, None)
         if tried is not None:
             return tried
         # The value is unknown, or both sides vary: assume uniformity on the side with more distinct values.
@@ -427,10 +429,10 @@ class Selectivity:
                 raise Unknown
             stride = len(items) // LIST_SAMPLE + 1
             sample = dict.fromkeys(items[::stride])
-            return min(1.0, stride * sum(self._equality(left, Literal(item)) for item in sample))
+            return min(1.0, stride * sum(self._equality(Call("=", (left, Literal(item)))) for item in sample))
         except (Unknown, TypeError):
             count = len(right.items) if isinstance(right, ListOf) else LIST_GUESS
-        return min(1.0, count * self._equality(left, Parameter(" any")))
+        return min(1.0, count * self._equality(Call("=", (left, Parameter(" any")))))
 
     def _range(self, predicate: Expr, operator: str, left: Expr, right: Expr) -> float:
         match left, right:
@@ -462,7 +464,7 @@ class Selectivity:
             evaluate = evaluator(predicate, subject, self._parameters)
         except Unknown:
             return guess
-        tried = _tried_shares(predicate, found)
+        tried = tried_shares(predicate, found)
         if not tried:
             tried.append(found.matching_share(lambda value: evaluate(value) is True))
         return tried[0]
@@ -509,7 +511,7 @@ def _parameters_in(terms: Sequence[Expr]) -> frozenset[str]:
 
 
 @remembered
-def _tried_shares(predicate: Expr, summary: ValueSummary) -> list[float]:
+def tried_shares(predicate: Expr, summary: ValueSummary) -> list[float]:
     """Return the list in which all estimators of one statement note the result of trying ``predicate``."""
     return []
 

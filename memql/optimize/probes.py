@@ -17,7 +17,7 @@ from msgspec.structs import replace
 from memoradb.core.values import Value
 from memoradb.storage.view import RangeBound, ValueSummary
 
-from ..cost.selectivity import LIST_SAMPLE, RANGE_OPERATORS, Condition, Unknown, evaluator, share_between
+from ..cost.selectivity import LIST_SAMPLE, RANGE_OPERATORS, Condition, Unknown, evaluator, share_between, tried_shares
 from ..plan.expr import MIRRORED, Call, Expr, Parameter, Property, Variable, free_variables
 from .catalog import PlanningCatalog
 from .patterns.estimates import RARE_SHARE
@@ -58,13 +58,13 @@ def probes_of(catalog: PlanningCatalog, parameters: Collection[str], cost_ns: fl
             return ()
     # Trying a condition on a sample would take longer than a cheap statement that starts at one node.
     may_sample = not has_key or cost_ns > CHEAP_NS
-    placeholders = dict.fromkeys(parameters)
+    planned = {name: catalog.parameters.get(name) for name in parameters}
     probes: list[Probe] = []
     unread = set(parameters)
     for condition in conditions:
         if _is_uniform(condition):
             unread -= condition.parameters
-        elif estimate := _estimator(condition, placeholders, may_sample):
+        elif estimate := _estimator(condition, planned, may_sample):
             unread -= condition.parameters
             least = RARE_SHARE if condition.is_weighted else EMPTY_SHARE
             probes.append(Probe((condition.subject, condition.parameters), estimate, least))
@@ -122,15 +122,18 @@ def _is_key_lookup(condition: Condition, catalog: PlanningCatalog) -> bool:
     return any(index.keys == (condition.subject.key,) for index in catalog.indexes())
 
 
-def _estimator(condition: Condition, placeholders: Parameters, may_sample: bool) -> _Estimator | None:
-    """Return the quickest function that estimates ``condition``, or None if the planner only guesses."""
+def _estimator(condition: Condition, planned: Parameters, may_sample: bool) -> _Estimator | None:
+    """Return the quickest function that estimates ``condition``, or None if the planner only guesses.
+
+    ``planned`` has the values that the plan was made for, with null for those that were not given.
+    """
     match condition.terms:
         case (Call("NOT", (negated,)),):
-            inner = _estimator(replace(condition, terms=(negated,)), placeholders, may_sample)
+            inner = _estimator(replace(condition, terms=(negated,)), planned, may_sample)
             return None if inner is None else lambda parameters: 1.0 - inner(parameters)
     try:
         for term in condition.terms:
-            evaluator(term, condition.subject, placeholders)
+            evaluator(term, condition.subject, planned)
     except Unknown:
         return None
     summary = condition.summary
@@ -147,7 +150,10 @@ def _estimator(condition: Condition, placeholders: Parameters, may_sample: bool)
         return partial(_prefix_share, summary, operand)
     if operator in RANGE_OPERATORS:
         return partial(_range_share, summary, comparisons)
-    return partial(_sampled_share, condition, {}) if may_sample else None
+    if not may_sample:
+        return None
+    known = {digest(condition.parameters, planned): share for share in tried_shares(condition.terms[0], summary)}
+    return partial(_sampled_share, condition, known)
 
 
 def _value(operand: Expr, parameters: Parameters) -> Value:
