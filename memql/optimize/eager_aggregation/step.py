@@ -94,7 +94,7 @@ def _consumer(
     catalog: PlanningCatalog,
 ) -> Consumer | None:
     """Describe a grouping, or return None if it keeps every row's value anyway, in order, as ``collect`` does."""
-    counting = [item for item in aggregates if not item.distinct and item.function not in ("min", "max")]
+    counting = [item for item in aggregates if not item.ignores_duplicates]
     if any(item.function not in ("count", "sum", "avg") for item in counting):
         return None
     if any(len(item.arguments) > 1 for item in aggregates):  # a percentile takes its fraction from the last row
