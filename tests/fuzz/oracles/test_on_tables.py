@@ -49,8 +49,9 @@ def compare_nan_as_sql_does(monkeypatch):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("plant", "seed"), [(reuse_relationships, 0), (compare_nan_as_sql_does, 46)])
+@pytest.mark.parametrize(("plant", "seed"), [(reuse_relationships, 0), (compare_nan_as_sql_does, 122)])
 def test_a_planted_bug_is_found_and_saved(plant, seed, monkeypatch, tmp_path):
+    """The seeds find their bugs early. If a change of the generator makes this slow, choose others."""
     monkeypatch.setattr(campaign, "FINDINGS_MAX", 1)
     monkeypatch.setattr(campaign, "ATTEMPTS", 15)
     plant(monkeypatch)
