@@ -4,7 +4,6 @@ import pytest
 
 import memoradb
 from memoradb.core.errors import MemoraDBError
-from tests.memql.both import agreed_rows
 
 GRAPH = """
 CREATE (a:P {n: 'a', age: 65, c: 'x'}), (b:P {n: 'b', age: 25, c: 'x'}), (c:P {n: 'c', c: 'y'}), (:P {n: 'd', age: 3}),
@@ -71,7 +70,7 @@ REFUSALS = [
 
 
 @pytest.mark.parametrize(("text", "rows"), ANSWERS)
-def test_the_engine_and_the_reference_give_the_manuals_answer(text, rows):
+def test_the_engine_and_the_reference_give_the_manuals_answer(agreed_rows, text, rows):
     assert agreed_rows(GRAPH, text) == rows
 
 
@@ -81,7 +80,7 @@ def test_a_refusal_names_its_cause(text, cause):
         database.execute(text)
 
 
-def test_no_condition_sees_what_its_own_rows_branch_wrote():
+def test_no_condition_sees_what_its_own_rows_branch_wrote(agreed_rows):
     text = """
     MATCH (n) CALL (n) { WHEN n.age > 60 THEN SET n.age = 20 WHEN n.age > 10 THEN SET n.age = 0 ELSE FINISH }
     RETURN n.age ORDER BY n.n
@@ -89,7 +88,7 @@ def test_no_condition_sees_what_its_own_rows_branch_wrote():
     assert agreed_rows(GRAPH, text, writes=True) == [(20,), (0,), (None,), (3,)]
 
 
-def test_a_later_row_sees_what_an_earlier_rows_branch_wrote():
+def test_a_later_row_sees_what_an_earlier_rows_branch_wrote(agreed_rows):
     text = "UNWIND [1, 2] AS i CALL (i) { WHEN NOT EXISTS { (:Z) } THEN CREATE (:Z) RETURN i AS made } RETURN made"
     assert agreed_rows(GRAPH, text, writes=True) == [(1,)]
 

@@ -4,7 +4,6 @@ import pytest
 
 import memoradb
 from memoradb.core.errors import AmbiguousAggregation, SemanticError, UndefinedVariable
-from tests.memql.both import agreed_rows
 
 GRAPH = """CREATE (a:P {n: 'a', k: 10})-[:HAS]->(:D {v: 1}), (a)-[:HAS]->(:D {v: 2}),
 (:P {n: 'b', k: 20})-[:HAS]->(:D {v: 3}), (:P {n: 'c', k: 30})"""
@@ -33,7 +32,7 @@ BODIES = {
 
 
 @pytest.mark.parametrize("body", BODIES)
-def test_an_imported_variable_outlives_every_with(body):
+def test_an_imported_variable_outlives_every_with(agreed_rows, body):
     lists = BODIES[body]
     forms = f"COLLECT {{ {body} }}, COUNT {{ {body} }}, EXISTS {{ {body} }}"
     assert agreed_rows(GRAPH, f"MATCH (p:P) RETURN {forms} ORDER BY p.n") == [(x, len(x), bool(x)) for x in lists]
@@ -79,7 +78,7 @@ def test_an_imported_variable_cannot_be_declared_again(form, body):
         ("WITH p SKIP 1 RETURN 1 AS x", []),
     ],
 )
-def test_the_older_form_imports_only_what_each_branch_lists_and_may_drop_it(body, found):
+def test_the_older_form_imports_only_what_each_branch_lists_and_may_drop_it(agreed_rows, body, found):
     text = f"MATCH (p:P {{n: 'a'}}) WITH p, 0 AS q CALL {{ {body} }} RETURN x ORDER BY x"
     assert agreed_rows(GRAPH, text) == [(x,) for x in found]
 
@@ -90,16 +89,16 @@ def test_a_variable_that_is_not_imported_stays_undefined():
 
 
 @pytest.mark.parametrize("union", ["UNION", "UNION ALL"])
-def test_a_union_without_return_passes_each_row_on_once(union):
+def test_a_union_without_return_passes_each_row_on_once(agreed_rows, union):
     text = f"MATCH (p:P) CALL (p) {{ MATCH (p)-->(d) SET d.a = 1 {union} MATCH (p)-->(d) SET d.b = 1 }} RETURN count(*)"
     assert agreed_rows(GRAPH, text, writes=True) == [(3,)]
 
 
-def test_a_subquery_beside_an_aggregate_reads_only_grouping_keys():
+def test_a_subquery_beside_an_aggregate_reads_only_grouping_keys(agreed_rows):
     assert agreed_rows(GRAPH, "MATCH (p:P {n: 'a'}) RETURN p, count(*) + COUNT { (p)-->() }")[0][1] == 3
     with memoradb.open() as db, pytest.raises(AmbiguousAggregation, match="`p` is neither"):
         db.execute("MATCH (p) RETURN count(*) + COUNT { (p)-->() }")
 
 
-def test_collect_may_return_an_imported_variable():
+def test_collect_may_return_an_imported_variable(agreed_rows):
     assert agreed_rows("", "UNWIND [1, 2] AS x RETURN COLLECT { RETURN x }") == [([1],), ([2],)]

@@ -7,7 +7,6 @@ from memoradb.core.cancellation import Cancellation
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import Cancelled
 from memoradb.memql.session import Options
-from tests.memql.both import agreed_rows
 
 GRAPH = """CREATE (a:A {ok: true})-[:R {ok: false}]->(z:Z {ok: true}),
 (a)-[:R {ok: true}]->({ok: false})-[:R {ok: true}]->(z), (a)-[:R {ok: true}]->()-[:R {ok: true}]->(z),
@@ -34,7 +33,7 @@ LENGTHS = {
 
 @pytest.mark.parametrize("where", LENGTHS)
 @pytest.mark.parametrize("pattern", ["(a:A)-[r*]->(z:Z)", "(z:Z)<-[r*..4]-(a:A)"])
-def test_conditions_apply_before_the_shortest_is_chosen(pattern, where):
+def test_conditions_apply_before_the_shortest_is_chosen(agreed_rows, pattern, where):
     lengths = LENGTHS[where]
     every, one = (f"MATCH p = {word}({pattern}) WHERE {where}" for word in ("allShortestPaths", "shortestPath"))
     assert agreed_rows(GRAPH, f"{every} RETURN length(p)") == [(n,) for n in lengths]
@@ -62,7 +61,7 @@ def test_conditions_apply_before_the_shortest_is_chosen(pattern, where):
         ),
     ],
 )
-def test_other_forms(text, rows):
+def test_other_forms(agreed_rows, text, rows):
     assert agreed_rows(GRAPH, text) == rows
 
 

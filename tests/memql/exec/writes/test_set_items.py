@@ -2,8 +2,6 @@
 
 import pytest
 
-from tests.memql.both import agreed_rows
-
 GRAPH = "UNWIND range(1, 40) AS i CREATE (:N {i: i, x: 1, y: 2, z: 3})-[:R {x: 1, y: 2, z: 3}]->(:M {x: 7})"
 
 
@@ -23,7 +21,7 @@ GRAPH = "UNWIND range(1, 40) AS i CREATE (:N {i: i, x: 1, y: 2, z: 3})-[:R {x: 1
         ("SET n.x = 5, m.x = n.x, n.y = m.x", (5, 5, 3)),
     ],
 )
-def test_the_order_of_evaluation(match, update, values):
+def test_the_order_of_evaluation(agreed_rows, match, update, values):
     assert agreed_rows(GRAPH, f"{match} {update} RETURN DISTINCT n.x, n.y, n.z", writes=True) == [values]
 
 
@@ -35,5 +33,5 @@ def test_the_order_of_evaluation(match, update, values):
         ("CALL (i) { MERGE (n:New {i: i}) ON CREATE SET n.x = 2 SET n.y = n.x RETURN n }", (2, 2)),
     ],
 )
-def test_the_actions_of_merge(merge, values):
+def test_the_actions_of_merge(agreed_rows, merge, values):
     assert agreed_rows(GRAPH, f"UNWIND [1, 2] AS i {merge} RETURN DISTINCT n.x, n.y", writes=True) == [values]
