@@ -5,7 +5,7 @@ from typing import Any
 
 import numpy as np
 import pytest
-from hypothesis import given
+from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from memoradb.core.columns import ListColumn, lift
@@ -14,6 +14,7 @@ from memoradb.core.errors import ArithmeticOverflow, TypeMismatch
 from memoradb.core.semantics import equivalence_key, order_key
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, NodeRef
 from memoradb.memql.aggregates.factory import aggregator
+from tests import campaigns
 
 numbers = st.one_of(st.integers(-5, 5), st.sampled_from([1 << 62, -(1 << 62), INTEGER_MAX]))
 floats = st.one_of(st.floats(-5, 5), st.sampled_from([math.nan, math.inf, 0.0]))
@@ -71,9 +72,10 @@ def alike(a, b):
     return type(a) is type(b) and (a == b or order_key(a) == order_key(b))
 
 
-@pytest.mark.slow
+@campaigns.SAMPLED
 @pytest.mark.parametrize("distinct", [False, True])
 @pytest.mark.parametrize("function", ["count", "sum", "avg", "min", "max", "collect"])
+@settings(max_examples=campaigns.count(sample=50, soak=100))
 @given(rows_of_one_kind, st.booleans(), st.sampled_from([1, 2, 3, 100]))
 def test_an_aggregate_is_what_it_is_called(function, distinct, rows, typed, size):
     expected = [

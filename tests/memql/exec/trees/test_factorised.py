@@ -15,6 +15,7 @@ from memoradb.memql.optimize import factorising
 from memoradb.memql.rewrite.switches import all_but
 from memoradb.memql.session import Options
 from memoradb.result import Result
+from tests import campaigns
 
 NODES = 6
 BOUNDS = (1, 2, 3, None)
@@ -150,8 +151,8 @@ def test_messages_add_up_to_what_rows_do(graph, query):
         same_every_way(database.execute, query)
 
 
-@pytest.mark.slow
-@SLOW
+@campaigns.SAMPLED
+@settings(SLOW, max_examples=campaigns.count(sample=10, soak=SLOW.max_examples))
 @given(graphs(), queries(), st.data())
 def test_what_is_deleted_or_new_in_a_transaction_is_seen(graph, query, data):
     with memoradb.open(None) as database:

@@ -14,6 +14,7 @@ from memoradb.memql.optimize.patterns import planner as pattern_planner
 from memoradb.memql.optimize.patterns.subgraphs import connected_pairs
 from memoradb.memql.session import Options
 from memoradb.storage.view import Direction
+from tests import campaigns
 from tests.memql.exec.simple_graph import SimpleGraph  # pyright: ignore[reportMissingImports]
 
 NODES = 4
@@ -101,8 +102,8 @@ def loaded(graph: SimpleGraph) -> memoradb.Database:
     return database
 
 
-@pytest.mark.slow
-@settings(max_examples=40, suppress_health_check=[HealthCheck.too_slow])
+@campaigns.SAMPLED
+@settings(max_examples=campaigns.count(sample=20, soak=40), suppress_health_check=[HealthCheck.too_slow])
 @given(graphs, patterns(), st.sampled_from([None, 1, 2, 3]))
 def test_every_way_finds_the_same_matches(graph, pattern, bound):
     names = sorted({n for hop in pattern[0] for n in hop[:2]})
