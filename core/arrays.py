@@ -160,6 +160,8 @@ def is_run(slots: NDArray[np.int64]) -> bool:
     """
     if not len(slots) or slots.item(-1) - slots.item(0) != len(slots) - 1:
         return False
+    if len(slots) <= 2:
+        return True
     return (slots.base is _shared and slots.strides == _shared.strides) or is_ascending(slots)
 
 

@@ -101,7 +101,7 @@ class Usearch:
 
     def search(self, code: NDArray[Any], ef: int) -> IntArray:
         members, _, counts, *_ = self._index.search_many(code[None], ef, threads=1)
-        return members[0, : counts[0]].view(np.int64)
+        return members[0, : counts.item(0)].view(np.int64)
 
     def image(self, codes: NDArray[Any]) -> Image:
         image = np.frombuffer(self._index.save_index_to_buffer(_let_others_run), np.uint8)

@@ -69,10 +69,14 @@ class Packed(bytes):
 
     def value(self) -> Value:
         """Unpack the vector."""
+        return self.layout.value(self.numbers())
+
+    def numbers(self) -> NDArray[Any]:
+        """Return a read-only view of the vector's numbers."""
         import numpy as np
 
         layout = self.layout
-        return layout.value(np.frombuffer(self, layout.dtype, offset=len(self) - layout.row_bytes))
+        return np.frombuffer(self, layout.dtype, offset=len(self) - layout.row_bytes)
 
 
 PACKABLE: Final[frozenset[type]] = frozenset((list, Vector, Packed))

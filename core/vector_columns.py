@@ -238,6 +238,9 @@ def matrix_of(column: Column, dimensions: int, dtype: DTypeLike | None = None) -
             parts += _unpacked_rows(column.other_values(), dimensions)
     else:
         parts += _unpacked_rows(column.values(), dimensions)
+    if dtype is None and len(parts) == 1:
+        block, positions, rows = parts[0]
+        return positions, block.read(rows)
     if dtype is None:
         dtype = np.float64 if any(block.layout.tag == FLOAT64_LIST for block, _, _ in parts) else np.float32
     with np.errstate(over="ignore", under="ignore"):

@@ -75,12 +75,11 @@ def rounded_vector(elements: Sequence[float]) -> Vector:
 def as_floats(value: Value, what: str) -> Sequence[float]:
     """Convert a vector or a list of numbers to floats; raise TypeMismatch for other values."""
     items = value.elements if isinstance(value, Vector) else value
-    if not isinstance(items, (list, tuple)) or not all(
-        issubclass(kind, (int, float)) and kind is not bool for kind in set(map(type, paced(items)))
-    ):
+    kinds = set(map(type, paced(items))) if isinstance(items, (list, tuple)) else None
+    if kinds is None or not all(issubclass(kind, (int, float)) and kind is not bool for kind in kinds):
         raise TypeMismatch(f"{what} takes lists of numbers.")
     floats = [] if len(items) <= VECTOR_DIMENSIONS_MAX else new_list(len(items), what, 24)
-    floats += map(float, paced(items))
+    floats += paced(items) if kinds == {float} else map(float, paced(items))
     return floats
 
 

@@ -279,7 +279,8 @@ class Values(ReadLater):
         if value is None:
             return
         if value.__class__ in PACKABLE and (vector := pack(value)):
-            self.append(slot, vector_column([vector]))
+            if self.vectors is None or not self.vectors.append_one(slot, vector):
+                self.append(slot, vector_column([vector]))
             return
         state = self.state
         self._dirty.add(slot // CHUNK_ROWS)

@@ -21,7 +21,7 @@ from pyroaring import BitMap
 from memoradb.core.arrays import distinct, slots_of
 from memoradb.core.columns import Column, ConstantColumn, IntArray, ListColumn
 from memoradb.core.growth import grown
-from memoradb.core.packed_vectors import Layout
+from memoradb.core.packed_vectors import Layout, Packed
 from memoradb.core.regions import allocate
 from memoradb.core.values import Value
 from memoradb.core.vector_columns import ROW_BITS, ROW_MASK, Block, VectorColumn, block_rows
@@ -165,6 +165,17 @@ class VectorHeap(ReadLater):
         for position in refused:
             rest[position] = values.item(position)
         return ListColumn(rest)
+
+    def append_one(self, slot: int, vector: Packed) -> bool:
+        """Write the vector of a slot above all others. Return False if it takes ``write``, as for a new block."""
+        layout = vector.layout
+        number = self._newest.get(layout)
+        if number is None or slot < self.length or (block := self._blocks[number]).count >= block_rows(layout):
+            return False
+        self._reserve(slot + 1)
+        block.extend(np.array((slot,)), vector.numbers()[None])
+        self._references[slot] = (number << ROW_BITS) + block.count - 1
+        return True
 
     def _append(self, slots: IntArray, source: Block, rows: IntArray) -> None:
         """Copy ``rows`` of ``source`` into the heap, and point ``slots`` at them."""

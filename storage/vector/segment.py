@@ -15,6 +15,7 @@ from typing import Any, Final
 import numpy as np
 from numpy.typing import NDArray
 
+from memoradb.core.arrays import all_true
 from memoradb.core.cancellation import before_wait, check_cancelled
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.core.footprint import array_bytes
@@ -167,7 +168,8 @@ class Segment:
             before_wait()
         with self._searching:
             members = self.graph.search(probe.code, ef)
-        members = members.compress(allowed.take(members))
+        if not all_true(is_allowed := allowed.take(members)):
+            members = members.compress(is_allowed)
         if len(members) < 2 * k:
             return None
         members, squared = probe.measured(members)

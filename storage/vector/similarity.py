@@ -73,11 +73,14 @@ class Similarity:
         return points[0]
 
     def scores(self, points: Points, query: Points) -> FloatArray:
-        """Score points against a query: (1 + cosine) / 2, or 1 / (1 + squared distance)."""
+        """Score one or more points against a query: (1 + cosine) / 2, or 1 / (1 + squared distance)."""
         if self.is_cosine:
             # Not ``points @ query``: BLAS starts a thread for each core, and on a busy machine waits for all of them.
             cosines = np.einsum("ij,j->i", points, query).astype(np.float64)
-            return (1.0 + np.minimum(np.maximum(cosines, -1.0), 1.0)) / 2.0  # rounding can take them past these
+            least, most = extremes(cosines)
+            if least < -1.0 or most > 1.0:  # by rounding
+                cosines = cosines.clip(-1.0, 1.0)
+            return (1.0 + cosines) * 0.5
         with np.errstate(over="ignore"):
             difference = (points - query).astype(np.float64)
         return 1.0 / (1.0 + np.einsum("ij,ij->i", difference, difference))
