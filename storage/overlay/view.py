@@ -451,6 +451,8 @@ class OverlayView(TextSearches):
         chunks = self.changes.chunks(element)
         if not chunks:
             return self.base.ids(element, slots)
+        if len(slots) == 1:  # the common case in writes
+            return chunks.ids(slots) if slots.item(0) >= chunks.base else self.base.ids(element, slots)
         new = slots >= chunks.base
         if (count := np.count_nonzero(new)) == len(slots):
             return chunks.ids(slots)

@@ -137,7 +137,7 @@ class RelationshipReads(Pinned):
             return found
         positions, nodes, slots = found
         top, dead = self.relationships_top, self._dead_relationships
-        if max(slots) < top and not (self._may_hide(state) and dead.intersect(BitMap(slots, optimize=False))):
+        if max(slots) < top and not (self._may_hide(state) and any(map(dead.__contains__, slots))):
             return found
         keep = [slot < top and slot not in dead for slot in slots]
         return list(compress(positions, keep)), list(compress(nodes, keep)), list(compress(slots, keep))

@@ -31,6 +31,7 @@ def test_ids_and_slots_are_each_other_s_inverse_also_after_loading(ids: list[int
         assert [int(one.slots_of(np.array([i]))[0]) for i in asked.tolist()] == expected
         assert one.count == len(given_ids) and one.next_id == max(given_ids, default=-1) + 1
         assert one.ids_of(np.arange(len(given_ids))).tolist() == given_ids
+        assert [one.ids_of(np.array([slot])).item() for slot in range(one.count)] == given_ids
     new = loaded.append(np.array([40]))
     assert loaded.slots_of(np.array([40])).tolist() == new.tolist() == [len(given_ids)]
     assert loaded.ids_of(np.arange(len(given_ids) + 1)).tolist() == [*given_ids, 40]
