@@ -216,7 +216,7 @@ class _Reader:
                     if element.length.high is None and not shortest:
                         description = (
                             "`{}` follows paths of any length, of which there may be very many. "
-                            "If it is slow, return DISTINCT ends. A bound, such as [*..5], leaves out longer paths."
+                            "An upper bound, such as [*..5], keeps it quick."
                         )
                         kind = NotificationKind.UNBOUNDED_PATTERN
                         self._add(Remark(kind, description, element.span, quoted=(pattern.span,)), element.span)
