@@ -23,6 +23,7 @@ from ..model import fields
 from ..model.changing import Edit, topic_of
 from ..model.cues import OF_CUES, inherited_cues, is_reworded, with_stale_vectors, without_old_cues
 from ..model.fields import Use
+from ..model.former import FORMER, former_in
 from ..model.headings import kept_heading
 from ..model.visibility import ADMITTED, is_admitted, no_memory
 from ..provenance.sources import inherit_links, revision_of
@@ -88,12 +89,14 @@ _TELLING: Final = (*fields.named(Use.TELL), "about", "concepts")
 """The inputs of ``update`` that tell something new."""
 
 
-def correct(call: Call, memory: StoredMemory, given: dict[str, Any], *, overrides_lock: bool = False) -> None:
-    """Update a memory in place, keeping its id."""
+def correct(
+    call: Call, memory: StoredMemory, given: dict[str, Any], *, overrides_lock: bool = False, disputes: bool = True
+) -> None:
+    """Update a memory in place, keeping its id. ``disputes`` is whether a new text takes the old one back."""
     check_not_promoted(call, memory, given)
     named = {name: given.pop(name) for name in memory.names if name in given}
     type = given.pop("type", None)
-    values = _corrected(call, memory, given)
+    values = _corrected(call, memory, given, disputes)
     changed = {name: value for name, value in values.items() if value != memory.values.get(name)}
     if "content" in changed:  # also cues that stay must be named
         changed |= {name: values[name] for name in OF_CUES if values.get(name)}
@@ -107,7 +110,7 @@ def correct(call: Call, memory: StoredMemory, given: dict[str, Any], *, override
             link_names(call, memory, named)
 
 
-def _corrected(call: Call, memory: StoredMemory, given: dict[str, Any]) -> dict[str, Any]:
+def _corrected(call: Call, memory: StoredMemory, given: dict[str, Any], disputes: bool) -> dict[str, Any]:
     """Return all properties of a memory after a correction."""
     old = memory.values
     values = old | without_old_cues(old, to_value(given))
@@ -126,6 +129,11 @@ def _corrected(call: Call, memory: StoredMemory, given: dict[str, Any]) -> dict[
         values["own_refers_to"] = None
     if given.keys() & {"content", "object"} and revision_of(values) != revision_of(old):
         values["revision"] = revision_of(values)
+    if any(values.get(name) != old.get(name) for name in ("content", "revision")):
+        former = former_in(old.get(FORMER))
+        if disputes:
+            former = former.corrected(old, values["content"], call.context.now_ns)
+        values[FORMER] = former.stored(revision=values.get("revision"))
     if "trust" in given:
         values["own_trust"] = None
     if call.is_by_model:
@@ -359,7 +367,7 @@ def merge_into(call: Call, kept: StoredMemory, others: list[StoredMemory], conte
         edit.set({memory.node: {"status": "archived", "ended_by": kept.id} for memory in others}, keeps_version=True)
         call.rows(_ABSORB, id=kept.id, others=other_ids)
         edit.settle([])
-        correct(call, kept, given, overrides_lock=content is None)
+        correct(call, kept, given, overrides_lock=content is None, disputes=False)
         inherit_links(call, kept.id, other_ids)
         edit.unsettle(trusts=[kept.id])
 

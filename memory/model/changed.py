@@ -1,0 +1,112 @@
+"""List the memories that have taken a claim back. A correction shows in ``former``, and all else in the status."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import Any, Final, Literal
+
+import numpy as np
+from msgspec import Struct
+
+from memoradb.core.arrays import slots_of
+from memoradb.core.columns import BoolArray, IntArray
+from memoradb.core.temporal import DateTime
+from memoradb.storage.view import Element, GraphView
+
+from ..call import Call
+from ..recall.cache import Cache, stamp_of
+from ..schema import CURRENT, FORGOTTEN
+from .former import FORMER, Secret, former_in
+from .status import status_then, would_lapse
+
+_DECIDING: Final = ("status", FORMER, "valid_to")
+_READ: Final = (*_DECIDING, "id", "content", "ended_by", "removed", "withheld", "space", "project")
+
+
+class Change(Struct, frozen=True):
+    """The present state of a memory that has taken something back."""
+
+    slot: int
+    id: str
+    kind: Literal["corrected", "replaced", "outdated", "wrong", "withheld"]
+    """Only a corrected memory is current. Nothing of a withheld one may be shown."""
+    content: str
+    texts: tuple[str, ...]
+    """What no longer holds, oldest first. It is for matching only: never give it to a model."""
+    secrets: tuple[Secret, ...]
+    time_ns: int | None
+    """When it last changed, if that is known."""
+    successor: str | None
+    """The id of the memory that replaced or absorbed it, which may have changed too."""
+    space: str
+    project: str | None
+
+
+class _Known:
+    """The last list of changes, and what it depends on."""
+
+    def __init__(self) -> None:
+        self.candidates = Cache(_DECIDING)
+        self.last: tuple[object, tuple[Change, ...]] = None, ()
+
+
+def changes(call: Call) -> tuple[Change, ...]:
+    """Return the changes in the spaces that the caller may read. It is the same object as long as they are the same."""
+    call = call.unguarded
+    view, known = call.context.view, call.state.cache(_Known)
+    slots = slots_of(view.nodes_with_label("Memory") - view.nodes_with_label("Summary"))
+    slots = slots.compress(known.candidates.get(view, slots, partial(_may_have_changed, view)))
+    if not len(slots):
+        return ()
+    stamp = stamp_of(view, _READ)
+    state = stamp, slots.tobytes(), would_lapse(call, slots).tobytes()
+    last_state, last = known.last
+    if stamp is not None and state == last_state:
+        return last
+    columns = [view.property(Element.NODE, slots, key).values() for key in _READ]
+    found: list[Change] = []
+    for slot, *values in zip(slots.tolist(), *columns, strict=True):
+        if change := _change(slot, dict(zip(_READ, values, strict=True)), call.context.now_ns):
+            found.append(change)
+    result = last if tuple(found) == last else tuple(found)
+    known.last = state, result
+    return result
+
+
+def _may_have_changed(view: GraphView, slots: IntArray) -> BoolArray:
+    statuses = view.property(Element.NODE, slots, "status").values()
+    found = np.fromiter(map(("ended", *FORGOTTEN).__contains__, statuses), np.bool_, len(slots))
+    for key in (FORMER, "valid_to"):
+        nulls = view.property(Element.NODE, slots, key).nulls()
+        found |= True if nulls is None else ~nulls
+    return found
+
+
+def _change(slot: int, memory: dict[str, Any], now_ns: int) -> Change | None:
+    id, content, space, project, successor = (
+        memory[key] if isinstance(memory[key], str) else None  # plain MemQL may have written anything
+        for key in ("id", "content", "space", "project", "ended_by")
+    )
+    if id is None or content is None:
+        return None
+    former, end = former_in(memory[FORMER]), memory["valid_to"]
+    status = status_then(memory["status"], end, now_ns)
+    texts, time_ns = [text for text in former.texts if text != content], former.corrected_ns
+    if memory["withheld"]:
+        kind, content, successor = "withheld", "", None
+    elif status in CURRENT:
+        kind, successor = "corrected", None
+    elif status == "retracted":
+        kind, successor, time_ns = "wrong", None, former.removed_ns
+        texts.append(content)
+    else:
+        kind = "replaced" if successor else "outdated"
+        if status == "ended":
+            time_ns = end.utc_ns() if isinstance(end, DateTime) else None
+            texts.append(content)
+        elif not (successor or memory["removed"]):  # neither merging nor removing a source disputes a text
+            time_ns = former.removed_ns
+            texts.append(content)
+    if not (texts or former.secrets):
+        return None
+    return Change(slot, id, kind, content, tuple(texts), former.secrets, time_ns, successor, space or "", project)

@@ -1,0 +1,94 @@
+"""What a changed memory used to say. Its property ``former`` has this, so it is synced and erased with the memory.
+
+The texts serve only to find what repeats them. The value is scrambled, so that no MemQL expression can read or search
+it, on a machine of an earlier release either. That is no encryption: ``server.mcp.replies`` also leaves the bytes out.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Mapping
+from hashlib import blake2b, shake_128
+from typing import Any, Final, NamedTuple
+
+import msgspec
+from msgspec.structs import replace
+
+from ..text.secrets import masked, without_repeats
+
+FORMER: Final = "former"
+HEADER: Final = b"\xffformer\x01"
+TEXTS_MAX: Final = 32
+"""The first text and the latest ones are kept, since every correction writes all of them to the log again."""
+
+_WORD_START: Final = re.compile(r"(?<![A-Za-z0-9])\S|[^A-Za-z0-9\s]")
+
+
+class Secret(NamedTuple):
+    """Recognises a secret without keeping it."""
+
+    length: int
+    digest: bytes
+
+
+class Former(msgspec.Struct, frozen=True, array_like=True):
+    """The property ``former``. The order of the fields is the stored format."""
+
+    texts: tuple[str, ...] = ()
+    """Oldest first, with their secrets masked."""
+    secrets: tuple[Secret, ...] = ()
+    """Those that corrections took out."""
+    corrected_ns: int | None = None
+    removed_ns: int | None = None
+    revision: str | None = None
+    """The memory's ``revision`` when this was written. They differ after a correction by an earlier release."""
+
+    def corrected(self, old: Mapping[str, Any], text: str, time_ns: int) -> Former:
+        """Add what a memory with the properties ``old`` said, before it got another text."""
+        if not isinstance(old.get("content"), str) or old["content"] == text:
+            return self
+        found: list[str] = []
+        masked(old.get("object"), found, str(old.get("predicate") or ""))
+        said = without_repeats(masked(old["content"], found), found)
+        texts = [other for other in self.texts if other not in (said, text)] + [said]
+        del texts[1 : 1 - TEXTS_MAX]
+        secrets = [secret for secret in {*self.secrets, *map(_secret, found)} if not has_secret(text, [secret])]
+        return replace(self, texts=tuple(texts), secrets=tuple(sorted(secrets)), corrected_ns=time_ns)
+
+    def stored(self, **changes: Any) -> bytes:
+        """Return the value of the property, with some fields changed."""
+        return HEADER + _scrambled(msgspec.msgpack.encode(replace(self, **changes)))
+
+
+def former_in(value: object) -> Former:
+    """Decode the property. Plain MemQL may have written anything there.
+
+    >>> former_in(Former().corrected({"content": "The password is hunter2"}, "Ask Ada", 0).stored()).texts
+    ('The password is [secret]',)
+    """
+    if not (isinstance(value, bytes) and value.startswith(HEADER)):
+        return Former()
+    try:
+        return msgspec.msgpack.decode(_scrambled(value.removeprefix(HEADER)), type=Former)
+    except (msgspec.DecodeError, UnicodeDecodeError):
+        return Former()
+
+
+def has_secret(text: str, secrets: Collection[Secret]) -> bool:
+    """Return whether a text contains one of some secrets."""
+    for length in {secret.length for secret in secrets}:
+        starts = (match.start() for match in _WORD_START.finditer(text))
+        if any(_secret(text[start : start + length]) in secrets for start in starts):
+            return True
+    return False
+
+
+def _secret(text: str) -> Secret:
+    # With so short a digest, a search through all passwords finds many that fit.
+    return Secret(len(text), blake2b(text.encode(errors="replace"), digest_size=4).digest())
+
+
+def _scrambled(data: bytes) -> bytes:
+    """Scramble or unscramble."""
+    mask = shake_128(HEADER).digest(len(data))
+    return (int.from_bytes(data) ^ int.from_bytes(mask)).to_bytes(len(data))
