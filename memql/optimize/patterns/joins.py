@@ -127,6 +127,9 @@ class Joins:
         """Yield hash joins in which one side expands to nodes of the other; prune those that cannot beat ``bound``."""
         check_cancelled()
         mine, its = left.bound & self._pattern.all_nodes, right.bound & self._pattern.all_nodes & ~self._pattern.input
+        if correlated:
+            # Both sides have the input's nodes. A postponed repetition from one of them is solved after the join.
+            mine &= ~self._pattern.input
         solved = left.solved | right.solved
         edges = [
             relationship
@@ -155,11 +158,7 @@ class Joins:
         cost = reaching.cost + other.cost + 3 * self._costs.operator_ns
         cost += other.rows * (self._costs.hash_probe_ns if builds else self._costs.hash_build_ns)
         if edge.length is None:
-            backwards = (
-                not self._pattern.bit[edge.source]
-                & reaching.bound
-                & ~(self._pattern.input if other.bound & self._pattern.input else 0)
-            )
+            backwards = not self._pattern.bit[edge.source] & reaching.bound
             mean = self._estimates.degrees(reaching, self._pattern.step_of(edge, backwards, False, True))[0]
             each = self._costs.expand_row_ns
             if len(edges) == 1:  # further edges could filter out most rows
@@ -182,14 +181,11 @@ class Joins:
         """
         keys: dict[str, None] = {}
         match = 1.0
-        mine = (
-            state.bound & self._pattern.all_nodes & ~(self._pattern.input if other.bound & self._pattern.input else 0)
-        )
         at = state
         for relationship in edges:
             if not self._pattern.hop_is_readable(relationship, state):
                 return None, (), 0.0
-            backwards = not self._pattern.bit[relationship.source] & mine
+            backwards = not self._pattern.bit[relationship.source] & state.bound
             end = relationship.source if backwards else relationship.target
             step = self._pattern.step_of(relationship, backwards, end in keys, True)
             before = at.rows
