@@ -8,6 +8,7 @@ row can represent it. Aggregates range over the whole group.
 from __future__ import annotations
 
 import itertools
+import sys
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import Any
@@ -113,7 +114,7 @@ def _page(
         made, keys = _sorted(run, page.order_by, list(made))
     if stop is not None or page.skip is not None:
         skip = 0 if page.skip is None else _count(run, page.skip, "SKIP")
-        stop = None if stop is None else skip + stop
+        stop = None if stop is None else min(skip + stop, sys.maxsize)
         made = itertools.islice(made, skip, stop)
         keys = None if keys is None else keys[skip:stop]
     return made, keys
