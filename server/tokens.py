@@ -49,7 +49,8 @@ class Tokens:
     @property
     def required(self) -> bool:
         """Whether clients must present a token. Once true it stays true, even if the file is deleted."""
-        if not self._required:
+        # Each request to an open server asks, and a failing ``stat`` would build an exception each time.
+        if not self._required and self._path is not None and os.access(self._path, os.F_OK):
             self._refresh()
         return self._required
 

@@ -34,6 +34,7 @@ class BodyHandler(RequestHandler):
         self._bytes_max = 0
         self._upload = Payload()
         self._watchdog = Watchdog()
+        self._may_stall = False
         self._awaited: asyncio.Future[Any] | None = None
         self._is_gone = False
         super().__init__(*args, **kwargs)
@@ -58,15 +59,21 @@ class BodyHandler(RequestHandler):
         length = self.request.headers.get("Content-Length", "0")
         if length.isdecimal() and float(length) > DISCARD_BYTES_MAX:
             self.fail(self._too_long())
-        else:
+        elif not self._has_arrived(length):
+            self._may_stall = True
             self._watchdog.watch(self._give_up)
+
+    def _has_arrived(self, length: str) -> bool:
+        """Return whether the whole body came with the headers, as a short one does. It then needs no timer."""
+        return length.isdecimal() and 0 < float(length) <= getattr(self._stream, "_read_buffer_size", 0)
 
     def data_received(self, chunk: bytes) -> None:
         if self._finished:
             return
         is_intact = self._upload.size == self.received_bytes
         self.received_bytes += len(chunk)
-        self._watchdog.watch(self._give_up, len(chunk))
+        if self._may_stall:
+            self._watchdog.watch(self._give_up, len(chunk))
         if self.received_bytes > self._bytes_max:
             self._upload.abandon()
             if self.received_bytes > DISCARD_BYTES_MAX:

@@ -32,6 +32,8 @@ def _weight(values: Sequence[Any], limit: int) -> int:
     total = 0
     while values and (total := total + len(values)) <= limit:
         kinds = set(map(type, values))
+        if kinds <= _NUMBERS:
+            break
         inner: list[Iterable[Any]] = []
         for kind in kinds - _NUMBERS:
             same = values if len(kinds) == 1 else [value for value in values if type(value) is kind]
