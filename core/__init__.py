@@ -21,6 +21,7 @@ Start with ``values`` (the Python types of MemQL values) and ``semantics`` (how 
   ``mappings`` (the mapped files that Windows cannot remove).
 - Environment: ``clock`` and ``rng`` are injectable for tests; ``lock_file`` and ``forks`` lock a data directory.
   ``lazy_modules`` defers imports. ``repository`` finds a folder's git project and branch.
+  ``git`` runs git, and ``git_history`` reads what a branch has and has reverted.
   ``local_paths`` reads editors' addresses and compares folders. ``own_store`` is the default data directory.
   ``keys`` reads users' keys and encrypts with them.
   ``model_marks`` recognises an assistant that works as a store's language model.

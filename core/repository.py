@@ -40,6 +40,11 @@ class Place(NamedTuple):
         """Whether the project is a repository. One that is named without a branch or folder counts as one."""
         return bool(self.projects) and not is_absolute(self.branch)
 
+    @property
+    def has_unnamed_branch(self) -> bool:
+        """Whether ``HEAD`` is detached, or has only the placeholder of the reftable format."""
+        return self.branch in ("HEAD", ".invalid")
+
 
 def place_of(folder: str) -> Place:
     """Return the place of a folder. Worktrees and subfolders agree, and a repository at home counts as none."""

@@ -100,6 +100,8 @@ EXCEPTIONS: Final[dict[tuple[str, str], str]] = {
     ("core/keys.py", "open"): "Reads that key from a file.",
     ("core/keys.py", "subprocess"): "Reads that key from a command.",
     ("core/keys.py", "urandom"): "Keys and nonces must be unpredictable, also under a seed.",
+    ("core/git.py", "os"): "Passes the environment on to git; computes no database state.",
+    ("core/git.py", "subprocess"): "Runs git, to read a caller's repository.",
     ("core/folders.py", "os"): "Reads which folder is temporary, to name a caller's project.",
     ("core/local_paths.py", "os"): "Compares folders by identity; computes no database state.",
     ("core/local_paths.py", "urllib"): "Decodes the escapes of an address; uses no network.",

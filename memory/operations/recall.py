@@ -21,6 +21,9 @@ from ..search.similar import Similar, similar_to
 from ..selection import Selection, spaces_of
 
 _Question = Annotated[str | None, "What you want to know, in plain words. Omit it to list memories, stored ones first."]
+_Branch = Annotated[
+    str | None, "The git branch being worked on. A commit that it lacks or has reverted is not current."
+]
 _Fit = Annotated[float, "Return no matches if `fit` is below this; 0 always returns the best ones.", Range(0, 1)]
 
 
@@ -38,6 +41,7 @@ def recall(
     min_fit: _Fit = 0.0,
     current_project: Current = None,
     current_session: Annotated[str | None, "The client's id of the asking session, which is left out."] = None,
+    branch: _Branch = None,
     databases: Annotated[list[str] | None, "On a server with several databases: search these, and merge."] = None,
     **selection: Unpack[Selection],
 ) -> list[Found]:
@@ -67,6 +71,10 @@ def recall(
         chosen["other_words"] = other_words
         found = find(call, question, limit, chosen, fit_min=min_fit, skip=skip, as_turns=True)
         found = _given(call, found, question, selection, has_sections=question is not None)
+    if branch:
+        from ..search.branches import Branch  # loads NumPy
+
+        found = Branch(call, current_project, branch).marked(found)
     if call.is_by_model and found:
         from ..reminding.corrections import note_recalled  # loads NumPy
 
@@ -123,9 +131,10 @@ def context(
         float | None, "Give no matches below this `fit`: 0.25, unless the task names a speaker.", Range(0, 1)
     ] = None,
     current_project: Current = None,
+    branch: _Branch = None,
     **selection: Unpack[Selection],
 ) -> Context:
     """Assemble the memories relevant to a task into one text within a word budget; empty if nothing is known."""
     from ..search.context import context_of  # loads NumPy
 
-    return context_of(call, task, words, min_fit, {**selection, "current_project": current_project})
+    return context_of(call, task, words, min_fit, {**selection, "current_project": current_project, "branch": branch})

@@ -100,6 +100,7 @@ def remind(
     files: Annotated[list[str] | None, "Instead of a prompt: the files that it edits."] = None,
     output: Annotated[str | None, "Instead of a prompt: what a failed command printed."] = None,
     late: Annotated[bool | None, "Return nothing now, and add the memories to the session's next reminder."] = None,
+    worktree: Annotated[str | None, "The session's folder, if its HEAD is detached."] = None,
     **setting: Unpack[Setting],
 ) -> Reminder:
     """Return the memories that fit a user's prompt, or nothing."""
@@ -114,12 +115,14 @@ def remind(
             conversation.miss(trigger)
         return Reminder("", [], 0.0)
     if trigger.is_tool_call:
-        return Reminder("", [], 0.0) if _postponed(call) else _for_action(call, setting, conversation, trigger)
+        return (
+            Reminder("", [], 0.0) if _postponed(call) else _for_action(call, setting, conversation, trigger, worktree)
+        )
     if not conversation.is_new(hash((setting.get("space"), prompt)), turn, call.context.now_ns):
         return Reminder("", [], 0.0)
     if notice := _postponed(call):
         return Reminder(notice, [], 0.0)
-    corpus, workspace = _located(call, setting, conversation)
+    corpus, workspace = _located(call, setting, conversation, worktree)
     offer = _offer(call, conversation, workspace)
     _correct(call, corpus, workspace, offer, conversation)
     if brief and not conversation.is_briefed:
@@ -138,9 +141,11 @@ def _postponed(call: Call) -> str:
     return remark_line(POSTPONED) if arrivals is not None and arrivals.is_behind else ""
 
 
-def _for_action(call: Call, setting: Any, conversation: Conversation, trigger: Trigger) -> Reminder:
+def _for_action(
+    call: Call, setting: Any, conversation: Conversation, trigger: Trigger, worktree: str | None
+) -> Reminder:
     """Return the rules and fixes for a tool call, each once, even if a briefing or a prompt had it long ago."""
-    corpus, workspace = _located(call, setting, conversation)
+    corpus, workspace = _located(call, setting, conversation, worktree)
     offer = _offer(call, Conversation(given=conversation.given_at_calls), workspace)
     _correct(call, corpus, workspace, offer, conversation)
     corrected = list(offer.told)
@@ -245,7 +250,9 @@ def _project_of(setting: Any) -> str:
     return next(iter(setting["current_project"] or ()), "")
 
 
-def _located(call: Call, setting: Any, conversation: Conversation) -> tuple[Corpus, Workspace]:
+def _located(
+    call: Call, setting: Any, conversation: Conversation, worktree: str | None = None
+) -> tuple[Corpus, Workspace]:
     from ..recall.corpus import Corpus  # loads NumPy
     from ..reminding.asking import may_ask
     from ..reminding.offer import Workspace
@@ -256,7 +263,7 @@ def _located(call: Call, setting: Any, conversation: Conversation) -> tuple[Corp
     stale, loaded = not_to_offer(call, setting["current_project"], is_subagent=bool(setting.get("agent")))
     asks = bool(session) and may_ask(call, is_subagent=bool(setting.get("agent")))
     workspace = Workspace(
-        spaces, projects, setting["branch"], session, stale + loaded, conversation.compacted_ns, asks, stale
+        spaces, projects, setting["branch"], session, stale + loaded, conversation.compacted_ns, asks, stale, worktree
     )
     return Corpus(call, spaces, CURRENT), workspace
 

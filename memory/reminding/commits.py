@@ -17,12 +17,14 @@ from ..call import Call
 from ..recall.corpus import Corpus
 from ..recall.filters import have_lapsed
 from ..recall.ranking import Hit
+from ..search.branches import Branch
 from ..search.budget import lines_of
 from ..search.hits import shown
 from ..search.lines import Line
 from ..threads.finding import CLEAR_MEANING, NEAR_BEST, Thresholds, are_clear, best_first, by_meaning
 from ..threads.matching import Matcher, is_informative
 from ..threads.quoting import changed_marks
+from .offer import Workspace
 
 WHOLE_BYTES_MAX: Final = 3_000
 """The length up to which a message is given whole."""
@@ -31,6 +33,21 @@ PERHAPS_LEAD: Final = 2.2
 NEARLY_ALL: Final = 0.95
 """The share of a text from which a commit is a weak match without any lead."""
 _HASH_CHARACTERS: Final = 8
+
+
+def current_commits(
+    call: Call, corpus: Corpus, workspace: Workspace, rows: IntArray, text: str, thresholds: Thresholds
+) -> tuple[list[Line], list[Line]]:
+    """Return what ``Commits.matching`` finds among the commits that the session's branch has, and has not reverted."""
+    projects = tuple(workspace.projects)
+    branch = Branch(call, projects, workspace.branch, workspace.worktree)
+    clear, weak = Commits(call, corpus, rows).matching(text, thresholds, projects)
+    if not branch.reasons([line.memory for line in clear + weak]):  # without a match, git is not asked
+        return clear, weak
+    # Search again, since such a commit may have outscored the one that took its place.
+    slots = corpus.version.slots.take(rows).astype(np.int64)
+    rows = rows.compress(~np.isin(slots, list(branch.lacking(np.unique(slots)))))
+    return Commits(call, corpus, rows).matching(text, thresholds, projects) if len(rows) else ([], [])
 
 
 class Commits:

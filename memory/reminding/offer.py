@@ -60,6 +60,8 @@ class Workspace(NamedTuple):
     """Whether the model is asked to store rules."""
     stale: Sequence[int] = ()
     """Those of ``left_out`` that their files have lost. The others still complete a list."""
+    worktree: str | None = None
+    """The folder in which git can be asked for a branch that has no name."""
 
     @property
     def is_repository(self) -> bool:

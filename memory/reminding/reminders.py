@@ -15,7 +15,7 @@ from ..threads.finding import UNDER_WAY, UNPREPARED
 from ..threads.quoting import SHORT_CHARACTERS
 from .asking import ask_for_rule
 from .briefing import STOPPED
-from .commits import Commits
+from .commits import current_commits
 from .earlier import EarlierThreads
 from .offer import Offer, Reason, Workspace, masked
 from .prompts import errors, mentions, searches
@@ -114,7 +114,7 @@ def add_reminders(
     count += _add_solved(earlier, offer, pasted)
     # A whole plan has its own context. For a team that pastes plans, commits would more than double the text.
     if len(stored.commit_rows) and (pasted or len(prompt) <= SEARCHED_MAX):
-        commits = Commits(call, corpus, stored.commit_rows).matching(searched, thresholds, tuple(workspace.projects))
+        commits = current_commits(call, corpus, workspace, stored.commit_rows, searched, thresholds)
         for reason, lines in zip((_COMMIT, _COMMIT_PERHAPS), commits, strict=True):
             offer.add_each(reason, ([masked(line)] for line in lines), COMMITS_MAX, TEXT_BYTES_MAX)
     if stored.dates:

@@ -20,6 +20,7 @@ from ..schema import CLEAR_FIT, CURRENT
 from ..selection import spaces_of
 from ..threads.finding import UNPREPARED, Finder
 from ..threads.turns import Turns
+from .branches import Branch
 from .budget import LINE_BYTES_MAX, cut_to_fit, in_turns, lines_of
 from .hits import Context, Found, find, pinned
 from .lines import CLOSING, CONTEXT_OPENING, LIST_LEFT_OUT, PARTIAL, SHORT_HEADING, Excerpt, Form, Line, Notice, Record
@@ -49,6 +50,8 @@ def context_of(call: Call, task: str, words_max: int, fit_min: float | None, sel
     """Fill ``words_max`` words with what is known about a task."""
     count = max(1, min(_MEMORIES_MAX, words_max // _WORDS_MIN))
     matches = find(call, task, count, selection, fit_min=fit_min or 0.0, only_current=True)
+    lacking = Branch(call, selection.get("current_project"), selection.get("branch")).reasons(matches)
+    matches = [memory for memory in matches if memory.id not in lacking]
     if fit_min is None and matches and not _is_fair(matches[0]):
         matches = []
     here = selection.get("current_project") or ([selection["project"]] if selection.get("project") else None)

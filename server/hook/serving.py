@@ -57,9 +57,9 @@ def _left_ms(event: Event) -> int:
 
 async def _text(session: Session, event: Event, setting: dict[str, Any], given: list[str]) -> str:
     """Return what the model is told, and add the ids of the memories in it to ``given``."""
-    hint = ""
+    hint, place = "", Place(tuple(setting["current_project"]), setting["branch"])
     if (event.is_start or event.is_prompt) and event.reaches_model and not (event.remote or event.agent):
-        hint = await follow(session, Place(tuple(setting["current_project"]), setting["branch"]), event.session)
+        hint = await follow(session, place, event.session)
     left_ms = _left_ms(event)
     is_awaited = event.reaches_model and left_ms > 0
 
@@ -80,6 +80,8 @@ async def _text(session: Session, event: Event, setting: dict[str, Any], given: 
         return text
 
     async def remind_now_or_next(inputs: dict[str, Any]) -> str:
+        if place.has_unnamed_branch and not event.remote:
+            inputs = inputs | {"worktree": event.folder}
         text = await ask(remind, inputs, left_ms) if is_awaited else None
         if text is None:
             await ask(remind, inputs | {"late": True}, REMINDER_MS)

@@ -42,7 +42,9 @@ PARTS: Final[dict[str, Any]] = {
 }
 """Pagination and truncation fields of every output schema. Complete replies omit them."""
 
-INTERNAL: Final = frozenset(("current_project", "current_session", "branch", "brief", "keep_secrets", "databases"))
+INTERNAL: Final = frozenset(
+    ("current_project", "current_session", "branch", "worktree", "brief", "keep_secrets", "databases")
+)
 """The inputs that only the server or a program gives. So is ``project``, for an operation that writes."""
 
 

@@ -2,6 +2,7 @@
 
 import json
 import os
+import shlex
 import shutil
 import subprocess
 from itertools import count
@@ -10,10 +11,12 @@ import pytest
 
 import memoradb
 from memoradb.assistants.hook import command
+from memoradb.core.repository import place_of
 from memoradb.exchange import commits
 from memoradb.exchange.importing import import_source
 from memoradb.memory.operations.remind import briefing, remind
 from memoradb.server import following
+from tests.assistants.claude_sessions import Client, home  # noqa: F401 - a fixture
 from tests.cli.command import memoradb as cli
 from tests.waiting import eventually
 
@@ -192,3 +195,73 @@ def test_new_commits_follow_when_a_session_starts_until_the_source_is_removed(re
         db.memory.remove_source(source)
         start("after the removal")
         assert current(db) == []
+
+
+SIDE, BACK, PICK = "switch -c side HEAD~1", "switch main", "cherry-pick main"
+OTHER, REVERT, REBASE = "commit --allow-empty -m Other", "revert --no-edit HEAD", "rebase --signoff --root"
+MERGE = (SIDE, OTHER, "merge --no-edit main")
+HISTORIES = {
+    "reverted": ([REVERT], False),
+    "reverted by a short hash": (["revert --no-edit --reference HEAD"], False),
+    "reverted and rebased": ([REVERT, REBASE], False),
+    "reverted by a pull request": ([REVERT, """commit --amend -m 'Revert "Round half-cents down" (#8)'"""], False),
+    "reverted twice": ([REVERT, REVERT], True),
+    "reverted and picked again": ([REVERT, "cherry-pick HEAD~1"], True),
+    "reverted on another branch": (["switch -c side", REVERT, "import", BACK], True),
+    "on another branch": ([SIDE], False),
+    "detached before it": (["switch --detach HEAD~1"], False),
+    "picked": ([SIDE, OTHER, PICK], True),
+    "rebased": ([REBASE], True),
+    "amended": (["commit --amend -m 'Round half-cents down' -m 'Or so.'"], False),
+    "merged": (MERGE, True),
+    "in a reverted merge": ([*MERGE, f"{REVERT} -m 1"], False),
+}
+
+
+@pytest.mark.parametrize("history", HISTORIES)
+def test_a_commit_is_current_only_if_the_branch_has_it_and_has_not_reverted_it(db, repository, history):
+    steps, is_current = HISTORIES[history]
+
+    def check(is_current):
+        place = here(repository) | {"branch": place_of(str(repository.path)).branch}
+        assert ("toward zero" in db.memory.run(remind, {"prompt": REPORT, **place}).text) == is_current
+        assert ("toward zero" in db.memory.context(REPORT, **place).text) == is_current
+        recalled = [found.content for found in db.memory.recall(REPORT, **place) if found.status == "active"]
+        assert (ROUNDING in recalled) == is_current
+
+    repository.commit(ROUNDING)
+    import_source(db, repository.git)
+    check(True)
+    for step in steps:
+        if step == "import":
+            import_source(db, repository.git)
+        else:
+            repository.run(*shlex.split(step))
+    check(is_current)
+    import_source(db, repository.git)
+    check(is_current)
+
+
+def test_an_import_ends_a_reverted_commit_for_readers_without_git_until_it_is_applied_again(db, repository):
+    repository.commit(ROUNDING)
+    for is_current in (True, False, True):
+        import_source(db, repository.git)
+        assert (ROUNDING in current(db)) == is_current
+        repository.run(*REVERT.split())
+    for branch in ("gone", "--all", "a\0b"):
+        assert "toward zero" in db.memory.run(remind, {"prompt": REPORT, **here(repository), "branch": branch}).text
+
+
+@pytest.mark.parametrize("options", [[], ["--detach"]])
+def test_after_a_squash_each_worktree_gets_its_own_commit(home, repository, tmp_path, options):  # noqa: F811
+    repository.run("remote", "add", "origin", "https://example.org/ada/shop.git")
+    repository.run("switch", "-qc", "side")
+    repository.commit(ROUNDING)
+    import_source(home.db, repository.git)
+    repository.run("switch", "-q", "main")
+    repository.commit("Round half-cents\n\nAfter review: invoices round to even, like the legacy ledger.")
+    import_source(home.db, repository.git)
+    repository.run("worktree", "add", *options, tmp_path / "side", "side")
+    on_main, on_side = (Client(home, folder).ask(REPORT) for folder in (repository.path, tmp_path / "side"))
+    assert "to even" in on_main and "toward zero" not in on_main
+    assert "to even" not in on_side and "toward zero" in on_side

@@ -7,12 +7,14 @@ can push has written the messages, so they count as other people's text.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from memoradb.core.errors import ArgumentError
+from memoradb.core.git import LOG, run_git
+from memoradb.core.git_history import read_history, read_tip
 from memoradb.core.repository import is_git_directory, place_of_git
 from memoradb.memory.attribute import HasMemory
 from memoradb.memory.graph.metadata import fields_of
@@ -20,7 +22,6 @@ from memoradb.memory.model.conversation import Kind
 from memoradb.memory.operations.transfer import Document, end_documents
 
 from .formats.documents import Reading
-from .repositories import run_git
 
 COMMITS_MAX: Final = 300
 SUBJECT_BYTES_MAX: Final = 72
@@ -31,11 +32,11 @@ GIT_SECONDS: Final = 30
 
 _UNEXPLAINED: Final = "commits whose message explains nothing"
 _BY_BOTS: Final = "commits by bots"
+_REVERTED: Final = "commits that were reverted"
 _FIELDS: Final = ("%H", "%P", "%at", "%aN", "%aE", "%B")
-# A repository's own settings must neither start a program nor change the output.
 _LOG: Final = (
-    *("log", f"--max-count={COMMITS_MAX}", "--no-merges", "--no-show-signature", "--no-renames", "--no-relative"),
-    *("--no-ext-diff", "--no-color", "--encoding=UTF-8", "-z", f"--format=%x00{'%x00'.join(_FIELDS)}"),
+    *(*LOG, f"--max-count={COMMITS_MAX}", "--no-merges", "--no-renames", "--no-relative"),
+    *("--no-ext-diff", f"--format=%x00{'%x00'.join(_FIELDS)}"),
 )
 _BOT: Final = re.compile(r"\[bot\]|(?:^|[-_. ])bot(?:@|$)", re.IGNORECASE)
 _TRAILERS: Final = re.compile(r"(?:\n+\w+(?:-\w+)+: .*)+\Z")
@@ -43,8 +44,8 @@ _TRAILERS: Final = re.compile(r"(?:\n+\w+(?:-\w+)+: .*)+\Z")
 _HASH: Final = re.compile(r"[0-9a-f]{40,64}")
 _TO_BE_SQUASHED: Final = ("fixup! ", "squash! ", "amend! ")
 _STORED: Final = f"""\
-MATCH (m:Memory {{kind: '{Kind.COMMIT}'}}) WHERE m.at >= $since AND $id IN m.sources
-RETURN m.key, m.metadata"""
+MATCH (m:Memory {{kind: '{Kind.COMMIT}'}}) WHERE $id IN m.sources AND m.status <> 'ended'
+RETURN m.key, m.metadata, m.at >= $since"""
 
 
 class _Commit(NamedTuple):
@@ -76,11 +77,15 @@ def read_commits(path: Path, reading: Reading) -> Document:
     project, items = place_of_git(str(path)).project, list[dict[str, Any]]()
     if not (project or reading.project):
         raise ArgumentError("a repository at the home folder is no project; name one with --project")
-    for commit in reversed(_log(path)):
+    commits = _log(path)
+    reverted = _reverted(_folder_of(path), {commit.hash for commit in commits})
+    for commit in reversed(commits):
         reading.report.read["commits"] += 1
         message = _TRAILERS.sub("", commit.message.replace("\r\n", "\n").strip()[:MESSAGE_CHARACTERS_MAX])
         if _BOT.search(commit.author) or _BOT.search(commit.address):
             reading.report.skipped.add(_BY_BOTS)
+        elif commit.hash in reverted:
+            reading.report.skipped.add(_REVERTED)
         elif _explains(message):
             item = _item(commit, message, reading)
             item.setdefault("project", project)  # it is no part of the key, since a remote may change
@@ -88,6 +93,21 @@ def read_commits(path: Path, reading: Reading) -> Document:
         else:
             reading.report.skipped.add(_UNEXPLAINED)
     return reading.document(items, kind=Kind.COMMIT)
+
+
+def _reverted(folder: Path, hashes: Collection[str]) -> set[str]:
+    """Return those of some commits that every local branch has reverted, if it has them at all.
+
+    The others are stored, and ``memory.search.branches`` judges them for each session.
+    """
+    if not hashes:
+        return set()
+    history, reverted = read_history(folder, read_tip(folder, "HEAD", GIT_SECONDS), GIT_SECONDS), set[str]()
+    for hash, revert in history.reverted_by.items():
+        keeping = ("for-each-ref", "--count=1", f"--contains={hash}", f"--no-contains={revert}", "refs/heads")
+        if hash in hashes and not run_git(folder, *keeping, seconds=GIT_SECONDS):
+            reverted.add(hash)
+    return reverted
 
 
 def _explains(message: str) -> bool:
@@ -137,21 +157,23 @@ def _parsed(printed: str) -> Iterator[_Commit]:
 
 
 def end_rewritten(db: HasMemory, path: Path, source: str, document: Document, reading: Reading) -> None:
-    """End the stored commits that no branch or tag has any more, as after an amendment or a squash.
+    """End the stored commits that were reverted, or that no branch or tag has any more, as after a squash.
 
-    A commit that this clone has never had stays, and so does one that is older than all that were read.
+    A commit that this clone has never had stays, and so does an unreachable one that is older than all that were read.
     """
     items: list[Any] = document["items"]
     if not (times := [item["at"] for item in items if "at" in item]):
         return
-    read, keys = {item["key"] for item in items}, dict[str, str]()
-    for key, metadata in db.execute(_STORED, {"since": min(times), "id": source}).rows:
+    read, keys, recent = {item["key"] for item in items}, dict[str, str](), set[str]()
+    for key, metadata, is_recent in db.execute(_STORED, {"since": min(times), "id": source}).rows:
         if key not in read and _HASH.fullmatch(hash := str(fields_of(metadata).get("commit"))):
             keys[hash] = key
+            if is_recent:
+                recent.add(hash)
     if not keys:
         return
     words = ("rev-list", "--ignore-missing", "--stdin", "--not", "--all")
-    unreachable = run_git(_folder_of(path), *words, seconds=GIT_SECONDS, given="\n".join(keys) + "\n").split()
-    if gone := [keys[hash] for hash in unreachable if hash in keys]:
-        given = {"ids": [], "keys": gone, "space": reading.space}
+    unreachable = run_git(_folder_of(path), *words, seconds=GIT_SECONDS, given="\n".join(recent) + "\n").split()
+    if gone := recent.intersection(unreachable) | _reverted(_folder_of(path), keys):
+        given = {"ids": [], "keys": sorted(keys[hash] for hash in gone), "space": reading.space}
         reading.report.memories["ended"] += db.memory.run(end_documents, given).ended
