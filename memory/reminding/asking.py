@@ -1,11 +1,13 @@
 """Ask the assistant to store a rule: once when a session starts, and when the user repeats an earlier session.
 
 A wish about how to work shares no word with a later task, so no search finds it. Only a rule in the briefing does, and
-only a model can write one.
+only a model can write one. Likewise, only a model notices that the user contradicts a memory, so the start asks for
+that too.
 """
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from itertools import takewhile
 from typing import Final
@@ -32,7 +34,8 @@ from .actions import is_directive
 from .offer import Offer, Workspace
 
 AT_START: Final = (
-    f"{ASKING} when the user says how they want work done, even in passing, store that as a preference, with its"
+    f"{ASKING} when the user contradicts a memory, correct it with update_memory."
+    " When the user says how they want work done, even in passing, store that as a preference, with its"
     " commands as cues, and everywhere=false unless it concerns all their projects."
 )
 WHY: Final = "you said this again, so the assistant was asked for a rule"
@@ -44,6 +47,10 @@ _LINE: Final = (
     ASKING + " said in {sessions} too, last on {day}: {quote}. If it is how the user wants work done, store a rule"
     " based_on {id}. A habit never permits pushing, deploying, deleting, sending or paying unasked."
 )
+_PLAIN_QUESTION: Final = re.compile(
+    r"(?:what|which|who|when|where|how)\b(?! about\b)(?!.*\b(?:you|please)\b)[^,]*\?", re.IGNORECASE
+)
+"""It asks for a fact. "Can you ...?", "Why not ...?" and "When it is done, ...?" may state a preference."""
 
 
 def may_ask(call: Call, is_subagent: bool) -> bool:
@@ -61,7 +68,7 @@ def ask_for_rule(call: Call, corpus: Corpus, workspace: Workspace, finder: Finde
     for is_outside in outside_session(call, corpus, workspace.session, None) if workspace.session else ():
         rows = (turns.of_row >= 0).nonzero()[0]
         among[turns.of_row.take(rows.compress(~is_outside(rows)))] = False
-    if (said := Recurrences(turns).of(prompt, among)) is None:
+    if (said := Recurrences(turns).of(prompt, among)) is None or _PLAIN_QUESTION.fullmatch(said.sentence):
         return
     slots = turns.prompts[said.turns]
     ids = set(map(str, corpus.view.property(Element.NODE, slots, "id").values()))

@@ -67,6 +67,15 @@ def test_it_does_not_ask_where_a_rule_covers_it(home, way):
     assert not asked(Client(home, folder), DRAFT)
 
 
+@pytest.mark.parametrize(
+    ("prompt", "count"), [("Which provider sends our transactional mail?", 0), (f"Can you {DRAFT}?", 1)]
+)
+def test_it_asks_for_no_rule_at_a_plain_question(home, prompt, count):
+    folder = home.repository("alpha")
+    Client(home, folder).turn(prompt, "Done.")
+    assert len(asked(Client(home, folder), prompt)) == count
+
+
 def test_it_does_not_ask_again_and_again_in_vain(home):
     folder, lines = home.repository("alpha"), []
     for _ in range(IN_VAIN_MAX + 3):
