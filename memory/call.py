@@ -95,6 +95,7 @@ class Call:
         found.known = self.state.service(Knowledge).of((self.unguarded.context.caller.spaces, session), found.known)
         if not session:  # a client that names none may be in any
             found.compact()
+            found.known.clear()
         return found
 
     def rows(self, text: str, **parameters: Any) -> list[tuple[Value, ...]]:

@@ -50,7 +50,7 @@ class Conversation(Struct):
     given_at_calls: set[str] = field(default_factory=set)
     """Like ``given``, for tool calls. A rule comes there even if the briefing had it long ago."""
     known: dict[str, Known] = field(default_factory=dict)
-    """The state of each of those memories as the model knows it, by its id."""
+    """The state of each memory that it was ever given or has stored, as the model knows it, by its id."""
     compared_at: int | None = None
     """The log position at which all of ``known`` was last found to be up to date."""
     is_briefed: bool = False
@@ -81,9 +81,8 @@ class Conversation(Struct):
         self.missed = [*(other for other in self.missed if other.is_tool_call != trigger.is_tool_call), trigger]
 
     def compact(self) -> None:
-        """Note that the model has lost what it was given."""
+        """Note that the model has lost what it was given. ``known`` stays, since the summary may repeat any of it."""
         self.given, self.given_at_calls, self.is_briefed = set(), set(), False
-        self.known.clear()
         self.briefed_in, self.prompts = set(), 0
 
 
@@ -118,15 +117,15 @@ class Conversations:
                 del self._known[next(iter(self._known))]
             return found
 
-    def prompted(self, client: str, projects: Sequence[str], now_ns: int) -> list[tuple[str, int]]:
-        """Return the sessions with a recent prompt from a client in a project, and the time of that prompt."""
+    def prompted(self, client: str, now_ns: int) -> list[tuple[str, Prompted]]:
+        """Return the sessions with a recent prompt from a client, each with that prompt."""
         with self._lock:
             latest = [(session, known.prompted) for session, known in self._known.items()]
-        found: list[tuple[str, int]] = []
+        found: list[tuple[str, Prompted]] = []
         for session, prompt in latest:
             if session and prompt and now_ns - prompt.time_ns < TURN_NS_MAX:
-                if is_same_assistant(prompt.client, client) and list(prompt.projects) == list(projects):
-                    found.append((session, prompt.time_ns))
+                if is_same_assistant(prompt.client, client):
+                    found.append((session, prompt))
         return found
 
 
@@ -147,6 +146,8 @@ def _restored(recorded: Iterable[Asked]) -> Conversation:
             known = {id: Known() for id, _ in asked.given}
         for id, state in known.items():
             found.known.setdefault(id, state)
+        if found.compacted_ns is not None:
+            continue
         if asked.operation == "remind" and any(map(asked.inputs.get, ("command", "files", "output"))):
             found.given_at_calls.update(id for id, _ in asked.given)
         elif asked.operation in ("remind", "briefing"):
@@ -157,5 +158,4 @@ def _restored(recorded: Iterable[Asked]) -> Conversation:
             found.briefed_in.add(names if isinstance(names, str) else names[0])
             if asked.inputs.get("compacted"):
                 found.compacted_ns = asked.time_us * 1_000
-                break
     return found

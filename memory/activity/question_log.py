@@ -44,6 +44,8 @@ TURN_US: Final = 600 * 10**6
 """How long a turn is taken to last, before or after a call, if no hook tells its start or its end."""
 PROMPTS_MAX: Final = 1_000
 """The number of prompts whose times are kept, and of periods that may still get questions."""
+STORED: Final = "store"
+"""The ``operation`` of an entry that is no question. It tells a later holder which memories a session has stored."""
 
 _ID: Final = re.compile(r'"(0[0-9a-z]{15})"')
 _CLIENT: Final = re.compile(rb'\n{"time_us":\d+,"client":("(?:[^"\\\n]|\\.)*")')
@@ -59,6 +61,8 @@ class Known(msgspec.Struct, frozen=True, array_like=True, omit_defaults=True):
     holds: bool = True
     thread: str | None = None
     """For a message that was quoted without its id, the id of the quotation."""
+    stored_after: int = -1
+    """If the session has stored it, the log position before that. A reader may not see the write yet."""
 
     def has_other_text(self, present: Known) -> bool:
         """Return whether the text has changed since, or may have."""
@@ -266,6 +270,8 @@ class QuestionLog:
             files = {first: content for first, content in self._files.items() if upto is None or first <= upto}
         needle = memory or client
         for asked in _newest(files, _encode(needle) if needle else b""):
+            if asked.operation == STORED:
+                continue
             if (upto is None or asked.number <= upto) and client in (None, asked.client):
                 if memory is None or memory in dict(asked.given):
                     yield asked

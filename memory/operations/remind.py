@@ -25,6 +25,8 @@ BRIEFING_BYTES: Final = 6_000
 """Holds 40 rules of 80 characters, with their days and ids, beside where the work stopped."""
 CORRECTIONS_BYTES: Final = 3_000
 """What corrections may take of a reminder. The rest comes with the next one."""
+BEFORE_BRIEFING_BYTES: Final = 1_500
+"""What they may take from the rules after a compaction: room for the longest line, with its heading and notice."""
 REMINDER_MS: Final = 3_000
 """The time limit of a reminder, for which the user's prompt waits."""
 
@@ -76,8 +78,10 @@ def briefing(
         return Briefing(notice, [])
     corpus, workspace = _located(call, setting, conversation)
     offer = _offer(call, conversation, workspace)
-    _correct(call, corpus, workspace, offer, conversation, budget)
-    if not conversation.is_briefed:
+    if conversation.is_briefed:
+        _correct(call, corpus, workspace, offer, conversation, budget)
+    else:
+        _correct(call, corpus, workspace, offer, conversation, min(budget, BEFORE_BRIEFING_BYTES))
         _brief(call, corpus, workspace, offer, budget, setting)
     return Briefing(*_handed_over(call, offer, conversation, setting, is_briefed=True))
 
@@ -124,9 +128,11 @@ def remind(
         return Reminder(notice, [], 0.0)
     corpus, workspace = _located(call, setting, conversation, worktree)
     offer = _offer(call, conversation, workspace)
-    _correct(call, corpus, workspace, offer, conversation)
     if brief and not conversation.is_briefed:
+        _correct(call, corpus, workspace, offer, conversation, BEFORE_BRIEFING_BYTES)
         _brief(call, corpus, workspace, offer, BRIEFING_BYTES, setting)
+    else:
+        _correct(call, corpus, workspace, offer, conversation)
     _brief_on_entering(call, corpus, workspace, offer, conversation, setting)
     fit = add_reminders(call, corpus, workspace, offer, prompt, min_fit, is_first=not conversation.prompts)
     _add_missed(call, corpus, workspace, offer, conversation, trigger)

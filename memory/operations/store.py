@@ -10,6 +10,7 @@ from ..call import Call
 from ..editing.excerpts import check_superseding
 from ..editing.repeating import give_to_repeated
 from ..graph.projects import placed
+from ..graph.spaces import written
 from ..inputs import Item, Options
 from ..operation import joined_notes, operation
 from ..storing.items import Stored, store_items
@@ -72,6 +73,11 @@ def _stored(call: Call, items: list[Item], *, with_similar: bool) -> list[Stored
     for stored in all_stored if call.is_by_model else ():
         if stored.status != "rejected":
             stored.holds = "in this project" if any(call.rows(_PROJECT, id=stored.id)[0]) else "everywhere"
+    if call.is_by_model and items:
+        from ..reminding.corrections import note_stored  # loads NumPy
+
+        spaces = [written(call, items[0].get("space")) or ""]
+        note_stored(call, [stored.id for stored in all_stored], spaces, items[0].get("project"))
     return all_stored
 
 

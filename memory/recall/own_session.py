@@ -6,7 +6,7 @@ prompts, and a subagent counts as its parent's session.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Final
 
 import numpy as np
@@ -56,14 +56,22 @@ def working_session(call: Call, spaces: Sequence[str], projects: Sequence[str]) 
 
     A model calls a tool during a turn. If several are under way, a guess could hide another session's answers.
     """
+    working = working_sessions(call, spaces, lambda names: list(names) == list(projects))
+    return working[0] if len(working) == 1 else None
+
+
+def working_sessions(call: Call, spaces: Sequence[str], is_here: Callable[[Sequence[str]], bool]) -> list[str]:
+    """Return this client's sessions that are in the middle of a turn. ``is_here`` tests the names of their project."""
     working: list[str] = []
     conversations = call.unguarded.state.cache(Conversations)
-    for session, prompted_ns in conversations.prompted(call.client or "", projects, call.context.now_ns):
+    for session, prompt in conversations.prompted(call.client or "", call.context.now_ns):
+        if not is_here(prompt.projects):
+            continue
         last = call.rows(_SESSIONS, ids=_names(spaces, session))
         answered = [time_of_id(str(id)) for _, id, speaker in last if speaker == "assistant"]
-        if not any(at and at.utc_ns() > prompted_ns for at in answered):
+        if not any(at and at.utc_ns() > prompt.time_ns for at in answered):
             working.append(session)
-    return working[0] if len(working) == 1 else None
+    return working
 
 
 def _names(spaces: Sequence[str], session: str) -> list[str]:

@@ -1,4 +1,4 @@
-"""Tell an open session what has become of the memories that it was given.
+"""Tell an open session what has become of the memories that it was given or has stored.
 
 ::
 
@@ -22,7 +22,7 @@ from msgspec.structs import replace
 
 from memoradb.storage.view import Element
 
-from ..activity.question_log import Known
+from ..activity.question_log import STORED, Asked, Known
 from ..call import Call
 from ..model.changing import version_of
 from ..model.status import status_then
@@ -30,7 +30,7 @@ from ..model.visibility import are_admitted
 from ..provenance.derivation import read, slots_of
 from ..recall.corpus import Corpus
 from ..recall.messages import Messages
-from ..recall.own_session import working_session
+from ..recall.own_session import working_session, working_sessions
 from ..schema import CURRENT
 from ..search.hits import HIT, Found, whole
 from ..search.lines import Entry, Line, Notice
@@ -67,6 +67,22 @@ def note_recalled(call: Call, session: str | None, spaces: Sequence[str], projec
         call.conversation(call.session).known.update(call.known)
 
 
+def note_stored(call: Call, ids: Collection[str], spaces: Sequence[str], project: str | None) -> None:
+    """Count what a model has stored as known to each session that may be its own. A wrong guess costs one line."""
+    sessions = working_sessions(call, spaces, lambda names: project is None or project in names)
+    if not sessions:
+        return
+    states = states_of(call, ids)
+    stored = {id: replace(state, stored_after=call.context.position) for id, state in states.items() if state.holds}
+    for session in sessions:
+        known = call.conversation(session).known
+        # It may be another session, which must still hear of a change to what it knows.
+        if new := {id: state for id, state in stored.items() if id not in known}:
+            known.update(new)
+            entry = Asked(call.context.now_ns // 1_000, call.client or "", STORED, {}, session=session, known=new)
+            call.state.question_log.add(entry)
+
+
 class Corrections:
     """The differences between what a session knows and what holds."""
 
@@ -79,7 +95,7 @@ class Corrections:
         """Add the corrections that fit. Return whether those were all."""
         is_complete = True
         for id, known in self._known.items():
-            if not known.differs_from(self._states[id]):
+            if known.stored_after >= self._call.context.position or not known.differs_from(self._states[id]):
                 continue
             slot = next(iter(slots_of(self._call, [id]).tolist()), -1)
             # A session may ask in another space than before.

@@ -117,3 +117,31 @@ def test_what_a_model_recalled_by_a_tool_is_corrected_too(db):
     assert OLD in str(db.execute("CALL memory.recall('staging port')", options=model).rows)
     db.memory.update(id, NEW)
     assert NEW in remind(db, "ok")
+
+
+@pytest.mark.parametrize("has_new_holder", [False, True])
+@pytest.mark.parametrize("compaction", [None, "before the change", "after it"])
+def test_the_session_that_stored_a_fact_hears_of_its_correction_once(home, compaction, has_new_holder):  # noqa: F811
+    folder, flags = home.repository("alpha"), ("--client", "claude-code")
+    session, idle = Client(home, folder, *flags), Client(home, folder, *flags)
+    elsewhere = Client(home, home.repository("beta"), *flags)
+    for client in (session, idle, elsewhere):
+        client.ask("Hello")
+    idle.turn("Sort the imports", "Sorted.")
+    model = Options(origin=Origin("claude-code"), caller=Caller(is_model=True))
+    storing = "CALL memory.store($text, {project: 'example.org/alpha'}) YIELD id"
+    id = home.db.execute(storing, {"text": OLD}, options=model).value()
+    assert "store" not in [asked.operation for asked in home.db.question_log.newest()]
+    if compaction == "before the change":
+        assert "have changed" not in session.start("compact")
+    home.db.memory.update(id, NEW)
+    if compaction == "after it":
+        home.db.execute(
+            "CALL memory.briefing({session: $id, compacted: true, budget: 0})", {"id": session.id}, options=model
+        )
+    if has_new_holder:
+        home.db.close()
+        home.db = memoradb.open(home.store, durability="relaxed")
+    text = session.ask("ok")
+    assert "have changed" in text and text.count(NEW) == 1
+    assert not any("have changed" in client.ask("thanks") for client in (session, idle, elsewhere))
