@@ -160,6 +160,8 @@ def brief(found: dict[str, Any], projects: Collection[str], with_why: bool = Fal
         short["cues"] = found["cues"]
     if "at" in short:
         short["at"] = short["at"][:16].removesuffix("T00:00")  # to the minute; midnight stands for a bare day
+    if reason := found.get("metadata", {}).get("not_current"):  # of a commit
+        short["not_current"] = reason
     if found.get("passage"):
         short["is_excerpt"] = True
     if found.get("heading") and own_text(found["content"], found["heading"]) == found["content"]:
