@@ -329,7 +329,7 @@ def operation(
         action: what its caller must be allowed, apart from writing.
         prepare: converts required inputs, by name, before the client sends them.
         postpones: whether it answers with a notice while changes from other machines are being applied.
-        rearranges: whether it changes or removes memories without disputing what they said, as undoing and merging do.
+        rearranges: whether its changes need no search for the messages that repeat them, as in undoing and merging.
     """
     return lambda function: Operation(function, writes, rows, stages, action, prepare, postpones, rearranges)
 

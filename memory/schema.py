@@ -8,6 +8,7 @@ The layer keeps these for itself:
 ``own_trust``, ``own_valid_to``         The given values, while sources cap the trust or ``ended_by`` sets the end.
 ``own_refers_to``                       The days that an earlier release read from its text, if they were upgraded.
 ``revision``, ``checked``               The latest correction, and the states of its sources that were accepted.
+``former``                              What it said before its corrections, and when it changed; see ``model.former``.
 ``retracted_text``, ``retracted_fact``  Hashes by which a retracted claim is recognised.
 ``withheld``, ``replaces``              Whether models are denied it, and what it will supersede once it is approved.
 ``reviewed``, ``reviewed_earlier``      Whether a person has seen it, or all memories up to it.

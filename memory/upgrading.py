@@ -46,6 +46,7 @@ WITH node, m, s WHERE CASE
   WHEN m.distilled IS NOT NULL THEN m:Preference|Decision AND coalesce(m.kind, m.was_typed) IS NULL
   ELSE m.kind IS NULL AND m.sources IS NOT NULL END
 RETURN node, s IS NOT NULL OR m.distilled IS NOT NULL, m {{.key, .content, .project, .revision}}"""
+_CORRECTED: Final = f"{_EACH} AND coalesce(m.revision, m.former) IS NOT NULL RETURN node, m.revision, m.former"
 _IN_CALENDARS: Final = "MATCH (d:ImportedDocument) WHERE toLower(d.path) =~ '.*[.]i(cs|cal)#' RETURN d.keys"
 
 
@@ -87,11 +88,19 @@ def _without_kind(call: Call, nodes: list[int]) -> list[int]:
     return found + [altered[key] for (keys,) in rows for key in keys if key in altered]
 
 
+def _without_former_text(call: Call, nodes: list[int]) -> list[int]:
+    from .model.former import former_in
+
+    rows: list[Any] = call.rows(_CORRECTED, nodes=nodes)
+    return [node for node, revision, former in rows if former_in(former).revision != revision]
+
+
 UPGRADES: Final[dict[str, Callable[[Call, list[int]], list[int]]]] = {
     "days": _with_other_days,
     "successions": _ended_early,
     "conversations": _old_messages,
     "kinds": _without_kind,
+    "former_texts": _without_former_text,
 }
 """In their order, the name of each upgrade, which is its module in ``upgrades/``, and what finds the memories that may
 need it among some nodes."""
@@ -142,14 +151,20 @@ def clear_record(storage: Engine) -> None:
         transaction.commit()
 
 
-def upgrade(call: Call, nodes: Iterable[int], names: Iterable[str] = UPGRADES) -> None:
-    """Bring the memories among some nodes up to date, in the caller's transaction. Whatever brings any calls this."""
+def upgrade(call: Call, nodes: Iterable[int], names: Iterable[str] = UPGRADES) -> set[int]:
+    """Bring the memories among some nodes up to date, in the caller's transaction. Whatever brings any calls this.
+
+    Return those that may have changed.
+    """
+    upgraded: set[int] = set()
     wanted = sorted(set(nodes))
     if not wanted or not call.state.engine.storage.may_upgrade():  # the pass after `finalize` finds them
-        return
+        return upgraded
     for name in names:
         if old := UPGRADES[name](call, wanted):
             module_of(name).upgrade(call, old)
+            upgraded.update(old)
+    return upgraded
 
 
 def module_of(name: str) -> ModuleType:

@@ -256,12 +256,12 @@ def forget_one(call: Call, id: str, mode: str) -> tuple[str, list[str]]:
     return forget_all(call, [id], mode)[id]
 
 
-def forget_all(call: Call, ids: Iterable[str], mode: str) -> dict[str, tuple[str, list[str]]]:
+def forget_all(call: Call, ids: Iterable[str], mode: str, *, disputes: bool = True) -> dict[str, tuple[str, list[str]]]:
     """Return ``forget_one`` for each id, settling each topic only after the last of its facts."""
     statuses: dict[str, str] = {}
     restored: dict[str, list[str]] = {}
     last_of_topic: dict[Topic, str] = {}
-    with Edit(call) as edit:
+    with Edit(call, disputes=disputes) as edit:
         for id in dict.fromkeys(ids):
             memory = _forgettable(call, id)
             restored[id] = []

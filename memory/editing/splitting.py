@@ -61,7 +61,7 @@ def split_off(call: Call, memory: StoredMemory, parts: list[Wording]) -> list[st
         edit.unsettle(trusts=drop_inherited_links(call, memory.id, merged_ids))
         edit.settle([])
         reverted, items = _detach_episodes(call, memory, parts)
-        correct(call, memory, reverted)
+        correct(call, memory, reverted, disputes=False)
         new = store_items(call, items, with_similar=False, deliberate=True)
     return [*merged_ids, *(stored.id for stored in new)]
 

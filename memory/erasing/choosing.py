@@ -12,6 +12,7 @@ from ..graph.facts import KEY_PREFIX
 from ..graph.membership import source_in
 from ..graph.names import key_of
 from ..model.conversation import REPLIES
+from ..model.former import FORMER
 from ..model.visibility import is_admitted
 from ..model.withdrawals import REPEATS, STATED
 from ..schema import RESTS_ON
@@ -51,7 +52,7 @@ class Quotes:
         # A quote is filed under its longest inner word, so that a large erasure need not try each one on each text.
         self._by_space: dict[str, dict[str, set[str]]] = {}
         for node in memories:
-            for text in (plain(text).rstrip(".!") for text in node.texts("content")):
+            for text in (plain(text).rstrip(".!") for text in node.texts("content", FORMER)):
                 if len(text) >= QUOTE_MIN:
                     word = max(text.split()[1:-1], key=len, default="")
                     self._by_space.setdefault(node.space, {}).setdefault(word, set()).add(text)

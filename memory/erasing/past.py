@@ -21,6 +21,7 @@ from memoradb.storage.erasure.reused import ErasedIds
 from memoradb.storage.view import Element, GraphView
 
 from ..call import Call
+from ..model.former import FORMER, former_in
 from ..schema import BOOKKEEPING, REQUIRED
 
 _CODES: Final = frozenset(
@@ -71,6 +72,8 @@ class Node(Struct, eq=False):
             for value in self.values.get(key, ()):
                 if isinstance(value, str):
                     found.append(value)
+                elif key == FORMER:
+                    found += former_in(value).texts
                 elif isinstance(value, list):
                     found += (one for one in value if isinstance(one, str))
         return found

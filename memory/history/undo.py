@@ -28,6 +28,7 @@ from ..graph.membership import removal
 from ..graph.said import VALIDITY
 from ..model.changing import Edit
 from ..model.cues import OF_CUES, with_stale_vectors
+from ..model.former import FORMER
 from ..model.visibility import check_visible, is_admitted, text_of
 from ..model.withdrawals import REPEATS, STATED
 from ..schema import BOOKKEEPING, CURRENT, FORGOTTEN, RESTS_ON, MemoryType, Relation
@@ -302,6 +303,9 @@ class _Undoing:
             names |= OF_CUES.intersection(before)
         if names & {"content", "at", "refers_to"}:  # an upgrade may have changed these since
             names |= {"refers_to", "own_refers_to"}
+        is_latest = view.item(Element.NODE, slot, FORMER) == after.get(FORMER) != before.get(FORMER)
+        if is_latest or "content" in names:
+            names.add(FORMER)
         values = {name: before.get(name) for name in sorted(names - {TYPE})}
         if "held" in values and self._call.is_by_model:
             raise ArgumentError("Only a person can place or release a hold.")
@@ -360,7 +364,8 @@ def id_of(element: str) -> int:
 
 def _different(before: Mapping[str, Value], after: Mapping[str, Value]) -> set[str]:
     """Return the names of the properties that differ, ignoring bookkeeping."""
-    return {name for name in before.keys() | after.keys() if before.get(name) != after.get(name)} - BOOKKEEPING
+    names = (before.keys() | after.keys()) - BOOKKEEPING - {FORMER}
+    return {name for name in names if before.get(name) != after.get(name)}
 
 
 def _quoted(memory: Mapping[str, Value]) -> str:

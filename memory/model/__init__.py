@@ -6,6 +6,6 @@
 - ``lists`` gives its place in an instruction file.
 - ``status`` works out whether it holds.
 - ``visibility`` says what models may see, and ``lineage`` tells the guard what is hidden along with a memory.
-- ``withdrawals`` says which changes take a claim back, and how the messages that repeat it are marked.
+- ``withdrawals`` says which changes take a claim back, ``former`` keeps the old texts, and ``changed`` lists them.
 - ``changing`` is the path of every change: locks, holds, the version, and then what is derived.
 """

@@ -98,7 +98,8 @@ def _change(slot: int, memory: dict[str, Any], now_ns: int) -> Change | None:
         kind, successor = "corrected", None
     elif status == "retracted":
         kind, successor, time_ns = "wrong", None, former.removed_ns
-        texts.append(content)
+        if former.is_disputed:
+            texts.append(content)
     else:
         kind = "replaced" if successor else "outdated"
         if status == "ended":

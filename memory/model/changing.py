@@ -17,12 +17,13 @@ from ..graph.facts import Topic, settle_again
 from ..graph.validity import Affected, settle_successions
 from ..schema import FORGOTTEN
 from .cues import without_old_cues
-from .withdrawals import withdrawal_by
+from .former import FORMER, former_in
+from .withdrawals import How, withdrawal_by
 
 _STATE: Final = """\
 UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node
 RETURN node, m {.id, .locked, .held, .version, .content, .cues, .cued, .subject, .predicate, .space, .project,
-  .status, .withheld, .hidden}"""
+  .status, .withheld, .hidden, .former}"""
 _SET: Final = "UNWIND $rows AS row MATCH (m:Memory) WHERE id(m) = row.node SET m += row.values"
 _OF_SUCCESSION: Final = frozenset(("status", "at", "valid_from", "valid_to", "ended_by", "locked"))
 """The properties that decide when a memory ends those that it supersedes, and when it is ended."""
@@ -57,8 +58,10 @@ def topic_of(memory: Mapping[str, Any]) -> Topic | None:
 class Edit:
     """Changes to memories, given by their node ids. What follows from them is derived when the ``with`` block ends."""
 
-    def __init__(self, call: Call) -> None:
+    def __init__(self, call: Call, *, disputes: bool = True) -> None:
+        """``disputes`` is whether a memory that is retracted counts as untrue wherever else it is said."""
         self._call = call
+        self._disputes = disputes
         self._successions: set[str] = set()
         self._unlocked: set[str] = set()
         self._trusts: set[str] = set()
@@ -96,6 +99,11 @@ class Edit:
             _check(memory, overrides_lock, _ends(values))
             if not keeps_version:
                 values["version"] = max(version_of(memory) + 1, version_of(values))
+            if withdrawal := withdrawal_by(memory, values):
+                self._call.withdrawals.append(withdrawal)
+                if withdrawal.how is How.REMOVED and not values.get("removed"):
+                    removal = {"removed_ns": self._call.context.now_ns, "is_disputed": self._disputes}
+                    values.setdefault(FORMER, former_in(memory[FORMER]).stored(**removal))
             self._note(memory, values)
             rows.append({"node": node, "values": values})
         if rows:
@@ -132,8 +140,6 @@ class Edit:
         return dict(rows)
 
     def _note(self, memory: Mapping[str, Any], values: Mapping[str, Any]) -> None:
-        if withdrawal := withdrawal_by(memory, values):
-            self._call.withdrawals.append(withdrawal)
         self.unsettle(topics=[topic_of(memory), topic_of({**memory, **values})])
         id = memory["id"]
         if not isinstance(id, str):  # plain MemQL may have written anything

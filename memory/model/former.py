@@ -6,9 +6,9 @@ it, on a machine of an earlier release either. That is no encryption: ``server.m
 
 from __future__ import annotations
 
-import re
+import zlib
 from collections.abc import Collection, Mapping
-from hashlib import blake2b, shake_128
+from hashlib import shake_128
 from typing import Any, Final, NamedTuple
 
 import msgspec
@@ -21,14 +21,13 @@ HEADER: Final = b"\xffformer\x01"
 TEXTS_MAX: Final = 32
 """The first text and the latest ones are kept, since every correction writes all of them to the log again."""
 
-_WORD_START: Final = re.compile(r"(?<![A-Za-z0-9])\S|[^A-Za-z0-9\s]")
-
 
 class Secret(NamedTuple):
     """Recognises a secret without keeping it."""
 
     length: int
-    digest: bytes
+    """In bytes."""
+    checksum: int
 
 
 class Former(msgspec.Struct, frozen=True, array_like=True):
@@ -42,6 +41,8 @@ class Former(msgspec.Struct, frozen=True, array_like=True):
     removed_ns: int | None = None
     revision: str | None = None
     """The memory's ``revision`` when this was written. They differ after a correction by an earlier release."""
+    is_disputed: bool = True
+    """Whether its removal says anything about its text. Undoing a whole run of distilling does not."""
 
     def corrected(self, old: Mapping[str, Any], text: str, time_ns: int) -> Former:
         """Add what a memory with the properties ``old`` said, before it got another text."""
@@ -76,16 +77,18 @@ def former_in(value: object) -> Former:
 
 def has_secret(text: str, secrets: Collection[Secret]) -> bool:
     """Return whether a text contains one of some secrets."""
+    data = text.encode(errors="replace")
     for length in {secret.length for secret in secrets}:
-        starts = (match.start() for match in _WORD_START.finditer(text))
-        if any(_secret(text[start : start + length]) in secrets for start in starts):
+        windows = map(data.__getitem__, map(slice, range(len(data)), range(length, len(data) + 1)))
+        checksums = {secret.checksum for secret in secrets if secret.length == length}
+        if not checksums.isdisjoint(map(zlib.crc32, windows)):
             return True
     return False
 
 
 def _secret(text: str) -> Secret:
-    # With so short a digest, a search through all passwords finds many that fit.
-    return Secret(len(text), blake2b(text.encode(errors="replace"), digest_size=4).digest())
+    data = text.encode(errors="replace")
+    return Secret(len(data), zlib.crc32(data))
 
 
 def _scrambled(data: bytes) -> bytes:

@@ -180,5 +180,5 @@ def undo_run(call: Call, runs: Annotated[list[str] | str, "Ids of the runs."], *
     uncued = take_back(call, runs)
     stored = call.rows(_STORED, runs=runs)
     retracted = [id for id, stays in stored if not stays]
-    restored = {id for _, ids in forget_all(call, retracted, "retracted").values() for id in ids}
+    restored = {id for _, ids in forget_all(call, retracted, "retracted", disputes=False).values() for id in ids}
     return UndoneRun(retracted, sorted(restored - {*retracted}), [id for id, stays in stored if stays], uncued)

@@ -12,6 +12,7 @@ from memoradb.core.temporal import DateTime
 from ..call import Call
 from ..editing.splitting import Wording, wordings_of
 from ..model.fields import Use, named
+from ..model.former import FORMER
 from ..model.visibility import no_memory
 from ..operation import Limit, operation
 from ..schema import BOOKKEEPING, IS_MEMORY
@@ -36,6 +37,7 @@ _HIDDEN: Final = BOOKKEEPING | {
     "own_refers_to",
     "own_trust",
     "own_valid_to",
+    FORMER,
     *KEYS,
 }
 _DETAILS: Final = (

@@ -10,6 +10,7 @@ from memoradb.storage.changeset import Changeset
 from memoradb.storage.view import Element, GraphView
 
 from ..call import Call
+from ..model.former import FORMER
 from ..schema import BOOKKEEPING
 from ..upgrading import is_upgrade
 from .nodes import KINDS, count_records
@@ -40,6 +41,9 @@ def edited(call: Call, state: State) -> dict[int, int] | None:
                 recorded = commit.position
                 continue
             if is_upgrade(changes):
+                for put in changes.properties:
+                    if put.key == FORMER:  # the time of an edit of the same memory stays
+                        times = dict.fromkeys(put.ids.tolist(), commit.time_us) | times
                 continue
             times.update(dict.fromkeys(_touched(call.context.view, changes), commit.time_us))
             if len(changes.delete_relationships):

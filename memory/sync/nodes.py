@@ -21,6 +21,7 @@ from ..call import Call
 from ..graph.said import DERIVED, inferred_in, said, stored
 from ..graph.separating import make_schema_of_spaces
 from ..model.cues import make_cue_index, with_stale_vectors
+from ..model.former import FORMER
 from ..schema import BOOKKEEPING, REQUIRED, make_schema
 from . import undecided
 from .records import BORN, CLAIM, EMPTY, Cell, Entry, Name, Record, winners
@@ -453,6 +454,7 @@ def _difference(node: Node, after: Mapping[str, Any]) -> dict[str, Any]:
     values = {key: after.get(key) for key in keys if after.get(key) != node.values.get(key)}
     if told := [name for name in inferred_in(node.values) if name in after]:  # these are no longer merely inferred
         values["inferred"] = [entry for entry in node.values["inferred"] if entry.partition("=")[0] not in told] or None
-    if "Memory" in node.labels:
+    is_recovery = before.get(FORMER) != after.get(FORMER) and before | {FORMER: None} == {**after, FORMER: None}
+    if "Memory" in node.labels and not is_recovery:
         values["version"] = node.values.get("version", 1) + 1
     return with_stale_vectors(values)

@@ -470,7 +470,7 @@ class _Round:
 
         self._nodes.find(edited_here)
         changed = respell(self._call, written) | follow_moves(self._call, self._orphans)
-        upgrade(self._call, [*written, *changed])
+        changed |= upgrade(self._call, [*written, *changed])
         changed |= withhold_copies(self._call, self._orphans, self._late_copies)
         changed |= derive(self._call, [*around, *(affected or ()), *written, *changed, *self._nodes.ids(edited_here)])
         changed |= self._repair(kept)

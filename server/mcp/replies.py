@@ -14,6 +14,7 @@ import msgspec
 from memoradb.core.errors import MemoraDBError
 from memoradb.core.limits import MCP_REPLY_BYTES
 from memoradb.core.values import Node, Path, Relationship, Value
+from memoradb.memory.model.former import HEADER
 from memoradb.result import plain
 
 from ..formats.http_values import json_bytes, json_value
@@ -73,6 +74,8 @@ def model_value(value: Value) -> Any:
         return {**plain(msgspec.structs.replace(value, properties={})), "properties": properties}
     if isinstance(value, int) and abs(value) > INTEGER_MAX:
         return str(value)
+    if isinstance(value, bytes) and HEADER in value:  # former texts, alone or within the record for sync
+        return f"[{len(value)} bytes]"
     return json_value(value)
 
 

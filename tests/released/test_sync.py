@@ -7,6 +7,7 @@ import pytest
 import memoradb
 from tests.cli.command import memoradb as command
 from tests.exchange.source_files import ADA, CHAT
+from tests.memory.model.test_former import taken_back
 from tests.released.running import LAST_RELEASE, release_process
 
 MEMORIES = "MATCH (m:Memory) RETURN m {.id, .content, .status, .cues, .sources, .position} AS m ORDER BY m.id"
@@ -82,3 +83,25 @@ def test_an_old_machine_that_joins_later_keeps_out_what_was_erased(old, tmp_path
         os.utime("Ada.md", (1_700_000_000, 1_700_000_000))
         assert command(*importing, "old").exit_code == 0  # the release holds that store, and does the storing
         assert settle(new, old).keys() == left
+
+
+@pytest.mark.slow
+def test_former_texts_pass_through_the_old_one_and_its_own_corrections_are_recovered(old):
+    with memoradb.open("new") as new:
+        id = new.memory.store("Ada lives in Paris").id
+        new.memory.update(id, "Ada lives in Rome")
+        new.sync.init("target")
+        old("db.sync.join('target')")
+        assert "Paris" not in old("str(db.execute('MATCH (m:Memory) RETURN properties(m)').rows)")
+        old(f"db.memory.update({id!r}, 'Ada lives in Oslo')")
+        old("db.memory.update(db.memory.store('Bo is 30').id, 'Bo is 31')")
+        assert settle(new, old).keys() == {"Ada lives in Oslo", "Bo is 31"}
+        assert taken_back(new) == [("corrected", "Ada lives in Paris", "Ada lives in Rome")]
+        old("db.close()")
+        versions = "MATCH (m:Memory) RETURN m.version ORDER BY m.id"
+        before = new.execute(versions).rows
+        with memoradb.open("old") as upgraded:
+            upgraded.sync.run()
+            new.sync.run()
+            assert taken_back(new) == taken_back(upgraded) and taken_back(new)[1] == ("corrected", "Bo is 30")
+        assert new.execute(versions).rows == before

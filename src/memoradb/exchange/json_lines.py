@@ -40,7 +40,7 @@ _LINKS: Final = """\
 UNWIND $ids AS id MATCH (n)-[r]->(other) WHERE id(n) = id
 RETURN id, coalesce(n.version, 1), collect([type(r), id(other), properties(r)]) ORDER BY id"""
 _COMPUTED: Final = frozenset(("embedding", "embedder", "next_embedding", "next_embedder"))
-_OF_THIS_STORE: Final = ("synced", "received_from", "sources")
+_OF_THIS_STORE: Final = ("synced", "received_from", "sources", "former")
 
 
 def write(snapshot: HasMemory, file: IO[bytes], skipped: Remarks, is_whole: bool = True) -> int:
