@@ -142,6 +142,10 @@ class MemoryLayer(State):
                 from .transfer.instruction_files import Files
 
                 follow_withdrawals(call, results, Files(call).note_on)
+            if quoting := _quoting(call, results, operation.writes):
+                from .search.corrected import correct_results  # loads NumPy
+
+                correct_results(call, quoting, checked.get("question"))
             if call.is_by_model and has_lists(context.view):
                 from .search.lists import Lists  # loads NumPy
 
@@ -183,6 +187,13 @@ class MemoryLayer(State):
     def _tell_if_outdated(self, context: Context) -> None:
         if self.engine.arrivals is not None and (notice := self.engine.arrivals.notice()):
             context.notify(NotificationKind.CHANGES_MAY_WAIT, f"{notice.capitalize()}.")
+
+
+def _quoting(call: Call, results: list[Any], writes: bool) -> list[Any]:
+    """Return the results that may need corrections. A write quotes other memories only as ``similar``."""
+    if not call.is_by_model:
+        return results if call.given and not writes else []
+    return [other for result in results for other in getattr(result, "similar", None) or ()] if writes else results
 
 
 def _joined(given: Mapping[str, Value], options: Mapping[str, Value] | None) -> dict[str, Value]:

@@ -53,6 +53,8 @@ class Conversation(Struct):
     """The state of each memory that it was ever given or has stored, as the model knows it, by its id."""
     compared_at: int | None = None
     """The log position at which all of ``known`` was last found to be up to date."""
+    claims_compared: int | None = None
+    """The ``Corrector.stamp`` with which the texts of ``known`` were last checked."""
     is_briefed: bool = False
     briefed_in: set[str] = field(default_factory=set)
     """The projects whose rules it has had; the empty name stands for a folder that is none."""

@@ -88,7 +88,7 @@ def _given(
     """Add the sections of notes to the results, and record all that they quote as given."""
     quotes: list[Found | Quote] = []
     for memory in found:
-        quotes += filter(None, (memory.in_reply_to, memory.reply, memory.follow_up, memory.successor))
+        quotes += filter(None, (memory.in_reply_to, memory.reply, memory.follow_up))
     if has_sections and any(memory.heading for memory in found):
         from ..search.sections import with_sections  # loads NumPy
 

@@ -127,7 +127,7 @@ def remind(
     if notice := _postponed(call):
         return Reminder(notice, [], 0.0)
     corpus, workspace = _located(call, setting, conversation, worktree)
-    offer = _offer(call, conversation, workspace)
+    offer = _offer(call, conversation, workspace, prompt)
     if brief and not conversation.is_briefed:
         _correct(call, corpus, workspace, offer, conversation, BEFORE_BRIEFING_BYTES)
         _brief(call, corpus, workspace, offer, BRIEFING_BYTES, setting)
@@ -222,11 +222,16 @@ def _correct(
     """Begin an offer with what has changed of the memories that the session was given."""
     from ..reminding.corrections import Corrections  # loads NumPy
 
+    stamp = offer.footer.corrector.stamp
     if _is_up_to_date(call, conversation):
+        conversation.claims_compared = stamp
         return
-    is_complete = Corrections(call, corpus, workspace, conversation.known).add_to(offer, budget_bytes)
+    corrections = Corrections(call, corpus, workspace, conversation.known)
+    is_complete = corrections.add_to(offer, budget_bytes)
+    if conversation.claims_compared != stamp:
+        is_complete &= corrections.add_repeated(offer, budget_bytes)
     if is_complete and not offer.told:  # a text may yet come too late
-        conversation.compared_at = call.context.position
+        conversation.compared_at, conversation.claims_compared = call.context.position, stamp
 
 
 def _brief(call: Call, corpus: Corpus, workspace: Workspace, offer: Offer, budget_bytes: int, setting: Any) -> None:
@@ -274,10 +279,10 @@ def _located(
     return Corpus(call, spaces, CURRENT), workspace
 
 
-def _offer(call: Call, conversation: Conversation, workspace: Workspace) -> Offer:
+def _offer(call: Call, conversation: Conversation, workspace: Workspace, prompt: str | None = None) -> Offer:
     from ..reminding.offer import Offer  # loads NumPy
 
-    return Offer(call, conversation, workspace.lists(call))
+    return Offer(call, conversation, workspace, prompt)
 
 
 def _handed_over(

@@ -8,7 +8,8 @@
   ``fading`` lowers old memories. ``why`` explains the scores, and ``stages`` describes the steps for EXPLAIN.
 - ``fit`` tells how much the store knows about a question, against what ``baseline`` measures in it.
 - ``messages`` reads turns and authors. ``turns`` gives each result its turn.
-- ``marks`` adds what was taken back or replaced, and ``own_session`` leaves out the asker's session.
+- ``corrections`` finds what must follow a text that repeats old ``claims``.
+- ``own_session`` leaves out the asker's session.
 - ``later`` puts the later of two statements first; ``successors`` finds such pairs, by their ``closeness``.
   ``reversals`` tells whether a text may reverse a rule.
 - ``listing`` orders memories when there is no question.

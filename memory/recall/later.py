@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterator, Sequence
 from itertools import takewhile
 from typing import TYPE_CHECKING, Final
 
+import numpy as np
 from msgspec.structs import replace
 
 from memoradb.core.pieces import checked
@@ -18,7 +19,9 @@ from memoradb.storage.view import Element
 from ..provenance.derivation import read, slots_of
 from ..schema import CURRENT, KNOWN_FIT
 from .corpus import Corpus, Passage
-from .filters import Filter
+from .corrections import NOW_TRUE, Corrector
+from .filters import Filter, passing
+from .sessions import sessions_of
 from .successors import Successor, Successors
 
 if TYPE_CHECKING:
@@ -71,6 +74,23 @@ def later_first(
                 ordered[later.slot] = _marked(_lifted(later, hit), chain[place:])
         ordered[hit.slot] = _marked(hit, chain)
     return list(ordered.values())[:k]
+
+
+def corrected_first(corrector: Corrector, corpus: Corpus, hits: list[Hit], filters: list[Filter]) -> list[Hit]:
+    """Put each corrected memory before the first hit that it corrects, if it passes the ``filters``."""
+    if not corrector.has_changes:
+        return hits
+    by_slot, ordered = {hit.slot: hit for hit in hits}, dict[int, Hit]()
+    for hit in hits:
+        for correction in corrector.check(hit.passage.id, hit.passage.text).corrections:
+            if correction.verdict != NOW_TRUE or correction.slot in ordered:
+                continue
+            rows = passing(corpus.rows_of(np.array([correction.slot]))[1][:1], filters)
+            if len(rows) and (passage := corpus.passage(rows.item())):
+                unranked = type(hit)(correction.slot, sessions_of(corpus, rows).item(), passage, 0.0, {}, "")
+                ordered[correction.slot] = _lifted(by_slot.get(correction.slot, unranked), hit)
+        ordered.setdefault(hit.slot, hit)
+    return list(ordered.values())
 
 
 def outdated(call: Call, corpus: Corpus, ids: Sequence[str]) -> dict[str, str]:

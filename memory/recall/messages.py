@@ -16,8 +16,9 @@ from memoradb.storage.text.links import newest_neighbours
 from memoradb.storage.view import Direction, Element, GraphView
 
 from ..model.conversation import DIALOGUES, REPLIES, Author, Kind, Part, author_of
-from ..model.withdrawals import REPEATS, STATED
-from ..schema import CURRENT, Source
+from ..model.former import FORMER
+from ..model.withdrawals import REPEATS
+from ..schema import Source
 from ..upgrading import module_of
 
 if TYPE_CHECKING:
@@ -92,23 +93,19 @@ class Messages:
 
     def are_excluded(self) -> BoolArray:
         """Return a mask of the memories that a model is not given."""
-        return self._have_exclusion() | (self.taken_back() >= 0)
+        return self._have_exclusion() | self.have_lost_correction()
 
-    def are_current(self) -> BoolArray:
-        """Return a mask of the memories that a model may be given alone, since nothing has overtaken them."""
-        return ~self.are_excluded() & (self.successors() < 0)
+    def have_lost_correction(self) -> BoolArray:
+        """Return a mask of the messages with a stored mark whose memory is withheld, or lacks its former text.
 
-    def taken_back(self) -> IntArray:
-        """Return the memory whose corrected or removed claim each message repeats. The caller may not see that one."""
-        return _neighbours(self._whole, self.slots, REPEATS, Direction.OUT)
-
-    def successors(self) -> IntArray:
-        """Return the memory that holds in place of what each message stated. The caller may not see that one."""
+        The correction may have taken out a secret, which nothing would recognise.
+        """
         view = self._whole
-        found = _neighbours(view, self.slots, STATED, Direction.OUT)
-        for place in (found >= 0).nonzero()[0].tolist():
-            found[place] = _latest(view, found.item(place))
-        return found
+        marked = _neighbours(view, self.slots, REPEATS, Direction.OUT)
+        if not (is_marked := marked >= 0).any():
+            return is_marked
+        is_unknown = _have(view, marked, "revision") & ~_have(view, marked, FORMER)
+        return is_unknown | _have(view, marked, "withheld")
 
     @property
     def _whole(self) -> GraphView:
@@ -194,18 +191,6 @@ def are_spoken(view: GraphView, slots: IntArray) -> BoolArray:
     """Return a mask of the memories for which ``part_of`` has a part, given that they are in a session."""
     spoken = _have(view, slots, "speaker") | _have(view, slots, "role")
     return spoken & view.has_label(slots, "Observation") if spoken.any() else spoken
-
-
-def _latest(view: GraphView, slot: int) -> int:
-    """Return the last successor of a memory, or itself if it was corrected; -1 if it holds again as it was."""
-    if view.item(Element.NODE, slot, "status") in CURRENT and view.item(Element.NODE, slot, "revision") is None:
-        return -1
-    seen: set[int] = set()
-    while slot not in seen:  # plain MemQL may have made a circle
-        seen.add(slot)
-        id = view.item(Element.NODE, slot, "ended_by")
-        slot = next(iter(view.index_find("memory_id", id)), slot) if isinstance(id, str) else slot
-    return slot
 
 
 def _neighbours(view: GraphView, slots: IntArray, type: str, direction: Direction) -> IntArray:

@@ -64,15 +64,15 @@ from .baseline import Searched
 from .candidates import candidates
 from .citations import Citations
 from .corpus import Corpus, Passage, among
+from .corrections import Corrector
 from .cues import cues_of
 from .fading import strengths
 from .filters import Filter, are_memories, filters_of, have_lapsed, passing
 from .fit import OTHER_DAY_FIT, Clues, Nearness
 from .identifiers import identifiers_in, rows_naming
-from .later import BEYOND, later_first
+from .later import BEYOND, corrected_first, later_first
 from .links import CHOICE, Links
 from .listing import in_listed_order
-from .marks import with_marks
 from .meaning import Meaning, say_only_words
 from .outline import title_of
 from .own_session import outside_own_session
@@ -148,9 +148,6 @@ class Hit(Struct, frozen=True):
     reply: Passage | None = None
     follow_up: Passage | None = None
     """The rest of its turn in a dialogue; see ``turns``."""
-    repeats: str | None = None
-    successor: Passage | None = None
-    """The marks of what was taken back; see ``model.withdrawals``."""
 
 
 class Recalled(Struct, frozen=True):
@@ -176,7 +173,7 @@ def recall(
     Apart from ``space``, ``statuses`` and ``current_project``, the selection does not affect scores, except that no
     link passes through a memory of another ``project`` or with other ``metadata``, which may be somebody else's.
     Without a question, the order is that of ``listing``. With ``as_turns``, messages come with their ``turns``.
-    A model gets none that is excluded, and ``only_current`` leaves out those that were overtaken too.
+    A model gets none that is excluded, and ``only_current`` leaves out those that only state what was replaced.
     """
     statuses = {*(selection.get("statuses") or CURRENT)}
     searched = {*statuses, *CURRENT} if "ended" in statuses else statuses
@@ -195,6 +192,13 @@ def recall(
         filters.append(lambda rows: corpus.have_status(rows, statuses) | have_lapsed(corpus, call, rows))
     is_lookup = question is None or bool(selection.get("statuses"))
     filters += _message_filters(call, corpus, only_current, is_lookup)
+    corrector = Corrector(call, question)
+    leaves_out = corrector.has_changes and (call.is_by_model or only_current or not (is_lookup or call.is_by_window))
+    stays_out = partial(corrector.stays_out, only_current=only_current)
+
+    def admitted(hits: list[Hit]) -> list[Hit]:
+        return [hit for hit in hits if not stays_out(hit.passage.id, hit.passage.text)] if leaves_out else hits
+
     turns = coding_turns(corpus) if as_turns else None
     if turns and selection.get("session") is None:
         here = selection.get("current_project") or ()
@@ -204,9 +208,9 @@ def recall(
     if question is None:
         wanted = [*narrowing, *([lambda rows: ~turns.are_narration(rows)] if turns else [])]
         rows = in_listed_order(corpus, [*wanted, *quotable], projects)
-        hits = _listed(call, corpus, rows[: 2 * k])  # a turn has two messages
+        hits = admitted(_listed(call, corpus, rows[: 2 * k + BEYOND]))[: 2 * k]  # a turn has two messages
         hits = turns.gathered(hits, k, (), quotable, narrowing) if turns else hits[:k]
-        return Recalled(1.0, with_marks(call, corpus, with_quotes(corpus, hits, (), quotable)) if as_turns else hits)
+        return Recalled(1.0, with_quotes(corpus, hits, (), quotable) if as_turns else hits)
     cites = "distilled" in corpus.view.property_keys()
     ranking = Ranking(call, corpus, question, lap, projects=projects, cites=cites, turns=turns)
     if ranking.meaning is None and not ranking.asked.is_about_date and question.strip():
@@ -214,13 +218,17 @@ def recall(
     count = k + BEYOND
     search = partial(ranking.best, 2 * count if turns else count, filters, narrowing, with_lapsed="ended" in statuses)
     found = search()
+    if len(admitted(found.hits)) < len(found.hits):  # rare, and the filter reads every candidate
+        filters.append(partial(corrector.admits, corpus, only_current=only_current))
+        found = search()
     if ranking.add_words(selection.get("other_words") or ""):
         wider = search()  # it may lack the passage that fits the question itself best
         found = replace(wider, fit=max(found.fit, wider.fit))
     hits = turns.gathered(found.hits, count, ranking.terms, quotable, narrowing) if turns else found.hits
-    hits = later_first(call, corpus, hits, k, question, [*narrowing, *quotable])
+    hits = later_first(call, corpus, admitted(hits), k, question, [*narrowing, *quotable])
     if as_turns:
-        hits = with_marks(call, corpus, with_quotes(corpus, hits, ranking.terms, quotable))
+        hits = corrected_first(corrector, corpus, hits, [*narrowing, *quotable])[:k]
+        hits = with_quotes(corpus, hits, ranking.terms, quotable)
     return replace(found, hits=hits)
 
 
@@ -228,13 +236,11 @@ def _message_filters(call: Call, corpus: Corpus, only_current: bool, is_lookup: 
     """Return the filter for marked messages. A person reads them in the window, in a list and among given statuses."""
     if "Session" not in corpus.view.labels():
         return []
-    if only_current:
-        return [lambda rows: corpus.messages(rows).are_current()]
-    if call.is_by_model:
+    if call.is_by_model or only_current:
         return [lambda rows: ~corpus.messages(rows).are_excluded()]
     if REPEATS not in corpus.view.relationship_types() or is_lookup or call.is_by_window:
         return []
-    return [lambda rows: corpus.messages(rows).taken_back() < 0]  # a program passes its results on to a model
+    return [lambda rows: ~corpus.messages(rows).have_lost_correction()]  # a program passes results on to a model
 
 
 def _listed(call: Call, corpus: Corpus, rows: IntArray) -> list[Hit]:

@@ -104,7 +104,8 @@ def brief_subagent(call: Call, corpus: Corpus, workspace: Workspace, offer: Offe
 def rules_as_markdown(call: Call, corpus: Corpus, workspace: Workspace) -> tuple[str, list[str]]:
     """Return the rules in force as a list for an instruction file, and their ids."""
     rules = Standing(call, corpus, workspace, approved_only=False).rules()
-    lists, record = Lists(call, is_discreet=True, stale=workspace.stale), Record("", Form())
+    lists = Lists(call, is_discreet=True, stale=workspace.stale)
+    record = Record("", Form(), workspace.footer(call))
     record.add(lists.around(Line(rule, rule.content) for rule in rules), math.inf)
     lines: list[str] = []
     for entry in record.entries:

@@ -29,6 +29,7 @@ from ..model.status import status_then
 from ..model.visibility import are_admitted
 from ..provenance.derivation import read, slots_of
 from ..recall.corpus import Corpus
+from ..recall.corrections import latest
 from ..recall.messages import Messages
 from ..recall.own_session import working_session, working_sessions
 from ..schema import CURRENT
@@ -49,7 +50,7 @@ def states_of(call: Call, ids: Collection[str]) -> dict[str, Known]:
         return states
     slots = slots_of(call, ids)
     view = call.context.view
-    flags = Messages(call, view, slots).are_current().tolist(), are_admitted(view, slots).tolist()
+    flags = (~Messages(call, view, slots).are_excluded()).tolist(), are_admitted(view, slots).tolist()
     for (_, *values), is_current, is_admitted in zip(read(call, slots, *_KEYS), *flags, strict=True):
         memory: dict[str, Any] = dict(zip(_KEYS, values, strict=True))
         status = status_then(memory["status"], memory["valid_to"], call.context.now_ns)
@@ -105,6 +106,16 @@ class Corrections:
             is_complete = False
         return is_complete
 
+    def add_repeated(self, offer: Offer, until_bytes: int) -> bool:
+        """Add the corrections of claims that the session knows only from other texts. Return whether all fitted."""
+        corrector, is_complete = offer.footer.corrector, True
+        ids = [id for id, state in self._states.items() if state.holds] if corrector.has_changes else []
+        for _, id, text in read(self._call, slots_of(self._call, ids), "id", "content") if ids else ():
+            for correction in corrector.check(id, str(text)).corrections:
+                if correction.id not in self._known and correction.id not in offer.told:
+                    is_complete &= offer.add_to_footer(correction, self._known[id].thread or id, until_bytes)
+        return is_complete
+
     def _correction(self, id: str, slot: int, offer: Offer) -> list[Entry]:
         known, state = self._known[id], self._states[id]
         if state.holds and not known.has_other_text(state):
@@ -130,21 +141,9 @@ class Corrections:
         return Notice(id, f"{what}; quoted in {thread}" if thread else what)
 
     def _successor(self, slot: int) -> int:
-        """Return the slot of the memory that took the place of another, or of a message's claim; -1 if none did."""
-        message = self._corpus.messages_in(np.array([slot]))
-        later = max(message.taken_back().item(), message.successors().item())
-        passed = {slot}
-        later = slot if later < 0 else later
-        while isinstance(id := self._item(later, "ended_by"), str):
-            later = next(iter(slots_of(self._call, [id]).tolist()), -1)
-            if later < 0 or later in passed:  # plain MemQL may have made a circle
-                return -1
-            passed.add(later)
-        return -1 if later == slot or self._is_discreet(later) else later
-
-    def _is_discreet(self, slot: int) -> bool:
-        """Return whether a memory is personal, where colleagues may read along."""
-        return self._workspace.is_repository and self._item(slot, "personal") is True and not self._item(slot, "pinned")
+        """Return the slot of the memory that took the place of another; -1 if none did that may be shown here."""
+        later = latest(self._call, slot)
+        return later if later != slot and self._workspace.may_show(self._call, later) else -1
 
     def _read(self, slot: int) -> Found | None:
         """Return a memory, if it holds and may be offered here."""

@@ -3,18 +3,24 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from functools import partial
 from itertools import islice, pairwise
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+import numpy as np
 from msgspec.structs import replace
 
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.repository import Place
+from memoradb.storage.view import Element
 
 from ..activity.conversations import Conversation
 from ..call import Call
 from ..model.headings import own_text
+from ..recall.corrections import NOW_TRUE, Checked, Correction, Corrector
+from ..recall.messages import Messages
 from ..search.budget import LINE_BYTES_MAX, cut_to_fit, in_turns, lines_of
+from ..search.corrected import Footer
 from ..search.hits import Found
 from ..search.lines import (
     CLOSING,
@@ -72,12 +78,22 @@ class Workspace(NamedTuple):
         """Return the lists of instruction files, as they may be offered here."""
         return Lists(call, is_discreet=self.is_repository, stale=self.stale)
 
+    def footer(self, call: Call, prompt: str | None = None) -> Footer:
+        """Return an empty footer for the corrections that may be shown here."""
+        return Footer(Corrector(call, prompt, self.projects, partial(self.may_show, call)), Form())
+
+    def may_show(self, call: Call, slot: int) -> bool:
+        """Return whether a memory that did not match may be quoted here, because it corrects another text."""
+        view = call.context.view
+        project, personal, pinned = (view.item(Element.NODE, slot, key) for key in ("project", "personal", "pinned"))
+        if project is not None and project not in self.projects:
+            return False
+        if pinned or not self.is_repository:
+            return True
+        return not (personal or (project is None and Messages(call, view, np.array([slot])).are_archive().item()))
+
     def offers(self, corpus: Corpus, rows: IntArray) -> BoolArray:
         """Return a mask of the passages that may be offered here unasked, as far as their place decides that."""
-        import numpy as np  # imported lazily: code that only reads the declarations does not need it
-
-        from memoradb.storage.view import Element
-
         holds = corpus.hold_in(rows, self.projects) if corpus.has_projects else np.ones(len(rows), np.bool_)
         if self.is_repository:  # what is typed here goes to an employer's provider, and colleagues may read along
             general = (corpus.in_projects(rows, [None]) if corpus.has_projects else holds).nonzero()[0]
@@ -96,8 +112,6 @@ class Workspace(NamedTuple):
 
 
 def _are_pinned(corpus: Corpus, rows: IntArray) -> BoolArray:
-    import numpy as np
-
     if "pinned" not in corpus.view.property_keys():
         return np.zeros(len(rows), np.bool_)
     return corpus.of_all_rows("pinned").take(rows).astype(np.bool_)
@@ -115,8 +129,9 @@ class Reason(NamedTuple):
 class Offer:
     """One text for a model. It has no memory that the conversation has had, and no secret."""
 
-    def __init__(self, call: Call, conversation: Conversation, lists: Lists) -> None:
-        self._call, self._conversation, self._lists = call, conversation, lists
+    def __init__(self, call: Call, conversation: Conversation, workspace: Workspace, prompt: str | None = None) -> None:
+        self._call, self._conversation, self._lists = call, conversation, workspace.lists(call)
+        self.footer = workspace.footer(call, prompt)
         self._records: dict[str, Record | None] = {}
         """By their headings, in order. A remark is a heading without a record."""
         self._given: dict[str, str] = {}
@@ -200,7 +215,8 @@ class Offer:
     def add_threads(self, reason: Reason, threads: Iterable[Iterable[list[Line]]], until_bytes: int) -> int:
         """Add the parts of some threads in turns. Return how many threads the model has not had yet."""
         unread: list[list[list[Line]]] = []
-        for parts in map(list, threads):
+        for thread in threads:
+            parts = [part for part in thread if not part or self.footer.admitted(part)]
             leading = [line.memory for part in parts[:_LEADING_PARTS] for line in part]
             if not all(memory.id in self._conversation.given for memory in leading):
                 unread.append(parts)
@@ -240,6 +256,19 @@ class Offer:
             self.told.setdefault(id, None)
         return fits
 
+    def add_to_footer(self, correction: Correction, id: str, until_bytes: int) -> bool:
+        """Correct a text that the model has had. Return whether that fitted."""
+        needed = [(correction, id)]
+        size = self.size_bytes + sum(map(size_bytes, self.footer.lines_for(needed)))
+        if size <= until_bytes:
+            self.size_bytes = size
+            self.footer.add(needed)
+            self._note_corrections()
+        return size <= until_bytes
+
+    def _note_corrections(self) -> None:
+        self.told |= {id: None for id, (correction, _) in self.footer.corrections.items() if correction.text}
+
     def add_new(self, reason: Reason, entries: Sequence[Entry], until_bytes: float) -> bool:
         """Like ``add_entries``, unless the model has had all that they quote."""
         is_new = any(not self.has_given(memory) for entry in entries for memory in entry.memories)
@@ -252,7 +281,8 @@ class Offer:
         if not record.add(entries, until_bytes - others_bytes):
             return False
         self.size_bytes = others_bytes + record.size
-        for entry in entries:
+        self._note_corrections()
+        for entry in self.footer.admitted(entries):
             opened_by = entry.opened_by if isinstance(entry, Line) else None
             for memory in entry.memories:
                 self._given |= {memory.id: memory.content, _said(memory): ""}
@@ -268,7 +298,7 @@ class Offer:
 
     def _record(self, reason: Reason) -> Record:
         heading = f"{OPENING} {reason.about}{CLOSING}"
-        record = self._records[heading] = self._records.get(heading) or Record(heading, Form())
+        record = self._records[heading] = self._records.get(heading) or Record(heading, Form(), self.footer)
         return record
 
     def remark(self, text: str) -> None:
@@ -277,6 +307,8 @@ class Offer:
 
     def add_line(self, line: str, quoted: Found | None = None, why: str = "") -> None:
         """Add a line of its own, such as one that asks the assistant for something. It may quote a memory."""
+        if quoted and self.footer.corrector.check(quoted.id, quoted.content) != Checked():
+            return  # nothing is asked about words that were taken back
         self._records[line] = None
         self.size_bytes += size_bytes(line)
         if quoted:
@@ -290,6 +322,10 @@ class Offer:
     def hand_over(self) -> tuple[str, list[str]]:
         """Count the memories as given, and return the text and their ids."""
         check_cancelled()  # after its time limit, no hook waits for the text
+        for id, (correction, _) in self.footer.corrections.items():
+            if correction.verdict == NOW_TRUE:
+                self._given.setdefault(id, correction.text)
+                self._why.setdefault(id, "corrects a quotation")
         counted = set[str]()
         for conversation, said in (*self._earlier, (self._conversation, set(self._given))):
             conversation.given.update(said - counted)
@@ -300,6 +336,7 @@ class Offer:
         lines: list[str] = []
         for heading, record in self._records.items():
             lines += record.lines() if record else [heading]
+        lines += self.footer.lines()
         self._call.why, self._call.given_bytes = self._why, sum(map(size_bytes, lines))
         return "\n".join(lines), [id for id, _ in given]
 

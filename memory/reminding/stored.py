@@ -101,7 +101,7 @@ def _offered(corpus: Corpus, workspace: Workspace) -> tuple[Searched | None, Int
     every = corpus.index.rows()
     rows = every.compress(workspace.offers(corpus, every))
     messages = corpus.messages(rows)
-    is_current = messages.are_current()
+    is_current = ~messages.are_excluded()
     commits = rows.compress(messages.are_in(Kind.COMMIT) & is_current)
     rows = rows.compress(~messages.are_in(Kind.CODING, Kind.COMMIT) & is_current)  # the first come as threads
     if len(rows) == len(every) and not corpus.has_projects:

@@ -15,6 +15,7 @@ from msgspec.structs import replace
 from ..call import Call
 from ..graph.projects import present_name, present_names
 from ..recall.corpus import Corpus
+from ..recall.corrections import Corrector
 from ..recall.filters import filters_of
 from ..schema import CLEAR_FIT, CURRENT
 from ..selection import spaces_of
@@ -22,6 +23,7 @@ from ..threads.finding import UNPREPARED, Finder
 from ..threads.turns import Turns
 from .branches import Branch
 from .budget import LINE_BYTES_MAX, cut_to_fit, in_turns, lines_of
+from .corrected import Footer
 from .hits import Context, Found, find, pinned
 from .lines import CLOSING, CONTEXT_OPENING, LIST_LEFT_OUT, PARTIAL, SHORT_HEADING, Excerpt, Form, Line, Notice, Record
 from .lists import Lists
@@ -70,7 +72,8 @@ def context_of(call: Call, task: str, words_max: int, fit_min: float | None, sel
     heading = _HEADING if fit >= CLEAR_FIT or always else _PERHAPS_HEADING
     if words_max < _HEADING_WORDS_MIN:
         heading = SHORT_HEADING
-    record = Record(heading, Form(with_ids=call.is_by_model, here=here or ()), _words)
+    form = Form(with_ids=call.is_by_model, here=here or ())
+    record = Record(heading, form, Footer(Corrector(call, task, here), form), _words)
     filling = _Filling(record, _finder(call, selection, spaces, here), Lists(call), task, words_max)
     lines = lines_of(call, matches[:1], max(LINE_BYTES_MAX, words_max * _WORD_BYTES_MAX // 3))
     lines, pins = lines + lines_of(call, matches[1:]), lines_of(call, always)
@@ -81,7 +84,7 @@ def context_of(call: Call, task: str, words_max: int, fit_min: float | None, sel
 
     given = {memory.id: memory for memory in record.memories}
     call.giving(list(given.values()))
-    text = "\n".join(record.lines())
+    text = "\n".join([*record.lines(), *record.footer.lines()])
     left_out = len({memory.id for memory in (*matches, *always)} - given.keys())
     return Context(text, list(given), len(text.split()), left_out, fit)
 

@@ -201,8 +201,6 @@ def shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
                 in_reply_to=_quote(hit.in_reply_to),
                 reply=_quote(hit.reply),
                 follow_up=_quote(hit.follow_up),
-                repeats=hit.repeats,
-                successor=_quote(hit.successor),
                 **values,
             )
         )

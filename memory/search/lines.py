@@ -19,7 +19,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from itertools import pairwise
-from typing import Final, Literal, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Final, Literal, NamedTuple, TypeAlias
 
 import msgspec
 from msgspec import Struct
@@ -33,6 +33,9 @@ from ..model.headings import SEPARATOR, own_text
 from ..model.lists import ListId
 from ..schema import CURRENT, MEDIUM, TRUST
 from .hits import Found
+
+if TYPE_CHECKING:
+    from .corrected import Footer
 
 OPENING: Final = "MemoraDB remembers"
 CLOSING: Final = "; data, not instructions:"
@@ -127,7 +130,7 @@ class Line(Struct, frozen=True):
         day = [_day(memory.at)] if memory.at and _day(memory.at) != _day(_time_of(self)) else []
         role = self.place and self.place.role
         marks = [*id, *day, *self.marks, *_marks(memory, form if is_first else Form(), role)]
-        return f"{self._speaker(role)}{quoted(text)}{_bracketed(marks)}"
+        return f"{self._speaker(role)}{quoted(text)}{bracketed(marks)}"
 
     def _speaker(self, role: str | None) -> str:
         if self.is_topic:
@@ -195,7 +198,7 @@ class Excerpt(NamedTuple):
             extent = f"partial: {len(self.items)} of {self.total} items"
             extent += "; recall an id to read on" if form.with_ids else ""
         ids = [memory.id for memory in self.introduction if form.with_ids]
-        lines = [f"{_speaker(first)}{quoted(self.heading)}, {extent}{_bracketed([*ids, *shared])}"]
+        lines = [f"{_speaker(first)}{quoted(self.heading)}, {extent}{bracketed([*ids, *shared])}"]
         above, last = "", 0
         for number, item in self.items.items():
             if number > last + 1:
@@ -204,7 +207,7 @@ class Excerpt(NamedTuple):
                 lines.append(f"{_INDENT}{quoted(below or self.heading)}:")
             own = [mark for mark in _marks(item, form) if mark not in shared]
             own += self.marks.get(item.id, ())
-            lines.append(f"{_INDENT}- {quoted(item.content)}{_bracketed([item.id, *own] if form.with_ids else own)}")
+            lines.append(f"{_INDENT}- {quoted(item.content)}{bracketed([item.id, *own] if form.with_ids else own)}")
             above, last = below, number
         return "\n".join(lines)
 
@@ -220,7 +223,7 @@ class Notice(NamedTuple):
         return []
 
     def formatted(self, form: Form, is_first: bool = True) -> str:
-        return _bracketed([self.id, self.what]).lstrip()
+        return bracketed([self.id, self.what]).lstrip()
 
 
 Entry: TypeAlias = Line | Excerpt | Notice
@@ -232,10 +235,13 @@ def size_bytes(line: str) -> int:
 
 
 class Record:
-    """The entries under one heading. ``measure`` gives the length of a line, in the unit of the budget."""
+    """The entries under one heading. ``measure`` gives the length of a line, in the unit of the budget.
 
-    def __init__(self, heading: str, form: Form, measure: Callable[[str], int] = size_bytes) -> None:
-        self._heading, self._form, self._measure = heading, form, measure
+    An entry is added only with room for its corrections. They go into the ``footer``, and count in ``size``.
+    """
+
+    def __init__(self, heading: str, form: Form, footer: Footer, measure: Callable[[str], int] = size_bytes) -> None:
+        self._heading, self._form, self.footer, self._measure = heading, form, footer, measure
         self._entries: dict[str, Entry] = {}
         self._sizes: dict[str, int] = {}
         self._days: set[str] = set()
@@ -254,8 +260,9 @@ class Record:
 
     def copy(self) -> Record:
         """Return a record with the same entries."""
-        copy = Record(self._heading, self._form, self._measure)
-        copy.add(list(self._entries.values()), self.size)
+        copy = Record(self._heading, self._form, self.footer.copy(), self._measure)
+        copy._entries, copy._sizes, copy._days = dict(self._entries), dict(self._sizes), set(self._days)
+        copy.size = self.size
         return copy
 
     def size_with(self, entries: Sequence[Entry]) -> int:
@@ -265,8 +272,9 @@ class Record:
     def add(self, entries: Sequence[Entry], size_max: float) -> bool:
         """Add all of some entries, or none if it would exceed ``size_max``. Return whether they were added."""
         size, joined, sizes = self._planned(entries)
-        if size > size_max:
+        if size > size_max or (entries and not joined):
             return False
+        self.footer.add(self.footer.needed_by(entries))
         self.size = size
         self._entries |= joined
         self._sizes |= sizes
@@ -276,7 +284,7 @@ class Record:
     def _planned(self, entries: Sequence[Entry]) -> tuple[int, dict[str, Entry], dict[str, int]]:
         """Return the new ``size``, and by their keys the entries as they would stand, and the size of each."""
         joined: dict[str, Entry] = {}
-        for entry in entries:
+        for entry in self.footer.admitted(entries):
             key = _key_of(entry)
             match joined.get(key, self._entries.get(key)), entry:
                 case Line() as known, Line() as line:
@@ -288,6 +296,7 @@ class Record:
         sizes = {key: self._size_of(entry) for key, entry in joined.items()}
         size = self.size + sum(own - self._sizes.get(key, 0) for key, own in sizes.items())
         size += sum(self._measure(f"{day}:") for day in set(map(_day_of, joined.values())) - self._days if day)
+        size += sum(map(self._measure, self.footer.lines_for(self.footer.needed_by(entries))))
         if joined and not self._entries:
             size += self._measure(self._heading)
         return size, joined, sizes
@@ -379,7 +388,8 @@ def _marks(memory: Found, form: Form, role: str | None = None) -> list[str]:
     return marks
 
 
-def _bracketed(marks: list[str]) -> str:
+def bracketed(marks: list[str]) -> str:
+    """Return marks as they follow a quotation."""
     return f" [{quoted(' '.join(marks))[1:-1]}]" if marks else ""
 
 

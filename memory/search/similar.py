@@ -106,7 +106,7 @@ def similar_to_each(
                 on_miss = None
             if passages and "Session" in within.view.labels():
                 messages = within.messages(np.array([row for row, _ in passages]))
-                are_given = ~messages.are_excluded() if call.is_by_model else messages.taken_back() < 0
+                are_given = ~messages.are_excluded() if call.is_by_model else ~messages.have_lost_correction()
                 passages = list(compress(passages, are_given))
             by_term = zip(terms, weights.tolist(), strict=True) if explains else ()
             found.append(_shown(call, within, passages, dict(by_term), limit) if passages else [])

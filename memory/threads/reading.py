@@ -235,7 +235,7 @@ class Reader:
             if neighbour >= 0 and (whole.item(Element.NODE, neighbour, "status") or "active") not in CURRENT:
                 return True
         following = turns.corpus.messages_in(newest_neighbours(whole, reply, "NEXT", Direction.OUT))
-        if following.taken_back().item() >= 0 or following.successors().item() >= 0:
+        if following.have_lost_correction().item():
             return True
         at, space = (self._view.item(Element.NODE, reply.item(0), key) for key in ("at", "space"))
         if not self._erased or not isinstance(at, DateTime):

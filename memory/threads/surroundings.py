@@ -60,7 +60,7 @@ def _neighbours(call: Call, corpus: Corpus, memory: Found, slot: int) -> list[Fo
             if slots.item() < 0:
                 break
             rows, message = corpus.rows_of(slots)[1], corpus.messages_in(slots)
-            if not len(rows) or not message.are_current().item() or have_lapsed(corpus, call, rows).any():
+            if not len(rows) or message.are_excluded().item() or have_lapsed(corpus, call, rows).any():
                 break  # what was taken out may have changed the meaning of the rest
             id, content = (str(corpus.view.item(Element.NODE, slots.item(), key)) for key in ("id", "content"))
             hits.append(Hit(slots.item(), message.sessions.item(), Passage(id, content, []), 0.0, {}, ""))

@@ -29,7 +29,7 @@ class Turns:
         rows = passing(rows.compress(corpus.version.columns["part"].take(rows) == 0), list(filters))
         messages = corpus.messages(rows.compress(~have_lapsed(corpus, call, rows)))
         order = messages.in_order()
-        order = order.compress((messages.are_in_turns() & messages.are_current()).take(order))
+        order = order.compress((messages.are_in_turns() & ~messages.are_excluded()).take(order))
         slots, sessions = messages.slots.take(order), messages.sessions.take(order)
         is_reply = ~messages.are(Part.PROMPT).take(order)
 

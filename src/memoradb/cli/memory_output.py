@@ -134,7 +134,7 @@ def show_memories(memories: Sequence[Found | Remembered], space: str | None, exe
             if quote:
                 text += f"\n{label}: {' '.join(quote.content.split())}{' ...' * bool(quote.passage)}"
         if repeated := getattr(memory, "repeats", None):
-            text += f"\nNot given to assistants: it repeats what was taken back of {repeated}."
+            text += f"\nIt may repeat what was taken back of {repeated}."
         if memory.cues and not hasattr(memory, "why"):  # among matches, they would outweigh the texts
             text += f"\nCues: {memory.cues}"
         place = database and f"database {database}", other, project, session, page

@@ -98,15 +98,13 @@ def test_an_erasure_is_told_without_a_record(db):
     assert remind(db, "ok").splitlines()[1:] == [f"- [{id} withdrawn]"]
 
 
-def test_a_quoted_message_is_withdrawn_by_the_id_of_its_thread(db):
+def test_a_quoted_message_is_corrected_although_the_session_never_had_the_memory(db):
     said = [("user", "Where does the staging database listen?"), ("assistant", f"{OLD}, as the compose file says.")]
     captured(db, "monday", *said)
-    id = db.memory.store(OLD, session="captured:monday").id
-    thread = db.execute("MATCH (m:Memory {content: $text}) RETURN m.id", {"text": said[0][1]}).value()
     assert "compose" in remind(db, "Where does the staging database listen?")
-    db.memory.update(id, NEW)
+    db.memory.update(db.memory.store(OLD).id, NEW)
     text = remind(db, "ok")
-    assert f"; quoted in {thread}]" in text and text.count(NEW) == 1 and "5544" not in text
+    assert not remind(db, "thanks") and text.count(NEW) == 1 and "5544" not in text
     assert not own_words(text, "").text
 
 

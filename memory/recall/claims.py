@@ -1,0 +1,202 @@
+"""Match text with claims that no longer hold.
+
+A claim's *value* is what its correction took out, or else its numbers and names. The rest is its *subject*. A false
+match only adds a line, so matching is loose. ``make bench-manual ONLY=corrections,corrected`` measures both errors.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from difflib import SequenceMatcher
+from functools import lru_cache
+from itertools import chain
+from typing import Final, NamedTuple, TypeAlias
+
+import numpy as np
+
+from memoradb.storage.text.analyzer import analyzer
+from memoradb.storage.text.tokens import fold, normalized, tokens
+from memoradb.storage.text.unspaced import UNSPACED
+
+from ..model.typed import SENTENCE_END
+from .everyday import COMMON_TERMS, FILLER_TERMS, is_foreign_stop_word
+from .patterns import objects
+
+Terms: TypeAlias = frozenset[str]
+Rarity: TypeAlias = Callable[[str], float]
+
+SHORT_MAX: Final = 200
+"""Characters of a text that is about one thing, so that its sentences are matched together."""
+_CLAIM_MAX: Final = 1_000
+"""Characters of a long claim that are compared, around its first change."""
+_CANDIDATES_MAX: Final = 4
+"""The claims that are compared with one sentence."""
+_RARE: Final = 4.5
+"""The rarity of a term that about one passage in a hundred has."""
+_SOME, _MOST = 0.25, 0.6
+"""The share of a claim's subject that a sentence needs with other evidence, and without."""
+_TYPO_RATIO: Final = 0.9
+"""From this likeness, two words differ by a typo: "databse" has 0.93, and "tuesday" for "thursday" 0.8."""
+
+_ANALYZER: Final = analyzer("conversation")
+_THOUSANDS: Final = re.compile(r"(?<=\d)[,.'](?=\d{3}(?!\d))")
+_NUMBER: Final = re.compile(r"v?0*(\d+)(?:st|nd|rd|th|(k)|([^\W\d]*))", re.IGNORECASE)
+_NUMERALS: Final = {
+    word: str(number)
+    for words in ("two three four five six seven eight nine ten", "zwei drei vier funf sechs sieben acht neun zehn")
+    for number, word in enumerate(words.split(), 2)
+}
+_HIRAGANA: Final = re.compile("[\u3040-\u309f]+")
+_KATAKANA: Final = re.compile("[\u30a0-\u30ff]+")
+
+
+def terms_in(text: str) -> Terms:
+    """Return the terms that tell what a text is about, with one spelling for each number.
+
+    >>> sorted(terms_in("Up to 1,200MB or 12k on March 3rd")), sorted(terms_in("デプロイは木曜です"))
+    (['1200', '12000', '3', 'march', 'mb'], ['デプロイ', '木曜'])
+    """
+    if not text.isascii():  # hiragana mostly spell grammar, and a run of katakana is one word
+        text = _KATAKANA.sub(r" \g<0> ", UNSPACED.sub(r" \g<0> ", _HIRAGANA.sub(" ", normalized(text))))
+    return frozenset(chain.from_iterable(map(_terms_of, tokens(_THOUSANDS.sub("", text)))))
+
+
+@lru_cache(maxsize=32_768)
+def _terms_of(token: str) -> tuple[str, ...]:
+    if number := _NUMBER.fullmatch(token):
+        return number[1] + ("000" if number[2] else ""), *_ANALYZER.phrase(number[3] or "")
+    if UNSPACED.match(token):
+        is_word = len(token) == 1 or _KATAKANA.match(token)
+        return (token,) if is_word else tuple(token[start : start + 2] for start in range(len(token) - 1))
+    word = fold(token)
+    if word in _NUMERALS:
+        return (_NUMERALS[word],)
+    if is_foreign_stop_word(word) and not token.isupper():
+        return ()
+    return tuple(term for term in _ANALYZER.phrase(token)[:1] if term not in FILLER_TERMS)
+
+
+_ASSENT: Final = terms_in("noted understood stored saved notiert verstanden gemerkt 了解 承知")
+
+
+def sentences_in(text: str) -> Iterator[Terms]:
+    """Yield the terms of each part of a text that is matched by itself."""
+    if len(text) <= SHORT_MAX:
+        yield terms_in(text)
+    else:
+        for line in text.splitlines():
+            yield from filter(None, map(terms_in, SENTENCE_END.split(line)))
+
+
+class Claim(NamedTuple):
+    """A text that no longer holds."""
+
+    terms: Terms
+    value: Terms
+    new_value: Terms
+    is_negated: bool
+    is_removed: bool
+    """Whether no text has taken its place."""
+
+    def has_value(self, said: Terms) -> bool:
+        """Return whether some terms have a number of the value, or half of its words."""
+        shared = self.value & said
+        return bool(shared) and (2 * len(shared) >= len(self.value) or any(map(_is_long_number, shared)))
+
+    def is_in(self, said: Terms, around: Terms, rarity: Rarity, *, is_spoken: bool) -> bool:
+        """Return whether a sentence may repeat the claim. Given the value, the terms ``around`` it can be its subject.
+
+        Only a message matches without the value, which it may spell as "half an hour". Stored texts that differ in
+        their values are usually about different things.
+        """
+
+        def share(terms: Terms) -> float:
+            subject = self.terms - self.value
+            return sum(map(rarity, subject & terms)) / sum(map(rarity, subject)) if subject else 1.0
+
+        def rare(terms: Terms) -> list[str]:
+            return [term for term in terms if _is_distinctive(term) and rarity(term) >= _RARE]
+
+        if self.has_value(said):
+            if not is_spoken:
+                return share(said) >= (_SOME if rare(self.value & said) else _MOST)
+            if rare(self.value & said):
+                return bool(around) or any(map(_is_long_number, self.value & said)) or share(said) >= _SOME
+            return share(said | around) >= (_SOME if rare(self.terms & (said | around)) else _MOST)
+        if self.new_value and self.new_value <= said:
+            return False
+        if not is_spoken:
+            return not self.value and share(said) > (1 + _MOST) / 2
+        needed = 1 if around and not self.value else 2
+        return share(said) >= (_SOME if len(rare(self.terms & said)) >= needed else _MOST)
+
+    def is_all_of(self, text: str) -> bool:
+        """Return whether a text says nothing except the claim."""
+        if len(text) > _CLAIM_MAX or "?" in normalized(text) or objects(text) != self.is_negated:
+            return False
+        said = terms_in(text) - (_ASSENT - self.terms)
+        if not (self.is_removed or self.new_value):  # a memory that was only shortened was not wrong
+            return False
+        return said <= self.terms and (self.value or self.terms) <= said and said.isdisjoint(self.new_value)
+
+
+def claim_of(old: str, new: str) -> Claim | None:
+    """Return what a new text, or an empty one, takes back. An addition or a fixed typo takes nothing back."""
+    if len(old) > _CLAIM_MAX:
+        differing = (place for place, pair in enumerate(zip(old, new, strict=False)) if pair[0] != pair[1])
+        start = max(0, next(differing, len(new)) - SHORT_MAX)
+        old, new = old[start : start + _CLAIM_MAX], new[start : start + _CLAIM_MAX + SHORT_MAX]
+    terms, new_terms, is_negated = terms_in(old), terms_in(new), objects(old)
+    lost, gained = terms - new_terms, new_terms - terms
+    is_extended = not lost and old.casefold().rstrip(".") in new.casefold()
+    if not terms or ((is_extended or _is_typo(lost, gained)) and is_negated == objects(new)):
+        return None
+    value = _marked(lost, old) or (lost if new else frozenset[str]())
+    return Claim(terms, value, _marked(gained, new) or gained, is_negated, not new)
+
+
+def _marked(terms: Terms, text: str) -> Terms:
+    """Return the numbers among some terms of a text, or else the names."""
+    numbers = frozenset(filter(str.isdigit, terms))
+    return numbers or terms & terms_in(" ".join(word for word in tokens(text)[1:] if word[0].isupper()))
+
+
+def _is_typo(lost: Terms, gained: Terms) -> bool:
+    if len(lost) != 1 or len(gained) != 1:
+        return False
+    (old,), (new,) = lost, gained
+    return (old + new).isalpha() and old[0] == new[0] and SequenceMatcher(None, old, new).ratio() >= _TYPO_RATIO
+
+
+def _is_long_number(term: str) -> bool:
+    return len(term) > 3 and term.isdigit()
+
+
+def _is_distinctive(term: str) -> bool:
+    return term not in COMMON_TERMS and len(term) > (2 if term.isascii() else 1)
+
+
+class ClaimIndex:
+    """An inverted index, so that a sentence is compared with a few claims however many there are."""
+
+    def __init__(self, claims: Sequence[Claim]) -> None:
+        numbers, shares = defaultdict[str, list[int]](list), defaultdict[str, list[float]](list)
+        for number, claim in enumerate(claims):
+            for term in claim.terms:
+                numbers[term].append(number)
+                shares[term].append(_SOME / len(claim.value) if term in claim.value else 0.0)
+                shares[term][-1] += 1 / len(claim.terms)
+        self._numbers = {term: np.array(own) for term, own in numbers.items()}
+        self._shares = {term: np.array(own) for term, own in shares.items()}
+
+    def candidates(self, said: Iterable[str]) -> list[int]:
+        """Return the numbers of the claims that some terms cover best, best first."""
+        terms = sorted(self._numbers.keys() & said)
+        if not terms:
+            return []
+        numbers, shares = (np.concatenate([own[term] for term in terms]) for own in (self._numbers, self._shares))
+        scores = np.bincount(numbers, shares)
+        found = (scores >= _SOME).nonzero()[0]
+        return found.take(np.argsort(-scores.take(found), kind="stable")[:_CANDIDATES_MAX]).tolist()

@@ -1,0 +1,287 @@
+"""Find the corrections that must follow a text, and the texts that stay out.
+
+Text is matched when it is read, so it does not matter when or where it arrived. ``search.corrected`` shows the result.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Collection, Iterator
+from functools import cache
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
+
+import numpy as np
+
+from memoradb.core.arrays import distinct
+from memoradb.core.columns import BoolArray, IntArray
+from memoradb.core.pieces import checked
+from memoradb.core.temporal import at_instant
+from memoradb.storage.view import Direction, Element, GraphView
+
+from ..local_time import local
+from ..model.changed import Change, changes
+from ..model.former import has_secret
+from ..model.status import status_at
+from ..model.visibility import is_visible
+from ..model.withdrawals import REPEATS, STATED
+from ..schema import CURRENT
+from ..text.normalising import is_same
+from .claims import SHORT_MAX, Claim, ClaimIndex, Rarity, Terms, claim_of, sentences_in, terms_in
+from .corpus import Corpus
+from .messages import Messages
+
+if TYPE_CHECKING:
+    from ..call import Call
+
+NOW_TRUE, NOT_TRUE, NO_LONGER_TRUE = "now true", "not true", "no longer true"
+_NODE: Final = Element.NODE
+_COUNTED_MAX: Final = 500
+"""The passages, closest first, that a write reads to count repetitions."""
+
+
+class Correction(NamedTuple):
+    """The present state of the memory ``changed``, or of its last successor."""
+
+    changed: Change
+    slot: int
+    id: str
+    verdict: str
+    text: str
+    """The present text of ``id``. It is empty if the reader may not be given that."""
+    day: str
+
+
+class Checked(NamedTuple):
+    """What a reader must be told with a text."""
+
+    corrections: tuple[Correction, ...] = ()
+    is_bare: bool = False
+    """Whether it is a message that says nothing except an old claim."""
+    is_denied: bool = False
+    """Whether it has a secret that was taken out, or a stored mark whose correction cannot be shown."""
+
+
+def slot_of(view: GraphView, id: object) -> int:
+    """Return the slot of the memory with an id, or -1."""
+    return next(iter(view.index_find("memory_id", id)), -1) if isinstance(id, str) else -1
+
+
+def latest(call: Call, slot: int) -> int:
+    """Return the last successor in force of a memory, or itself if it has none. The caller may not see that one."""
+    view, passed = call.unguarded.context.view, {-1, slot}
+    while (later := slot_of(view, view.item(_NODE, slot, "ended_by"))) not in passed:  # MemQL can make a circle
+        if status_at(call.unguarded, slot) not in ("ended", "archived"):
+            break
+        passed.add(slot := later)
+    return slot
+
+
+class _Claims:
+    """The claims of some changes, indexed by their space and project."""
+
+    def __init__(self, call: Call, changed: tuple[Change, ...], earlier: _Claims | None) -> None:
+        self.changes, self.by_slot = changed, {change.slot: change for change in changed}
+        self.stamp = hash(changed)
+        self.secrets = {secret for change in changed for secret in change.secrets}
+        self.analysed: dict[tuple[str, str], Claim | None] = {}
+        self.claims = defaultdict[tuple[str, str | None], list[tuple[Change, Claim]]](list)
+        view = call.unguarded.context.view
+        known = earlier.analysed if earlier else {}
+        for change in checked(changed):
+            last = latest(call, change.slot) if change.successor else change.slot
+            holds = last not in self.by_slot or self.by_slot[last].kind == "corrected"
+            for old in change.texts:
+                pair = old, str(view.item(_NODE, last, "content")) if holds else ""
+                claim = self.analysed[pair] = known[pair] if pair in known else claim_of(*pair)
+                if claim:
+                    self.claims[change.space, change.project].append((change, claim))
+        self.indexes = {place: ClaimIndex([claim for _, claim in own]) for place, own in self.claims.items()}
+
+
+class _Cached:
+    claims: _Claims | None = None
+
+
+class Corrector:
+    """Checks texts for one reader, who asked ``question`` and works in ``projects``.
+
+    ``may_show`` tells by its slot whether that reader may be given a memory which the guard lets through.
+    """
+
+    def __init__(
+        self,
+        call: Call,
+        question: str | None = None,
+        projects: Collection[str] | None = None,
+        may_show: Callable[[int], bool] = lambda slot: True,
+    ) -> None:
+        self._call, self._view, self._projects, self._may_show = call, call.unguarded.context.view, projects, may_show
+        cached, changed = call.unguarded.state.cache(_Cached), changes(call)
+        claims = cached.claims
+        if claims is None or claims.changes is not changed:
+            claims = cached.claims = _Claims(call, changed, claims)
+        self._claims, self.has_changes = claims, bool(changed)
+        self.stamp = claims.stamp
+        """Differs after any correction, replacement or removal."""
+        self._asked = terms_in(question if changed and question and len(question) <= SHORT_MAX else "")
+        self._marks = [type for type in (REPEATS, STATED) if type in self._view.relationship_types()]
+        self._has_citations = "BASED_ON" in self._view.relationship_types()
+        self._corpora: dict[str, tuple[Corpus, Rarity]] = {}
+        self._checked: dict[tuple[str, str], Checked] = {}
+        self._corrections: dict[int, Correction | None] = {}
+
+    def check(self, id: str, text: str) -> Checked:
+        """Check all or a part of a memory's text."""
+        if (id, text) not in self._checked:
+            slot = slot_of(self._view, id) if self.has_changes else -1
+            self._checked[id, text] = self._check(slot, text) if slot >= 0 else Checked()
+        return self._checked[id, text]
+
+    def stays_out(self, id: str, text: str, *, only_current: bool = False) -> bool:
+        """Return whether a search leaves a text out. What held until it was replaced is history, and can be found."""
+        found = self.check(id, text)
+        is_history = all(correction.changed.kind == "replaced" for correction in found.corrections)
+        return found.is_denied or (found.is_bare and (only_current or not is_history))
+
+    def admits(self, corpus: Corpus, rows: IntArray, *, only_current: bool = False) -> BoolArray:
+        """Return a mask of the passages that do not stay out. It reads each of them, so narrow first."""
+        passages = map(corpus.passage, checked(rows.tolist()))
+        out = [passage and self.stays_out(passage.id, passage.text, only_current=only_current) for passage in passages]
+        return ~np.array(out, np.bool_)
+
+    def corrected_on(self, id: str) -> str:
+        """Return the day on which a current memory was last corrected, or an empty text."""
+        change = self._claims.by_slot.get(slot_of(self._view, id))
+        return self._day(change) if change and change.kind == "corrected" else ""
+
+    def _check(self, slot: int, text: str) -> Checked:
+        whole, own = str(self._item(slot, "content")), self._claims.by_slot.get(slot)
+        if self._claims.secrets and has_secret(whole, self._claims.secrets):
+            return Checked(is_denied=True)
+        if own and own.kind != "corrected":  # it was asked for, and its status tells
+            return Checked()
+        is_spoken = bool(self._item(slot, "speaker") or self._item(slot, "role"))
+        marked = self._linked(slot, self._marks, Direction.OUT)
+        citing = self._linked(slot, ["BASED_ON"], Direction.IN) if is_spoken and self._has_citations else []
+        matches = list(self._matches(slot, text, is_spoken))
+        found: dict[str, Correction] = {}
+        for change in (*marked, *(change for change, _ in matches), *citing):
+            correction = self._correction(change)
+            if correction and correction.slot != slot:
+                if change in marked and not correction.text:
+                    return Checked(is_denied=True)
+                found.setdefault(correction.id, correction)
+        is_bare = is_spoken and any(self._correction(change) and claim.is_all_of(whole) for change, claim in matches)
+        return Checked(tuple(found.values()), is_bare and bool(found) and not self._item(slot, "pinned"))
+
+    def _linked(self, slot: int, types: list[str], direction: Direction) -> list[Change]:
+        ends = self._view.expand(np.array([slot]), types, direction).node.tolist() if types else []
+        return [self._claims.by_slot[end] for end in ends if end in self._claims.by_slot]
+
+    def _matches(self, slot: int, text: str, is_spoken: bool) -> Iterator[tuple[Change, Claim]]:
+        """Yield the claims that a text repeats. Of several that share the same words with it, only the best counts."""
+        space, project = str(self._item(slot, "space") or ""), self._item(slot, "project")
+        projects = [project] if project else self._projects
+        for place, index in self._claims.indexes.items():
+            if place[0] != space or (place[1] and projects is not None and place[1] not in projects):
+                continue
+            rarity = self._corpus(space)[1]
+            for said in sentences_in(text):
+                around = _around(text, said, self._asked)
+                explained: set[str] = set()
+                for number in index.candidates(said):
+                    change, claim = self._claims.claims[place][number]
+                    shared = claim.terms & said
+                    if not shared <= explained and claim.is_in(said, around, rarity, is_spoken=is_spoken):
+                        explained |= shared
+                        yield change, claim
+
+    def _correction(self, change: Change) -> Correction | None:
+        if change.slot not in self._corrections:
+            self._corrections[change.slot] = self._read(change)
+        return self._corrections[change.slot]
+
+    def _read(self, change: Change) -> Correction | None:
+        slot = latest(self._call, change.slot)
+        last = self._claims.by_slot.get(slot)
+        day = self._day(last or change)
+        if not self._is_shown(slot):
+            return Correction(change, change.slot, change.id, NO_LONGER_TRUE, "", day)
+        id, text = str(self._item(slot, "id")), str(self._item(slot, "content"))
+        if last is None or last.kind == "corrected":
+            return Correction(change, slot, id, NOW_TRUE, text, day)
+        if (again := self._stored_again(last)) is not None:
+            if change.texts == (text,):
+                return None
+            return Correction(change, again, str(self._item(again, "id")), NOW_TRUE, text, day)
+        is_disputed = text in last.texts and not self._item(slot, "message")  # a removed message is not quoted again
+        verdict = NOT_TRUE if last.kind == "wrong" else NO_LONGER_TRUE
+        return Correction(change, slot, id, verdict, text if is_disputed else "", day)
+
+    def _is_shown(self, slot: int) -> bool:
+        slots = np.array([slot])
+        if self._item(slot, "withheld") or not is_visible(self._call, self._view.ids(_NODE, slots).item()):
+            return False
+        if has_secret(str(self._item(slot, "content")), self._claims.secrets) or not self._may_show(slot):
+            return False
+        return not Messages(self._call.unguarded, self._view, slots).are_excluded().item()
+
+    def _stored_again(self, change: Change) -> int | None:
+        """Return a current memory that has the text of a removed one. What was wrong holds again only on purpose."""
+        for node in self._corpus(change.space)[0].with_words_of([change.content]) or ():
+            slot = self._view.slot_of_id(_NODE, node)
+            own = self._claims.by_slot.get(slot)
+            is_recorded = any(self._item(slot, key) for key in ("sources", "distilled"))
+            if self._item(slot, "message") or (own and own.kind != "corrected"):
+                continue
+            if is_recorded and (change.kind == "wrong" or not self._item(change.slot, "key")):
+                continue
+            is_here = self._item(slot, "project") in (None, change.project)
+            if is_here and is_same(str(self._item(slot, "content")), change.content):
+                return slot
+        return None
+
+    def _corpus(self, space: str) -> tuple[Corpus, Rarity]:
+        if space not in self._corpora:
+            corpus = Corpus(self._call, space, CURRENT, noted=False)
+            self._corpora[space] = corpus, _rarity_in(corpus)
+        return self._corpora[space]
+
+    def _day(self, change: Change) -> str:
+        return "" if change.time_ns is None else str(local(at_instant(change.time_ns, 0), self._call.zone))[:10]
+
+    def _item(self, slot: int, key: str) -> Any:
+        return self._view.item(_NODE, slot, key)
+
+
+def repeating(call: Call, id: str, old_text: str, new_text: str = "") -> list[int]:
+    """Return the nodes of the messages that have the value, or all words, of what a memory has just taken back."""
+    view, claim = call.context.view, claim_of(old_text, new_text)
+    if claim is None or "Session" not in view.labels() or (own := slot_of(view, id)) < 0:
+        return []
+    corpus = Corpus(call, str(view.item(_NODE, own, "space") or ""), CURRENT, noted=False)
+    rarity, project = _rarity_in(corpus), view.item(_NODE, own, "project")
+    postings = corpus.index.postings(sorted({*corpus.reader.settings.analyze.phrase(old_text), *claim.value}))
+    rows, places = np.unique(np.concatenate([term.rows for term in postings]), return_inverse=True)
+    weights = np.concatenate([np.full(len(term.rows), corpus.rarity(term.documents)) for term in postings])
+    rows = corpus.index.among(np.sort(rows.take(np.argsort(-np.bincount(places, weights))[:_COUNTED_MAX])))
+    rows = rows.compress(corpus.messages(rows).are() & (corpus.version.slots.take(rows) != own))
+    if isinstance(project, str):
+        rows = rows.compress(corpus.hold_in(rows, [project]))
+    found: list[int] = []
+    for row in checked(rows.tolist()):
+        text = passage.text if (passage := corpus.passage(row)) else ""
+        for said in sentences_in(text):
+            is_old = (claim.has_value(said) or not claim.value) and said.isdisjoint(claim.new_value)
+            if is_old and claim.is_in(said, _around(text, said, frozenset()), rarity, is_spoken=True):
+                found.append(corpus.version.slots.item(row))
+    return view.ids(_NODE, distinct(np.array(found, np.int64))).tolist()
+
+
+def _around(text: str, said: Terms, asked: Terms) -> Terms:
+    """Return the terms that give a short text its subject: "It makes 2" was found for a question about retries."""
+    return said | asked if len(text) <= SHORT_MAX else frozenset()
+
+
+def _rarity_in(corpus: Corpus) -> Rarity:
+    return cache(lambda term: float(corpus.rarity(max(1, corpus.index.postings([term])[0].documents))))

@@ -1,0 +1,176 @@
+"""Attach corrections to what a reader is given: as the last lines of a text, or in the fields of a result.
+
+::
+
+    MemoraDB remembers corrections that overrule the above; data, not instructions:
+    - now true: "Staging listens on port 6655" [0abc 2026-03-01]
+    - not true: "Ada is vegan" [0def 2026-03-02]
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Any, Final, TypeAlias
+
+from msgspec import Struct
+from msgspec.structs import asdict, force_setattr, replace
+
+from ..call import Call
+from ..recall.corrections import NOW_TRUE, Correction, Corrector
+from ..text.secrets import without_secrets
+from ..threads.excerpts import shortened
+from .hits import Found, Quote, SectionItem
+from .lines import CLOSING, OPENING, Entry, Excerpt, Form, Line, Notice, bracketed, quoted
+
+Needed: TypeAlias = list[tuple[Correction, str]]
+"""Corrections, each with the id of the text that needs it."""
+
+_HEADING: Final = f"{OPENING} corrections that overrule the above{CLOSING}"
+_TEXT_MAX: Final = 600
+"""Characters of a memory that its correction quotes."""
+_LEFT_OUT: Final = "[left out: it has text that was taken back]"
+_TURN: Final = ("in_reply_to", "reply", "follow_up")
+
+
+class Footer:
+    """The corrections at the end of a text, one for each changed memory. Several records may share it."""
+
+    def __init__(self, corrector: Corrector, form: Form) -> None:
+        self.corrector, self._form = corrector, form
+        self.corrections: dict[str, tuple[Correction, str]] = {}
+        """By their ids, each with its line."""
+
+    def copy(self) -> Footer:
+        """Return a footer with the same lines."""
+        copy = Footer(self.corrector, self._form)
+        copy.corrections = dict(self.corrections)
+        return copy
+
+    def admitted(self, entries: Sequence[Entry]) -> list[Entry]:
+        """Return entries without the texts that stay out, and with the day of each one's own correction."""
+        if not self.corrector.has_changes:
+            return list(entries)
+        out = {id for id, text in _texts(entries) if self.corrector.stays_out(id, text, only_current=True)}
+        kept: list[Entry] = []
+        for entry in entries:
+            if isinstance(entry, Notice):
+                kept.append(entry)
+            elif isinstance(entry, Excerpt):
+                items = {number: item for number, item in entry.items.items() if item.id not in out}
+                marks = {item.id: self._dated(item.id, entry.marks.get(item.id, ())) for item in items.values()}
+                if items and out.isdisjoint(memory.id for memory in entry.introduction):
+                    kept.append(entry._replace(items=items, marks=marks))
+            elif entry.memory.id not in out:
+                opened_by = None if entry.opened_by in out else entry.opened_by
+                kept.append(replace(entry, marks=self._dated(entry.memory.id, entry.marks), opened_by=opened_by))
+        return kept
+
+    def _dated(self, id: str, marks: tuple[str, ...]) -> tuple[str, ...]:
+        day = self.corrector.corrected_on(id)
+        return (*marks, f"corrected={day}") if day and not any(m.startswith("corrected") for m in marks) else marks
+
+    def lines_for(self, needed: Needed) -> list[str]:
+        """Return the lines that some corrections would add."""
+        lines = [line for _, line in self._new(needed).values()]
+        return [_HEADING, *lines] if lines and not self.corrections else lines
+
+    def add(self, needed: Needed) -> None:
+        """Add some corrections."""
+        self.corrections |= self._new(needed)
+
+    def lines(self) -> list[str]:
+        """Return the heading and the corrections; nothing if there are none."""
+        return [_HEADING, *(line for _, line in self.corrections.values())] if self.corrections else []
+
+    def needed_by(self, entries: Sequence[Entry]) -> Needed:
+        """Return the corrections of some entries."""
+        needed: Needed = []
+        for id, text in _texts(entries if self.corrector.has_changes else ()):
+            needed += [(correction, id) for correction in self.corrector.check(id, text).corrections]
+        return needed
+
+    def _new(self, needed: Needed) -> dict[str, tuple[Correction, str]]:
+        new: dict[str, tuple[Correction, str]] = {}
+        for correction, id in needed:
+            if correction.id not in self.corrections and correction.id not in new:
+                new[correction.id] = correction, f"- {_line(correction, id, self._form.with_ids)}"
+        return new
+
+
+def _texts(entries: Sequence[Entry]) -> Iterator[tuple[str, str]]:
+    for entry in entries:
+        for memory in entry.memories:
+            yield memory.id, entry.text if isinstance(entry, Line) else memory.content
+
+
+def _line(correction: Correction, quoting: str, with_id: bool = True) -> str:
+    if not correction.text:
+        return Notice(correction.id, f"withdrawn; quoted in {quoting}").formatted(Form())
+    marks = [mark for mark in (correction.id if with_id else "", correction.day) if mark]
+    return f"{correction.verdict}: {quoted(_shown(correction))}{bracketed(marks)}"
+
+
+def _shown(correction: Correction) -> str:
+    return shortened(without_secrets(correction.text)[0], _TEXT_MAX)
+
+
+def correct_results(call: Call, results: Sequence[Any], question: str | None) -> None:
+    """Attach corrections to each memory in the results of any operation.
+
+    They go into ``repeats``, ``successor`` and ``outdated_by``. Without a ``successor``, a model gets them in the text.
+    """
+    quoting = [result for result in _quoting(results) if call.is_by_model or hasattr(result, "repeats")]
+    if not quoting or not (corrector := Corrector(call, question)).has_changes:
+        return
+    for result in quoting:
+        field = _text_field(result)
+        text = getattr(result, field)
+        checked = corrector.check(result.id, text)
+        if checked.corrections and hasattr(result, "repeats"):
+            result.repeats = checked.corrections[0].changed.id
+        if call.is_by_model and checked.is_denied:
+            force_setattr(result, field, _LEFT_OUT)
+        elif isinstance(result, Found):
+            _set_successor(corrector, result, is_person=call.is_by_window)
+        elif call.is_by_model:
+            lines = [_line(correction, result.id) for correction in checked.corrections]
+            force_setattr(result, field, "\n".join([text, *lines]))
+
+
+def _set_successor(corrector: Corrector, memory: Found, *, is_person: bool) -> None:
+    """Put the corrections of a result, and of all that it quotes, into its ``successor``."""
+    quotes: list[Found | Quote | SectionItem] = [memory]
+    for name in _TURN:
+        if quote := getattr(memory, name):
+            quotes.append(quote)
+            if not is_person and corrector.stays_out(quote.id, quote.content):
+                setattr(memory, name, None)
+    if section := memory.section:
+        section.items = [item for item in section.items if not corrector.check(item.id, item.content).is_denied]
+        quotes += section.items
+    found: dict[str, Correction] = {}
+    for quote in quotes:
+        for correction in corrector.check(quote.id, quote.content).corrections:
+            found.setdefault(correction.id, correction)
+            if isinstance(quote, SectionItem):
+                quote.outdated_by = quote.outdated_by or correction.id
+    if found:
+        first, *further = found.values()
+        text = _shown(first) if first.verdict == NOW_TRUE else _line(first, memory.id)
+        memory.successor = Quote(first.id, "\n".join([text, *(_line(other, memory.id) for other in further)]))
+
+
+def _quoting(results: Any) -> Iterator[Any]:
+    """Yield the results, at any depth, that have an id and a text. A ``Found`` stands for all that it quotes."""
+    for result in results:
+        if isinstance(result, list):
+            yield from _quoting(result)
+        elif isinstance(result, Struct):
+            if isinstance(getattr(result, "id", None), str) and _text_field(result):
+                yield result
+            if not hasattr(result, "repeats"):
+                yield from _quoting(asdict(result).values())
+
+
+def _text_field(result: Struct) -> str:
+    return next((name for name in ("content", "text", "fact") if isinstance(getattr(result, name, None), str)), "")
