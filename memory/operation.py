@@ -60,7 +60,7 @@ class Written(msgspec.Struct, kw_only=True):
     transaction: Annotated[int | None, "The transaction number; pass it to `undo` to revert the change."] = None
 
 
-Repeats: TypeAlias = Annotated[int | None, "Number of messages that repeat what was taken back, and are now marked."]
+Repeats: TypeAlias = Annotated[int | None, "Number of messages that repeat what was taken back."]
 
 
 def joined_notes(*notes: str | None) -> str | None:

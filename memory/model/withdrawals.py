@@ -1,10 +1,7 @@
-"""What it means to take back what a memory said, and how the messages that repeat it are marked.
+"""What it means to take back what a memory said.
 
-- ``(message)-[:REPEATS {after}]->(memory)``: it has a claim that was corrected or removed. A model is not given it.
-- ``(message)-[:STATED]->(memory)``: it has a claim that held until the memory was replaced, or it only seems to have a
-  corrected one. A model gets it only on request, and then with what holds now.
-
-Links, unlike a property, let each change be undone and synced alone. ``editing.repeats`` makes them.
+``(message)-[:REPEATS {after: 'hiding'}]->(memory)`` says that a message is withheld with a memory. Release 0.4.0 also
+wrote ``REPEATS`` after a correction or removal, and ``STATED`` after a replacement. Those marks are still read.
 """
 
 from __future__ import annotations

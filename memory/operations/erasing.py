@@ -17,7 +17,6 @@ from ..call import Call
 from ..graph.membership import source_in
 from ..inputs import Moment
 from ..model.changing import check_hold
-from ..model.withdrawals import How, Withdrawal
 from ..operation import operation
 from ..search.similar import SAME_SCORE_MIN, similar_to_each
 
@@ -190,7 +189,7 @@ def _take_repetitions(call: Call, choice: Choice, selected: list[Node]) -> None:
     found: set[int] = set()
     for node in selected:
         if node in choice.going and node.last("message") is None:  # a message takes its reply, and no other turn
-            found.update(repetitions(call, Withdrawal(node.last("id"), How.HIDDEN, str(node.last("content")))).linked)
+            found.update(repetitions(call, node.last("id")))
     if found:
         messages = (node for node in choice.past.of("Memory") if node.id in found)
         choice.take([node for node in messages if not (node.last("locked") or node.last("held"))], REPEATS_IT)

@@ -1,18 +1,14 @@
-"""Find the messages that repeat a claim which is being taken back.
+"""Find the messages that are withheld or erased with a memory, because they repeat it.
 
 The candidates follow from structure: the sessions of the memory and of its evidence, and those that ran when it was
-stored or given. Only among these do words decide. The old value is enough in the evidence itself, and elsewhere if it
-is a rare number, such as a port. Any other counts only in a sentence on the claim's subject: on real sessions, half of
-the marks were wrong if a passage was enough.
+stored or given. Only among these do words decide. A rare number, such as a port, is enough. Any other counts only in a
+sentence on the claim's subject: on real sessions, half of the matches were wrong if a passage was enough.
 """
 
 from __future__ import annotations
 
-import re
-from collections import Counter
 from collections.abc import Collection, Iterable, Iterator
-from difflib import SequenceMatcher
-from typing import Any, Final, NamedTuple
+from typing import Any, Final
 
 import numpy as np
 
@@ -25,12 +21,10 @@ from memoradb.storage.view import Direction, Element
 from ..activity.conversations import TURN_NS_MAX
 from ..call import Call
 from ..ids import first_id_at, time_of_id
-from ..model.conversation import REPLIES
+from ..model.former import former_in
 from ..model.typed import SENTENCE_END
-from ..model.withdrawals import How, Withdrawal
 from ..recall.corpus import OTHER_PASSAGES, Corpus, among
 from ..recall.everyday import COMMON_TERMS, FILLER_TERMS
-from ..recall.patterns import objects
 from ..recall.turns import ACKNOWLEDGEMENT_MAX
 from ..schema import CAPTURED, CURRENT, RESTS_ON
 from ..selection import session_in
@@ -48,60 +42,34 @@ _NUMBER_MIN: Final = 4
 """The fewest characters of a number that stands for a claim by itself: half of the marks for "100" were wrong."""
 _VALUE_MIN: Final = 3
 """The fewest letters or digits of a value that is not met by chance. In Chinese and Japanese, two are a word."""
-_TYPO_RATIO: Final = 0.8
-"""From this likeness, two words are one with a letter mended: "databse" has 0.93, and "monday" for "sunday" 0.67."""
 
 _ORIGINS: Final = f"""\
 MATCH (m:Memory {{id: $id}})
-RETURN id(m), m.space, m.project, [(m)-[:IN_SESSION]->(s) | s.id] + [(m)-[:FROM]->(e:Episode) | e.session]
-  + [(m)-[:{"|".join(RESTS_ON)}]->()-[:IN_SESSION]->(s) | s.id], [(m)-[:FROM]->(e:Episode) | e.id],
-  [(m)-[:{"|".join(RESTS_ON)}]->(source) | id(source)]"""
+RETURN id(m), m.space, m.content, m.former,
+  [(m)-[:IN_SESSION]->(s) | s.id] + [(m)-[:FROM]->(e:Episode) | e.session]
+  + [(m)-[:{"|".join(RESTS_ON)}]->()-[:IN_SESSION]->(s) | s.id], [(m)-[:FROM]->(e:Episode) | e.id]"""
 _NEAR: Final = f"""\
 MATCH (m:Memory) WHERE $since <= m.{{key}} < $until AND m.message IS NOT NULL AND coalesce(m.space, '') = $space
 WITH m ORDER BY {{rank}} {{order}} LIMIT {NEAREST} MATCH (m)-[:IN_SESSION]->(s) RETURN DISTINCT id(s)"""
 _NAMED: Final = "UNWIND $names AS name MATCH (s:Session {id: name}) RETURN id(s)"
 
 
-class _Values(NamedTuple):
-    """The terms that a text has and another lacks."""
-
-    terms: list[str]
-    are_marked: bool
-    """Whether they are numbers or names. Any one of those is a value, but other words only together."""
-
-
-class Repetitions(NamedTuple):
-    """The nodes of the current messages that have what a memory said."""
-
-    linked: list[int]
-    """Those among the candidates."""
-    elsewhere: list[int]
-    """Those of other sessions that have its rare old value, in a turn on its subject."""
-
-
-def repetitions(call: Call, withdrawal: Withdrawal) -> Repetitions:
-    """Search for the messages that repeat a claim, other than the memory itself."""
-    origins: list[Any] = call.rows(_ORIGINS, id=withdrawal.id) if "Session" in call.context.view.labels() else []
+def repetitions(call: Call, id: str) -> list[int]:
+    """Return the nodes of the other current messages that repeat what a memory says, or said before a correction."""
+    origins: list[Any] = call.rows(_ORIGINS, id=id) if "Session" in call.context.view.labels() else []
     if not origins:
-        return Repetitions([], [])
-    node, space, project, names, episodes, evidence = origins[0]
+        return []
+    node, space, content, former, names, episodes = origins[0]
     space = space if isinstance(space, str) else ""
     corpus = Corpus(call, space, CURRENT, noted=False)
     if not any(speaker or role for speaker, role in corpus.voices.values()):
-        return Repetitions([], [])
-    view, claim = corpus.view, _Claim(call, corpus, withdrawal)
-    sessions = np.array(_sessions(call, withdrawal.id, space, names, episodes), np.int64)
+        return []
+    view, sessions = corpus.view, np.array(_sessions(call, id, space, names, episodes), np.int64)
     members = view.expand(view.slots_of_ids(Element.NODE, sessions), ("IN_SESSION",), Direction.IN).node
-    linked = claim.repeated_in(members, view.slots_of_ids(Element.NODE, np.array(evidence, np.int64)))
-    elsewhere = np.setdiff1d(claim.repeated_anywhere(project if isinstance(project, str) else None), members)
-    if withdrawal.how is How.REMOVED and _is_reply(corpus, node):  # the user's words are their own
-        linked = linked.compress(corpus.messages_in(linked).are(*REPLIES))
-    each = (view.ids(Element.NODE, slots).tolist() for slots in (linked, elsewhere))
-    return Repetitions(*([other for other in nodes if other != node] for nodes in each))
-
-
-def _is_reply(corpus: Corpus, node: int) -> bool:
-    return corpus.messages_in(np.array([corpus.view.slot_of_id(Element.NODE, node)])).are(*REPLIES).item()
+    _, rows = corpus.rows_of(members.compress(corpus.messages_in(members).are()))
+    found = [_Claim(call, corpus, text).repeated_in(rows) for text in (str(content), *former_in(former).texts)]
+    slots = distinct(corpus.version.slots.take(np.concatenate(found)).astype(np.int64))
+    return [other for other in view.ids(Element.NODE, slots).tolist() if other != node]
 
 
 def _sessions(call: Call, id: str, space: str, names: list[Any], episodes: list[Any]) -> list[int]:
@@ -137,73 +105,14 @@ def _running_at(call: Call, space: str, time_ns: int) -> Iterable[Any]:
 class _Claim:
     """Compares what a memory said with the passages of messages."""
 
-    def __init__(self, call: Call, corpus: Corpus, withdrawal: Withdrawal) -> None:
-        self._call, self._corpus, self._how = call, corpus, withdrawal.how
-        self._text, new_text = withdrawal.text[:TEXT_MAX], withdrawal.new_text[:TEXT_MAX]
-        self._is_removed = not new_text
-        self._old, self._new = self._values(self._text, new_text), self._values(new_text, self._text)
-        self._compounds = _compounds(self._text) - _compounds(new_text)
-        """A value that is a part of such a word is met only in that: Entire-Session is not about every session."""
-        terms = [*self._terms(f"{self._text}\n{new_text}"), *self._old.terms, *self._new.terms]
+    def __init__(self, call: Call, corpus: Corpus, text: str) -> None:
+        self._call, self._corpus, self._text = call, corpus, text[:TEXT_MAX]
+        terms = self._terms(self._text)
         self._postings = dict(zip(terms, corpus.index.postings(terms), strict=True))
         self._weights = {term: float(corpus.rarity(postings.documents)) for term, postings in self._postings.items()}
 
-    def repeated_in(self, slots: IntArray, evidence: IntArray) -> IntArray:
-        """Return the messages among some memories that repeat it. ``evidence`` is known to be on its subject."""
-        rows = self._corpus.rows_of(slots.compress(self._corpus.messages_in(slots).are()))[1]
-        if self._is_removed:
-            return self._slots(self._with_claim(rows))
-        found = self._with_old_value(rows, evidence)
-        if self._how is How.REPLACED:  # a successor may be worded anew, and may name the old value to rule it out
-            stating = self._with_claim(rows)
-            found = np.concatenate([found, stating.compress(~self._have_any(stating, self._new.terms))])
-        return self._slots(found)
-
-    def repeated_anywhere(self, project: str | None) -> IntArray:
-        """Return the messages of its project that have a rare old value, in a turn on its subject."""
-        rare = (
-            [] if self._is_removed else [self._postings[term].rows for term in self._old.terms if self._is_rare(term)]
-        )
-        rows = self._corpus.index.among(distinct(np.concatenate([np.zeros(0, np.int64), *rare])))
-        rows = rows.compress(self._corpus.messages(rows).are())
-        if project is not None:
-            rows = rows.compress(self._corpus.hold_in(rows, [project]))
-        return self._slots(self._with_old_value(rows, None))
-
-    def _with_old_value(self, rows: IntArray, evidence: IntArray | None) -> IntArray:
-        """Return the passages that have what a correction took out, and not what it put in.
-
-        Without ``evidence`` nothing links them to the claim, so that each has to name its subject.
-        """
-        old = self._old
-        if not old.terms or _is_typo(old, self._new):
-            return rows[:0]
-        rows = rows.compress((self._have_any if old.are_marked else self._have_all)(rows, old.terms))
-        if self._compounds and set(old.terms) <= set(self._terms(" ".join(self._compounds))):
-            rows = rows.compress(np.array([self._has_compound(row) for row in rows.tolist()], np.bool_))
-        is_found = np.zeros(len(rows), np.bool_)
-        if evidence is not None:
-            rare = list(filter(self._is_rare, old.terms))
-            is_found |= np.isin(self._corpus.version.slots.take(rows), evidence)
-            is_found |= self._have_any(rows, filter(_is_long_number, rare))
-            # A long report may well use the same name for something else.
-            is_found |= self._have_any(rows, rare) & self._is_short(rows)
-        is_found[~is_found] = self._are_on_subject(rows.compress(~is_found), old.terms)
-        rows = rows.compress(is_found)
-        return rows.compress(~self._have_new_value(rows))
-
-    def _have_new_value(self, rows: IntArray) -> BoolArray:
-        """Return a mask of the passages whose message corrects the claim, or compares both values."""
-        found, old, new = np.zeros(len(rows), np.bool_), self._old.terms, self._new.terms
-        for place in self._have_any(rows, new).nonzero()[0].tolist():  # a common value counts only beside the old one
-            with_old = (terms for terms in self._sentences(rows.item(place)) if not terms.isdisjoint(old))
-            found[place] = any(not terms.isdisjoint(new) for terms in with_old) or self._is_short(rows.item(place))
-        places, whole = self._corpus.rows_of(self._corpus.version.slots.take(rows))
-        found[places.compress(self._have_any(whole, filter(self._is_rare, new)))] = True
-        return found
-
-    def _with_claim(self, rows: IntArray) -> IntArray:
-        """Return the passages that say what a removed memory said."""
+    def repeated_in(self, rows: IntArray) -> IntArray:
+        """Return those of some passages that say the same."""
         terms = self._terms(self._text)
         if numbers := list(filter(_has_digit, terms)):
             rows = rows.compress(self._have_all(rows, numbers))
@@ -217,9 +126,7 @@ class _Claim:
             is_found = self._have_all(rows, terms) & (len(terms) > 1)
             is_found[is_found] = [self._has_in_one_sentence(row, terms) for row in rows.compress(is_found).tolist()]
             rows = np.union1d(rows.compress(is_found | self._are_similar(rows)), replies)
-        if self._how is How.HIDDEN:
-            return rows
-        return rows.compress([not self._corrects(row, numbers) and self._states(row, terms) for row in rows.tolist()])
+        return rows
 
     def _complete_the_claim(self, rows: IntArray, terms: list[str]) -> BoolArray:
         """Return a mask of the short replies that echo a claim of their prompt, or supply what it asks for."""
@@ -228,12 +135,6 @@ class _Claim:
         is_supplied = (together > asked) & (together >= COVERED_MIN)
         is_echoed = self._have_all(prompts, terms) & self._have_any(rows, filter(self._is_rare, terms))
         return (prompts != rows) & (is_supplied | is_echoed)
-
-    def _states(self, row: int, terms: list[str]) -> bool:
-        """Return whether a passage does more than ask for a part of a claim."""
-        passage = self._corpus.passage(row)
-        is_question = passage is not None and passage.text.rstrip().endswith(("?", "\N{FULLWIDTH QUESTION MARK}"))
-        return not is_question or any(map(_has_digit, terms)) or self._have_all(np.array([row]), terms).item()
 
     def _are_similar(self, rows: IntArray) -> BoolArray:
         if not len(rows):
@@ -244,28 +145,6 @@ class _Claim:
         ids = {other.id for other in similar if other.score >= SAME_SCORE_MIN}
         return np.array([id in ids for id in self._corpus.property(rows, "id").values()], np.bool_)
 
-    def _corrects(self, row: int, numbers: Collection[str]) -> bool:
-        """Return whether a passage may have the right value: it objects, or it sets another number."""
-        passage = self._corpus.passage(row)
-        if passage is None:
-            return False
-        if not numbers:
-            return objects(passage.text) and not objects(self._text)
-        lengths = set(map(len, numbers))
-        for terms in self._sentences(row):
-            rivals = (term for term in terms.difference(numbers) if _has_digit(term) and len(term) in lengths)
-            if not terms.isdisjoint(numbers) and not any(rivals):
-                return False
-        return True
-
-    def _values(self, text: str, other: str) -> _Values:
-        """Return the numbers and names that only ``text`` has, or else all such words."""
-        # Words are counted, since a value may also be a word of the subject.
-        own = list(Counter(self._words(text)) - Counter(self._words(other)))
-        names = {term for word in tokens(text)[1:] if word[0].isupper() for term in self._words(word)}
-        marked = [term for term in own if _has_digit(term)] or [term for term in own if term in names]
-        return _Values(marked or own, bool(marked))
-
     def _words(self, text: str) -> Iterator[str]:
         """Yield the term of each word, without the parts of a name such as SessionEnd."""
         for word in tokens(text):
@@ -275,9 +154,6 @@ class _Claim:
         """Return a text's distinct terms. Scripts without spaces are compared by pairs of characters alone."""
         terms = self._corpus.reader.settings.analyze.phrase(text)
         return [term for term in dict.fromkeys(terms) if len(term) > 1 or term.isascii()]
-
-    def _slots(self, rows: IntArray) -> IntArray:
-        return distinct(self._corpus.version.slots.take(rows).astype(np.int64))
 
     def _have_any(self, rows: IntArray, terms: Iterable[str]) -> BoolArray:
         found = np.zeros(len(rows), np.bool_)
@@ -329,11 +205,6 @@ class _Claim:
         others[borrowing.take(places.compress(is_first))] = passages.compress(is_first)
         return others
 
-    def _has_compound(self, row: int) -> bool:
-        passage = self._corpus.passage(row)
-        text = passage.text.casefold() if passage else ""
-        return any(re.search(rf"(?<![a-z\d]){re.escape(word)}(?![a-z\d])", text) for word in self._compounds)
-
     def _has_in_one_sentence(self, row: int, terms: list[str]) -> bool:
         return any(sentence.issuperset(terms) for sentence in self._sentences(row))
 
@@ -359,25 +230,9 @@ class _Claim:
         return sum(self._weights[term] for term in terms) or 1.0
 
 
-def _compounds(text: str) -> set[str]:
-    """Return the paths, flags, versions and other words of several parts.
-
-    >>> sorted(_compounds("Pass --no-cache to v2.3, in src/app."))
-    ['no-cache', 'src/app', 'v2.3']
-    """
-    return set(re.findall(r"(?<![a-z\d])[a-z\d]++(?:[-_./][a-z\d]++)+", text.casefold()))
-
-
 def _has_digit(term: str) -> bool:
     return any(map(str.isdigit, term))
 
 
 def _is_long_number(term: str) -> bool:
     return len(term) >= _NUMBER_MIN and _has_digit(term)
-
-
-def _is_typo(old: _Values, new: _Values) -> bool:
-    """Return whether a correction only mends the spelling of a word, which leaves the claim as it was."""
-    if old.are_marked or len(old.terms) != 1 or len(new.terms) != 1:
-        return False
-    return SequenceMatcher(None, old.terms[0], new.terms[0]).ratio() >= _TYPO_RATIO

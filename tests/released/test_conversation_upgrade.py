@@ -182,16 +182,15 @@ def test_capture_works_through_a_holder_of_the_release(tmp_path):
         assert marks(db) == [("coding", "prompt", None, []), ("coding", "reply", None, [QUESTION])]
 
 
-def test_the_marks_of_a_correction_pass_through_a_machine_of_the_release(tmp_path, monkeypatch):
+def test_the_marks_of_a_correction_by_a_machine_of_the_release_stay_readable(tmp_path, monkeypatch):
     monkeypatch.setenv("MEMORADB_SYNC", "manual")
     monkeypatch.chdir(tmp_path)
     repeating = "MATCH (m)-[link:REPEATS]->(memory) RETURN m.id, link.after, memory.id"
     with release_process(LAST_RELEASE, tmp_path) as old, memoradb.open("new") as new, memoradb.open() as third:
         id = new.memory.store("Staging listens on port 5544").id
         (message,) = new.memory.add("Staging is on port 5544.").ids
-        new.memory.update(id, "Staging listens on port 6655")
         new.sync.init("first")
-        old(f"db.sync.join('first'), db.memory.update({message!r}, importance=5), db.sync.run()")
+        old(f"db.sync.join('first'), db.memory.update({id!r}, 'Staging listens on port 6655'), db.sync.run()")
         new.sync.run()
         assert old(f"list(db.execute({repeating!r}).rows)") == [[message, "correction", id]]
         assert list(new.execute(repeating).rows) == [(message, "correction", id)]
