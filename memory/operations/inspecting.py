@@ -127,6 +127,11 @@ def inspect(call: Call, id: _Id) -> Inspected:
         Neighbour(listed(call, row), relation, incoming) for relation, incoming, *row in call.rows(_LINKED, id=id)
     ]
     known = {id, *(neighbour.memory.id for neighbour in neighbours)}
+    from ..recall.corrections import Corrector  # loads NumPy
+
+    repeated = {correction.changed.id for correction in Corrector(call).check(id, text).corrections} - known
+    neighbours += [Neighbour(listed(call, row), "repeats") for row in call.rows(_SIMILAR, ids=sorted(repeated))]
+    known |= repeated
     similar = [other.id for other in similar_to(call, text, memory.space, 5, None) if other.id not in known]
     neighbours += [Neighbour(listed(call, row)) for row in call.rows(_SIMILAR, ids=similar)]
     memql = with_values(_ONE, {"id": id})

@@ -63,6 +63,8 @@ def test_a_correction_counts_the_turn_and_its_echoes_but_not_the_correcting_turn
     captured(db, "That is wrong: it is 6655, not 5544.", "I will use 6655.")
     updated = db.memory.update(id, CLAIM.format(6655))
     assert updated.repeats == 3 and "(3)" in updated.note and not marked(db)
+    echo = db.execute("MATCH (m:Memory {content: 'Noted, 5544.'}) RETURN m.id").value()
+    assert [other.memory.id for other in db.memory.inspect(echo).neighbours if other.relation == "repeats"] == [id]
     db.memory.undo(updated.transaction)
     assert "Noted, 5544." in told(db)[0]
 

@@ -147,7 +147,7 @@
         <p class="note">
           <b>This repeats what was taken back</b> of
           <a href={address('memories', repeated.memory.id, route.params)}>another memory</a>. Assistants are not given
-          it.
+          it without that change.
         </p>
       {:else if rival && (memory.status === 'conflict' || rival.memory.status === 'conflict')}
         <p class="note waiting">

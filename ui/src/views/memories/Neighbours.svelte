@@ -11,7 +11,7 @@
     supports: ['Supported by this memory', 'Supports this memory'],
     derives_from: ['This memory was concluded from it', 'Concluded from this memory'],
     based_on: ['This memory rests on it', 'Rests on this memory'],
-    repeats: ['This message repeats what was taken back of it', 'Repeats what was taken back; not given to assistants'],
+    repeats: ['This message repeats what was taken back of it', 'Repeats what was taken back'],
     stated: ['Overtakes what this message says', 'Says what this memory said before'],
     caused_by: ['The cause', 'A consequence'],
   };
