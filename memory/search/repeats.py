@@ -12,7 +12,6 @@ from typing import Any, Final
 
 import numpy as np
 
-from memoradb.core.arrays import distinct
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.core.temporal import DateTime, at_instant
 from memoradb.storage.text.tokens import identifier_parts, tokens
@@ -24,6 +23,7 @@ from ..ids import first_id_at, time_of_id
 from ..model.former import former_in
 from ..model.typed import SENTENCE_END
 from ..recall.corpus import OTHER_PASSAGES, Corpus, among
+from ..recall.corrections import repeating
 from ..recall.everyday import COMMON_TERMS, FILLER_TERMS
 from ..recall.turns import ACKNOWLEDGEMENT_MAX
 from ..schema import CAPTURED, CURRENT, RESTS_ON
@@ -67,9 +67,13 @@ def repetitions(call: Call, id: str) -> list[int]:
     view, sessions = corpus.view, np.array(_sessions(call, id, space, names, episodes), np.int64)
     members = view.expand(view.slots_of_ids(Element.NODE, sessions), ("IN_SESSION",), Direction.IN).node
     _, rows = corpus.rows_of(members.compress(corpus.messages_in(members).are()))
-    found = [_Claim(call, corpus, text).repeated_in(rows) for text in (str(content), *former_in(former).texts)]
-    slots = distinct(corpus.version.slots.take(np.concatenate(found)).astype(np.int64))
-    return [other for other in view.ids(Element.NODE, slots).tolist() if other != node]
+    texts = former_in(former).texts
+    found = [_Claim(call, corpus, text).repeated_in(rows) for text in (str(content), *texts)]
+    nodes = set(view.ids(Element.NODE, corpus.version.slots.take(np.concatenate(found)).astype(np.int64)).tolist())
+    candidates = set(view.ids(Element.NODE, members).tolist())
+    for text in texts:  # a correction tells which words were the value
+        nodes |= candidates.intersection(repeating(call, id, text, str(content)))
+    return sorted(nodes - {node})
 
 
 def _sessions(call: Call, id: str, space: str, names: list[Any], episodes: list[Any]) -> list[int]:

@@ -21,6 +21,7 @@ from tests.memory.distilling.sessions import (
     said,
     work,
 )
+from tests.memory.model.test_former import taken_back
 
 __all__ = ["db"]  # fixtures
 
@@ -312,6 +313,7 @@ def test_a_later_fact_ends_an_inferred_one_and_undoing_its_run_restores_that(db,
     assert lines_of(model.requests[1], "name") == [{"name": "m1", "day": "Tuesday 2026-03-10", "text": LISBON["text"]}]
     assert (distilled(db), distilled(db, "ended")) == (["The user lives in Rome"], [LISBON["text"]])
     undone = db.memory.undo_run(db.memory.distilling().runs[0].id)
+    assert not taken_back(db)  # the messages are as true as before
     work(db)
     assert (len(undone.restored), distilled(db), len(model.requests)) == (1, [LISBON["text"]], 2)
     with pytest.raises(ArgumentError, match="no run `x`"):
