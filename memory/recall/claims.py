@@ -8,11 +8,12 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from difflib import SequenceMatcher
 from functools import lru_cache
 from itertools import chain
-from typing import Final, NamedTuple, TypeAlias
+from math import fsum
+from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
 
 import numpy as np
 
@@ -24,8 +25,10 @@ from ..model.typed import SENTENCE_END
 from .everyday import COMMON_TERMS, FILLER_TERMS, is_foreign_stop_word
 from .patterns import objects
 
+if TYPE_CHECKING:
+    from .corpus import Corpus
+
 Terms: TypeAlias = frozenset[str]
-Rarity: TypeAlias = Callable[[str], float]
 
 SHORT_MAX: Final = 200
 """Characters of a text that is about one thing, so that its sentences are matched together."""
@@ -33,10 +36,12 @@ _CLAIM_MAX: Final = 1_000
 """Characters of a long claim that are compared, around its first change."""
 _CANDIDATES_MAX: Final = 4
 """The claims that are compared with one sentence."""
-_RARE: Final = 4.5
-"""The rarity of a term that about one passage in a hundred has."""
-_SOME, _MOST = 0.25, 0.6
-"""The share of a claim's subject that a sentence needs with other evidence, and without."""
+_COVERED_MIN: Final = 0.1
+"""The share of a claim's terms from which it is a candidate."""
+_RARE_MAX: Final = 10
+"""The most passages with a term that points to a claim by itself."""
+_SOME, _MOST, _NEARLY_ALL = 0.25, 0.6, 0.8
+"""The share of a claim's subject that a sentence needs with other evidence, without it, and in a stored text."""
 _TYPO_RATIO: Final = 0.9
 """From this likeness, two words differ by a typo: "databse" has 0.93, and "tuesday" for "thursday" 0.8."""
 
@@ -90,6 +95,28 @@ def sentences_in(text: str) -> Iterator[Terms]:
             yield from filter(None, map(terms_in, SENTENCE_END.split(line)))
 
 
+class Rarity(dict[str, float]):
+    """The weight of each term in a corpus, looked up when it is first needed."""
+
+    def __init__(self, corpus: Corpus) -> None:
+        self._corpus, self._rare = corpus, float(corpus.rarity(_RARE_MAX))
+
+    def __missing__(self, term: str) -> float:
+        (postings,) = self._corpus.index.postings([term])
+        weight = self[term] = float(self._corpus.rarity(max(1, postings.documents)))
+        return weight
+
+    def has_rare(self, terms: Terms) -> bool:
+        """Return whether one of some terms is seldom met by chance."""
+        return any(_is_distinctive(term) and self[term] >= self._rare for term in terms)
+
+    def share(self, terms: Terms, said: Terms) -> float:
+        """Return how much of the weight of some terms is in ``said``."""
+        if terms.isdisjoint(said):
+            return 0.0 if terms else 1.0
+        return fsum(map(self.__getitem__, terms & said)) / fsum(map(self.__getitem__, terms))
+
+
 class Claim(NamedTuple):
     """A text that no longer holds."""
 
@@ -111,26 +138,20 @@ class Claim(NamedTuple):
         Only a message matches without the value, which it may spell as "half an hour". Stored texts that differ in
         their values are usually about different things.
         """
-
-        def share(terms: Terms) -> float:
-            subject = self.terms - self.value
-            return sum(map(rarity, subject & terms)) / sum(map(rarity, subject)) if subject else 1.0
-
-        def rare(terms: Terms) -> list[str]:
-            return [term for term in terms if _is_distinctive(term) and rarity(term) >= _RARE]
-
+        subject, value = self.terms - self.value, self.value & said
         if self.has_value(said):
-            if not is_spoken:
-                return share(said) >= (_SOME if rare(self.value & said) else _MOST)
-            if rare(self.value & said):
-                return bool(around) or any(map(_is_long_number, self.value & said)) or share(said) >= _SOME
-            return share(said | around) >= (_SOME if rare(self.terms & (said | around)) else _MOST)
-        if self.new_value and self.new_value <= said:
+            if any(map(_is_long_number, value)) or rarity.has_rare(value):
+                return is_spoken or rarity.share(subject, said) >= _SOME
+            if is_spoken and around:
+                return rarity.has_rare(subject & around) or rarity.share(subject, around) >= _SOME
+            return rarity.share(subject, said) >= _MOST
+        if (self.new_value and self.new_value <= said) or subject.isdisjoint(said):
             return False
         if not is_spoken:
-            return not self.value and share(said) > (1 + _MOST) / 2
-        needed = 1 if around and not self.value else 2
-        return share(said) >= (_SOME if len(rare(self.terms & said)) >= needed else _MOST)
+            return not self.value and rarity.share(subject, said) > _NEARLY_ALL
+        if around and rarity.has_rare(subject & said):
+            return True
+        return 2 * len(subject & said) >= len(subject) and rarity.share(subject, said) >= _MOST
 
     def is_all_of(self, text: str) -> bool:
         """Return whether a text says nothing except the claim."""
@@ -198,5 +219,5 @@ class ClaimIndex:
             return []
         numbers, shares = (np.concatenate([own[term] for term in terms]) for own in (self._numbers, self._shares))
         scores = np.bincount(numbers, shares)
-        found = (scores >= _SOME).nonzero()[0]
+        found = (scores >= _COVERED_MIN).nonzero()[0]
         return found.take(np.argsort(-scores.take(found), kind="stable")[:_CANDIDATES_MAX]).tolist()

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterator
-from functools import cache
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import numpy as np
@@ -59,6 +58,14 @@ class Checked(NamedTuple):
     """Whether it is a message that says nothing except an old claim."""
     is_denied: bool = False
     """Whether it has a secret that was taken out, or a stored mark whose correction cannot be shown."""
+    repeated: tuple[Correction, ...] = ()
+    """The corrections of the claims that it seems to state. With the others, it only shares a subject."""
+
+
+class _Match(NamedTuple):
+    change: Change
+    claim: Claim
+    is_stated: bool
 
 
 def slot_of(view: GraphView, id: object) -> int:
@@ -140,7 +147,7 @@ class Corrector:
     def stays_out(self, id: str, text: str, *, only_current: bool = False) -> bool:
         """Return whether a search leaves a text out. What held until it was replaced is history, and can be found."""
         found = self.check(id, text)
-        is_history = all(correction.changed.kind == "replaced" for correction in found.corrections)
+        is_history = all(correction.changed.kind == "replaced" for correction in found.repeated)
         return found.is_denied or (found.is_bare and (only_current or not is_history))
 
     def admits(self, corpus: Corpus, rows: IntArray, *, only_current: bool = False) -> BoolArray:
@@ -165,20 +172,23 @@ class Corrector:
         citing = self._linked(slot, ["BASED_ON"], Direction.IN) if is_spoken and self._has_citations else []
         matches = list(self._matches(slot, text, is_spoken))
         found: dict[str, Correction] = {}
-        for change in (*marked, *(change for change, _ in matches), *citing):
+        stated = [*marked, *(match.change for match in matches if match.is_stated), *citing]
+        for change in (*stated, *(match.change for match in matches)):
             correction = self._correction(change)
             if correction and correction.slot != slot:
                 if change in marked and not correction.text:
                     return Checked(is_denied=True)
                 found.setdefault(correction.id, correction)
-        is_bare = is_spoken and any(self._correction(change) and claim.is_all_of(whole) for change, claim in matches)
-        return Checked(tuple(found.values()), is_bare and bool(found) and not self._item(slot, "pinned"))
+        claims = [match.claim for match in matches if found and self._correction(match.change)]
+        is_bare = is_spoken and any(claim.is_all_of(whole) for claim in claims) and not self._item(slot, "pinned")
+        repeated = tuple(correction for correction in found.values() if correction.changed in stated)
+        return Checked(tuple(found.values()), is_bare, repeated=repeated)
 
     def _linked(self, slot: int, types: list[str], direction: Direction) -> list[Change]:
         ends = self._view.expand(np.array([slot]), types, direction).node.tolist() if types else []
         return [self._claims.by_slot[end] for end in ends if end in self._claims.by_slot]
 
-    def _matches(self, slot: int, text: str, is_spoken: bool) -> Iterator[tuple[Change, Claim]]:
+    def _matches(self, slot: int, text: str, is_spoken: bool) -> Iterator[_Match]:
         """Yield the claims that a text repeats. Of several that share the same words with it, only the best counts."""
         space, project = str(self._item(slot, "space") or ""), self._item(slot, "project")
         projects = [project] if project else self._projects
@@ -194,7 +204,7 @@ class Corrector:
                     shared = claim.terms & said
                     if not shared <= explained and claim.is_in(said, around, rarity, is_spoken=is_spoken):
                         explained |= shared
-                        yield change, claim
+                        yield _Match(change, claim, claim.has_value(said) or not claim.value)
 
     def _correction(self, change: Change) -> Correction | None:
         if change.slot not in self._corrections:
@@ -244,7 +254,7 @@ class Corrector:
     def _corpus(self, space: str) -> tuple[Corpus, Rarity]:
         if space not in self._corpora:
             corpus = Corpus(self._call, space, CURRENT, noted=False)
-            self._corpora[space] = corpus, _rarity_in(corpus)
+            self._corpora[space] = corpus, Rarity(corpus)
         return self._corpora[space]
 
     def _day(self, change: Change) -> str:
@@ -260,7 +270,7 @@ def repeating(call: Call, id: str, old_text: str, new_text: str = "") -> list[in
     if claim is None or "Session" not in view.labels() or (own := slot_of(view, id)) < 0:
         return []
     corpus = Corpus(call, str(view.item(_NODE, own, "space") or ""), CURRENT, noted=False)
-    rarity, project = _rarity_in(corpus), view.item(_NODE, own, "project")
+    rarity, project = Rarity(corpus), view.item(_NODE, own, "project")
     postings = corpus.index.postings(sorted({*corpus.reader.settings.analyze.phrase(old_text), *claim.value}))
     rows, places = np.unique(np.concatenate([term.rows for term in postings]), return_inverse=True)
     weights = np.concatenate([np.full(len(term.rows), corpus.rarity(term.documents)) for term in postings])
@@ -281,7 +291,3 @@ def repeating(call: Call, id: str, old_text: str, new_text: str = "") -> list[in
 def _around(text: str, said: Terms, asked: Terms) -> Terms:
     """Return the terms that give a short text its subject: "It makes 2" was found for a question about retries."""
     return said | asked if len(text) <= SHORT_MAX else frozenset()
-
-
-def _rarity_in(corpus: Corpus) -> Rarity:
-    return cache(lambda term: float(corpus.rarity(max(1, corpus.index.postings([term])[0].documents))))

@@ -82,7 +82,7 @@ def corrected_first(corrector: Corrector, corpus: Corpus, hits: list[Hit], filte
         return hits
     by_slot, ordered = {hit.slot: hit for hit in hits}, dict[int, Hit]()
     for hit in hits:
-        for correction in corrector.check(hit.passage.id, hit.passage.text).corrections:
+        for correction in corrector.check(hit.passage.id, hit.passage.text).repeated:
             if correction.verdict != NOW_TRUE or correction.slot in ordered:
                 continue
             rows = passing(corpus.rows_of(np.array([correction.slot]))[1][:1], filters)

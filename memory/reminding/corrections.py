@@ -111,7 +111,7 @@ class Corrections:
         corrector, is_complete = offer.footer.corrector, True
         ids = [id for id, state in self._states.items() if state.holds] if corrector.has_changes else []
         for _, id, text in read(self._call, slots_of(self._call, ids), "id", "content") if ids else ():
-            for correction in corrector.check(id, str(text)).corrections:
+            for correction in corrector.check(id, str(text)).repeated:
                 if correction.id not in self._known and correction.id not in offer.told:
                     is_complete &= offer.add_to_footer(correction, self._known[id].thread or id, until_bytes)
         return is_complete

@@ -126,8 +126,8 @@ def correct_results(call: Call, results: Sequence[Any], question: str | None) ->
         field = _text_field(result)
         text = getattr(result, field)
         checked = corrector.check(result.id, text)
-        if checked.corrections and hasattr(result, "repeats"):
-            result.repeats = checked.corrections[0].changed.id
+        if checked.repeated and hasattr(result, "repeats"):
+            result.repeats = checked.repeated[0].changed.id
         if call.is_by_model and checked.is_denied:
             force_setattr(result, field, _LEFT_OUT)
         elif isinstance(result, Found):
