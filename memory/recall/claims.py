@@ -132,6 +132,10 @@ class Claim(NamedTuple):
         shared = self.value & said
         return bool(shared) and (2 * len(shared) >= len(self.value) or any(map(_is_long_number, shared)))
 
+    def is_stated(self, said: Terms, around: Terms) -> bool:
+        """Return whether a sentence that matches has the value or, if there is none, most of the terms."""
+        return self.has_value(said) if self.value else len(self.terms & (said | around)) >= _MOST * len(self.terms)
+
     def is_in(self, said: Terms, around: Terms, rarity: Rarity, *, is_spoken: bool) -> bool:
         """Return whether a sentence may repeat the claim. Given the value, the terms ``around`` it can be its subject.
 

@@ -204,7 +204,7 @@ class Corrector:
                     shared = claim.terms & said
                     if not shared <= explained and claim.is_in(said, around, rarity, is_spoken=is_spoken):
                         explained |= shared
-                        yield _Match(change, claim, claim.has_value(said) or not claim.value)
+                        yield _Match(change, claim, claim.is_stated(said, around))
 
     def _correction(self, change: Change) -> Correction | None:
         if change.slot not in self._corrections:
@@ -265,7 +265,7 @@ class Corrector:
 
 
 def repeating(call: Call, id: str, old_text: str, new_text: str = "") -> list[int]:
-    """Return the nodes of the messages that have the value, or all words, of what a memory has just taken back."""
+    """Return the nodes of the messages that have the value, or most words, of what a memory has just taken back."""
     view, claim = call.context.view, claim_of(old_text, new_text)
     if claim is None or "Session" not in view.labels() or (own := slot_of(view, id)) < 0:
         return []
@@ -279,11 +279,15 @@ def repeating(call: Call, id: str, old_text: str, new_text: str = "") -> list[in
     if isinstance(project, str):
         rows = rows.compress(corpus.hold_in(rows, [project]))
     found: list[int] = []
-    for row in checked(rows.tolist()):
+    for row, prompt in checked(list(zip(rows.tolist(), corpus.messages(rows).prompts().tolist(), strict=True))):
         text = passage.text if (passage := corpus.passage(row)) else ""
+        if new_text and text.endswith("?") and not any(map(str.isdigit, claim.value)):  # it states no value
+            continue
+        asked = terms_in(str(view.item(_NODE, prompt, "content"))[:SHORT_MAX] if prompt >= 0 else "")
         for said in sentences_in(text):
-            is_old = (claim.has_value(said) or not claim.value) and said.isdisjoint(claim.new_value)
-            if is_old and claim.is_in(said, _around(text, said, frozenset()), rarity, is_spoken=True):
+            around = _around(text, said, asked)
+            is_old = claim.is_stated(said, around) and said.isdisjoint(claim.new_value)
+            if is_old and claim.is_in(said, around, rarity, is_spoken=True):
                 found.append(corpus.version.slots.item(row))
     return view.ids(_NODE, distinct(np.array(found, np.int64))).tolist()
 

@@ -80,7 +80,8 @@ def corrected_first(corrector: Corrector, corpus: Corpus, hits: list[Hit], filte
     """Put each corrected memory before the first hit that it corrects, if it passes the ``filters``."""
     if not corrector.has_changes:
         return hits
-    by_slot, ordered = {hit.slot: hit for hit in hits}, dict[int, Hit]()
+    by_slot = {hit.slot: hit for hit in hits}
+    ordered: dict[int, Hit] = {}
     for hit in hits:
         for correction in corrector.check(hit.passage.id, hit.passage.text).repeated:
             if correction.verdict != NOW_TRUE or correction.slot in ordered:
