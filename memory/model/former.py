@@ -75,6 +75,13 @@ def former_in(value: object) -> Former:
         return Former()
 
 
+def secrets_taken_out(old_text: str, new_text: str) -> list[Secret]:
+    """Return the secrets that only the first text has."""
+    found: list[str] = []
+    masked(old_text, found)
+    return [_secret(secret) for secret in found if secret not in new_text]
+
+
 def has_secret(text: str, secrets: Collection[Secret]) -> bool:
     """Return whether a text contains one of some secrets."""
     data = text.encode(errors="replace")

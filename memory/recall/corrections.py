@@ -19,7 +19,7 @@ from memoradb.storage.view import Direction, Element, GraphView
 
 from ..local_time import local
 from ..model.changed import Change, changes
-from ..model.former import has_secret
+from ..model.former import Secret, has_secret, secrets_taken_out
 from ..model.status import status_at
 from ..model.visibility import is_visible
 from ..model.withdrawals import REPEATS, STATED
@@ -91,15 +91,20 @@ class _Claims:
         self.stamp = hash(changed)
         self.secrets = {secret for change in changed for secret in change.secrets}
         self.analysed: dict[tuple[str, str], Claim | None] = {}
+        self.taken_out: dict[tuple[str, str], list[Secret]] = {}
         self.claims = defaultdict[tuple[str, str | None], list[tuple[Change, Claim]]](list)
         view = call.unguarded.context.view
         known = earlier.analysed if earlier else {}
+        searched = earlier.taken_out if earlier else {}
         for change in checked(changed):
             last = latest(call, change.slot) if change.successor else change.slot
             holds = last not in self.by_slot or self.by_slot[last].kind == "corrected"
             for old in change.texts:
                 pair = old, str(view.item(_NODE, last, "content")) if holds else ""
                 claim = self.analysed[pair] = known[pair] if pair in known else claim_of(*pair)
+                if holds and old == change.content:  # a replaced memory keeps its text, which may not be masked
+                    self.taken_out[pair] = searched[pair] if pair in searched else secrets_taken_out(*pair)
+                    self.secrets.update(self.taken_out[pair])
                 if claim:
                     self.claims[change.space, change.project].append((change, claim))
         self.indexes = {place: ClaimIndex([claim for _, claim in own]) for place, own in self.claims.items()}

@@ -192,3 +192,13 @@ def test_another_space_is_not_counted(db):
     id = db.memory.store(CLAIM.format(5544), space="ada").id
     db.memory.add([{"role": "user", "content": CLAIM.format(5544)}], space="bo")
     assert db.memory.update(id, CLAIM.format(6655)).repeats is None
+
+
+@pytest.mark.parametrize("mode", ["correct", "changed"])
+def test_a_later_message_with_a_secret_that_was_taken_out_stays_out(db, mode):
+    id = db.memory.store("The staging password is hunter2", project="/shop", keep_secrets=True).id
+    updated = db.memory.update(id, "Ask Ada for the staging password", mode=mode)
+    captured(db, "Log in to staging with hunter2, and restart the queue", "Restarted the queue.")
+    assert "hunter2" not in str(told(db, "How do I log in to staging?"))
+    db.memory.undo(updated.transaction)
+    assert "with hunter2" in str(told(db, "How do I log in to staging?"))
