@@ -40,6 +40,10 @@ _COVERED_MIN: Final = 0.1
 """The share of a claim's terms from which it is a candidate."""
 _RARE_MAX: Final = 10
 """The most passages with a term that points to a claim by itself."""
+_UNUSUAL: Final = 3.0
+"""The weight from which an old value counts alone in a short message: "yarn" may be in one passage of twenty."""
+_TOGETHER: Final = 1.5
+"""Several terms must weigh this many rare ones. Without that, 200 corrections made a team's reminders 19 % longer."""
 _SOME, _MOST, _NEARLY_ALL = 0.25, 0.6, 0.8
 """The share of a claim's subject that a sentence needs with other evidence, without it, and in a stored text."""
 _TYPO_RATIO: Final = 0.9
@@ -106,9 +110,13 @@ class Rarity(dict[str, float]):
         weight = self[term] = float(self._corpus.rarity(max(1, postings.documents)))
         return weight
 
-    def has_rare(self, terms: Terms) -> bool:
+    def has_rare(self, terms: Terms, weight_min: float | None = None) -> bool:
         """Return whether one of some terms is seldom met by chance."""
-        return any(_is_distinctive(term) and self[term] >= self._rare for term in terms)
+        return any(_is_distinctive(term) and self[term] >= (weight_min or self._rare) for term in terms)
+
+    def is_telling(self, terms: Terms) -> bool:
+        """Return whether some terms are seldom met together by chance."""
+        return fsum(map(self.__getitem__, terms)) >= _TOGETHER * self._rare
 
     def share(self, terms: Terms, said: Terms) -> float:
         """Return how much of the weight of some terms is in ``said``."""
@@ -147,15 +155,19 @@ class Claim(NamedTuple):
             if any(map(_is_long_number, value)) or rarity.has_rare(value):
                 return is_spoken or rarity.share(subject, said) >= _SOME
             if is_spoken and around:
-                return rarity.has_rare(subject & around) or rarity.share(subject, around) >= _SOME
-            return rarity.share(subject, said) >= _MOST
+                if rarity.has_rare(value, _UNUSUAL) or rarity.has_rare(subject & around):
+                    return True
+                said = around
+            needed = _SOME if is_spoken and any(map(str.isdigit, value)) else _MOST
+            return subject <= said or (rarity.is_telling(self.terms & said) and rarity.share(subject, said) >= needed)
         if (self.new_value and self.new_value <= said) or subject.isdisjoint(said):
             return False
         if not is_spoken:
             return not self.value and rarity.share(subject, said) > _NEARLY_ALL
-        if around and rarity.has_rare(subject & said):
+        if self.terms <= said or (around and rarity.has_rare(subject & said)):
             return True
-        return 2 * len(subject & said) >= len(subject) and rarity.share(subject, said) >= _MOST
+        is_half = 2 * len(subject & said) >= len(subject)
+        return is_half and rarity.is_telling(subject & said) and rarity.share(subject, said) >= _MOST
 
     def is_all_of(self, text: str) -> bool:
         """Return whether a text says nothing except the claim."""

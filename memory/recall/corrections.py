@@ -207,7 +207,9 @@ class Corrector:
                 for number in index.candidates(said):
                     change, claim = self._claims.claims[place][number]
                     shared = claim.terms & said
-                    if not shared <= explained and claim.is_in(said, around, rarity, is_spoken=is_spoken):
+                    if change.slot == slot:  # a corrected memory needs no line about a look-alike either
+                        explained |= shared
+                    elif not shared <= explained and claim.is_in(said, around, rarity, is_spoken=is_spoken):
                         explained |= shared
                         yield _Match(change, claim, claim.is_stated(said, around))
 
@@ -239,7 +241,8 @@ class Corrector:
             return False
         if has_secret(str(self._item(slot, "content")), self._claims.secrets) or not self._may_show(slot):
             return False
-        return not Messages(self._call.unguarded, self._view, slots).are_excluded().item()
+        is_from_turn = any(self._item(slot, key) for key in ("speaker", "role", "distilled", "excluded"))
+        return not (is_from_turn and Messages(self._call.unguarded, self._view, slots).are_excluded().item())
 
     def _stored_again(self, change: Change) -> int | None:
         """Return a current memory that has the text of a removed one. What was wrong holds again only on purpose."""

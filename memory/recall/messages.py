@@ -101,9 +101,9 @@ class Messages:
         The correction may have taken out a secret, which nothing would recognise.
         """
         view = self._whole
+        if REPEATS not in view.relationship_types():
+            return np.zeros(len(self.slots), np.bool_)
         marked = _neighbours(view, self.slots, REPEATS, Direction.OUT)
-        if not (is_marked := marked >= 0).any():
-            return is_marked
         is_unknown = _have(view, marked, "revision") & ~_have(view, marked, FORMER)
         return is_unknown | _have(view, marked, "withheld")
 
