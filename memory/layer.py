@@ -145,7 +145,7 @@ class MemoryLayer(State):
             if quoting := _quoting(call, results, operation.writes):
                 from .search.corrected import correct_results  # loads NumPy
 
-                correct_results(call, quoting, checked.get("question"))
+                correct_results(call, quoting, checked)
             if call.is_by_model and has_lists(context.view):
                 from .search.lists import Lists  # loads NumPy
 

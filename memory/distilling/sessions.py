@@ -147,17 +147,24 @@ def given(call: Call, ids: Iterable[str]) -> dict[str, Any]:
 def redacted(call: Call, space: str | None, memories: Iterable[Any]) -> list[Shown]:
     """Leave out private parts, secrets and the details of hidden memories, which a program may have stored.
 
-    A message that is excluded gets an empty text.
+    A message that is excluded gets an empty text, and one that repeats an old claim is followed by its correction.
     """
     from ..provenance.derivation import read, slots_of  # these load NumPy
+    from ..recall.corrections import Corrector
     from ..recall.messages import Messages
+    from ..search.corrected import with_corrections
 
     memories = list(memories)
     slots = slots_of(call, (memory["id"] for memory in memories))
     excluded = slots.compress(Messages(call, call.context.view, slots).are_excluded())
     left_out = {id for _, id in read(call, excluded, "id")}
     redaction = Redaction(call.rows(HIDDEN, space=space))
-    masked = [(one, redaction.masked(without_private(str(one["content"])))[0]) for one in memories]
+    corrector, masked = Corrector(call.guarded), list[tuple[Any, str]]()
+    for memory in memories:
+        id, text = memory["id"], without_private(str(memory["content"]))
+        if corrector.stays_out(id, text):
+            left_out.add(id)
+        masked.append((memory, redaction.masked(with_corrections(id, text, corrector.check(id, text).repeated))[0]))
     return [Shown(one, "" if one["id"] in left_out else redaction.storable(text).strip()) for one, text in masked]
 
 

@@ -113,12 +113,16 @@ def similar(
     current_project: Annotated[list[str] | str | None, "Leave out the memories of other projects than this."] = None,
 ) -> list[Similar]:
     """Find memories like a text or another memory, in wording or with a model in meaning, most similar first."""
+    from ..recall.corrections import Corrector  # loads NumPy
+
     known = call.rows(f"MATCH (m:Memory {{id: $id}}) WHERE {IS_ADMITTED} RETURN m.content, m.space", id=to)
     text, own = known[0] if known else (to, space)
     within = searched(call, str(own or "") if known and space is None and spaces is None else space, spaces)
     projects = present_names(call, current_project, within) if current_project else None
     found = similar_to(call, text, within, limit + 1, projects)
-    return call.giving([memory for memory in found if memory.id != to][:limit])
+    stays_out = Corrector(call).stays_out
+    found = [memory for memory in found if memory.id != to and not stays_out(memory.id, memory.content)]
+    return call.giving(found[:limit])
 
 
 @operation(stages=recall_stages)

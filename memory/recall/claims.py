@@ -8,10 +8,10 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from difflib import SequenceMatcher
 from functools import lru_cache
-from itertools import chain
+from itertools import chain, islice
 from math import fsum
 from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
 
@@ -40,8 +40,8 @@ _COVERED_MIN: Final = 0.1
 """The share of a claim's terms from which it is a candidate."""
 _RARE_MAX: Final = 10
 """The most passages with a term that points to a claim by itself."""
-_UNUSUAL: Final = 3.0
-"""The weight from which an old value counts alone in a short message: "yarn" may be in one passage of twenty."""
+_UNUSUAL: Final = 3.5
+"""The weight from which an old value counts alone in a short message: "yarn" may be in one passage of thirty."""
 _TOGETHER: Final = 1.5
 """Several terms must weigh this many rare ones. Without that, 200 corrections made a team's reminders 19 % longer."""
 _SOME, _MOST, _NEARLY_ALL = 0.25, 0.6, 0.8
@@ -107,8 +107,9 @@ class Rarity(dict[str, float]):
 
     def __missing__(self, term: str) -> float:
         (postings,) = self._corpus.index.postings([term])
-        weight = self[term] = float(self._corpus.rarity(max(1, postings.documents)))
-        return weight
+        weight = float(self._corpus.rarity(max(1, postings.documents)))
+        self[term] = weight / 2 if term in COMMON_TERMS else weight  # a small store cannot tell that "use" is common
+        return self[term]
 
     def has_rare(self, terms: Terms, weight_min: float | None = None) -> bool:
         """Return whether one of some terms is seldom met by chance."""
@@ -142,7 +143,8 @@ class Claim(NamedTuple):
 
     def is_stated(self, said: Terms, around: Terms) -> bool:
         """Return whether a sentence that matches has the value or, if there is none, most of the terms."""
-        return self.has_value(said) if self.value else len(self.terms & (said | around)) >= _MOST * len(self.terms)
+        own = self.terms - COMMON_TERMS or self.terms
+        return self.has_value(said) if self.value else len(own & (said | around)) >= _MOST * len(own)
 
     def is_in(self, said: Terms, around: Terms, rarity: Rarity, *, is_spoken: bool) -> bool:
         """Return whether a sentence may repeat the claim. Given the value, the terms ``around`` it can be its subject.
@@ -154,20 +156,30 @@ class Claim(NamedTuple):
         if self.has_value(said):
             if any(map(_is_long_number, value)) or rarity.has_rare(value):
                 return is_spoken or rarity.share(subject, said) >= _SOME
+            is_unusual = rarity.has_rare(value, _UNUSUAL)
             if is_spoken and around:
-                if rarity.has_rare(value, _UNUSUAL) or rarity.has_rare(subject & around):
+                if (is_unusual and len(self.value) == 1) or rarity.has_rare(subject & around):
                     return True
                 said = around
-            needed = _SOME if is_spoken and any(map(str.isdigit, value)) else _MOST
+            is_number = is_spoken and any(map(str.isdigit, value))
+            needed = _SOME if is_number or (is_unusual and around) else _MOST
             return subject <= said or (rarity.is_telling(self.terms & said) and rarity.share(subject, said) >= needed)
         if (self.new_value and self.new_value <= said) or subject.isdisjoint(said):
             return False
+        if around and not self.value and self._is_reworded(said):
+            return True
         if not is_spoken:
             return not self.value and rarity.share(subject, said) > _NEARLY_ALL
         if self.terms <= said or (around and rarity.has_rare(subject & said)):
             return True
         is_half = 2 * len(subject & said) >= len(subject)
         return is_half and rarity.is_telling(subject & said) and rarity.share(subject, said) >= _MOST
+
+    def _is_reworded(self, said: Terms) -> bool:
+        """Return whether a short text has most of the claim's words, and does not just exchange the others."""
+        own, other = self.terms - COMMON_TERMS, said - COMMON_TERMS
+        is_exchange = len(own - other) == len(other - own) > 0
+        return len(own & other) >= max(2, _MOST * len(own)) and not is_exchange
 
     def is_all_of(self, text: str) -> bool:
         """Return whether a text says nothing except the claim."""
@@ -228,7 +240,7 @@ class ClaimIndex:
         self._numbers = {term: np.array(own) for term, own in numbers.items()}
         self._shares = {term: np.array(own) for term, own in shares.items()}
 
-    def candidates(self, said: Iterable[str]) -> list[int]:
+    def candidates(self, said: Iterable[str], is_allowed: Callable[[int], bool]) -> list[int]:
         """Return the numbers of the claims that some terms cover best, best first."""
         terms = sorted(self._numbers.keys() & said)
         if not terms:
@@ -236,4 +248,5 @@ class ClaimIndex:
         numbers, shares = (np.concatenate([own[term] for term in terms]) for own in (self._numbers, self._shares))
         scores = np.bincount(numbers, shares)
         found = (scores >= _COVERED_MIN).nonzero()[0]
-        return found.take(np.argsort(-scores.take(found), kind="stable")[:_CANDIDATES_MAX]).tolist()
+        ranked = found.take(np.argsort(-scores.take(found), kind="stable")).tolist()
+        return list(islice(filter(is_allowed, ranked), _CANDIDATES_MAX))

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterator
+from functools import partial
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import numpy as np
@@ -17,6 +18,7 @@ from memoradb.core.pieces import checked
 from memoradb.core.temporal import at_instant
 from memoradb.storage.view import Direction, Element, GraphView
 
+from ..graph.metadata import CONDITION, wanted
 from ..local_time import local
 from ..model.changed import Change, changes
 from ..model.former import Secret, has_secret, secrets_taken_out
@@ -34,6 +36,7 @@ if TYPE_CHECKING:
 
 NOW_TRUE, NOT_TRUE, NO_LONGER_TRUE = "now true", "not true", "no longer true"
 _NODE: Final = Element.NODE
+_SELECTED: Final = f"UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node AND {CONDITION} RETURN m.id"
 _COUNTED_MAX: Final = 500
 """The passages, closest first, that a write reads to count repetitions."""
 
@@ -118,6 +121,7 @@ class Corrector:
     """Checks texts for one reader, who asked ``question`` and works in ``projects``.
 
     ``may_show`` tells by its slot whether that reader may be given a memory which the guard lets through.
+    Changes without the ``metadata`` that the reader selected are ignored, since they may be somebody else's.
     """
 
     def __init__(
@@ -126,6 +130,7 @@ class Corrector:
         question: str | None = None,
         projects: Collection[str] | None = None,
         may_show: Callable[[int], bool] = lambda slot: True,
+        metadata: Any = None,
     ) -> None:
         self._call, self._view, self._projects, self._may_show = call, call.unguarded.context.view, projects, may_show
         cached, changed = call.unguarded.state.cache(_Cached), changes(call)
@@ -138,6 +143,7 @@ class Corrector:
         self._asked = terms_in(question if changed and question and len(question) <= SHORT_MAX else "")
         self._marks = [type for type in (REPEATS, STATED) if type in self._view.relationship_types()]
         self._has_citations = "BASED_ON" in self._view.relationship_types()
+        self._selected = _with_metadata(call.unguarded, claims.by_slot, metadata) if metadata and changed else None
         self._corpora: dict[str, tuple[Corpus, Rarity]] = {}
         self._checked: dict[tuple[str, str], Checked] = {}
         self._corrections: dict[int, Correction | None] = {}
@@ -200,18 +206,21 @@ class Corrector:
         for place, index in self._claims.indexes.items():
             if place[0] != space or (place[1] and projects is not None and place[1] not in projects):
                 continue
-            rarity = self._corpus(space)[1]
+            claims, rarity = self._claims.claims[place], self._corpus(space)[1]
             for said in sentences_in(text):
                 around = _around(text, said, self._asked)
                 explained: set[str] = set()
-                for number in index.candidates(said):
-                    change, claim = self._claims.claims[place][number]
+                for number in index.candidates(said, partial(self._is_selected, claims)):
+                    change, claim = claims[number]
                     shared = claim.terms & said
                     if change.slot == slot:  # a corrected memory needs no line about a look-alike either
                         explained |= shared
                     elif not shared <= explained and claim.is_in(said, around, rarity, is_spoken=is_spoken):
                         explained |= shared
                         yield _Match(change, claim, claim.is_stated(said, around))
+
+    def _is_selected(self, claims: list[tuple[Change, Claim]], number: int) -> bool:
+        return self._selected is None or claims[number][0].id in self._selected
 
     def _correction(self, change: Change) -> Correction | None:
         if change.slot not in self._corrections:
@@ -228,7 +237,7 @@ class Corrector:
         if last is None or last.kind == "corrected":
             return Correction(change, slot, id, NOW_TRUE, text, day)
         if (again := self._stored_again(last)) is not None:
-            if change.texts == (text,):
+            if change.texts == (text,) or not self._is_shown(again):
                 return None
             return Correction(change, again, str(self._item(again, "id")), NOW_TRUE, text, day)
         is_disputed = text in last.texts and not self._item(slot, "message")  # a removed message is not quoted again
@@ -298,6 +307,11 @@ def repeating(call: Call, id: str, old_text: str, new_text: str = "") -> list[in
             if is_old and claim.is_in(said, around, rarity, is_spoken=True):
                 found.append(corpus.version.slots.item(row))
     return view.ids(_NODE, distinct(np.array(found, np.int64))).tolist()
+
+
+def _with_metadata(call: Call, slots: Collection[int], metadata: Any) -> set[Any]:
+    nodes = call.context.view.ids(_NODE, np.array(list(slots), np.int64)).tolist()
+    return {id for (id,) in call.rows(_SELECTED, nodes=nodes, metadata=wanted(metadata))}
 
 
 def _around(text: str, said: Terms, asked: Terms) -> Terms:

@@ -192,7 +192,7 @@ def recall(
         filters.append(lambda rows: corpus.have_status(rows, statuses) | have_lapsed(corpus, call, rows))
     is_lookup = question is None or bool(selection.get("statuses"))
     filters += _message_filters(call, corpus, only_current, is_lookup)
-    corrector = Corrector(call, question)
+    corrector = Corrector(call, question, metadata=selection.get("metadata"))
     leaves_out = corrector.has_changes and (call.is_by_model or only_current or not (is_lookup or call.is_by_window))
     stays_out = partial(corrector.stays_out, only_current=only_current)
 

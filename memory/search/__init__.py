@@ -2,6 +2,7 @@
 
 - ``hits`` ranks memories and reads their properties; ``context`` assembles them into a text for a prompt.
 - ``lines`` has the form of every text for a model, and ``budget`` cuts memories to fit it.
+- ``corrected`` attaches corrections to such a text, and to the results of every read.
 - ``sections`` puts the matching items of notes back into their lists, and ``lists`` those of instruction files.
 - ``branches`` tells which commits a session's branch lacks or has reverted.
 - ``typed_words`` turns the words of a search field into full-text queries.

@@ -73,7 +73,9 @@ def context_of(call: Call, task: str, words_max: int, fit_min: float | None, sel
     if words_max < _HEADING_WORDS_MIN:
         heading = SHORT_HEADING
     form = Form(with_ids=call.is_by_model, here=here or ())
-    record = Record(heading, form, Footer(Corrector(call, task, here), form), _words)
+    record = Record(
+        heading, form, Footer(Corrector(call, task, here, metadata=selection.get("metadata")), form), _words
+    )
     filling = _Filling(record, _finder(call, selection, spaces, here), Lists(call), task, words_max)
     lines = lines_of(call, matches[:1], max(LINE_BYTES_MAX, words_max * _WORD_BYTES_MAX // 3))
     lines, pins = lines + lines_of(call, matches[1:]), lines_of(call, always)

@@ -9,18 +9,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final, TypeAlias
 
 from msgspec import Struct
 from msgspec.structs import asdict, force_setattr, replace
 
 from ..call import Call
+from ..model.typed import SENTENCE_END
 from ..recall.corrections import NOW_TRUE, Correction, Corrector
 from ..text.secrets import without_secrets
-from ..threads.excerpts import shortened
 from .hits import Found, Quote, SectionItem
-from .lines import CLOSING, OPENING, Entry, Excerpt, Form, Line, Notice, bracketed, quoted
+from .lines import CLOSING, CUT, OPENING, Entry, Excerpt, Form, Line, Notice, bracketed, quoted
 
 Needed: TypeAlias = list[tuple[Correction, str]]
 """Corrections, each with the id of the text that needs it."""
@@ -111,18 +111,25 @@ def _line(correction: Correction, quoting: str, with_id: bool = True) -> str:
 
 
 def _shown(correction: Correction) -> str:
-    return shortened(without_secrets(correction.text)[0], _TEXT_MAX)
+    """Return the text of a correction. Of a long one, that is the sentences which have changed."""
+    text = without_secrets(correction.text)[0]
+    if len(text) <= _TEXT_MAX:
+        return text
+    sentences = [sentence.strip() for line in text.splitlines() for sentence in SENTENCE_END.split(line)]
+    new = [sentence for sentence in sentences if any(sentence not in old for old in correction.changed.texts)]
+    return f"{(f' {CUT} '.join(new) or text)[:_TEXT_MAX]} {CUT}"
 
 
-def correct_results(call: Call, results: Sequence[Any], question: str | None) -> None:
+def correct_results(call: Call, results: Sequence[Any], inputs: Mapping[str, Any]) -> None:
     """Attach corrections to each memory in the results of any operation.
 
     They go into ``repeats``, ``successor`` and ``outdated_by``. Without a ``successor``, a model gets them in the text.
     """
     quoting = [result for result in _quoting(results) if call.is_by_model or hasattr(result, "repeats")]
-    if not quoting or not (corrector := Corrector(call, question)).has_changes:
+    if not quoting:
         return
-    for result in quoting:
+    corrector = Corrector(call, inputs.get("question"), metadata=inputs.get("metadata"))
+    for result in quoting if corrector.has_changes else ():
         field = _text_field(result)
         text = getattr(result, field)
         checked = corrector.check(result.id, text)
@@ -132,9 +139,15 @@ def correct_results(call: Call, results: Sequence[Any], question: str | None) ->
             force_setattr(result, field, _LEFT_OUT)
         elif isinstance(result, Found):
             _set_successor(corrector, result, is_person=call.is_by_window)
+            if result.successor and call.given and result.successor.id not in dict(call.given):
+                call.given.append((result.successor.id, result.successor.content))
         elif call.is_by_model:
-            lines = [_line(correction, result.id) for correction in checked.corrections]
-            force_setattr(result, field, "\n".join([text, *lines]))
+            force_setattr(result, field, with_corrections(result.id, text, checked.corrections))
+
+
+def with_corrections(id: str, text: str, corrections: Sequence[Correction]) -> str:
+    """Return a memory's text, followed by a line for each correction."""
+    return "\n".join([text, *(_line(correction, id) for correction in corrections)])
 
 
 def _set_successor(corrector: Corrector, memory: Found, *, is_person: bool) -> None:
@@ -157,7 +170,7 @@ def _set_successor(corrector: Corrector, memory: Found, *, is_person: bool) -> N
     if found:
         first, *further = found.values()
         text = _shown(first) if first.verdict == NOW_TRUE else _line(first, memory.id)
-        memory.successor = Quote(first.id, "\n".join([text, *(_line(other, memory.id) for other in further)]))
+        memory.successor = Quote(first.id, with_corrections(memory.id, text, further))
 
 
 def _quoting(results: Any) -> Iterator[Any]:

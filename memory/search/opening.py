@@ -36,6 +36,7 @@ def opened(call: Call, id: str, spaces: list[str] | None) -> list[Found]:
     """
     from memoradb.storage.view import Element
 
+    from ..recall.corrections import Corrector
     from ..threads.surroundings import surroundings  # loads NumPy
 
     rows: list[Any] = call.rows(_BY_ID, id=id)[:1]
@@ -48,11 +49,11 @@ def opened(call: Call, id: str, spaces: list[str] | None) -> list[Found]:
     slot = call.context.view.slot_of_id(Element.NODE, rows[0][0])
     if call.is_by_model and _is_excluded(call, slot):
         raise ArgumentError(f"Memory `{id}` is from a turn that the user did not want remembered, or took back.")
-    found, why = [memory], EARLIER
+    found, why, corrector = [memory], EARLIER, Corrector(call)
     for message in surroundings(call, memory, slot):
         if message.id == id or (message.at and memory.at and message.at.utc_ns() > memory.at.utc_ns()):
             why = LATER
-        if message.id != id:
+        if message.id != id and not (call.is_by_model and corrector.stays_out(message.id, message.content)):
             found.append(replace(message, why=why))
     if not call.is_by_model:
         return found

@@ -98,11 +98,21 @@ def test_a_hidden_successor_is_not_quoted(db):
     assert lines(text) and "7766" not in text + str(db.memory.recall(QUESTION))
 
 
-@pytest.mark.parametrize("place", ["space", "project"])
-def test_a_correction_stays_in_its_place(db, place):
-    corrected(db, **{place: "ada"})
-    say(db, SAID, **{place: "bo"})
-    assert [memory.successor for memory in db.memory.recall(QUESTION, **{place: "bo"})] == [None]
+@pytest.mark.parametrize(
+    ("place", "ada", "bo"), [("space", "a", "b"), ("project", "a", "b"), ("metadata", {"user": 1}, {"user": 2})]
+)
+def test_a_correction_stays_in_its_place(db, place, ada, bo):
+    corrected(db, **{place: ada})
+    say(db, SAID, **{place: bo})
+    assert [memory.successor for memory in db.memory.recall(QUESTION, **{place: bo})] == [None]
+    assert "6655" not in db.memory.context(QUESTION, **{place: bo}).text
+
+
+def test_the_line_of_a_long_memory_has_the_sentence_that_changed(db):
+    start = "This sentence only takes up room. " * 50
+    db.memory.update(db.memory.store(start + CLAIM.format(5544)).id, start + CLAIM.format(6655))
+    say(db, SAID)
+    assert "6655" in lines(db.memory.context("Priya").text)[0]
 
 
 def test_a_message_with_a_password_that_was_taken_out_stays_out(db):
