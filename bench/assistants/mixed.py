@@ -43,7 +43,7 @@ def rows(entire_clone: str | None, mirror: str | None) -> Iterator[Row]:
         repository, plain, store = root / "project", root / "plain", str(root / "store")
         subprocess.run(["git", "init", "-q", repository], check=True)
         plain.mkdir()
-        prompts = list(islice(_prompts(transcripts[SESSIONS:]), PROMPTS))
+        prompts = list(islice(prompts_in(transcripts[SESSIONS:]), PROMPTS))
         with memoradb.open(store, durability="relaxed") as database:
             for path in transcripts[:SESSIONS]:
                 Capture(database, path.stem, str(repository)).store(read_turns(str(path)))
@@ -64,7 +64,7 @@ def rows(entire_clone: str | None, mirror: str | None) -> Iterator[Row]:
                 yield Row(f"{name} with private imports, in a repository", inside, outside, "plain folder", "texts")
 
 
-def _prompts(transcripts: list[Path]) -> Iterator[str]:
+def prompts_in(transcripts: list[Path]) -> Iterator[str]:
     for path in transcripts:
         for turn in read_turns(str(path)):
             yield from (message.text for message in turn.messages[:1] if message.speaker == "user")

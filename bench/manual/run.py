@@ -40,7 +40,7 @@ from bench.small.run import cell_name
 from bench.small.sizes import MEASURES
 from bench.small.table import CONDITIONS, STATEMENTS
 
-from . import pages
+from . import corrected, corrections, pages
 from .contexts import coverage
 from .decisions import load_tasks, outcomes
 from .everyday import ENGLISH, load_users, percentages
@@ -266,6 +266,8 @@ def main() -> None:
         "others": others,
         "evidence": evidence,
         "decisions": decisions,
+        "corrections": corrections.table,
+        "corrected": lambda: corrected.table(clone("entire")),
         "contexts": contexts,
         "everyday": everyday,
     }
