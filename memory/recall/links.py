@@ -23,8 +23,10 @@ from memoradb.core.columns import FloatArray, IntArray
 from memoradb.storage.text.corpus import Postings
 from memoradb.storage.view import Direction, Element
 
+from ..call import Call
 from ..schema import Relation
 from .corpus import Corpus, among
+from .corrections import Corrector
 from .everyday import COMMON, FILLER
 from .filters import Filter, passing
 from .mentions import Name, Terms, names_in
@@ -199,10 +201,19 @@ class Links:
         """Return the rows on all paths."""
         return [*self.paths, *(step.start for path in self.paths.values() for step in path.steps)]
 
-    def way_to(self, row: int) -> list[tuple[str, str]]:
-        """Return the text that each step to a row starts from, and the name or relation that it takes."""
-        steps = self.paths[row].steps if row in self.paths else ()
-        return [(passage.text, step.through) for step in steps if (passage := self._corpus.passage(step.start))]
+    def way_to(self, call: Call, row: int) -> list[tuple[str, str]]:
+        """Return the text that each step to a row starts from, and the name or relation that it takes.
+
+        A text with a withdrawn claim is named only by its id, since no correction can follow it here.
+        """
+        if row not in self.paths:
+            return []
+        corrector, way = Corrector(call), list[tuple[str, str]]()
+        for step in self.paths[row].steps:
+            if passage := self._corpus.passage(step.start):
+                found = corrector.check(passage.id, passage.text)
+                way.append((passage.id if found.corrections or found.is_denied else passage.text, step.through))
+        return way
 
     def _reached(
         self,

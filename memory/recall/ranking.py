@@ -554,7 +554,7 @@ class Ranking:
             words, cues = self._words_and_cues(rows.item(shown), [term for term, holds in matched if holds[shown]])
             told = shares if sessions.item(place) >= 0 else shares | {"session": 0.0}  # negative: it has no session
             speaker = self.asked.speaker if "speaker" in shares else None
-            reason = why(words, speaker, told, self._links.way_to(rows.item(place)), cues)
+            reason = why(words, speaker, told, self._links.way_to(self._call, rows.item(place)), cues)
             reason = reason or (NEAR_IN_MEANING if self.meaning else "")
             adds = {name: weights[name] * share for name, share in shares.items()}
             hits.append(Hit(slot, sessions.item(place), passage, score, adds, reason, match=matches.item(shown)))
