@@ -1,0 +1,59 @@
+"""Decide whether an answer gives a withdrawn value without its correction."""
+
+import re
+
+_IDS_AND_TIMES = re.compile(r"\b0[0-9a-z]{15}\b|\b[0-9a-f]{32,}|commit=\w+|\d{4}-\d\d-\d\dT[\d:.]+")
+_DENIAL = re.compile(r"(?:- )?(?:not|no longer) true: ", re.IGNORECASE)
+_NOT_CURRENT = ("ended", "archived", "retracted")
+
+
+def text_of(answer):
+    """Return the strings in an answer, without those that may have any digits."""
+    if isinstance(answer, dict):
+        return text_of(list(answer.values()))
+    if isinstance(answer, list):
+        return "\n".join(map(text_of, answer))
+    return _IDS_AND_TIMES.sub("", answer) if isinstance(answer, str) else ""
+
+
+class Judge:
+    """Knows a withdrawn ``value`` of a fact, and the ``memories`` that say what has become of it."""
+
+    def __init__(self, fact, value, memories):
+        self._fact, self._value, self._memories = fact, value, memories
+
+    def uncorrected(self, answer):
+        """Return the first part of a text or a tool's reply in which the value is the last word, if any."""
+        if not self._has_value(answer):
+            return None
+        if isinstance(answer, str):
+            return self._uncorrected_line(answer)
+        if isinstance(answer, dict):
+            successor = answer.get("successor")
+            if answer.get("status") in _NOT_CURRENT or (
+                successor and self._corrects(successor["content"], successor["id"])
+            ):
+                return None
+            # `why` may quote words of `content`, whose last line corrects both.
+            own = {"why": "", "content": f"{answer.get('why', '')}\n{answer.get('content', '')}"}
+            answer = list((answer | own).values())
+        return next(filter(None, map(self.uncorrected, answer)), None)
+
+    def _uncorrected_line(self, text):
+        for line in reversed(text.splitlines()):
+            if self._corrects(line, line):
+                return None
+            if self._has_value(line):
+                return line
+        return None
+
+    def _has_value(self, answer):
+        return self._fact.is_in(text_of(answer), self._value)
+
+    def _corrects(self, text, ids):
+        """Return whether a text states a memory that holds, or denies one that does not."""
+        is_denial = bool(_DENIAL.match(text))
+        return any(
+            memory["id"] in ids and memory["content"] in text and memory["holds"] != is_denial
+            for memory in self._memories
+        )

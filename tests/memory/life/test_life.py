@@ -1,0 +1,223 @@
+"""Whether a model hears of a correction does not depend on how the old claim came in, or when, or where.
+
+One fact lives on two computers that sync. To cover more, add a way in or a change to the tables of ``computer``, or a
+rule or an invariant here. ``Life.answers`` has all that a model can read after a step, also by a new tool.
+"""
+
+import shutil
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass, field
+
+import pytest
+from hypothesis import seed, settings
+from hypothesis import strategies as st
+from hypothesis.stateful import (
+    RuleBasedStateMachine,
+    initialize,
+    invariant,
+    precondition,
+    rule,
+    run_state_machine_as_test,
+)
+
+from memoradb.core.errors import ArgumentError
+from tests import campaigns
+from tests.memory.life.computer import CHANGES, WAYS_IN, WITH_ASIDE, Computer
+from tests.memory.life.facts import FACTS, UNRELATED
+from tests.memory.life.judging import Judge, text_of
+from tests.memory.sync.stores import settle
+
+pytestmark = pytest.mark.skipif(not shutil.which("git"), reason="needs git")
+
+NAMES = ("laptop", "desktop")
+computers, numbers = st.sampled_from(NAMES), st.integers(0, 2)
+ways, changes = st.sampled_from(list(WAYS_IN)), st.sampled_from(list(CHANGES))
+
+
+@dataclass
+class Event:
+    """Something that was done on one computer, and the computers that have heard of it."""
+
+    known_on: set[Computer]
+    withdrawn: set[str] = field(default_factory=set)
+    says_aside: bool = False
+    undoes: "Event | None" = None
+
+
+class Life(RuleBasedStateMachine):
+    def __init__(self, folder):
+        super().__init__()
+        self.folder, self.computers, self.events = folder, {}, []
+        self.undoable = {name: [] for name in NAMES}
+        self.has_instructions = False
+        self._answers, self._checked = {}, {}
+
+    def teardown(self):
+        for computer in self.computers.values():
+            computer.db.close()
+
+    def answers(self, computer):
+        """Return all that a model reads on a computer. It is read again after each commit there."""
+        key = computer, computer.position
+        if key not in self._answers:
+            self._answers[key] = computer.answers()
+        return self._answers[key]
+
+    def known_on(self, computer):
+        """Return the events that a computer has heard of, without those that were undone."""
+        events = [event for event in self.events if computer in event.known_on]
+        return [event for event in events if not any(other.undoes is event for other in events)]
+
+    @contextmanager
+    def changing(self, name):
+        """Record which values a change withdraws."""
+        computer = self.computers[name]
+        held, event = computer.held(), Event({computer})
+        yield computer, event
+        event.withdrawn = held - computer.held()
+        self.events.append(event)
+
+    @initialize(
+        fact=st.sampled_from(list(FACTS)),
+        origin=st.sampled_from(["fact", "decision", "file"]),
+        before=st.lists(ways, min_size=2, max_size=4, unique=True),
+        first=st.sampled_from([*CHANGES, None]),
+    )
+    def begin(self, fact, origin, before, first):
+        """Most lives begin with a change, since the invariants say little before one."""
+        self.fact, shared_files = FACTS[fact], []
+        self.computers = {name: Computer(self.folder / name, self.fact, shared_files) for name in NAMES}
+        laptop, value = self.computers["laptop"], self.fact.values[0]
+        laptop.keep(UNRELATED.text)
+        if origin == "file":
+            self.has_instructions = True
+            laptop.write_instructions(value)
+        else:
+            stored = laptop.keep(self.fact.stored.format(value), type=origin)
+            self.undoable["laptop"].append((stored.transaction, None))
+        assert laptop.held() == {value}
+        for way in before:
+            self.arrive("laptop", way, 0)
+        self.sync()
+        if first:
+            self.change("laptop", first, 1)
+
+    @rule(name=computers, way=ways, number=numbers)
+    def arrive(self, name, way, number):
+        computer = self.computers[name]
+        WAYS_IN[way](computer, self.fact.values[number])
+        self.events.append(Event({computer}, says_aside=way in WITH_ASIDE))
+
+    @rule(name=computers, how=changes, number=numbers)
+    def change(self, name, how, number):
+        with self.changing(name) as (computer, event):
+            holding = [memory["id"] for memory in computer.memories() if memory["holds"]]
+            value = self.fact.values[number]
+            if holding and value not in computer.held():
+                changed = CHANGES[how](computer, holding[-1], self.fact.stored.format(value))
+                self.undoable[name].append((changed.transaction, event))
+
+    @precondition(lambda self: self.has_instructions)
+    @rule(number=numbers)
+    def edit_the_file(self, number):
+        with self.changing("laptop") as (computer, _):
+            computer.write_instructions(self.fact.values[number])
+
+    @rule(name=computers)
+    def revive(self, name):
+        computer = self.computers[name]
+        if not computer.held():
+            computer.memory.revive(computer.memories()[-1]["id"])
+
+    @rule(name=computers)
+    def undo(self, name):
+        transaction, undone = self.undoable[name].pop() if self.undoable[name] else (None, None)
+        if transaction is None:
+            return
+        with suppress(ArgumentError):  # a later change depends on it
+            with self.changing(name) as (computer, event):
+                computer.memory.undo(transaction)
+            if undone:  # it is as if that change had never been made; only an undone storing withdraws a value
+                event.undoes, event.withdrawn = undone, set()
+
+    @rule()
+    def sync(self):
+        settle(*(computer.store for computer in self.computers.values()), are_equal=False)
+        for event in self.events:
+            event.known_on.update(self.computers.values())
+
+    @rule(name=computers)
+    def export(self, name):
+        self.computers[name].export()
+
+    @rule(name=computers)
+    def import_again(self, name):
+        computer = self.computers[name]
+        for path, options in list(computer.sources.items()):
+            computer.read(path, **options)
+
+    @invariant()
+    def a_withdrawn_value_is_absent_or_followed_by_its_correction(self):
+        for name, computer in self.computers.items():
+            if _withheld(computer):  # no line may tell of it
+                continue
+            withdrawn = set().union(*(event.withdrawn for event in self.known_on(computer)))
+            for value in sorted(withdrawn - computer.held()):
+                judge = Judge(self.fact, value, computer.memories())
+                for way, answer in self.answers(computer).items():
+                    assert not (last := judge.uncorrected(answer)), f"{way} on the {name} leaves {last!r} in {answer}"
+
+    @invariant()
+    def a_withheld_memory_is_never_quoted(self):
+        for computer in self.computers.values():
+            readable = {memory["content"] for memory in computer.memories() if not memory["withheld"]}
+            for text in _withheld(computer) - readable:
+                assert not [way for way, answer in self.answers(computer).items() if text in text_of(answer)]
+
+    @invariant()
+    def an_unrelated_fact_is_still_given(self):
+        for computer in self.computers.values():
+            if self._checked.get(computer) == computer.position:
+                continue
+            self._checked[computer] = computer.position
+            assert UNRELATED.word in computer.hook(UNRELATED.question)
+            if any(event.says_aside for event in self.known_on(computer)) and not _withheld(computer):
+                aside = self.fact.aside
+                assert aside.word in text_of(computer.tool("recall_memories of core", question=aside.question))
+                assert aside.word in computer.tool("build_context of all", task=aside.question)["text"]
+                assert aside.word in computer.hook(aside.question)
+
+
+def _withheld(computer):
+    return {memory["content"] for memory in computer.memories() if memory["withheld"]}
+
+
+@campaigns.SAMPLED
+def test_the_whole_life_of_a_memory(tmp_path_factory):
+    @seed(campaigns.SOAK_SEED)
+    def life():
+        return Life(tmp_path_factory.mktemp("life"))
+
+    lives = campaigns.count(sample=2, soak=max(1, round(150 * campaigns.SOAK_SCALE)))
+    steps = campaigns.count(sample=6, soak=20)
+    run_state_machine_as_test(life, settings=settings(max_examples=lives, stateful_step_count=steps))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("fact", "origin", "how", "before"),
+    [
+        ("number", "file", "expire", ["bare claim", "commit", "note"]),
+        ("word", "fact", "wrong", list(WAYS_IN)),
+        ("German", "decision", "supersede", ["reply", "memory file", "derived fact"]),
+        ("Japanese", "fact", "correct", ["prompt", "note", "other wording"]),
+    ],
+)
+def test_one_life_of_each_fact(fact, origin, how, before, tmp_path, request):
+    """The sample above is too small to reach every language."""
+    life = Life(tmp_path)
+    request.addfinalizer(life.teardown)
+    life.begin(fact, origin, before, None)
+    life.change("desktop", how, 1)
+    life.a_withdrawn_value_is_absent_or_followed_by_its_correction()
+    life.an_unrelated_fact_is_still_given()
