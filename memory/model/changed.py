@@ -102,10 +102,12 @@ def _change(slot: int, memory: dict[str, Any], now_ns: int) -> Change | None:
             texts.append(content)
     else:
         kind = "replaced" if successor else "outdated"
-        if status == "ended":
+        # A replaced memory may be archived too. Unlike a merged one, it then has an end or a time of removal.
+        is_merged = successor is not None and former.removed_ns is None
+        if status == "ended" or (successor and isinstance(end, DateTime) and end.utc_ns() <= now_ns):
             time_ns = end.utc_ns() if isinstance(end, DateTime) else None
             texts.append(content)
-        elif not (successor or memory["removed"]):  # neither merging nor removing a source disputes a text
+        elif not (is_merged or memory["removed"]):  # neither merging nor removing a source disputes a text
             time_ns = former.removed_ns
             texts.append(content)
     if not (texts or former.secrets):

@@ -203,6 +203,13 @@ def test_the_whole_life_of_a_memory(tmp_path_factory):
     run_state_machine_as_test(life, settings=settings(max_examples=lives, stateful_step_count=steps))
 
 
+@pytest.fixture
+def life(tmp_path):
+    life = Life(tmp_path)
+    yield life
+    life.teardown()
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("fact", "origin", "how", "before"),
@@ -213,11 +220,18 @@ def test_the_whole_life_of_a_memory(tmp_path_factory):
         ("Japanese", "fact", "correct", ["prompt", "note", "other wording"]),
     ],
 )
-def test_one_life_of_each_fact(fact, origin, how, before, tmp_path, request):
+def test_one_life_of_each_fact(fact, origin, how, before, life):
     """The sample above is too small to reach every language."""
-    life = Life(tmp_path)
-    request.addfinalizer(life.teardown)
     life.begin(fact, origin, before, None)
     life.change("desktop", how, 1)
     life.a_withdrawn_value_is_absent_or_followed_by_its_correction()
     life.an_unrelated_fact_is_still_given()
+
+
+@pytest.mark.slow
+def test_a_memory_that_is_replaced_here_and_archived_there_is_still_corrected(life):
+    life.begin("German", "fact", ["chat"], "change")
+    life.change("desktop", "outdated", 1)
+    life.sync()
+    for computer in life.computers.values():
+        assert "now true" in computer.hook(life.fact.aside.question)
