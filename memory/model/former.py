@@ -6,6 +6,7 @@ it, on a machine of an earlier release either. That is no encryption: ``server.m
 
 from __future__ import annotations
 
+import re
 import zlib
 from collections.abc import Collection, Mapping
 from hashlib import shake_128
@@ -20,6 +21,8 @@ FORMER: Final = "former"
 HEADER: Final = b"\xffformer\x01"
 TEXTS_MAX: Final = 32
 """The first text and the latest ones are kept, since every correction writes all of them to the log again."""
+_CREDENTIAL: Final = re.compile(r"\b(?:pass(?:wor[dt]|phrase|code)|(?:api|access|secret) key)\b(?! hash)", re.I)
+_CHOSEN: Final = re.compile(r"(?=.*\d)(?=.*[A-Za-z]{3})(?!\d+-)[^./]{8,64}", re.ASCII)
 
 
 class Secret(NamedTuple):
@@ -48,7 +51,7 @@ class Former(msgspec.Struct, frozen=True, array_like=True):
         """Add what a memory with the properties ``old`` said, before it got another text."""
         if not isinstance(old.get("content"), str) or old["content"] == text:
             return self
-        found: list[str] = []
+        found = _likely_passwords(old["content"], text)
         masked(old.get("object"), found, str(old.get("predicate") or ""))
         said = without_repeats(masked(old["content"], found), found)
         texts = [other for other in self.texts if other not in (said, text)] + [said]
@@ -77,9 +80,21 @@ def former_in(value: object) -> Former:
 
 def secrets_taken_out(old_text: str, new_text: str) -> list[Secret]:
     """Return the secrets that only the first text has."""
-    found: list[str] = []
+    found = _likely_passwords(old_text, new_text)
     masked(old_text, found)
     return [_secret(secret) for secret in found if secret not in new_text]
+
+
+def _likely_passwords(old_text: str, new_text: str) -> list[str]:
+    """Return the words of letters and digits that a correction took out of a text about a password.
+
+    >>> _likely_passwords("Log in with plumtree88.", "The password is in the vault")
+    ['plumtree88']
+    """
+    if not _CREDENTIAL.search(f"{old_text}\n{new_text}"):
+        return []
+    words = (word.strip("\"'`.,;:()") for word in old_text.split())
+    return [word for word in words if _CHOSEN.fullmatch(word) and word not in new_text]
 
 
 def has_secret(text: str, secrets: Collection[Secret]) -> bool:

@@ -52,6 +52,7 @@ _TYPO_RATIO: Final = 0.9
 _ANALYZER: Final = analyzer("conversation")
 _THOUSANDS: Final = re.compile(r"(?<=\d)[,.'](?=\d{3}(?!\d))")
 _NUMBER: Final = re.compile(r"v?0*(\d+)(?:st|nd|rd|th|(k)|([^\W\d]*))", re.IGNORECASE)
+_QUANTITY: Final = re.compile(r"(?<!\d)(\d+)[ -]?([^\W\d]+)")
 _NUMERALS: Final = {
     word: str(number)
     for words in ("two three four five six seven eight nine ten", "zwei drei vier funf sechs sieben acht neun zehn")
@@ -135,6 +136,8 @@ class Claim(NamedTuple):
     is_negated: bool
     is_removed: bool
     """Whether no text has taken its place."""
+    units: Terms
+    """The words after its numbers. "16" is met by chance, but hardly with "mg"."""
 
     def has_value(self, said: Terms) -> bool:
         """Return whether some terms have a number of the value, or half of its words."""
@@ -158,7 +161,7 @@ class Claim(NamedTuple):
                 return is_spoken or rarity.share(subject, said) >= _SOME
             is_unusual = rarity.has_rare(value, _UNUSUAL)
             if is_spoken and around:
-                if (is_unusual and len(self.value) == 1) or rarity.has_rare(subject & around):
+                if (is_unusual and len(self.value) == 1) or self.units & said or rarity.has_rare(subject & around):
                     return True
                 said = around
             is_number = is_spoken and any(map(str.isdigit, value))
@@ -203,7 +206,8 @@ def claim_of(old: str, new: str) -> Claim | None:
     if not terms or ((is_extended or _is_typo(lost, gained)) and is_negated == objects(new)):
         return None
     value = _marked(lost, old) or (lost if new else frozenset[str]())
-    return Claim(terms, value, _marked(gained, new) or gained, is_negated, not new)
+    units = terms_in(" ".join(unit for number, unit in _QUANTITY.findall(old) if number in value)) - COMMON_TERMS
+    return Claim(terms, value, _marked(gained, new) or gained, is_negated, not new, units)
 
 
 def _marked(terms: Terms, text: str) -> Terms:

@@ -59,6 +59,7 @@ def test_ten_corrections_give_one_line_with_the_present_state(db):
         ("Staging is small and runs Debian", "Staging is small", "Staging runs Debian", 1),
         ("The quota is 1200 calls", "The quota is 600 calls", "We nearly hit 1,200 on Monday", 1),
         ("Prefer tabs over spaces", "Prefer spaces over tabs", "Prefer spaces over tabs", 1),
+        ("The dog gets 16 mg of Apoquel", "The dog gets 8 mg of Apoquel", "One 16mg tablet", 1),
         ("Die Miete ist 1450 Euro", "Die Miete ist 900 Euro", "Krause bekommt 1.450 €", 1),
         ("母は札幌に住んでいる", "母は仙台に住んでいる", "札幌なら飛行機が早いです", 1),
     ],
