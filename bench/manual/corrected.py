@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import random
 import re
 import shutil
@@ -21,7 +22,7 @@ from memoradb.exchange.transcripts import read_turns
 
 from .pages import Table
 
-PROMPTS, ROUNDS = 60, 3
+PROMPTS, ROUNDS = 60, 2
 COUNTS: Final = (200, 2_000)
 _PROJECT: Final = "/project"
 _SENTENCE: Final = re.compile(r"\b[A-Z][^\n.:|?]{35,120}(?=[.:]\s|\n)")
@@ -84,11 +85,13 @@ def compare(root: Path, count: int, prompts: Sequence[str]) -> Table:
     return rows
 
 
-def table(clone: str) -> Table:
-    """Measure reminders with each number of corrections."""
+def table(clone: str, kept: str) -> Table:
+    """Measure reminders with each number of corrections. The folder ``kept`` keeps the stores between runs."""
     rows: Table = [["Corrected facts", "A reminder's", "With corrections", "Without", "Ratio"]]
     with tempfile.TemporaryDirectory() as folder:
-        prompts = build(clone, Path(folder))
+        root = Path(kept or folder, "corrections")
+        if not (saved := root / "prompts.json").exists():
+            saved.write_text(json.dumps(build(clone, root)))
         for count in COUNTS:
-            rows += compare(Path(folder), count, prompts)
+            rows += compare(root, count, json.loads(saved.read_text()))
     return rows

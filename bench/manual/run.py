@@ -267,7 +267,7 @@ def main() -> None:
         "evidence": evidence,
         "decisions": decisions,
         "corrections": corrections.table,
-        "corrected": lambda: corrected.table(clone("entire")),
+        "corrected": lambda: corrected.table(clone("entire"), options.stores),
         "contexts": contexts,
         "everyday": everyday,
     }
