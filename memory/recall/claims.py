@@ -156,6 +156,8 @@ class Claim(NamedTuple):
         their values are usually about different things.
         """
         subject, value = self.terms - self.value, self.value & said
+        if not is_spoken and value != self.value and 2 * len(self.terms & said) < len(self.terms):
+            return False  # "Jo drives a Fiat" does not say that Jo sold it for a Volvo
         if self.has_value(said):
             if any(map(_is_long_number, value)) or rarity.has_rare(value):
                 return is_spoken or rarity.share(subject, said) >= _SOME

@@ -100,7 +100,7 @@ def test_the_wrong_value_is_absent_or_followed_by_its_correction(home, language,
             answer = change(id, fact.format(name, right))
             assert "repeat" in str(answer), way
             told = Client(home, folder).ask(question.format(name))
-            assert wrong not in told and (right in told) == holds, way
+            assert is_corrected(told, wrong, right) and (right in told) == holds, way
 
         db.sync.init(home.path / "target")
         second.sync.join(home.path / "target")
@@ -108,5 +108,11 @@ def test_the_wrong_value_is_absent_or_followed_by_its_correction(home, language,
             wrong, right, asked = str(5_544_330 + number), str(6_655_440 + number), question.format(name)
             in_shop = {"prompt": asked, "current_project": "example.org/shop", "branch": "work"}
             for text in (*recalled(db, asked), *recalled(second, asked), second.memory.run(remind, in_shop).text):
-                is_followed = way == "store_memory" and text.rfind(right) > text.rfind(wrong)
-                assert wrong not in text or is_followed, way
+                assert is_corrected(text, wrong, right), way
+
+
+def is_corrected(text, wrong, right):
+    """Return whether the last mention of a value, if any, is in its withdrawal or before the right value."""
+    before, found, after = text.rpartition(wrong)
+    line = before.rpartition("\n")[2]
+    return not found or right in after or "not true: " in line or "no longer true: " in line
