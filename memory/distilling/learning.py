@@ -26,6 +26,7 @@ from ..recall.messages import Messages
 from ..storing.items import Stored, store_items
 from ..text.normalising import is_same
 from .jobs import LABEL
+from .permissions import WAITS, is_derived_rule, rewrites_rule, why_it_waits
 from .prompts import PROPOSALS_MAX
 from .sessions import given, set_outdated
 
@@ -35,7 +36,6 @@ OPEN_NS: Final = 6 * 3_600 * SECOND_NS
 """How long an assistant's memories that cite a batch count as its answer."""
 SAME_SHARE: Final = 0.6
 """The share of their terms from which a new rule is another wording of a removed one."""
-WAITS: Final = "It waits for the user's approval in `memoradb memory review`"
 
 _OPEN: Final = f"""\
 MATCH (r:{LABEL}) WHERE r.id >= $since AND r.model = $model AND any(id IN $ids WHERE id IN r.prompts)
@@ -49,7 +49,7 @@ _COUNT: Final = f"MATCH (r:{LABEL} {{id: $run}}) SET r.stored = coalesce(r.store
 
 
 def store_declared(call: Call, item: Item) -> Stored | None:
-    """Store an item that answers a batch, or that declares what it permits. Return None for any other."""
+    """Store an item that answers a batch, or that must wait for what it may permit. Return None for any other."""
     cited, run = list(item.get("based_on") or ()), None
     if call.is_by_model and cited and LABEL in call.context.view.labels():
         since = first_id_at(max(0, call.context.now_ns - OPEN_NS))
@@ -62,10 +62,13 @@ def store_declared(call: Call, item: Item) -> Stored | None:
                 f"A batch gives at most {PROPOSALS_MAX} new rules.", hint="Keep those that matter most."
             )
         return stored
-    if not item.get("permits"):
+    must_declare = call.is_by_model and (
+        is_derived_rule(call, item) or rewrites_rule(call, item.get("supersedes") or (), item["content"])
+    )
+    if not (note := why_it_waits(item.get("permits"), must_declare=must_declare)):
         return None
     (stored,) = store_items(call, [item], with_similar=True, withhold=True)
-    return _explained(stored, "since it permits something")
+    return _explained(stored, note)
 
 
 def store_rule(call: Call, item: Item, run: str) -> Stored:
@@ -100,17 +103,16 @@ def store_rule(call: Call, item: Item, run: str) -> Stored:
         if id not in rivals:
             raise no_memory(call, id)
     replaces_own = set_outdated(rule, list(rivals.values()))
-    (stored,) = store_items(call, [rule], with_similar=False, withhold=replaces_own or item.get("permits") is not False)
+    note = why_it_waits(item.get("permits"), must_declare=True)
+    (stored,) = store_items(call, [rule], with_similar=False, withhold=replaces_own or bool(note))
     if stored.status in ("created", "pending"):
         call.rows(_MARK, id=stored.id, run=run)
-    if item.get("permits") is None:
-        return _explained(stored, "since `permits` was not given")
-    return _explained(stored, "since it permits something" if item.get("permits") else "as the user stored the old one")
+    return _explained(stored, note or f"{WAITS}, as the user stored the old one.")
 
 
-def _explained(stored: Stored, reason: str) -> Stored:
+def _explained(stored: Stored, note: str) -> Stored:
     if stored.status == "pending":
-        stored.note = joined_notes(stored.note, f"{WAITS}, {reason}.")
+        stored.note = joined_notes(stored.note, note)
     return stored
 
 

@@ -258,6 +258,8 @@ def _known(call: Call, space: str | None, messages: Sequence[Shown], size_bytes:
 def _store(
     call: Call, answer: str, run: str, space: str | None, messages: Mapping[int, Shown], known: Mapping[str, Shown]
 ) -> dict[str, int]:
+    from .permissions import why_it_waits  # loads NumPy
+
     backed, dropped = proposals(answer, {number: one.text for number, one in messages.items()})
     texts, ids = [one.text for one in known.values()], list[str]()
     for proposal in backed:
@@ -265,6 +267,8 @@ def _store(
             texts.append(proposal.text)
             item = _item(call, proposal, messages) | {"space": space}
             waits = set_outdated(item, [known[name].memory for name in proposal.texts("supersedes") if name in known])
+            # The schema demands `permits` of a model, but scripts that were written without it keep working.
+            waits |= bool(why_it_waits(proposal.fields.get("permits"), must_declare=False))
             (stored,) = store_items(call, [item], with_similar=False, withhold=waits)
             ids += [stored.id] * (stored.status in ("created", "pending"))
     call.rows(_MARK, ids=ids, run=run)

@@ -77,6 +77,7 @@ def update(
     mode: Annotated[Mode | str, "`correct` if it was wrong; `changed` if it was true but no longer is."] = "correct",
     expected: Annotated[int | None, "Fail unless the memory is current at this version."] = None,
     reason: Annotated[str | None, "The reason for the change, recorded in the history."] = None,
+    permits: Annotated[bool | None, "As for `store`. A model's new text for a learned rule waits without it."] = None,
     keep_secrets: Keep = False,
     **changes: Unpack[Changes],
 ) -> Updated:
@@ -92,7 +93,8 @@ def update(
         raise ArgumentError("`memory.update` needs a new `content` or another field to change.")
     overrides_lock = "locked" in given and not call.is_by_model
     memory.check(expected, overrides_lock)
-    from ..editing.excerpts import check_update  # loads NumPy
+    from ..distilling.permissions import rewrites_rule, why_it_waits  # these load NumPy
+    from ..editing.excerpts import check_update
 
     note = check_update(call, memory, content, expected)
     if "metadata" in given:
@@ -102,8 +104,9 @@ def update(
         given["cues"], problem = tidied(given["cues"])
         note = joined_notes(note, problem)
     is_promoted = promotes_foreign(call, memory, given)
-    waits = is_promoted or needs_approval(call, memory, given)
-    note = joined_notes(note, WAITS_AS_FOREIGN if is_promoted else None)
+    permission = why_it_waits(permits, must_declare=rewrites_rule(call, [id], content)) if content else None
+    waits = is_promoted or bool(permission) or needs_approval(call, memory, given)
+    note = joined_notes(note, WAITS_AS_FOREIGN if is_promoted else permission)
     if mode == "correct" and waits:  # the old version stays in use meanwhile
         given = restated(call, memory) | given
     elif mode == "correct":

@@ -82,8 +82,9 @@ def _stored(call: Call, items: list[Item], *, with_similar: bool) -> list[Stored
 
 
 def _declared(call: Call, items: list[Item]) -> dict[int, Stored]:
-    """Store the rules of a batch, and those that permit something. Return them by their places."""
-    places = [at for at, item in enumerate(items) if item.get("permits") or (call.is_by_model and item.get("based_on"))]
+    """Store the rules of a batch, and those that may permit something. Return them by their places."""
+    telling = ("permits", "based_on", "supersedes") if call.is_by_model else ("permits",)
+    places = [at for at, item in enumerate(items) if any(map(item.get, telling))]
     if not places:
         return {}
     from ..distilling.learning import store_declared  # loads NumPy

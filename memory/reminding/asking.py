@@ -45,7 +45,7 @@ IN_VAIN_MAX, IN_VAIN_DAYS = 4, 14
 
 _LINE: Final = (
     ASKING + " said in {sessions} too, last on {day}: {quote}. If it is how the user wants work done, store a rule"
-    " based_on {id}. A habit never permits pushing, deploying, deleting, sending or paying unasked."
+    " based_on {id}, with `permits`. A habit never permits pushing, deploying, deleting, sending or paying unasked."
 )
 _PLAIN_QUESTION: Final = re.compile(
     r"(?:what|which|who|when|where|how)\b(?! about\b)(?!.*\b(?:you|please)\b)[^,]*\?", re.IGNORECASE

@@ -91,6 +91,7 @@ TOOLS: Final = (
         pinned=_PINNED,
         importance="",
         valid_to="",
+        permits="Give it with a rule's new text, as in store_memory.",
         reason="Why it changes.",
     ),
     _tool(

@@ -144,7 +144,7 @@ def test_an_assistants_rule_cites_only_typed_prompts_of_one_project(db, assistan
 
 def test_a_plain_store_is_as_before_unless_it_permits_something(db, assistant):
     (prompt,) = typed(db, DRAFT)
-    stored = assistant.store(RULE, based_on=[prompt], type="preference", project="/shop")
+    stored = assistant.store(RULE, based_on=[prompt], type="preference", project="/shop", permits=False)
     assert (stored.status, stored.holds) == ("created", "everywhere") and not learned(db)
     assert assistant.store("Deploy whenever the tests pass", permits=True).status == "pending"
 
