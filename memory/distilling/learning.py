@@ -16,12 +16,14 @@ from memoradb.storage.text.analyzer import analyzer
 from ..call import Call
 from ..ids import first_id_at
 from ..inputs import Item
+from ..model.access import Audience
 from ..model.conversation import Author, Kind, Part
 from ..model.typed import PASTED, typed
 from ..model.visibility import no_memory
 from ..operation import joined_notes
 from ..provenance.derivation import slots_of
 from ..recall.everyday import FILLER_TERMS
+from ..recall.gate import Gate
 from ..recall.messages import Messages
 from ..storing.items import Stored, store_items
 from ..text.normalising import is_same
@@ -124,7 +126,7 @@ def _prompts(call: Call, item: Item) -> list[Any]:
         message = Messages(call, call.context.view, slots_of(call, [id]))
         is_prompt = message.are(Part.PROMPT) & message.are_in(Kind.CODING) & message.are_by(Author.USER)
         is_typed = id in found and bool(typed(found[id]["content"]).replace(PASTED, "").strip())
-        if not (is_typed and (is_prompt & ~message.are_excluded()).all()):
+        if not (is_typed and (is_prompt & Gate(call, Audience.DERIVED).admits(message.slots)).all()):
             problem = f"`{id}` is no prompt that the user typed, or it was taken back."
             raise ArgumentError(problem, hint="Cite only the prompts of the batch.")
     places = {(prompt["space"] or None, prompt["project"]) for prompt in found.values()}

@@ -16,6 +16,7 @@ from memoradb.core.temporal import DateTime
 from ..call import Call
 from ..ids import first_id_at
 from ..local_time import local, moment_of
+from ..model.access import Audience
 from ..model.conversation import IS_SPOKEN, Author
 from ..model.cues import make_cue_index
 from ..model.status import has_status
@@ -151,12 +152,12 @@ def redacted(call: Call, space: str | None, memories: Iterable[Any]) -> list[Sho
     """
     from ..provenance.derivation import read, slots_of  # these load NumPy
     from ..recall.corrections import Corrector
-    from ..recall.messages import Messages
+    from ..recall.gate import Gate
     from ..search.corrected import with_corrections
 
     memories = list(memories)
     slots = slots_of(call, (memory["id"] for memory in memories))
-    excluded = slots.compress(Messages(call, call.context.view, slots).are_excluded())
+    excluded = slots.compress(~Gate(call, Audience.DERIVED).admits(slots))
     left_out = {id for _, id in read(call, excluded, "id")}
     redaction = Redaction(call.rows(HIDDEN, space=space))
     corrector, masked = Corrector(call.guarded), list[tuple[Any, str]]()

@@ -21,8 +21,10 @@ from memoradb.storage.text.reader import TextReader
 from memoradb.storage.view import Element, GraphView, IndexDefinition, IndexKind
 
 from ..graph.spaces import searched
+from ..model.access import Audience
 from ..schema import TEXT_INDEX, TEXT_OPTIONS
 from .cache import Arrays, Cache
+from .gate import Gate
 from .mentions import Entities
 from .messages import Messages
 from .temporary_index import TemporaryIndex, TemporaryIndexes
@@ -148,6 +150,10 @@ class Corpus:
     def messages_in(self, slots: IntArray) -> Messages:
         """Read the place of some memories in their conversations."""
         return Messages(self._call, self.view, slots.astype(np.int64))
+
+    def admits(self, audience: Audience, rows: IntArray, *, is_match: bool = False) -> BoolArray:
+        """Return a mask of the passages that an audience may read."""
+        return Gate(self._call, audience, is_match=is_match).admits(self.version.slots.take(rows))
 
     def of_all_rows(self, key: str) -> NDArray[np.object_]:
         """Read a property for every row of the index, and keep it for later statements."""

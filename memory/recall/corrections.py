@@ -20,6 +20,7 @@ from memoradb.storage.view import Direction, Element, GraphView
 
 from ..graph.metadata import CONDITION, wanted
 from ..local_time import local
+from ..model.access import Audience
 from ..model.changed import Change, changes
 from ..model.former import Secret, has_secret, secrets_taken_out
 from ..model.status import status_at
@@ -29,7 +30,7 @@ from ..schema import CURRENT
 from ..text.normalising import is_same
 from .claims import SHORT_MAX, Claim, ClaimIndex, Rarity, Terms, claim_of, sentences_in, terms_in
 from .corpus import Corpus
-from .messages import Messages
+from .gate import Gate
 
 if TYPE_CHECKING:
     from ..call import Call
@@ -245,13 +246,11 @@ class Corrector:
         return Correction(change, slot, id, verdict, text if is_disputed else "", day)
 
     def _is_shown(self, slot: int) -> bool:
-        slots = np.array([slot])
-        if self._item(slot, "withheld") or not is_visible(self._call, self._view.ids(_NODE, slots).item()):
+        if not is_visible(self._call, self._view.ids(_NODE, np.array([slot])).item()):
             return False
         if has_secret(str(self._item(slot, "content")), self._claims.secrets) or not self._may_show(slot):
             return False
-        is_from_turn = any(self._item(slot, key) for key in ("speaker", "role", "distilled", "excluded"))
-        return not (is_from_turn and Messages(self._call.unguarded, self._view, slots).are_excluded().item())
+        return Gate(self._call, Audience.SEARCH).admits_one(slot)
 
     def _stored_again(self, change: Change) -> int | None:
         """Return a current memory that has the text of a removed one. What was wrong holds again only on purpose."""

@@ -12,12 +12,10 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import numpy as np
 
 from memoradb.core.columns import BoolArray, Column, IntArray, StringColumn
-from memoradb.storage.text.links import newest_neighbours
 from memoradb.storage.view import Direction, Element, GraphView
 
 from ..model.conversation import DIALOGUES, REPLIES, Author, Kind, Part, author_of
-from ..model.former import FORMER
-from ..model.withdrawals import REPEATS
+from ..model.restrictions import are_spoken, have, neighbours
 from ..schema import Source
 from ..upgrading import module_of
 
@@ -53,7 +51,7 @@ class Messages:
 
     def __init__(self, call: Call, view: GraphView, slots: IntArray) -> None:
         self._call, self._view, self.slots = call, view, slots
-        self.sessions = _neighbours(view, slots, "IN_SESSION", Direction.OUT)
+        self.sessions = neighbours(view, slots, "IN_SESSION", Direction.OUT)
         self._parts = _codes(view, slots, "message", _PARTS)
         # An event or a rule has no session, and so a kind of its own.
         self._kinds = _codes(view, np.where(self.sessions >= 0, self.sessions, slots), "kind", _KINDS)
@@ -91,38 +89,11 @@ class Messages:
         """Return a mask of the prompts and replies between one person and an assistant."""
         return self.are_in(*DIALOGUES) & self.are(Part.PROMPT, *REPLIES) & ~self.are_by(Author.OTHER)
 
-    def are_excluded(self) -> BoolArray:
-        """Return a mask of the memories that a model is not given."""
-        return self._have_exclusion() | self.have_lost_correction()
-
-    def have_lost_correction(self) -> BoolArray:
-        """Return a mask of the messages with a stored mark whose memory is withheld, or lacks its former text.
-
-        The correction may have taken out a secret, which nothing would recognise.
-        """
-        view = self._whole
-        if REPEATS not in view.relationship_types():
-            return np.zeros(len(self.slots), np.bool_)
-        marked = _neighbours(view, self.slots, REPEATS, Direction.OUT)
-        is_unknown = _have(view, marked, "revision") & ~_have(view, marked, FORMER)
-        return is_unknown | _have(view, marked, "withheld")
-
-    @property
-    def _whole(self) -> GraphView:
-        """The view without the guard, behind which a mark would vanish when its memory is hidden."""
-        return self._view if self._call.unguarded is self._call else self._call.unguarded.context.view
-
-    def _have_exclusion(self) -> BoolArray:
-        """Return a mask of the messages with an ``Exclusion``, and of the facts that were distilled from them."""
-        excluded = _have(self._view, self.slots, "excluded")
-        excluded[[place for place, message in self._old.items() if message.is_private]] = True
-        facts = _have(self._view, self.slots, "distilled").nonzero()[0]
-        if len(facts):
-            cited = self._view.expand(self.slots.take(facts), ("BASED_ON",), Direction.OUT)
-            is_message = ~_have(self._view, cited.node, "distilled")
-            citing = facts.take(cited.source_position.compress(is_message))
-            excluded[citing.compress(self.of(cited.node.compress(is_message))._have_exclusion())] = True
-        return excluded
+    def are_inferred_private(self) -> BoolArray:
+        """Return a mask of the old messages that their upgrade will mark as off the record."""
+        found = np.zeros(len(self.slots), np.bool_)
+        found[[place for place, message in self._old.items() if message.is_private]] = True
+        return found
 
     def may_stand(self) -> BoolArray:
         """Return a mask of the memories that may be a rule, or enter the briefing, without a pin.
@@ -143,18 +114,18 @@ class Messages:
 
     def _are_recorded(self) -> BoolArray:
         """Return a mask of the messages, except what one speaker has stored on purpose, which has no source."""
-        return self.are() & (_have(self._view, self.slots, "source") | (self._kinds != 0))
+        return self.are() & (have(self._view, self.slots, "source") | (self._kinds != 0))
 
     def prompts(self) -> IntArray:
         """Return the prompt that each reply answers."""
-        found = _neighbours(self._view, self.slots, "ANSWERS", Direction.OUT)
+        found = neighbours(self._view, self.slots, "ANSWERS", Direction.OUT)
         for place, message in self._old.items():
             found[place] = message.prompt
         return found
 
     def replies(self) -> IntArray:
         """Return the reply to each prompt. Of several, such as those to a recurring prompt, the newest counts."""
-        found = _neighbours(self._view, self.slots, "ANSWERS", Direction.IN)
+        found = neighbours(self._view, self.slots, "ANSWERS", Direction.IN)
         for place, message in self._old.items():
             if found[place] < 0:
                 found[place] = message.reply
@@ -162,13 +133,13 @@ class Messages:
 
     def before(self) -> IntArray:
         """Return the memory before each in its session."""
-        return _neighbours(self._view, self.slots, "NEXT", Direction.IN)
+        return neighbours(self._view, self.slots, "NEXT", Direction.IN)
 
     def follow_ups(self) -> IntArray:
         """Return the user's next words after each reply, which may refuse it."""
         found, places, slots = np.full(len(self.slots), -1), np.arange(len(self.slots)), self.slots
         for _ in range(_STEPS_MAX):
-            slots = _neighbours(self._view, slots, "NEXT", Direction.OUT)
+            slots = neighbours(self._view, slots, "NEXT", Direction.OUT)
             is_prompt = self.of(slots).are(Part.PROMPT)
             found[places.compress(is_prompt)] = slots.compress(is_prompt)
             goes_on = (slots >= 0) & ~is_prompt
@@ -180,33 +151,11 @@ class Messages:
     def in_order(self) -> IntArray:
         """Return the places of the memories by session, and within one in the order of the conversation."""
         anchors = self.slots.copy()
-        late = _have(self._view, anchors, "follows").nonzero()[0]
+        late = have(self._view, anchors, "follows").nonzero()[0]
         while len(late):
-            anchors[late] = _neighbours(self._view, anchors.take(late), "NEXT", Direction.IN)
-            late = late.compress(_have(self._view, anchors.take(late), "follows"))
+            anchors[late] = neighbours(self._view, anchors.take(late), "NEXT", Direction.IN)
+            late = late.compress(have(self._view, anchors.take(late), "follows"))
         return np.lexsort((self.slots, anchors, self.sessions))
-
-
-def are_spoken(view: GraphView, slots: IntArray) -> BoolArray:
-    """Return a mask of the memories for which ``part_of`` has a part, given that they are in a session."""
-    spoken = _have(view, slots, "speaker") | _have(view, slots, "role")
-    return spoken & view.has_label(slots, "Observation") if spoken.any() else spoken
-
-
-def _neighbours(view: GraphView, slots: IntArray, type: str, direction: Direction) -> IntArray:
-    found, exists = np.full(len(slots), -1), slots >= 0
-    if type in view.relationship_types():
-        found[exists] = newest_neighbours(view, slots.compress(exists), type, direction)
-    return found
-
-
-def _have(view: GraphView, slots: IntArray, key: str) -> BoolArray:
-    found = np.zeros(len(slots), np.bool_)
-    if len(slots) and key in view.property_keys():
-        exists = slots >= 0
-        nulls = view.property(Element.NODE, slots.compress(exists), key).nulls()
-        found[exists] = True if nulls is None else ~nulls
-    return found
 
 
 def _codes(view: GraphView, slots: IntArray, key: str, values: Sequence[str | None]) -> IntArray:

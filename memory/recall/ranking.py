@@ -55,9 +55,9 @@ from memoradb.storage.text.tokens import tokens
 
 from ..embed.choice import questions_of
 from ..graph.projects import present_names
+from ..model.access import Audience
 from ..model.conversation import role_of
 from ..model.visibility import are_admitted
-from ..model.withdrawals import REPEATS
 from ..schema import CLEAR_FIT, CURRENT
 from ..selection import selected_project, spaces_of
 from .baseline import Searched
@@ -69,6 +69,7 @@ from .cues import cues_of
 from .fading import strengths
 from .filters import Filter, are_memories, filters_of, have_lapsed, passing
 from .fit import OTHER_DAY_FIT, Clues, Nearness
+from .gate import Gate
 from .identifiers import identifiers_in, rows_naming
 from .later import BEYOND, corrected_first, later_first
 from .links import CHOICE, Links
@@ -191,9 +192,10 @@ def recall(
     if searched != statuses:
         filters.append(lambda rows: corpus.have_status(rows, statuses) | have_lapsed(corpus, call, rows))
     is_lookup = question is None or bool(selection.get("statuses"))
-    filters += _message_filters(call, corpus, only_current, is_lookup)
+    audience = _audience(call, only_current, is_lookup)
+    filters += Gate(call, audience).filters(corpus.version.slots)
     corrector = Corrector(call, question, metadata=selection.get("metadata"))
-    leaves_out = corrector.has_changes and (call.is_by_model or only_current or not (is_lookup or call.is_by_window))
+    leaves_out = corrector.has_changes and audience is not Audience.PERSON
     stays_out = partial(corrector.stays_out, only_current=only_current)
 
     def admitted(hits: list[Hit]) -> list[Hit]:
@@ -232,15 +234,10 @@ def recall(
     return replace(found, hits=hits)
 
 
-def _message_filters(call: Call, corpus: Corpus, only_current: bool, is_lookup: bool) -> list[Filter]:
-    """Return the filter for marked messages. A person reads them in the window, in a list and among given statuses."""
-    if "Session" not in corpus.view.labels():
-        return []
+def _audience(call: Call, only_current: bool, is_lookup: bool) -> Audience:
     if call.is_by_model or only_current:
-        return [lambda rows: ~corpus.messages(rows).are_excluded()]
-    if REPEATS not in corpus.view.relationship_types() or is_lookup or call.is_by_window:
-        return []
-    return [lambda rows: ~corpus.messages(rows).have_lost_correction()]  # a program passes results on to a model
+        return Audience.SEARCH
+    return Audience.PERSON if is_lookup or call.is_by_window else Audience.PROGRAM
 
 
 def _listed(call: Call, corpus: Corpus, rows: IntArray) -> list[Hit]:

@@ -24,13 +24,13 @@ from memoradb.storage.view import Element
 
 from ..activity.question_log import STORED, Asked, Known
 from ..call import Call
+from ..model.access import Audience
 from ..model.changing import version_of
 from ..model.status import status_then
-from ..model.visibility import are_admitted
 from ..provenance.derivation import read, slots_of
 from ..recall.corpus import Corpus
 from ..recall.corrections import latest
-from ..recall.messages import Messages
+from ..recall.gate import Gate
 from ..recall.own_session import working_session, working_sessions
 from ..schema import CURRENT
 from ..search.hits import HIT, Found, whole
@@ -39,7 +39,7 @@ from .offer import Offer, Reason, Workspace, masked, shown
 
 _CHANGED: Final = Reason("that these memories, given earlier, have changed", "corrects what it was given")
 _ERASED: Final = Known(holds=False)
-_KEYS: Final = ("id", "content", "version", "status", "valid_to", "pinned")
+_KEYS: Final = ("id", "content", "version", "status", "valid_to")
 _READ: Final = f"MATCH (m:Memory {{id: $id}}) RETURN {HIT}"
 
 
@@ -49,12 +49,11 @@ def states_of(call: Call, ids: Collection[str]) -> dict[str, Known]:
     if not ids:
         return states
     slots = slots_of(call, ids)
-    view = call.context.view
-    flags = (~Messages(call, view, slots).are_excluded()).tolist(), are_admitted(view, slots).tolist()
-    for (_, *values), is_current, is_admitted in zip(read(call, slots, *_KEYS), *flags, strict=True):
+    admitted = Gate(call, Audience.LOOKUP).admits(slots).tolist()
+    for (_, *values), is_admitted in zip(read(call, slots, *_KEYS), admitted, strict=True):
         memory: dict[str, Any] = dict(zip(_KEYS, values, strict=True))
         status = status_then(memory["status"], memory["valid_to"], call.context.now_ns)
-        holds = status in CURRENT and is_admitted and bool(is_current or memory["pinned"])
+        holds = status in CURRENT and is_admitted
         checksum = crc32(str(memory["content"]).encode(errors="replace"))
         states[memory["id"]] = Known(version_of(memory), checksum, holds)
     return states

@@ -16,9 +16,10 @@ from memoradb.storage.view import Element
 
 from ..activity.conversations import Conversation
 from ..call import Call
+from ..model.access import Audience
 from ..model.headings import own_text
 from ..recall.corrections import NOW_TRUE, Checked, Correction, Corrector
-from ..recall.messages import Messages
+from ..recall.gate import Gate
 from ..search.budget import LINE_BYTES_MAX, cut_to_fit, in_turns, lines_of
 from ..search.corrected import Footer
 from ..search.hits import Found
@@ -84,21 +85,17 @@ class Workspace(NamedTuple):
 
     def may_show(self, call: Call, slot: int) -> bool:
         """Return whether a memory that did not match may be quoted here, because it corrects another text."""
-        view = call.context.view
-        project, personal, pinned = (view.item(Element.NODE, slot, key) for key in ("project", "personal", "pinned"))
+        project = call.context.view.item(Element.NODE, slot, "project")
         if project is not None and project not in self.projects:
             return False
-        if pinned or not self.is_repository:
-            return True
-        return not (personal or (project is None and Messages(call, view, np.array([slot])).are_archive().item()))
+        return not self.is_repository or Gate(call, Audience.REPOSITORY_BRIEFING).admits_one(slot)
 
     def offers(self, corpus: Corpus, rows: IntArray) -> BoolArray:
         """Return a mask of the passages that may be offered here unasked, as far as their place decides that."""
         holds = corpus.hold_in(rows, self.projects) if corpus.has_projects else np.ones(len(rows), np.bool_)
-        if self.is_repository:  # what is typed here goes to an employer's provider, and colleagues may read along
-            general = (corpus.in_projects(rows, [None]) if corpus.has_projects else holds).nonzero()[0]
-            archive = general.compress(corpus.messages(rows.take(general)).are_archive())
-            holds[archive] = _are_pinned(corpus, rows.take(archive))
+        if self.is_repository:
+            here = holds.nonzero()[0]
+            holds[here] = corpus.admits(Audience.REPOSITORY_REMINDER, rows.take(here), is_match=True)
         if self.left_out:
             slots = corpus.view.slots_of_ids(Element.NODE, np.array(self.left_out, np.int64))
             holds &= ~np.isin(corpus.version.slots.take(rows), slots)
@@ -107,14 +104,7 @@ class Workspace(NamedTuple):
     def standing(self, corpus: Corpus, rows: IntArray) -> IntArray:
         """Return the passages that may be a rule here, or enter the briefing."""
         rows = rows.compress(self.offers(corpus, rows))
-        messages = corpus.messages(rows)
-        return rows.compress((messages.may_stand() & ~messages.are_excluded()) | _are_pinned(corpus, rows))
-
-
-def _are_pinned(corpus: Corpus, rows: IntArray) -> BoolArray:
-    if "pinned" not in corpus.view.property_keys():
-        return np.zeros(len(rows), np.bool_)
-    return corpus.of_all_rows("pinned").take(rows).astype(np.bool_)
+        return rows.compress(corpus.admits(Audience.BRIEFING, rows))
 
 
 class Reason(NamedTuple):

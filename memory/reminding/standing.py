@@ -20,9 +20,11 @@ from memoradb.storage.view import Direction, Element
 from ..call import Call
 from ..conflicts.updates import statement_of
 from ..graph.names import USER, speaker_of
+from ..model.access import Audience
 from ..recall.corpus import Corpus
 from ..recall.fading import FADED, days_of, strengths
 from ..recall.filters import have_lapsed, levels
+from ..recall.gate import Gate
 from ..recall.later import outdated
 from ..recall.times import Calendar
 from ..schema import IS_MEMORY, MEDIUM
@@ -111,13 +113,14 @@ class Standing:
         """The memories that may be in a part, and are in none yet."""
         self._is_off_duty = self._is_general & ~self._is_important & workspace.is_repository
         """The memories that may well have nothing to do with the work in a repository."""
-        if workspace.is_repository:  # colleagues may see the session, or what is written in it
-            self._is_free &= ~self._have("personal", True)
+        if workspace.is_repository:
+            self._is_free &= corpus.admits(Audience.REPOSITORY_BRIEFING, rows)
         self._standing_slots = self._slots.compress(self._is_free | self._is_pinned)
 
     def rules(self) -> list[Found]:
         """Return the rules in force, in the order in which they get room. None is personal, since others read them."""
-        may_stand = (self._is_free | self._is_pinned) & ~self._have("personal", True) & ~self._are("Intention")
+        is_shared = Gate(self._call, Audience.THIRD_PARTY).admits(self._slots)
+        may_stand = (self._is_free | self._is_pinned) & is_shared & ~self._are("Intention")
         is_chosen = may_stand & self._is_rule
         is_chosen[self._judged(may_stand & ~self._is_rule, lambda text, _: is_strict(text))] = True
         places = self._rules_first(is_chosen)[:RULES_MAX]

@@ -9,15 +9,16 @@ import numpy as np
 from msgspec.structs import replace
 
 from memoradb.core.columns import IntArray
-from memoradb.storage.view import Element
 
 from ..call import Call
 from ..local_time import local
+from ..model.access import Audience
 from ..model.conversation import Kind
 from ..recall.baseline import Searched
 from ..recall.corpus import Corpus
 from ..recall.everyday import COMMON_TERMS, without_filler
 from ..recall.filters import Filter
+from ..recall.gate import Gate
 from ..recall.later import BEYOND, later_first, outdated
 from ..recall.question import Question, understand
 from ..recall.ranking import WEIGHTS, Hit, Ranking
@@ -68,7 +69,11 @@ class Stored:
             return [(memory, 1.0) for memory in self._shown(1.0, dated)]
         hits = ranking.best(k + BEYOND, filters).hits if _has_topic(ranking.asked) else []
         hits = later_first(self._call, self._corpus, hits, k, prompt, filters)
-        hits = [hit for hit in hits if hit.match >= CLEAR_FIT or not self._is_discreet(hit.slot)]
+        if self._is_repository and hits:
+            admitted = Gate(self._call, Audience.REPOSITORY_REMINDER).admits(np.array([hit.slot for hit in hits]))
+            hits = [
+                hit for hit, is_admitted in zip(hits, admitted, strict=True) if is_admitted or hit.match >= CLEAR_FIT
+            ]
         if not hits:
             return []
         if ranking.meaning and ranking.meaning.scale:
@@ -84,10 +89,6 @@ class Stored:
         marked = [replace(hit, outdated_by=later.get(hit.passage.id, hit.outdated_by)) for hit in hits]
         return shown(self._call, fit, marked)
 
-    def _is_discreet(self, slot: int) -> bool:
-        """Return whether a memory needs a clear match: a personal one does where colleagues may read along."""
-        return self._is_repository and self._corpus.view.item(Element.NODE, slot, "personal") is True
-
     def _note_dates(self, asked: Question) -> bool:
         """Set ``dates`` for "What did we do today?", but not for "Can you do it today?". Return whether it did."""
         if is_asked := asked.is_about_date and _WHAT.search(asked.text) is not None:
@@ -101,7 +102,7 @@ def _offered(corpus: Corpus, workspace: Workspace) -> tuple[Searched | None, Int
     every = corpus.index.rows()
     rows = every.compress(workspace.offers(corpus, every))
     messages = corpus.messages(rows)
-    is_current = ~messages.are_excluded()
+    is_current = corpus.admits(Audience.SEARCH, rows)
     commits = rows.compress(messages.are_in(Kind.COMMIT) & is_current)
     rows = rows.compress(~messages.are_in(Kind.CODING, Kind.COMMIT) & is_current)  # the first come as threads
     if len(rows) == len(every) and not corpus.has_projects:

@@ -12,6 +12,7 @@ from memoradb.core.errors import ArgumentError
 from memoradb.core.limits import MCP_REPLY_BYTES
 
 from ..call import Call
+from ..model.access import Audience
 from ..model.status import status_of
 from ..model.visibility import no_memory
 from ..schema import IS_MEMORY
@@ -37,6 +38,7 @@ def opened(call: Call, id: str, spaces: list[str] | None) -> list[Found]:
     from memoradb.storage.view import Element
 
     from ..recall.corrections import Corrector
+    from ..recall.gate import Gate
     from ..threads.surroundings import surroundings  # loads NumPy
 
     rows: list[Any] = call.rows(_BY_ID, id=id)[:1]
@@ -47,7 +49,7 @@ def opened(call: Call, id: str, spaces: list[str] | None) -> list[Found]:
         raise no_memory(call.unguarded, id)
     memory.status = status_of(call, rows[0][0])
     slot = call.context.view.slot_of_id(Element.NODE, rows[0][0])
-    if call.is_by_model and _is_excluded(call, slot):
+    if call.is_by_model and not Gate(call, Audience.SEARCH).admits_one(slot):
         raise ArgumentError(f"Memory `{id}` is from a turn that the user did not want remembered, or took back.")
     found, why, corrector = [memory], EARLIER, Corrector(call)
     for message in surroundings(call, memory, slot):
@@ -58,14 +60,6 @@ def opened(call: Call, id: str, spaces: list[str] | None) -> list[Found]:
     if not call.is_by_model:
         return found
     return [piece for text in found for piece in _pieces(text, 0, len(text.content))]
-
-
-def _is_excluded(call: Call, slot: int) -> bool:
-    import numpy as np  # imported lazily: code that only reads the declarations does not need it
-
-    from ..recall.messages import Messages
-
-    return Messages(call, call.context.view, np.array([slot])).are_excluded().item()
 
 
 def _pieces(memory: Found, start: int, stop: int) -> Iterator[Found]:

@@ -18,10 +18,12 @@ from memoradb.storage.text.tokens import tokens
 from memoradb.storage.view import Element
 
 from ..call import Call
+from ..model.access import Audience
 from ..model.headings import SEPARATOR
 from ..recall.corpus import Corpus, Passage
 from ..recall.everyday import without_filler
 from ..recall.filters import Filter, filters_of
+from ..recall.gate import Gate
 from ..recall.outline import Entry, outline
 from ..recall.question import QUESTION_MAX, written
 from ..recall.ranking import Hit
@@ -308,7 +310,7 @@ class Sections:
         return True
 
     def _is_private(self, entry: Entry) -> bool:
-        return self._is_discreet and self._call.context.view.item(Element.NODE, entry.slot, "personal") is True
+        return self._is_discreet and not Gate(self._call, Audience.REPOSITORY_REMINDER).admits_one(entry.slot)
 
     def _excerpt(self, part: _Part) -> Excerpt:
         places = sorted(part.chosen)

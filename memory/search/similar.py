@@ -17,6 +17,7 @@ import msgspec
 from memoradb.core.pieces import checked, slices
 
 from ..embed.choice import questions_of
+from ..model.access import Audience
 from ..model.status import status_at
 from ..schema import CURRENT
 
@@ -104,9 +105,9 @@ def similar_to_each(
             elif on_miss and text[:TEXT_MAX].strip():
                 on_miss(ONLY_WORDS)
                 on_miss = None
-            if passages and "Session" in within.view.labels():
-                messages = within.messages(np.array([row for row, _ in passages]))
-                are_given = ~messages.are_excluded() if call.is_by_model else ~messages.have_lost_correction()
+            if passages:
+                audience = Audience.SEARCH if call.is_by_model else Audience.PROGRAM
+                are_given = within.admits(audience, np.array([row for row, _ in passages]))
                 passages = list(compress(passages, are_given))
             by_term = zip(terms, weights.tolist(), strict=True) if explains else ()
             found.append(_shown(call, within, passages, dict(by_term), limit) if passages else [])

@@ -18,6 +18,7 @@ from memoradb.storage.view import Direction, Element
 from ..graph.erased import Erased
 from ..local_time import local
 from ..model.conversation import Kind, Part
+from ..model.restrictions import are_uncorrected
 from ..model.typed import typed
 from ..recall.corpus import Passage
 from ..recall.patterns import objects
@@ -234,8 +235,7 @@ class Reader:
             neighbour = newest_neighbours(whole, reply, "NEXT", direction).item(0)
             if neighbour >= 0 and (whole.item(Element.NODE, neighbour, "status") or "active") not in CURRENT:
                 return True
-        following = turns.corpus.messages_in(newest_neighbours(whole, reply, "NEXT", Direction.OUT))
-        if following.have_lost_correction().item():
+        if are_uncorrected(whole, newest_neighbours(whole, reply, "NEXT", Direction.OUT)).item():
             return True
         at, space = (self._view.item(Element.NODE, reply.item(0), key) for key in ("at", "space"))
         if not self._erased or not isinstance(at, DateTime):

@@ -10,6 +10,7 @@ from memoradb.storage.text.links import newest_neighbours
 from memoradb.storage.view import Direction, Element
 
 from ..call import Call
+from ..model.access import Audience
 from ..model.conversation import Kind
 from ..recall.corpus import Corpus, Passage
 from ..recall.filters import have_lapsed
@@ -60,7 +61,7 @@ def _neighbours(call: Call, corpus: Corpus, memory: Found, slot: int) -> list[Fo
             if slots.item() < 0:
                 break
             rows, message = corpus.rows_of(slots)[1], corpus.messages_in(slots)
-            if not len(rows) or message.are_excluded().item() or have_lapsed(corpus, call, rows).any():
+            if not len(rows) or not corpus.admits(Audience.SEARCH, rows).all() or have_lapsed(corpus, call, rows).any():
                 break  # what was taken out may have changed the meaning of the rest
             id, content = (str(corpus.view.item(Element.NODE, slots.item(), key)) for key in ("id", "content"))
             hits.append(Hit(slots.item(), message.sessions.item(), Passage(id, content, []), 0.0, {}, ""))

@@ -13,9 +13,11 @@ from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
 from memoradb.storage.view import Element, GraphView
 
 from ..call import Call
+from ..model.access import Audience
 from ..model.conversation import Part
 from ..recall.corpus import Corpus
 from ..recall.filters import Filter, have_lapsed, passing
+from ..recall.gate import Gate
 
 DAY_NS: Final = 86_400 * 10**9
 
@@ -29,7 +31,9 @@ class Turns:
         rows = passing(rows.compress(corpus.version.columns["part"].take(rows) == 0), list(filters))
         messages = corpus.messages(rows.compress(~have_lapsed(corpus, call, rows)))
         order = messages.in_order()
-        order = order.compress((messages.are_in_turns() & ~messages.are_excluded()).take(order))
+        order = order.compress(
+            (messages.are_in_turns() & Gate(call, Audience.SEARCH).admits(messages.slots)).take(order)
+        )
         slots, sessions = messages.slots.take(order), messages.sessions.take(order)
         is_reply = ~messages.are(Part.PROMPT).take(order)
 

@@ -23,8 +23,9 @@ from memoradb.storage.view import Direction, Element, GraphView
 from ..call import Call
 from ..graph.said import inferred_in, with_inferred
 from ..model.conversation import REPLIES, Dialogue, Exclusion, Kind, Part, part_of
+from ..model.restrictions import are_spoken
 from ..recall.cache import stamp_of
-from ..recall.messages import Inferred, are_spoken
+from ..recall.messages import Inferred
 from ..recall.turns import ACKNOWLEDGEMENT_MAX
 from ..schema import CAPTURED
 from .private_turns import OldMessage, forgetting_times, private_in, turns_of

@@ -19,9 +19,11 @@ from memoradb.exchange.report import Report
 from memoradb.exchange.transcripts import turns
 from memoradb.memory import upgrading
 from memoradb.memory.call import Call
+from memoradb.memory.model.access import Audience
 from memoradb.memory.model.conversation import Author, Part
 from memoradb.memory.operations.capture import capture
 from memoradb.memory.operations.remind import remind
+from memoradb.memory.recall.gate import Gate
 from memoradb.memory.recall.messages import Messages
 from memoradb.memory.upgrades import running
 from memoradb.memql.options import Options
@@ -127,7 +129,7 @@ def as_read(db):
                 [part for part in Part if messages.are(part)[place]],
                 [author for author in Author if messages.are_by(author)[place]],
                 bool(messages.are_in_turns()[place]),
-                bool(messages.are_excluded()[place]),
+                not Gate(messages._call, Audience.SEARCH).admits(messages.slots)[place],
                 text_of.get(messages.prompts()[place]),
                 text_of.get(messages.replies()[place]),
             )

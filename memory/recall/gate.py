@@ -1,0 +1,88 @@
+"""The gate: which memories an audience may read, as ``model.access`` says. Readers test no restriction themselves."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from memoradb.core.columns import BoolArray, IntArray
+from memoradb.storage.overlay.recorder import Recorder
+from memoradb.storage.view import Direction
+
+from ..model.access import TABLE, Access, Audience, Restriction
+from ..model.restrictions import (
+    are_old_messages,
+    are_pinned,
+    are_uncorrected,
+    are_withheld,
+    have,
+    have_value,
+    may_occur,
+)
+from .messages import Messages
+
+if TYPE_CHECKING:
+    from ..call import Call
+
+
+class Gate:
+    """Admits memories for one audience. With ``is_match``, they count as clear matches of what was asked."""
+
+    def __init__(self, call: Call, audience: Audience, *, is_match: bool = False) -> None:
+        self._call = call.unguarded  # behind the guard, a link vanishes with the memory that it leads to
+        view = self._call.context.view
+        self._view = view.overlay if isinstance(view, Recorder) else view
+        self._rules = {
+            restriction: access
+            for restriction, access in TABLE[audience].items()
+            if may_occur(self._view, restriction) and not (is_match and access is Access.IF_MATCHED)
+        }
+
+    def admits(self, slots: IntArray) -> BoolArray:
+        """Return a mask of the memories that the audience may read."""
+        slots, admitted = slots.astype(np.int64), np.ones(len(slots), np.bool_)
+        for restriction, access in self._rules.items():
+            denied = self._have(restriction, slots).nonzero()[0]
+            if access is Access.IF_PINNED:
+                denied = denied.compress(~are_pinned(self._view, slots.take(denied)))
+            admitted[denied] = False
+        return admitted
+
+    def admits_one(self, slot: int) -> bool:
+        """Return whether the audience may read a memory."""
+        return self.admits(np.array([slot])).item()
+
+    def filters(self, slots: IntArray) -> list[Callable[[IntArray], BoolArray]]:
+        """Return the filters for the rows of an index with these slots; none if nothing can be denied."""
+        return [lambda rows: self.admits(slots.take(rows))] if self._rules else []
+
+    def _have(self, restriction: Restriction, slots: IntArray) -> BoolArray:
+        found = self._have_own(restriction, slots)
+        if restriction is Restriction.EXCLUDED and len(facts := have(self._view, slots, "distilled").nonzero()[0]):
+            cited = self._view.expand(slots.take(facts), ("BASED_ON",), Direction.OUT)
+            found[facts.take(cited.source_position.compress(self._have_own(restriction, cited.node)))] = True
+        return found
+
+    def _have_own(self, restriction: Restriction, slots: IntArray) -> BoolArray:
+        view = self._view
+        match restriction:
+            case Restriction.WITHHELD:
+                return are_withheld(view, slots)
+            case Restriction.EXCLUDED:
+                found = have(view, slots, "excluded")
+                if len(old := are_old_messages(view, slots).nonzero()[0]):
+                    found[old] |= Messages(self._call, view, slots.take(old)).are_inferred_private()
+                return found
+            case Restriction.UNCORRECTED:
+                return are_uncorrected(view, slots)
+            case Restriction.PERSONAL:
+                return have_value(view, slots, "personal", True)
+            case Restriction.ARCHIVE:
+                found = ~have(view, slots, "project")
+                if len(general := found.nonzero()[0]):
+                    found[general] = Messages(self._call, view, slots.take(general)).are_archive()
+                return found
+            case Restriction.QUOTATION:
+                return ~Messages(self._call, view, slots).may_stand()
