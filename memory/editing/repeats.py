@@ -16,8 +16,7 @@ from ..model.changing import Edit
 from ..model.visibility import ADMITTED, HIDDEN
 from ..model.withdrawals import REPEATS, STATED, How
 from ..operation import joined_notes
-from ..recall.corrections import repeating
-from ..search.repeats import repetitions
+from ..search.repeats import repeating, repetitions
 
 _EACH: Final = "MATCH (memory:Memory {id: $id}) UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node"
 _LINK: Final = f"(m)-[:{REPEATS} {{after: '{How.HIDDEN}'}}]->(memory)"
@@ -80,7 +79,7 @@ def _note(repeats: int | None, protected: int) -> str | None:
 def _hide(call: Call, id: str, followed: Followed) -> None:
     """Withhold the messages that repeat a memory, and link them to it, so that they return with it."""
     marked: list[Any] = call.rows(_MARKED, id=id)
-    nodes = sorted({*repetitions(call, id), *(node for (node,) in marked)})
+    nodes = sorted({*repetitions(call, id, by_number=True), *(node for (node,) in marked)})
     rows: list[Any] = call.rows(_UNLINKED, id=id, nodes=nodes) if nodes else []
     new = {node: message for node, message, is_protected in rows if not is_protected}
     followed.hidden += new.values()

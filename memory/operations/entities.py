@@ -45,6 +45,8 @@ def readEntities(
 ) -> Entities:
     """Read the knowledge graph of the server-memory tools."""
     graph = Graph(call)
+    if call.is_by_model:
+        graph.correct()
     entities, relations = graph.read(query, names)
     call.given = graph.observations_of({entity.name for entity in entities})
     return Entities(*to_builtins((entities, relations)))

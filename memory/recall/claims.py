@@ -46,6 +46,8 @@ _TOGETHER: Final = 1.5
 """Several terms must weigh this many rare ones. Without that, 200 corrections made a team's reminders 19 % longer."""
 _SOME, _MOST, _NEARLY_ALL = 0.25, 0.6, 0.8
 """The share of a claim's subject that a sentence needs with other evidence, without it, and in a stored text."""
+_ALIKE: Final = 0.35
+"""Two texts say the same from this product of the shares that each has of the other."""
 _TYPO_RATIO: Final = 0.9
 """From this likeness, two words differ by a typo: "databse" has 0.93, and "tuesday" for "thursday" 0.8."""
 
@@ -91,13 +93,18 @@ def _terms_of(token: str) -> tuple[str, ...]:
 _ASSENT: Final = terms_in("noted understood stored saved notiert verstanden gemerkt 了解 承知")
 
 
-def sentences_in(text: str) -> Iterator[Terms]:
-    """Yield the terms of each part of a text that is matched by itself."""
+def sentences_in(text: str, asked: Terms) -> Iterator[tuple[Terms, Terms]]:
+    """Yield the terms of each part of a text that is matched by itself, and those around it.
+
+    Only a short text has the latter: "It makes 2" takes its subject from what was ``asked`` about retries.
+    """
     if len(text) <= SHORT_MAX:
-        yield terms_in(text)
+        said = terms_in(text)
+        yield said, said | asked
     else:
         for line in text.splitlines():
-            yield from filter(None, map(terms_in, SENTENCE_END.split(line)))
+            for said in filter(None, map(terms_in, SENTENCE_END.split(line))):
+                yield said, frozenset()
 
 
 class Rarity(dict[str, float]):
@@ -144,6 +151,10 @@ class Claim(NamedTuple):
         shared = self.value & said
         return bool(shared) and (2 * len(shared) >= len(self.value) or any(map(_is_long_number, shared)))
 
+    def is_put_right(self, said: Terms) -> bool:
+        """Return whether some terms have the new value, and not the old one."""
+        return bool(self.new_value) and self.new_value <= said and not self.has_value(said)
+
     def is_stated(self, said: Terms, around: Terms) -> bool:
         """Return whether a sentence that matches has the value or, if there is none, most of the terms."""
         own = self.terms - COMMON_TERMS or self.terms
@@ -169,7 +180,7 @@ class Claim(NamedTuple):
             is_number = is_spoken and any(map(str.isdigit, value))
             needed = _SOME if is_number or (is_unusual and around) else _MOST
             return subject <= said or (rarity.is_telling(self.terms & said) and rarity.share(subject, said) >= needed)
-        if (self.new_value and self.new_value <= said) or subject.isdisjoint(said):
+        if self.is_put_right(said) or subject.isdisjoint(said):
             return False
         if around and not self.value and self._is_reworded(said):
             return True
@@ -179,6 +190,49 @@ class Claim(NamedTuple):
             return True
         is_half = 2 * len(subject & said) >= len(subject)
         return is_half and rarity.is_telling(subject & said) and rarity.share(subject, said) >= _MOST
+
+    def is_stated_in(self, message: str, asked: Terms, rarity: Rarity) -> bool:
+        """Return whether a message states the claim without its correction."""
+        if not self.is_removed and message.endswith("?") and not any(map(str.isdigit, self.value)):
+            return False
+        for said, around in sentences_in(message, asked):
+            is_old = self.is_stated(said, around) and said.isdisjoint(self.new_value)
+            if is_old and self.is_in(said, around, rarity, is_spoken=True):
+                return True
+        return False
+
+    def is_revealed_by(self, message: str, asked: Terms, rarity: Rarity, *, by_number: bool) -> bool:
+        """Return whether a message tells the claim. This is strict, because a false match costs the whole message.
+
+        A number counts in a sentence on the subject: on real sessions, half of the matches in a passage were wrong.
+        """
+        numbers = numbers_in(self.terms)
+        subject, everything = self.terms - numbers, terms_in(message)
+        own = subject - COMMON_TERMS
+        if not numbers <= everything:
+            return False
+        is_rare = any(len(number) > 3 and rarity[number] >= _UNUSUAL for number in numbers)
+        is_rare = is_rare or (len(message) <= SHORT_MAX and rarity.has_rare(numbers))
+        if is_rare and (by_number or not all(map(str.isdigit, numbers))):  # "plumtree88" is more than a number
+            return True
+        likeness = rarity.share(self.terms, everything) * rarity.share(everything, self.terms)
+        if len(self.terms & everything) > 2 and likeness >= _ALIKE:
+            return True
+        for said, around in sentences_in(message, asked):
+            covered = rarity.share(subject, said | around)
+            if numbers:
+                is_bare = said - _ASSENT <= self.terms and covered > 0
+                is_on_subject = covered >= (_SOME if is_rare else _MOST)
+                is_on_subject = is_on_subject or len(own & (said | around)) >= max(2, _MOST * len(own))
+                is_told = bool(numbers & said) and (is_bare or is_on_subject)
+            elif subject <= asked and around:  # the reply echoes its prompt
+                is_told = subject <= said or rarity.has_rare(subject & said)
+            else:  # it has all of the claim, or supplies what its prompt asks for
+                is_supplied = bool(around and asked) and covered >= _MOST and covered > rarity.share(subject, asked)
+                is_told = is_supplied or said == subject or (len(subject) > 1 and subject <= said)
+            if is_told:
+                return True
+        return False
 
     def _is_reworded(self, said: Terms) -> bool:
         """Return whether a short text has most of the claim's words, and does not just exchange the others."""
@@ -210,6 +264,11 @@ def claim_of(old: str, new: str) -> Claim | None:
     value = _marked(lost, old) or (lost if new else frozenset[str]())
     units = terms_in(" ".join(unit for number, unit in _QUANTITY.findall(old) if number in value)) - COMMON_TERMS
     return Claim(terms, value, _marked(gained, new) or gained, is_negated, not new, units)
+
+
+def numbers_in(terms: Terms) -> Terms:
+    """Return the terms that have a digit."""
+    return frozenset(term for term in terms if any(map(str.isdigit, term)))
 
 
 def _marked(terms: Terms, text: str) -> Terms:

@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import numpy as np
 
-from memoradb.core.arrays import distinct
 from memoradb.core.columns import BoolArray, IntArray
 from memoradb.core.pieces import checked
 from memoradb.core.temporal import at_instant
@@ -38,8 +37,6 @@ if TYPE_CHECKING:
 NOW_TRUE, NOT_TRUE, NO_LONGER_TRUE = "now true", "not true", "no longer true"
 _NODE: Final = Element.NODE
 _SELECTED: Final = f"UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node AND {CONDITION} RETURN m.id"
-_COUNTED_MAX: Final = 500
-"""The passages, closest first, that a write reads to count repetitions."""
 
 
 class Correction(NamedTuple):
@@ -204,17 +201,23 @@ class Corrector:
         """Yield the claims that a text repeats. Of several that share the same words with it, only the best counts."""
         space, project = str(self._item(slot, "space") or ""), self._item(slot, "project")
         projects = [project] if project else self._projects
+        asked, answer = self._asked, frozenset[str]()
+        if is_spoken and len(text) <= SHORT_MAX:
+            message = Messages(self._call.unguarded, self._view, np.array([slot]))
+            asked |= short_terms(self._view, message.prompts().item())
+            if text.endswith("?"):
+                answer = short_terms(self._view, message.replies().item())
         for place, index in self._claims.indexes.items():
             if place[0] != space or (place[1] and projects is not None and place[1] not in projects):
                 continue
             claims, rarity = self._claims.claims[place], self._corpus(space)[1]
-            for said in sentences_in(text):
-                around = _around(text, said, self._asked)
+            for said, around in sentences_in(text, asked):
                 explained: set[str] = set()
                 for number in index.candidates(said, partial(self._is_selected, claims)):
                     change, claim = claims[number]
                     shared = claim.terms & said
-                    if change.slot == slot:  # a corrected memory needs no line about a look-alike either
+                    # The corrected memory, or a question that got the new value, needs no line on a look-alike either.
+                    if change.slot == slot or (answer and claim.is_put_right(said | answer)):
                         explained |= shared
                     elif not shared <= explained and claim.is_in(said, around, rarity, is_spoken=is_spoken):
                         explained |= shared
@@ -280,39 +283,11 @@ class Corrector:
         return self._view.item(_NODE, slot, key)
 
 
-def repeating(call: Call, id: str, old_text: str, new_text: str = "") -> list[int]:
-    """Return the nodes of the messages that have the value, or most words, of what a memory has just taken back."""
-    view, claim = call.context.view, claim_of(old_text, new_text)
-    if claim is None or "Session" not in view.labels() or (own := slot_of(view, id)) < 0:
-        return []
-    corpus = Corpus(call, str(view.item(_NODE, own, "space") or ""), CURRENT, noted=False)
-    rarity, project = Rarity(corpus), view.item(_NODE, own, "project")
-    postings = corpus.index.postings(sorted({*corpus.reader.settings.analyze.phrase(old_text), *claim.value}))
-    rows, places = np.unique(np.concatenate([term.rows for term in postings]), return_inverse=True)
-    weights = np.concatenate([np.full(len(term.rows), corpus.rarity(term.documents)) for term in postings])
-    rows = corpus.index.among(np.sort(rows.take(np.argsort(-np.bincount(places, weights))[:_COUNTED_MAX])))
-    rows = rows.compress(corpus.messages(rows).are() & (corpus.version.slots.take(rows) != own))
-    if isinstance(project, str):
-        rows = rows.compress(corpus.hold_in(rows, [project]))
-    found: list[int] = []
-    for row, prompt in checked(list(zip(rows.tolist(), corpus.messages(rows).prompts().tolist(), strict=True))):
-        text = passage.text if (passage := corpus.passage(row)) else ""
-        if new_text and text.endswith("?") and not any(map(str.isdigit, claim.value)):  # it states no value
-            continue
-        asked = terms_in(str(view.item(_NODE, prompt, "content"))[:SHORT_MAX] if prompt >= 0 else "")
-        for said in sentences_in(text):
-            around = _around(text, said, asked)
-            is_old = claim.is_stated(said, around) and said.isdisjoint(claim.new_value)
-            if is_old and claim.is_in(said, around, rarity, is_spoken=True):
-                found.append(corpus.version.slots.item(row))
-    return view.ids(_NODE, distinct(np.array(found, np.int64))).tolist()
+def short_terms(view: GraphView, slot: int) -> Terms:
+    """Return the terms at the start of a memory; none for a negative slot."""
+    return terms_in(str(view.item(_NODE, slot, "content"))[:SHORT_MAX] if slot >= 0 else "")
 
 
 def _with_metadata(call: Call, slots: Collection[int], metadata: Any) -> set[Any]:
     nodes = call.context.view.ids(_NODE, np.array(list(slots), np.int64)).tolist()
     return {id for (id,) in call.rows(_SELECTED, nodes=nodes, metadata=wanted(metadata))}
-
-
-def _around(text: str, said: Terms, asked: Terms) -> Terms:
-    """Return the terms that give a short text its subject: "It makes 2" was found for a question about retries."""
-    return said | asked if len(text) <= SHORT_MAX else frozenset()

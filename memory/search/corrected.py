@@ -28,7 +28,7 @@ Needed: TypeAlias = list[tuple[Correction, str]]
 _HEADING: Final = f"{OPENING} corrections that overrule the above{CLOSING}"
 _TEXT_MAX: Final = 600
 """Characters of a memory that its correction quotes."""
-_LEFT_OUT: Final = "[left out: it has text that was taken back]"
+LEFT_OUT: Final = "[left out: it has text that was taken back]"
 _TURN: Final = ("in_reply_to", "reply", "follow_up")
 
 
@@ -93,7 +93,7 @@ class Footer:
         new: dict[str, tuple[Correction, str]] = {}
         for correction, id in needed:
             if correction.id not in self.corrections and correction.id not in new:
-                new[correction.id] = correction, f"- {_line(correction, id, self._form.with_ids)}"
+                new[correction.id] = correction, f"- {line_of(correction, id, self._form.with_ids)}"
         return new
 
 
@@ -103,7 +103,8 @@ def _texts(entries: Sequence[Entry]) -> Iterator[tuple[str, str]]:
             yield memory.id, entry.text if isinstance(entry, Line) else memory.content
 
 
-def _line(correction: Correction, quoting: str, with_id: bool = True) -> str:
+def line_of(correction: Correction, quoting: str, with_id: bool = True) -> str:
+    """Return the line of a correction that the memory with the id ``quoting`` needs."""
     if not correction.text:
         return Notice(correction.id, f"withdrawn; quoted in {quoting}").formatted(Form())
     marks = [mark for mark in (correction.id if with_id else "", correction.day) if mark]
@@ -136,7 +137,7 @@ def correct_results(call: Call, results: Sequence[Any], inputs: Mapping[str, Any
         if checked.repeated and hasattr(result, "repeats"):
             result.repeats = checked.repeated[0].changed.id
         if call.is_by_model and checked.is_denied:
-            force_setattr(result, field, _LEFT_OUT)
+            force_setattr(result, field, LEFT_OUT)
         elif isinstance(result, Found):
             _set_successor(corrector, result, is_person=call.is_by_window)
             if result.successor and call.given and result.successor.id not in dict(call.given):
@@ -147,7 +148,7 @@ def correct_results(call: Call, results: Sequence[Any], inputs: Mapping[str, Any
 
 def with_corrections(id: str, text: str, corrections: Sequence[Correction]) -> str:
     """Return a memory's text, followed by a line for each correction."""
-    return "\n".join([text, *(_line(correction, id) for correction in corrections)])
+    return "\n".join([text, *(line_of(correction, id) for correction in corrections)])
 
 
 def _set_successor(corrector: Corrector, memory: Found, *, is_person: bool) -> None:
@@ -167,9 +168,11 @@ def _set_successor(corrector: Corrector, memory: Found, *, is_person: bool) -> N
             found.setdefault(correction.id, correction)
             if isinstance(quote, SectionItem):
                 quote.outdated_by = quote.outdated_by or correction.id
+    memory.corrected = corrector.corrected_on(memory.id) or None
     if found:
         first, *further = found.values()
-        text = _shown(first) if first.verdict == NOW_TRUE else _line(first, memory.id)
+        memory.corrected = memory.corrected or first.day or None
+        text = _shown(first) if first.verdict == NOW_TRUE else line_of(first, memory.id)
         memory.successor = Quote(first.id, with_corrections(memory.id, text, further))
 
 

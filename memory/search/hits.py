@@ -86,6 +86,7 @@ class Found(msgspec.Struct):
     follow_up: Annotated[Quote | None, "For a prompt, the user's answer to the `reply`."] = None
     repeats: Annotated[str | None, "Id of the memory whose corrected or removed claim this message repeats."] = None
     successor: Annotated[Quote | None, "What holds now in place of something that this turn says."] = None
+    corrected: Annotated[str | None, "The day of its last correction, or else of the one in `successor`."] = None
 
 
 class Context(msgspec.Struct):

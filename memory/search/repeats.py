@@ -1,8 +1,7 @@
-"""Find the messages that are withheld or erased with a memory, because they repeat it.
+"""Find the messages that repeat a memory: to count them after a change, or to withhold or erase them with it.
 
-The candidates follow from structure: the sessions of the memory and of its evidence, and those that ran when it was
-stored or given. Only among these do words decide. A rare number, such as a port, is enough. Any other counts only in a
-sentence on the claim's subject: on real sessions, half of the matches were wrong if a passage was enough.
+For the latter, the candidates follow from structure: the sessions of the memory and of its evidence, and those that ran
+when it was stored or given. Only among these do words decide.
 """
 
 from __future__ import annotations
@@ -12,36 +11,30 @@ from typing import Any, Final
 
 import numpy as np
 
-from memoradb.core.columns import BoolArray, FloatArray, IntArray
+from memoradb.core.columns import FloatArray, IntArray
+from memoradb.core.pieces import checked
 from memoradb.core.temporal import DateTime, at_instant
-from memoradb.storage.text.tokens import identifier_parts, tokens
 from memoradb.storage.view import Direction, Element
 
 from ..activity.conversations import TURN_NS_MAX
 from ..call import Call
 from ..ids import first_id_at, time_of_id
 from ..model.former import former_in
-from ..model.typed import SENTENCE_END
-from ..recall.corpus import OTHER_PASSAGES, Corpus, among
-from ..recall.corrections import repeating
-from ..recall.everyday import COMMON_TERMS, FILLER_TERMS
-from ..recall.turns import ACKNOWLEDGEMENT_MAX
+from ..recall.claims import SHORT_MAX, Rarity, Terms, claim_of, numbers_in
+from ..recall.corpus import Corpus
+from ..recall.corrections import short_terms, slot_of
 from ..schema import CAPTURED, CURRENT, RESTS_ON
 from ..selection import session_in
-from .similar import SAME_SCORE_MIN, TEXT_MAX, similar_to_each
+from ..text.normalising import is_same
 
 NEAREST: Final = 16
 """The messages on each side of a moment whose sessions may have run then."""
 MOMENTS_MAX: Final = 10
 """The latest questions without a session whose time is used to find one."""
-COVERED_MIN: Final = 0.6
-"""The share of a claim's words, by rarity, from which a sentence is about it."""
-RARE_SHARE, RARE_WORD_MAX = 0.01, 10
-"""The share of all passages up to which a number is rare, and their count for a word, which has other uses."""
-_NUMBER_MIN: Final = 4
-"""The fewest characters of a number that stands for a claim by itself: half of the marks for "100" were wrong."""
-_VALUE_MIN: Final = 3
-"""The fewest letters or digits of a value that is not met by chance. In Chinese and Japanese, two are a word."""
+_COUNTED_MAX: Final = 500
+"""The passages, closest first, that a write reads to count repetitions."""
+_READ_MIN: Final = 0.25
+"""The share of a text from which a long passage is read. Reading all took a second on a real team's sessions."""
 
 _ORIGINS: Final = f"""\
 MATCH (m:Memory {{id: $id}})
@@ -54,8 +47,26 @@ WITH m ORDER BY {{rank}} {{order}} LIMIT {NEAREST} MATCH (m)-[:IN_SESSION]->(s) 
 _NAMED: Final = "UNWIND $names AS name MATCH (s:Session {id: name}) RETURN id(s)"
 
 
-def repetitions(call: Call, id: str) -> list[int]:
-    """Return the nodes of the other current messages that repeat what a memory says, or said before a correction."""
+def repeating(call: Call, id: str, old_text: str, new_text: str) -> set[int]:
+    """Return the nodes of the messages that have the value, or most words, of what a memory has just taken back."""
+    view, claim = call.context.view, claim_of(old_text, new_text)
+    if claim is None or "Session" not in view.labels() or (own := slot_of(view, id)) < 0:
+        return set()
+    corpus = Corpus(call, str(view.item(Element.NODE, own, "space") or ""), CURRENT, noted=False)
+    rows, shares = _sharing(corpus, {*corpus.reader.settings.analyze.phrase(old_text), *claim.terms})
+    rows = corpus.index.among(np.sort(rows.take(np.argsort(-shares)[:_COUNTED_MAX])))
+    rows = rows.compress(corpus.messages(rows).are() & (corpus.version.slots.take(rows) != own))
+    if isinstance(project := view.item(Element.NODE, own, "project"), str):
+        rows = rows.compress(corpus.hold_in(rows, [project]))
+    rarity = Rarity(corpus)
+    return {node for node, text, asked in _passages(corpus, rows) if claim.is_stated_in(text, asked, rarity)}
+
+
+def repetitions(call: Call, id: str, *, by_number: bool = False) -> list[int]:
+    """Return the nodes of the other current messages that repeat what a memory says, or said before a correction.
+
+    With ``by_number``, a rare number is enough. That suits hiding, which can be undone.
+    """
     origins: list[Any] = call.rows(_ORIGINS, id=id) if "Session" in call.context.view.labels() else []
     if not origins:
         return []
@@ -67,13 +78,51 @@ def repetitions(call: Call, id: str) -> list[int]:
     view, sessions = corpus.view, np.array(_sessions(call, id, space, names, episodes), np.int64)
     members = view.expand(view.slots_of_ids(Element.NODE, sessions), ("IN_SESSION",), Direction.IN).node
     _, rows = corpus.rows_of(members.compress(corpus.messages_in(members).are()))
-    texts = former_in(former).texts
-    found = [_Claim(call, corpus, text).repeated_in(rows) for text in (str(content), *texts)]
-    nodes = set(view.ids(Element.NODE, corpus.version.slots.take(np.concatenate(found)).astype(np.int64)).tolist())
-    candidates = set(view.ids(Element.NODE, members).tolist())
-    for text in texts:  # a correction tells which words were the value
-        nodes |= candidates.intersection(repeating(call, id, text, str(content)))
+    rarity, nodes = Rarity(corpus), set[int]()
+    for version in (str(content), *former_in(former).texts):
+        if (whole := claim_of(version, "")) is None:  # it has no telling word, so only its very text counts
+            is_phrase = len(corpus.reader.settings.analyze.phrase(version)) > 1
+            for other, text, _ in _passages(corpus, rows):
+                if is_same(text, version) or (is_phrase and version in text):
+                    nodes.add(other)
+            continue
+        corrected = claim_of(version, str(content))  # a correction tells which words were the value
+        if corrected and not by_number and any(map(str.isdigit, corrected.value)):
+            corrected = None
+        values = numbers_in(whole.terms).union(corrected.value if corrected else ())
+        for other, text, asked in _passages(corpus, np.intersect1d(rows, _worth_reading(corpus, version, values))):
+            is_old = corrected and corrected.is_stated_in(text, asked, rarity)
+            if is_old or whole.is_revealed_by(text, asked, rarity, by_number=by_number):
+                nodes.add(other)
     return sorted(nodes - {node})
+
+
+def _worth_reading(corpus: Corpus, text: str, values: Terms) -> IntArray:
+    """Return the passages that have one of some values or much of a text, and the short ones with any of its words."""
+    terms = frozenset(corpus.reader.settings.analyze.phrase(text)) | values
+    rows, shares = _sharing(corpus, terms)
+    is_short = corpus.version.columns["stop"].take(rows) <= SHORT_MAX
+    with_value, _ = _sharing(corpus, values | numbers_in(terms))
+    return np.union1d(rows.compress(is_short | (shares >= _READ_MIN)), with_value)
+
+
+def _sharing(corpus: Corpus, terms: Collection[str]) -> tuple[IntArray, FloatArray]:
+    """Return the passages that have any of some terms, and their shares of the terms' weight."""
+    if not terms:
+        return np.zeros(0, np.int64), np.zeros(0)
+    postings = corpus.index.postings(sorted(terms))
+    rows, places = np.unique(np.concatenate([term.rows for term in postings]), return_inverse=True)
+    weights = np.array([corpus.rarity(term.documents) for term in postings])
+    shares = np.repeat(weights / weights.sum(), [len(term.rows) for term in postings])
+    return rows, np.bincount(places, shares).astype(np.float64)
+
+
+def _passages(corpus: Corpus, rows: IntArray) -> Iterator[tuple[int, str, Terms]]:
+    """Yield the node and the text of each passage, and the terms of the prompt that it answers."""
+    nodes = corpus.view.ids(Element.NODE, corpus.version.slots.take(rows).astype(np.int64)).tolist()
+    for row, node, prompt in zip(checked(rows.tolist()), nodes, corpus.messages(rows).prompts().tolist(), strict=True):
+        if passage := corpus.passage(row):
+            yield node, passage.text, short_terms(corpus.view, prompt)
 
 
 def _sessions(call: Call, id: str, space: str, names: list[Any], episodes: list[Any]) -> list[int]:
@@ -104,139 +153,3 @@ def _running_at(call: Call, space: str, time_ns: int) -> Iterable[Any]:
         for order, start, end in (("DESC", since, moment), ("ASC", moment, until)):
             rows = call.rows(_NEAR.format(key=key, rank=rank, order=order), since=start, until=end, space=space)
             yield from (node for (node,) in rows)
-
-
-class _Claim:
-    """Compares what a memory said with the passages of messages."""
-
-    def __init__(self, call: Call, corpus: Corpus, text: str) -> None:
-        self._call, self._corpus, self._text = call, corpus, text[:TEXT_MAX]
-        terms = self._terms(self._text)
-        self._postings = dict(zip(terms, corpus.index.postings(terms), strict=True))
-        self._weights = {term: float(corpus.rarity(postings.documents)) for term, postings in self._postings.items()}
-
-    def repeated_in(self, rows: IntArray) -> IntArray:
-        """Return those of some passages that say the same."""
-        terms = self._terms(self._text)
-        if numbers := list(filter(_has_digit, terms)):
-            rows = rows.compress(self._have_all(rows, numbers))
-            rare = list(filter(self._is_rare, numbers))
-            if not any(map(_is_long_number, rare)):
-                rows = rows.compress(self._are_on_subject(rows, numbers) | (self._is_short(rows) & bool(rare)))
-        else:
-            replies = rows.compress(self._complete_the_claim(rows, terms))
-            rows = rows.compress(self._covered(rows, terms) >= COVERED_MIN)
-            # Likeness misses a short claim within a long passage. One word is no claim.
-            is_found = self._have_all(rows, terms) & (len(terms) > 1)
-            is_found[is_found] = [self._has_in_one_sentence(row, terms) for row in rows.compress(is_found).tolist()]
-            rows = np.union1d(rows.compress(is_found | self._are_similar(rows)), replies)
-        return rows
-
-    def _complete_the_claim(self, rows: IntArray, terms: list[str]) -> BoolArray:
-        """Return a mask of the short replies that echo a claim of their prompt, or supply what it asks for."""
-        prompts = self._prompts_of_short(rows)
-        asked, together = self._covered(prompts, terms), self._covered(prompts, terms, rows)
-        is_supplied = (together > asked) & (together >= COVERED_MIN)
-        is_echoed = self._have_all(prompts, terms) & self._have_any(rows, filter(self._is_rare, terms))
-        return (prompts != rows) & (is_supplied | is_echoed)
-
-    def _are_similar(self, rows: IntArray) -> BoolArray:
-        if not len(rows):
-            return np.zeros(0, np.bool_)
-        (similar,) = similar_to_each(
-            self._call, [(self._text, len(rows) + NEAREST)], self._corpus.names, explains=False
-        )
-        ids = {other.id for other in similar if other.score >= SAME_SCORE_MIN}
-        return np.array([id in ids for id in self._corpus.property(rows, "id").values()], np.bool_)
-
-    def _words(self, text: str) -> Iterator[str]:
-        """Yield the term of each word, without the parts of a name such as SessionEnd."""
-        for word in tokens(text):
-            yield from self._terms(word)[: 1 if word.isascii() else None]
-
-    def _terms(self, text: str) -> list[str]:
-        """Return a text's distinct terms. Scripts without spaces are compared by pairs of characters alone."""
-        terms = self._corpus.reader.settings.analyze.phrase(text)
-        return [term for term in dict.fromkeys(terms) if len(term) > 1 or term.isascii()]
-
-    def _have_any(self, rows: IntArray, terms: Iterable[str]) -> BoolArray:
-        found = np.zeros(len(rows), np.bool_)
-        for term in terms:
-            found |= among(rows, self._postings[term].rows)
-        return found
-
-    def _have_all(self, rows: IntArray, terms: Iterable[str]) -> BoolArray:
-        found = np.ones(len(rows), np.bool_)
-        for term in terms:
-            found &= among(rows, self._postings[term].rows)
-        return found
-
-    def _is_rare(self, term: str) -> bool:
-        if term in COMMON_TERMS or term in FILLER_TERMS or (term.isascii() and len(term) < _VALUE_MIN):
-            return False
-        most = RARE_SHARE * (self._corpus.index.size + OTHER_PASSAGES) if _has_digit(term) else RARE_WORD_MAX
-        return self._postings[term].documents <= most
-
-    def _are_on_subject(self, rows: IntArray, values: list[str]) -> BoolArray:
-        """Return a mask of the passages with a sentence that has a value and much of the claim's other words.
-
-        A short reply, such as "It is 2", may take those from its prompt.
-        """
-        words = (word for word in tokens(self._text) if set(self._words(word)) <= set(values))
-        # SessionEnd says nothing of a session.
-        parts = {*values, *self._terms(" ".join(part for word in words for part in identifier_parts(word)))}
-        subject = [term for term in self._terms(self._text) if term not in parts]
-        others = self._prompts_of_short(rows)
-        is_found = self._covered(rows, subject, others) >= COVERED_MIN
-        for place in is_found.nonzero()[0].tolist():
-            row, other = rows.item(place), others.item(place)
-            lent = set[str]().union(*self._sentences(other)) if other != row else set[str]()
-            with_value = (terms | lent for terms in self._sentences(row) if not terms.isdisjoint(values))
-            is_found[place] = any(self._share(terms, subject) >= COVERED_MIN for terms in with_value)
-        return is_found
-
-    def _is_short(self, rows: Any) -> Any:
-        """Return whether a passage, or each of an array, ends too early in its message to say much by itself."""
-        return self._corpus.version.columns["stop"][rows] < ACKNOWLEDGEMENT_MAX
-
-    def _prompts_of_short(self, rows: IntArray) -> IntArray:
-        """Return the first passage of each short reply's prompt, and for other passages themselves."""
-        corpus, columns, others = self._corpus, self._corpus.version.columns, rows.copy()
-        prompts = corpus.messages(rows).prompts()
-        borrowing = ((prompts >= 0) & self._is_short(rows)).nonzero()[0]
-        places, passages = corpus.rows_of(prompts.take(borrowing))
-        is_first = columns["part"].take(passages) == 0
-        others[borrowing.take(places.compress(is_first))] = passages.compress(is_first)
-        return others
-
-    def _has_in_one_sentence(self, row: int, terms: list[str]) -> bool:
-        return any(sentence.issuperset(terms) for sentence in self._sentences(row))
-
-    def _sentences(self, row: int) -> Iterator[set[str]]:
-        """Yield the terms of each sentence or line of a passage."""
-        passage = self._corpus.passage(row)
-        for line in passage.text.splitlines() if passage else ():
-            for sentence in SENTENCE_END.split(line):
-                yield set(self._corpus.reader.settings.analyze(sentence))
-
-    def _share(self, said: Collection[str], terms: list[str]) -> float:
-        return sum(self._weights[term] for term in terms if term in said) / self._total(terms)
-
-    def _covered(self, rows: IntArray, terms: list[str], others: IntArray | None = None) -> FloatArray:
-        """Return the share of some terms that each passage has, alone or together with one of ``others``."""
-        covered = np.zeros(len(rows))
-        for term in terms:
-            has_term = self._have_any(rows, [term])
-            covered += self._weights[term] * (has_term if others is None else has_term | self._have_any(others, [term]))
-        return covered / self._total(terms)
-
-    def _total(self, terms: list[str]) -> float:
-        return sum(self._weights[term] for term in terms) or 1.0
-
-
-def _has_digit(term: str) -> bool:
-    return any(map(str.isdigit, term))
-
-
-def _is_long_number(term: str) -> bool:
-    return len(term) >= _NUMBER_MIN and _has_digit(term)

@@ -37,6 +37,7 @@ from ..storing.items import store_items
 _MEMORIES: Final = """\
 MATCH (m:Memory) WHERE m.key STARTS WITH $prefix AND {in_statuses} AND coalesce(m.space, '') = $space
 RETURN m.id, m.key, m.content, m.object ORDER BY m.id"""
+_DELETED: Final = "MATCH (m:Memory {status: 'retracted'}) WHERE m.key STARTS WITH $prefix RETURN m.id"
 
 
 class Entity(Struct, rename="camel"):
@@ -158,6 +159,25 @@ class Graph:
             query = query.lower()
             found = [e for e in found if any(query in t.lower() for t in (e.name, e.entity_type, *e.observations))]
         return found, list(self._touching({entity.name for entity in found}).values())
+
+    def correct(self) -> None:
+        """Add corrections as further observations. The others keep their texts, by which they are deleted."""
+        from ..recall.corrections import Corrector  # these load NumPy
+        from ..search.corrected import LEFT_OUT, line_of
+
+        corrector = Corrector(self._call)
+        if not corrector.has_changes:
+            return
+        # As with the reference server, what was deleted from the graph is gone from it.
+        deleted = {id for (id,) in self._call.rows(_DELETED, prefix=GRAPH_PREFIX)}
+        for (name, *_), held in checked(list(self._entities.items())):
+            for id, text in list(held.observations.items()):
+                found = corrector.check(id, f"{name}: {text}")
+                if found.is_denied:
+                    held.observations[id] = LEFT_OUT
+                for correction in found.repeated:
+                    if correction.id not in deleted:
+                        held.observations.setdefault(correction.id, line_of(correction, id))
 
     def observations_of(self, names: set[str]) -> list[tuple[str, str | None]]:
         """Return the id and text of the memories that hold the observations of the named entities."""

@@ -144,6 +144,7 @@ _SHOWN: Final = {
     *_QUOTES,
     *"id content text match at refers_to speaker trust status space project note masked ended restored".split(),
     "outdated_by",
+    "corrected",
     "valid_from",
     "holds",
 }

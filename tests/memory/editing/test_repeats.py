@@ -137,6 +137,15 @@ def test_what_was_replaced_is_given_on_request_with_its_successor(db):
     assert "Noted, 5544." in told(db)[0]
 
 
+def test_erasing_spares_a_message_that_only_shares_a_number(db):
+    id = db.memory.store("The office lease ends in 2028").id
+    captured(db, "Fix the date bug", "Fixed: 2028 is a leap year.", "How long is our lease?", "Until 2028.")
+    for year in (2028, 2029):
+        db.memory.update(id, f"The office lease ends in {year}")
+        plan = db.memory.erase([id], dry_run=True)
+        assert [memory.content for memory in plan.memories if memory.id != id] == ["Until 2028."]
+
+
 def test_erasing_by_id_selects_the_repetitions_also_of_an_earlier_version(db):
     id = said_and_stored(db)
     db.memory.update(id, CLAIM.format(6655))

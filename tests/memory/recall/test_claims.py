@@ -146,3 +146,36 @@ def test_the_index_survives_unrelated_commits(db, monkeypatch):
     monkeypatch.delattr(corrections, "ClaimIndex")
     say(db, SAID)
     assert lines(remind(db))
+
+
+def turn(db, prompt, reply):
+    db.memory.add([{"role": "user", "content": prompt}, {"role": "assistant", "content": reply}], session="turn")
+
+
+def test_a_reply_takes_its_subject_from_its_prompt(db):
+    id = db.memory.update(db.memory.store("The retry limit of exports is 2").id, "The retry limit of exports is 5").id
+    turn(db, "What is the retry limit of exports?", "Priya chose 2.")
+    assert [memory.content for memory in db.memory.recent() if memory.repeats == id] == ["Priya chose 2."]
+
+
+def test_a_question_that_got_the_current_value_needs_no_line(db):
+    db.memory.update(db.memory.store("The hallway is painted ochre").id, "The hallway is painted sage")
+    turn(db, "What rug suits the hallway?", "Jute goes well with sage walls.")
+    text = db.memory.context("hallway rug").text
+    assert "Jute" in text and not lines(text)
+
+
+def test_recall_gives_the_day_of_a_correction(db):
+    corrected(db)
+    say(db, SAID)
+    memory, message = db.memory.recall(QUESTION)
+    assert memory.corrected == message.corrected and f"corrected={memory.corrected}" in remind(db)
+
+
+def test_an_observation_of_an_entity_is_followed_by_its_correction(db):
+    entity = {"name": "Staging", "entityType": "database", "observations": ["Listens on port 5544"]}
+    db.execute("CALL memory.changeEntities('create_entities', [$entity])", {"entity": entity})
+    corrected(db)
+    (read,) = db.execute("CALL memory.readEntities() YIELD entities", options=MODEL).value()
+    said, line = read["observations"]
+    assert said == "Listens on port 5544" and line.startswith(f'now true: "{CLAIM.format(6655)}"')

@@ -568,6 +568,7 @@ export interface Answers {
         content: string;
         passage?: number[];
       };
+      corrected?: string;
     }[];
   };
   recent: {
