@@ -30,6 +30,7 @@ from ..text.normalising import is_same
 from .claims import SHORT_MAX, Claim, ClaimIndex, Rarity, Terms, claim_of, sentences_in, terms_in
 from .corpus import Corpus
 from .gate import Gate
+from .messages import Messages
 
 if TYPE_CHECKING:
     from ..call import Call
