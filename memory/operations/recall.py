@@ -120,8 +120,10 @@ def similar(
     within = searched(call, str(own or "") if known and space is None and spaces is None else space, spaces)
     projects = present_names(call, current_project, within) if current_project else None
     found = similar_to(call, text, within, limit + 1, projects)
-    stays_out = Corrector(call).stays_out
-    found = [memory for memory in found if memory.id != to and not stays_out(memory.id, memory.content)]
+    found = [memory for memory in found if memory.id != to]
+    if call.is_by_model:  # a person who removes a memory is shown what says the same
+        stays_out = Corrector(call).stays_out
+        found = [memory for memory in found if not stays_out(memory.id, memory.content)]
     return call.giving(found[:limit])
 
 
