@@ -16,7 +16,7 @@ from memoradb.core.values import Value
 from .activity.conversations import Conversation, Conversations, Knowledge
 from .activity.question_log import Known
 from .local_time import zone_of
-from .model.visibility import has_withheld
+from .model.visibility import has_denied
 from .model.withdrawals import Withdrawal
 from .state import State
 
@@ -68,7 +68,7 @@ class Call:
     def _behind_guard(self) -> Call | None:
         caller = self.context.caller
         spaces = caller.spaces or Spaces()
-        if not caller.is_model or spaces.hides_withheld or not has_withheld(self.context.view):
+        if not caller.is_model or spaces.hides_withheld or not has_denied(self.state.engine.storage.store.snapshot()):
             return None
         context = self.context.guarded(replace(spaces, hides_withheld=True))
         call = Call(context, self.state, is_repeat=self._is_repeat)

@@ -10,7 +10,7 @@ from memoradb.core.clock import Clock
 from memoradb.core.errors import HistoryUnavailable, TypeMismatch
 from memoradb.core.origin import Origin
 from memoradb.core.semantics import type_name
-from memoradb.core.spaces import Spaces
+from memoradb.core.spaces import Spaces, SpaceSet
 from memoradb.core.temporal import Date, DateTime, LocalDateTime, at_instant
 from memoradb.core.temporal_parse import parse_datetime
 from memoradb.core.values import Value
@@ -80,13 +80,19 @@ class History(Protocol):
     def wait_beyond(self, position: int, timeout: float | None = None) -> int | None: ...
 
 
+class GuardedView(GraphView, Protocol):
+    """A state behind the guard, which also judges the values of earlier ones."""
+
+    def denies(self, properties: Mapping[str, Value], spaces: SpaceSet) -> bool: ...
+
+
 class Present(GraphView, Protocol):
     """The latest state, which knows whether some properties of nodes have changed since a log position."""
 
     @property
     def notes(self) -> Mapping[str, Value]: ...
     def last_change(self, keys: Sequence[str]) -> int: ...
-    def guarded(self, spaces: Spaces) -> GraphView: ...
+    def guarded(self, spaces: Spaces) -> GuardedView: ...
 
 
 class CatchUp(IntEnum):

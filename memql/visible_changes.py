@@ -48,6 +48,10 @@ def _is_withheld_now(present: Present, spaces: Spaces, identity: int) -> bool:
     return present.node_is_live(slot) and not present.guarded(_FOR_MODELS).node_is_live(slot)
 
 
+def _is_denied(present: Present, spaces: Spaces, properties: Mapping[str, Value]) -> bool:
+    return spaces.hides_withheld and present.guarded(_FOR_MODELS).denies(properties, spaces.read)
+
+
 def without_withheld_reason(past: Past, spaces: Spaces, commit: Commit) -> Commit:
     """Drop a commit's reason if it wrote a node that is withheld now, since the reason may tell what that says."""
     origin = commit.changeset.origin
@@ -55,7 +59,8 @@ def without_withheld_reason(past: Past, spaces: Spaces, commit: Commit) -> Commi
         return commit
     present = past.snapshot()
     nodes = (change.element for change in changes_of(commit.changeset, past.uuid) if change.kind == "node")
-    if not any(_is_withheld_now(present, spaces, _identity(node)) for node in nodes):
+    is_withheld = any(_is_withheld_now(present, spaces, _identity(node)) for node in nodes)
+    if not (is_withheld or _is_denied(present, spaces, {"reason": origin.reason})):
         return commit
     return _replaced(commit, changeset=replace(commit.changeset, origin=replace(origin, reason=None)))
 
@@ -115,7 +120,7 @@ class VisibleChanges:
                 slot = view.slot_of_id(Element.NODE, _identity(change.element))
                 labels, properties = list(view.node_labels(slot)), dict(view.properties(Element.NODE, slot))
                 found.append(Change(change.element, "node", "created", labels, properties=properties))
-        return found
+        return [change for change in found if not _is_denied(self._present, self._spaces, change.properties)]
 
     def _sees(self, element: str) -> bool:
         if element.startswith("r"):
@@ -160,6 +165,8 @@ def visible_versions(past: Past, spaces: Spaces, versions: Iterator[Version], id
     for version in versions:
         nodes = (identity,) if version.source is None or version.target is None else (version.source, version.target)
         if not all(sees(node, version.position - (version.kind == "deleted")) for node in nodes):
+            continue
+        if _is_denied(past.snapshot(), spaces, dict(version.properties)):
             continue
         has_reason = spaces.hides_withheld and version.origin is not None and version.origin.reason is not None
         if has_reason and (commit := past.history.commit_at(version.position)) is not None:

@@ -7,7 +7,7 @@ of rows, and EXPLAIN shows them. ``overlay.guarded`` checks the writes.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 from pyroaring import BitMap
@@ -16,7 +16,7 @@ from memoradb.core.arrays import slots_of
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import BoolArray, Column, IntArray
 from memoradb.core.limits import BATCH_ROWS
-from memoradb.core.spaces import Spaces
+from memoradb.core.spaces import Spaces, SpaceSet
 from memoradb.core.values import Value
 
 from .graph.bitmaps import bitmap_of, contained
@@ -54,9 +54,10 @@ def guarded_past(past: Snapshot, present: Snapshot, spaces: Spaces) -> Snapshot:
     lineage = present.store.lineage()
     if not spaces.hides_withheld or past is present:
         return guarded(past, spaces, lineage)
-    withheld = guarded(present, Spaces(hides_withheld=True), lineage).hidden.nodes & present.nodes()
+    now = guarded(present, Spaces(hides_withheld=True), lineage).hidden
+    withheld = now.nodes & present.nodes()
     slots = past.slots_of_ids(Element.NODE, present.ids(Element.NODE, slots_of(withheld)))
-    hidden = hidden_in(past, spaces, lineage, None, bitmap_of(slots.compress(slots >= 0)))
+    hidden = hidden_in(past, spaces, lineage, None, bitmap_of(slots.compress(slots >= 0)), now.denial)
     return Guarded(past, spaces, _state(past, hidden))
 
 
@@ -101,6 +102,10 @@ class Guarded(Snapshot):
             self._made[key] = make()
         return self._made[key]
 
+    def denies(self, properties: Mapping[str, Value], spaces: SpaceSet) -> bool:
+        """Return whether values from the history are kept from a model that reads some spaces."""
+        return self.hidden.denial is not None and self.hidden.denial.denies(properties, spaces)
+
     # --- what the planner knows
 
     @property
@@ -132,7 +137,9 @@ class Guarded(Snapshot):
         top = self.nodes_top if element is Element.NODE else self.relationships_top
         dead = self.deleted_nodes if element is Element.NODE else self.deleted_relationships
         changed = self.store.columns[element][key].last_change
-        start, stamp = self.hidden.users.get((element, key), (0, changed))
+        start, stamp, was_found = self.hidden.users.get((element, key), (0, changed, False))
+        if was_found and stamp == changed <= self.position and start not in dead:
+            return True
         rest = BitMap(range(start if stamp == changed else 0, top)) - dead
         first, size, found = 0, 1, False
         while first < len(rest) and not found:
@@ -142,7 +149,7 @@ class Guarded(Snapshot):
             found = nulls is None or not nulls.all()
             start = some.item(-1) + 1 if not found else some.item(0 if nulls is None else int(nulls.argmin()))
         if rest and changed <= self.position:
-            self.hidden.users[element, key] = start, changed
+            self.hidden.users[element, key] = start, changed, found
         return found
 
     def _gathered(self, element: Element, slots: IntArray) -> Iterator[tuple[str, Column, BoolArray | None]]:

@@ -15,6 +15,7 @@ from typing import Any, Final
 
 from ..call import Call
 from ..ids import first_id_at
+from ..model.access import Audience
 from ..model.changing import Edit
 from ..model.conversation import IS_SPOKEN
 from ..model.cues import make_cue_index, with_stale_vectors
@@ -77,14 +78,19 @@ def _has_budget(call: Call, settings: Settings) -> bool:
 
 
 def _request(settings: Settings, space: str, call: Call, size_bytes: int) -> Request | None:
+    from ..provenance.derivation import slots_of  # these load NumPy
+    from ..recall.gate import Gate
+
     if not _has_budget(call, settings) or not _may_write(call, settings):
         return None
     since = settings.since or ALWAYS
     ids = [id for (id,) in given_rows(call, _NEXT, space=space, since=since)]
+    gate = Gate(call, Audience.THIRD_PARTY)
     shown: dict[int, Shown] = {}
     lines: list[str] = []
     for memory, text in redacted(call, space or None, given(call, ids).values()):
-        start = text.encode()[:TEXT_BYTES_MAX].decode(errors="ignore")
+        is_admitted = gate.admits(slots_of(call, [memory["id"]])).all()
+        start = text.encode()[:TEXT_BYTES_MAX].decode(errors="ignore") if is_admitted else ""
         line = prompts.line({"number": len(shown) + 1, "text": start})
         size_bytes -= len(line.encode())
         if size_bytes < 0 and shown:

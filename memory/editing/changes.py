@@ -20,6 +20,7 @@ from ..graph.writes import Writes
 from ..inputs import Item
 from ..local_time import has_passed, refers_to
 from ..model import fields
+from ..model.access import MODEL_PIN
 from ..model.changing import Edit, topic_of
 from ..model.cues import OF_CUES, inherited_cues, is_reworded, with_stale_vectors, without_old_cues
 from ..model.fields import Use
@@ -334,6 +335,8 @@ def set_flag(call: Call, ids: Iterable[str], name: str, is_set: bool) -> list[st
     """Set or remove ``pinned`` or ``locked``, and return the ids of the memories that changed."""
     memories = [StoredMemory(call, id) for id in dict.fromkeys(ids)]
     changed = [memory for memory in memories if bool(memory.values.get(name)) != is_set]
+    if name == "pinned" and is_set and not call.is_by_model:  # a person's pin lifts more
+        changed += [memory for memory in memories if memory.values.get(MODEL_PIN) and memory not in changed]
     for memory in changed:
         check_not_promoted(call, memory, {name: is_set})
     with Edit(call) as edit:

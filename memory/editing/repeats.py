@@ -13,7 +13,7 @@ from msgspec import Struct
 
 from ..call import Call
 from ..model.changing import Edit
-from ..model.visibility import ADMITTED, HIDDEN
+from ..model.visibility import ADMITTED, HIDDEN, is_visible
 from ..model.withdrawals import REPEATS, STATED, How
 from ..operation import joined_notes
 from ..search.repeats import repeating, repetitions
@@ -55,7 +55,9 @@ def follow_withdrawals(call: Call, results: Sequence[Any], note_on: Callable[[li
         elif how is How.HIDDEN:
             _hide(call, id, followed[id])
         elif results:
-            followed[id].repeating.update(repeating(call, id, text, new_text))
+            followed[id].repeating.update(
+                node for node in repeating(call, id, text, new_text) if is_visible(call, node)
+            )
     hidden = {id for messages in followed.values() for id in messages.hidden}
     texts = {gone.id: gone.text for gone in reversed(call.withdrawals) if gone.how is not How.REVIVED}
     for result in results:

@@ -15,6 +15,7 @@ from memoradb.memql.changes import seen_changes
 from memoradb.storage.view import ERASURES, Element, GraphView
 
 from ..activity.question_log import ITEMS_MAX, excerpt
+from ..model.access import MODEL_PIN
 from ..model.former import FORMER
 from ..schema import BOOKKEEPING
 from ..storing.rejection import KEYS
@@ -135,7 +136,11 @@ def _digest(view: GraphView, commit: Commit, seen: Seen) -> Digest:
                 effects.append(_effect(key, value))
 
     for put in changes.properties:
-        if put.element is Element.NODE and put.key not in BOOKKEEPING and put.key not in ("last", FORMER, *KEYS):
+        if (
+            put.element is Element.NODE
+            and put.key not in BOOKKEEPING
+            and put.key not in ("last", FORMER, MODEL_PIN, *KEYS)
+        ):
             touch(put.ids, put.key, put.values)
     for label in changes.labels:
         touch(label.ids, "type")

@@ -5,7 +5,8 @@
 - ``keys`` identifies what was imported, and ``clippings`` tells a saved page from the person's own note.
 - ``lists`` gives its place in an instruction file.
 - ``status`` works out whether it holds.
-- ``visibility`` says what models may see, and ``lineage`` tells the guard what is hidden along with a memory.
+- ``access`` says who may read what, and ``restrictions`` reads that from the graph. ``visibility`` withholds a memory.
+- ``denied`` tells the guard what to hide from models, with ``lineage`` and ``removed_secrets``.
 - ``withdrawals`` says which changes take a claim back, ``former`` keeps the old texts, and ``changed`` lists them.
 - ``changing`` is the path of every change: locks, holds, the version, and then what is derived.
 """

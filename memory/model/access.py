@@ -5,6 +5,9 @@ from __future__ import annotations
 from enum import Enum, auto
 from typing import Final
 
+MODEL_PIN: Final = "model_pin"
+"""The property of a memory that a model has pinned. Earlier releases did not record that."""
+
 
 class Restriction(Enum):
     """Why a memory may be kept from an audience."""
@@ -51,6 +54,7 @@ class Access(Enum):
 
     YES = "yes"
     IF_PINNED = "if pinned"
+    IF_PERSON_PINNED = "if a person pinned it"
     IF_MATCHED = "on a clear match"
     NO = "no"
 
@@ -62,8 +66,8 @@ _FOR_NO_MODEL: Final = {
 }
 _UNLESS_PINNED: Final = {
     Restriction.WITHHELD: Access.NO,
-    Restriction.EXCLUDED: Access.IF_PINNED,
-    Restriction.UNCORRECTED: Access.IF_PINNED,
+    Restriction.EXCLUDED: Access.IF_PERSON_PINNED,
+    Restriction.UNCORRECTED: Access.IF_PERSON_PINNED,
 }
 TABLE: Final[dict[Audience, dict[Restriction, Access]]] = {
     Audience.PERSON: {},
@@ -77,3 +81,6 @@ TABLE: Final[dict[Audience, dict[Restriction, Access]]] = {
     Audience.THIRD_PARTY: {Restriction.PERSONAL: Access.NO},
 }
 """A restriction that an audience does not list is ``YES``."""
+
+INHERITED: Final = frozenset(Restriction) - {Restriction.QUOTATION}
+"""What summaries, distilled facts and rules take from their sources. Their author is set when they are made."""

@@ -16,6 +16,7 @@ from ..call import Call
 from ..graph.facts import Topic, settle_again
 from ..graph.validity import Affected, settle_successions
 from ..schema import FORGOTTEN
+from .access import MODEL_PIN
 from .cues import without_old_cues
 from .former import FORMER, former_in
 from .withdrawals import How, withdrawal_by
@@ -97,6 +98,8 @@ class Edit:
         for node, memory in checked(list(self._read(changes).items())):
             values = without_old_cues(memory, changes[node])
             _check(memory, overrides_lock, _ends(values))
+            if "pinned" in values:
+                values.setdefault(MODEL_PIN, True if values["pinned"] and self._call.is_by_model else None)
             if not keeps_version:
                 values["version"] = max(version_of(memory) + 1, version_of(values))
             if withdrawal := withdrawal_by(memory, values):

@@ -1,9 +1,8 @@
-"""What comes of a memory, and so is hidden with it although its own properties do not say so.
-
-This module is the ``Lineage`` of ``storage.guard``.
-"""
+"""What comes of a memory, and so is hidden with it although its own properties do not say so."""
 
 from __future__ import annotations
+
+from typing import Final
 
 import numpy as np
 from pyroaring import BitMap
@@ -12,15 +11,14 @@ from memoradb.core.arrays import slots_of
 from memoradb.storage.graph.bitmaps import bitmap_of, contained
 from memoradb.storage.view import Direction, GraphView
 
+RUNS: Final = "Distillation"
 
-def with_withheld(view: GraphView, flagged: BitMap) -> BitMap:
-    """Return the flagged memories, the summaries and model runs that may quote them, and the surroundings of all."""
-    withheld = flagged & view.nodes_with_label("Memory")
-    if not withheld:
-        return withheld
-    summaries = _ends(view, withheld, "BASED_ON", Direction.IN) & view.nodes_with_label("Summary")
-    memories = withheld | summaries
-    return memories | _surroundings(view, memories) | view.nodes_with_label("Distillation")
+
+def with_surroundings(view: GraphView, memories: BitMap) -> BitMap:
+    """Return some memories, their surroundings, and the model runs that may quote them."""
+    if not memories:
+        return memories
+    return memories | _surroundings(view, memories) | view.nodes_with_label(RUNS)
 
 
 def with_foreign(view: GraphView, foreign: BitMap) -> BitMap:

@@ -2,16 +2,23 @@
 
 from __future__ import annotations
 
-import numpy as np
+from typing import Final
 
-from memoradb.core.columns import BoolArray, IntArray
+import numpy as np
+from pyroaring import BitMap
+
+from memoradb.core.arrays import slots_of
+from memoradb.core.columns import BoolArray, IntArray, StringColumn
 from memoradb.core.spaces import WITHHELD
+from memoradb.storage.graph.bitmaps import bitmap_of
 from memoradb.storage.text.links import newest_neighbours
 from memoradb.storage.view import Direction, Element, GraphView
 
-from .access import Restriction
+from .access import MODEL_PIN, Access, Restriction
 from .former import FORMER
 from .withdrawals import REPEATS
+
+BASED_ON: Final = "BASED_ON"
 
 
 def may_occur(view: GraphView, restriction: Restriction) -> bool:
@@ -39,12 +46,15 @@ def have(view: GraphView, slots: IntArray, key: str) -> BoolArray:
     return found
 
 
-def have_value(view: GraphView, slots: IntArray, key: str, *values: object) -> BoolArray:
-    """Return a mask of the nodes whose property has one of some values."""
+def have_value(view: GraphView, slots: IntArray, key: str, value: object) -> BoolArray:
+    """Return a mask of the nodes whose property has a value."""
     found = have(view, slots, key)
     if found.any():
-        stored = view.property(Element.NODE, slots.compress(found), key).values()
-        found[found.nonzero()[0]] = list(map(values.__contains__, stored))
+        column = view.property(Element.NODE, slots.compress(found), key)
+        if isinstance(column, StringColumn) and isinstance(value, str):
+            found[found.nonzero()[0]] = column.codes == column.dictionary.code(value)
+        else:
+            found[found.nonzero()[0]] = [stored == value for stored in column.values()]
     return found
 
 
@@ -77,9 +87,12 @@ def are_withheld(view: GraphView, slots: IntArray) -> BoolArray:
     return have_value(view, slots, WITHHELD, True)
 
 
-def are_pinned(view: GraphView, slots: IntArray) -> BoolArray:
-    """Return a mask of the pinned memories."""
-    return have_value(view, slots, "pinned", True)
+def are_lifted(view: GraphView, slots: IntArray, access: Access) -> BoolArray:
+    """Return a mask of the memories that have the pin for which an entry of the table asks."""
+    if access not in (Access.IF_PINNED, Access.IF_PERSON_PINNED):
+        return np.zeros(len(slots), np.bool_)
+    pinned = have_value(view, slots, "pinned", True)
+    return pinned if access is Access.IF_PINNED else pinned & ~have(view, slots, MODEL_PIN)
 
 
 def are_uncorrected(view: GraphView, slots: IntArray) -> BoolArray:
@@ -87,3 +100,44 @@ def are_uncorrected(view: GraphView, slots: IntArray) -> BoolArray:
     marked = neighbours(view, slots, REPEATS, Direction.OUT)
     is_unknown = have(view, marked, "revision") & ~have(view, marked, FORMER)
     return is_unknown | are_withheld(view, marked)
+
+
+def with_heirs(view: GraphView, restriction: Restriction, memories: BitMap) -> BitMap:
+    """Return some memories, and all derived texts that inherit a restriction from them."""
+    return _reached(view, restriction, memories, Direction.IN)
+
+
+def with_sources(view: GraphView, restriction: Restriction, memories: BitMap) -> BitMap:
+    """Return some memories, and all from which they would inherit a restriction."""
+    return _reached(view, restriction, memories, Direction.OUT)
+
+
+def _reached(view: GraphView, restriction: Restriction, start: BitMap, direction: Direction) -> BitMap:
+    reached, frontier = start.copy(), start
+    while frontier:
+        slots = slots_of(frontier)
+        links = view.expand(slots, (BASED_ON,), direction)
+        if not len(links.node):
+            break
+        near = slots.take(links.source_position)
+        derived, sources = (near, links.node) if direction is Direction.OUT else (links.node, near)
+        frontier = bitmap_of(links.node.compress(_inherit(view, restriction, derived, sources))) - reached
+        reached |= frontier
+    return reached
+
+
+def _inherit(view: GraphView, restriction: Restriction, memories: IntArray, sources: IntArray) -> BoolArray:
+    """Return a mask of the memories that are derived from their source. Others only rest on it."""
+    is_summary = view.has_label(memories, "Summary")
+    if restriction is Restriction.UNCORRECTED:  # the fact may be the very one that was corrected
+        return is_summary
+    is_rule = view.has_label(memories, "Preference") | view.has_label(memories, "Decision")
+    is_rule &= have_value(view, sources, "message", "prompt")
+    is_distilled = have(view, memories, "distilled")
+    if restriction is not Restriction.WITHHELD:
+        return is_summary | is_rule | is_distilled
+    # A turn that is hidden with one memory leaves the others that it stored in use.
+    is_rule &= neighbours(view, sources, REPEATS, Direction.OUT) < 0
+    is_protected = have_value(view, memories, "locked", True) | have_value(view, memories, "held", True)
+    is_protected |= are_lifted(view, memories, Access.IF_PERSON_PINNED)
+    return is_summary | ((is_rule | is_distilled) & ~is_protected)

@@ -1,6 +1,6 @@
 """What models may see. A memory that waits for approval, or that a person has hidden, has ``withheld: true``.
 
-``storage.guard`` hides it from a model, with all that ``lineage`` names. A model's read runs wholly behind the guard.
+``storage.guard`` hides it from a model, with all that ``denied`` names. A model's read runs wholly behind the guard.
 Its write cannot, since it must refuse a hidden text again and join a session of waiting memories. So a write takes
 the texts that it gives back from ``Call.guarded``, and reads a memory by its id as a ``StoredMemory``.
 
@@ -13,7 +13,7 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Final
 
 from memoradb.core.errors import ArgumentError, EntityNotFound, MemoraDBError
-from memoradb.core.spaces import WITHHELD
+from memoradb.core.spaces import WITHHELD, Spaces
 
 if TYPE_CHECKING:
     from memoradb.core.columns import BoolArray, IntArray
@@ -29,7 +29,8 @@ ADMITTED: Final = dict.fromkeys(HIDDEN)
 IS_ADMITTED: Final = f"m.{WITHHELD} IS NULL"
 """The MemQL predicate on ``m`` for a memory that is not withheld. Only those are found by a search, or end a fact."""
 
-_EXISTS: Final = "MATCH (m:Memory {id: $id}) RETURN true"
+_FOR_MODELS: Final = Spaces(hides_withheld=True)
+_IS_TAKEN_BACK: Final = f"MATCH (m:Memory {{id: $id}}) RETURN {IS_ADMITTED} AND NOT m:Summary"
 _TEXT: Final = f"MATCH (m:Memory {{id: $id}}) WHERE {IS_ADMITTED} RETURN m.content"
 _HIDDEN_COUNT: Final = "MATCH (m:Memory) WHERE m.hidden = true AND coalesce(m.space, '') IN $spaces RETURN count(*)"
 
@@ -49,16 +50,30 @@ def are_admitted(view: GraphView, slots: IntArray) -> BoolArray:
     return np.zeros(len(slots), np.bool_) if nulls is None else nulls
 
 
-def has_withheld(view: GraphView) -> bool:
-    """Return whether any memory may be withheld."""
-    return WITHHELD in view.property_keys()
+def has_denied(present: Any) -> bool:
+    """Return whether the latest snapshot, or its history, may have something that no model may read."""
+    plain = present.plain
+    keys = plain.property_keys()
+    if WITHHELD in keys or ("excluded" in keys and "message" in keys):
+        return True
+    if "Memory" not in plain.labels():
+        return False
+    denial = plain.guarded(_FOR_MODELS).hidden.denial
+    return denial is not None and not denial.is_empty
 
 
 def no_memory(call: Call, id: str) -> MemoraDBError:
     """Return the error for an id that a call does not find."""
-    if call.unguarded is not call and call.unguarded.rows(_EXISTS, id=id):
+    if call.unguarded is not call and (rows := call.unguarded.rows(_IS_TAKEN_BACK, id=id)):
+        if rows[0][0]:
+            return taken_back(id)
         return ArgumentError(f"Memory `{id}` is hidden, or has not been approved by the user.")
     return EntityNotFound(f"There is no memory `{id}`.", hint="Ids are those that `store` and `recall` answer.")
+
+
+def taken_back(id: str) -> ArgumentError:
+    """Return the error for a memory that is kept from a model, although it is not withheld."""
+    return ArgumentError(f"Memory `{id}` is from a turn that the user did not want remembered, or took back.")
 
 
 def check_visible(call: Call, id: str, node: int) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from itertools import compress
 from typing import Annotated, Any, Final
 
 from memoradb.core.errors import ArgumentError
@@ -11,6 +12,7 @@ from ..editing.changes import forget_one
 from ..graph.spaces import written
 from ..inputs import Item
 from ..local_time import local
+from ..model.access import Audience
 from ..model.status import has_status, status_then
 from ..model.visibility import IS_ADMITTED
 from ..operation import Range, Written, operation
@@ -94,15 +96,21 @@ def _quotations(
     call: Call, session: str | None, topic: str | None, space: str | None, count: int
 ) -> list[tuple[dict[str, Any], str]]:
     """Return the chosen sentences, oldest first, each after the properties of its memory."""
+    import numpy as np
+
     from memoradb.storage.view import Element
 
+    from ..recall.gate import Gate
     from ..search.key_sentences import extract  # loads NumPy
 
     match, nodes = (_TOPIC, named_nodes(call, topic, [space or ""])) if topic else (_SESSION, [])
     view, memories, room = call.context.view, list[Any](), TEXT_MAX
     statement = f"{match}\nWHERE {has_status(call, ['active'])}\n{_SOURCES}"
-    for (one,) in call.rows(statement, name=session, nodes=nodes, space=space):
-        text = str(view.item(Element.NODE, view.slot_of_id(Element.NODE, one["node"]), "content"))
+    rows: list[Any] = call.rows(statement, name=session, nodes=nodes, space=space)
+    slots = view.slots_of_ids(Element.NODE, np.array([one["node"] for (one,) in rows], np.int64))
+    admitted = Gate(call, Audience.DERIVED).admits(slots)
+    for (one,), slot in compress(zip(rows, slots.tolist(), strict=True), admitted):
+        text = str(view.item(Element.NODE, slot, "content"))
         if len(text) <= room:
             memories.insert(0, one | {"text": text, "day": str(local(one["at"], call.zone)).partition("T")[0]})
             room -= len(text)

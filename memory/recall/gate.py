@@ -7,19 +7,26 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from memoradb.core.arrays import slots_of
 from memoradb.core.columns import BoolArray, IntArray
+from memoradb.storage.graph.bitmaps import bitmap_of, contained
+from memoradb.storage.guard import Guarded
 from memoradb.storage.overlay.recorder import Recorder
 from memoradb.storage.view import Direction
 
-from ..model.access import TABLE, Access, Audience, Restriction
+from ..model.access import INHERITED, TABLE, Access, Audience, Restriction
+from ..model.denied import Denied
 from ..model.restrictions import (
+    BASED_ON,
+    are_lifted,
     are_old_messages,
-    are_pinned,
     are_uncorrected,
     are_withheld,
     have,
     have_value,
     may_occur,
+    with_heirs,
+    with_sources,
 )
 from .messages import Messages
 
@@ -32,22 +39,20 @@ class Gate:
 
     def __init__(self, call: Call, audience: Audience, *, is_match: bool = False) -> None:
         self._call = call.unguarded  # behind the guard, a link vanishes with the memory that it leads to
-        view = self._call.context.view
+        self._seen, view = call.context.view, self._call.context.view
         self._view = view.overlay if isinstance(view, Recorder) else view
-        self._rules = {
-            restriction: access
-            for restriction, access in TABLE[audience].items()
-            if may_occur(self._view, restriction) and not (is_match and access is Access.IF_MATCHED)
-        }
+        self._rules: dict[Restriction, Access] = {}
+        for restriction, access in TABLE[audience].items():
+            if may_occur(self._view, restriction) and not (is_match and access is Access.IF_MATCHED):
+                self._rules[restriction] = access
 
     def admits(self, slots: IntArray) -> BoolArray:
         """Return a mask of the memories that the audience may read."""
         slots, admitted = slots.astype(np.int64), np.ones(len(slots), np.bool_)
         for restriction, access in self._rules.items():
             denied = self._have(restriction, slots).nonzero()[0]
-            if access is Access.IF_PINNED:
-                denied = denied.compress(~are_pinned(self._view, slots.take(denied)))
-            admitted[denied] = False
+            if len(denied):
+                admitted[denied] &= are_lifted(self._view, slots.take(denied), access)
         return admitted
 
     def admits_one(self, slot: int) -> bool:
@@ -55,15 +60,21 @@ class Gate:
         return self.admits(np.array([slot])).item()
 
     def filters(self, slots: IntArray) -> list[Callable[[IntArray], BoolArray]]:
-        """Return the filters for the rows of an index with these slots; none if nothing can be denied."""
-        return [lambda rows: self.admits(slots.take(rows))] if self._rules else []
+        """Return the filters for the visible rows of an index with these slots; none if the guard suffices."""
+        denial = self._seen.hidden.denial if isinstance(self._seen, Guarded) else None
+        enforced = TABLE[Audience.LOOKUP] if isinstance(denial, Denied) and denial.is_complete else ()
+        return [lambda rows: self.admits(slots.take(rows))] if self._rules.keys() - enforced else []
 
     def _have(self, restriction: Restriction, slots: IntArray) -> BoolArray:
         found = self._have_own(restriction, slots)
-        if restriction is Restriction.EXCLUDED and len(facts := have(self._view, slots, "distilled").nonzero()[0]):
-            cited = self._view.expand(slots.take(facts), ("BASED_ON",), Direction.OUT)
-            found[facts.take(cited.source_position.compress(self._have_own(restriction, cited.node)))] = True
-        return found
+        if restriction not in INHERITED or BASED_ON not in self._view.relationship_types():
+            return found
+        resting = slots.take(self._view.expand(slots, (BASED_ON,), Direction.OUT).source_position)
+        if not len(resting):
+            return found
+        sources = slots_of(with_sources(self._view, restriction, bitmap_of(resting)))
+        restricted = bitmap_of(sources.compress(self._have_own(restriction, sources)))
+        return found | contained(slots, with_heirs(self._view, restriction, restricted))
 
     def _have_own(self, restriction: Restriction, slots: IntArray) -> BoolArray:
         view = self._view

@@ -116,6 +116,11 @@ class Messages:
         """Return a mask of the messages, except what one speaker has stored on purpose, which has no source."""
         return self.are() & (have(self._view, self.slots, "source") | (self._kinds != 0))
 
+    @property
+    def _whole(self) -> GraphView:
+        """The view without the guard, behind which a hidden message would break the order of its session."""
+        return self._view if self._call.unguarded is self._call else self._call.unguarded.context.view
+
     def prompts(self) -> IntArray:
         """Return the prompt that each reply answers."""
         found = neighbours(self._view, self.slots, "ANSWERS", Direction.OUT)
@@ -139,8 +144,8 @@ class Messages:
         """Return the user's next words after each reply, which may refuse it."""
         found, places, slots = np.full(len(self.slots), -1), np.arange(len(self.slots)), self.slots
         for _ in range(_STEPS_MAX):
-            slots = neighbours(self._view, slots, "NEXT", Direction.OUT)
-            is_prompt = self.of(slots).are(Part.PROMPT)
+            slots = neighbours(self._whole, slots, "NEXT", Direction.OUT)
+            is_prompt = Messages(self._call.unguarded, self._whole, slots).are(Part.PROMPT)
             found[places.compress(is_prompt)] = slots.compress(is_prompt)
             goes_on = (slots >= 0) & ~is_prompt
             if not goes_on.any():
@@ -153,8 +158,8 @@ class Messages:
         anchors = self.slots.copy()
         late = have(self._view, anchors, "follows").nonzero()[0]
         while len(late):
-            anchors[late] = neighbours(self._view, anchors.take(late), "NEXT", Direction.IN)
-            late = late.compress(have(self._view, anchors.take(late), "follows"))
+            anchors[late] = neighbours(self._whole, anchors.take(late), "NEXT", Direction.IN)
+            late = late.compress(have(self._whole, anchors.take(late), "follows"))
         return np.lexsort((self.slots, anchors, self.sessions))
 
 

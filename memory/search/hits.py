@@ -14,6 +14,7 @@ from ..call import Call
 from ..graph.metadata import fields_of
 from ..graph.spaces import IN_SPACES
 from ..local_time import is_announced, local, referred
+from ..model.access import Audience
 from ..model.fields import Use, completed, named
 from ..model.headings import heading_of, is_note
 from ..model.status import has_status
@@ -134,8 +135,14 @@ def find(
 
 def pinned(call: Call, spaces: list[str], projects: list[str] | None) -> list[Found]:
     """Return the current pinned memories of some spaces: all, or those of some projects and of none."""
-    rows = call.rows(_PINNED.format(current=has_status(call)), spaces=spaces, projects=projects)
-    return whole(call, rows, "pinned")
+    from memoradb.storage.view import Element
+
+    from ..recall.gate import Gate  # loads NumPy
+
+    gate, view = Gate(call, Audience.LOOKUP), call.context.view
+    rows: list[Any] = call.rows(_PINNED.format(current=has_status(call)), spaces=spaces, projects=projects)
+    admitted = [row for row in rows if gate.admits_one(view.slot_of_id(Element.NODE, row[0]))]
+    return whole(call, admitted, "pinned")
 
 
 def whole(call: Call, rows: Iterable[tuple[Any, ...]], why: str) -> list[Found]:

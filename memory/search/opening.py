@@ -8,13 +8,12 @@ from typing import Any, Final
 import msgspec
 from msgspec.structs import replace
 
-from memoradb.core.errors import ArgumentError
 from memoradb.core.limits import MCP_REPLY_BYTES
 
 from ..call import Call
 from ..model.access import Audience
 from ..model.status import status_of
-from ..model.visibility import no_memory
+from ..model.visibility import no_memory, taken_back
 from ..schema import IS_MEMORY
 from .hits import HIT, Found, whole
 
@@ -50,7 +49,7 @@ def opened(call: Call, id: str, spaces: list[str] | None) -> list[Found]:
     memory.status = status_of(call, rows[0][0])
     slot = call.context.view.slot_of_id(Element.NODE, rows[0][0])
     if call.is_by_model and not Gate(call, Audience.SEARCH).admits_one(slot):
-        raise ArgumentError(f"Memory `{id}` is from a turn that the user did not want remembered, or took back.")
+        raise taken_back(id)
     found, why, corrector = [memory], EARLIER, Corrector(call)
     for message in surroundings(call, memory, slot):
         if message.id == id or (message.at and memory.at and message.at.utc_ns() > memory.at.utc_ns()):

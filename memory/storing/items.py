@@ -33,6 +33,7 @@ from ..graph.writes import Node, Writes
 from ..inputs import Item
 from ..local_time import has_passed, is_announced, refers_to
 from ..model import fields
+from ..model.access import MODEL_PIN
 from ..model.changing import Edit, check_lock
 from ..model.cues import tidied
 from ..model.fields import Use
@@ -409,6 +410,7 @@ class _Storing:
             "confidence": int(item.get("confidence") or MEDIUM),
             "client": self._call.client,
             **{name: item.get(name) or None for name in FLAGS},
+            MODEL_PIN: True if item.get("pinned") and self._call.is_by_model else None,
             **basis_of(self._call, item),
         }
         if item.get("type") != "summary":  # its quotations are of other days

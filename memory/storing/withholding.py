@@ -16,7 +16,7 @@ from memoradb.core.errors import ArgumentError
 from ..call import Call
 from ..inputs import Item
 from ..model.conversation import Author, author_of, part_of
-from ..model.visibility import has_withheld
+from ..model.visibility import has_denied
 from ..provenance.sources import basis_of
 
 if TYPE_CHECKING:
@@ -104,4 +104,4 @@ def policy_of(view: GraphView) -> Policy:
 def needs_guard(view: GraphView) -> bool:
     """Return whether a model that reads the raw graph must be kept from withheld memories."""
     policy = policy_of(view)
-    return not policy.allow_query and (policy.has_rules or has_withheld(view))
+    return not policy.allow_query and (policy.has_rules or has_denied(view))

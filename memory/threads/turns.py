@@ -18,6 +18,7 @@ from ..model.conversation import Part
 from ..recall.corpus import Corpus
 from ..recall.filters import Filter, have_lapsed, passing
 from ..recall.gate import Gate
+from ..recall.messages import Messages
 
 DAY_NS: Final = 86_400 * 10**9
 
@@ -67,7 +68,8 @@ class Turns:
 
     def was_answered(self, turn: int) -> bool:
         """Return whether a turn's prompt had a reply, even if that has been removed since."""
-        return self.corpus.messages_in(self.prompts[turn : turn + 1]).replies().item() >= 0
+        whole = self.call.unguarded
+        return Messages(whole, whole.context.view, self.prompts[turn : turn + 1]).replies().item() >= 0
 
     def session_of(self, turn: int) -> range:
         """Return the turns of a turn's session."""

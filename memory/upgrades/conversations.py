@@ -13,10 +13,13 @@ from itertools import groupby
 from typing import Any, Final
 
 import numpy as np
+from pyroaring import BitMap
 
 from memoradb.core.arrays import distinct
 from memoradb.core.columns import BoolArray, IntArray
 from memoradb.core.pieces import checked
+from memoradb.storage.history import History
+from memoradb.storage.store.snapshot import Snapshot
 from memoradb.storage.text.links import newest_neighbours
 from memoradb.storage.view import Direction, Element, GraphView
 
@@ -24,11 +27,11 @@ from ..call import Call
 from ..graph.said import inferred_in, with_inferred
 from ..model.conversation import REPLIES, Dialogue, Exclusion, Kind, Part, part_of
 from ..model.restrictions import are_spoken
-from ..recall.cache import stamp_of
+from ..recall.cache import Cache, stamp_of
 from ..recall.messages import Inferred
 from ..recall.turns import ACKNOWLEDGEMENT_MAX
 from ..schema import CAPTURED
-from .private_turns import OldMessage, forgetting_times, private_in, turns_of
+from .private_turns import OldMessage, forgetting_times, forgetting_times_in, private_in, turns_of
 
 CONTEXT: Final = 200
 """The messages that are read on each side of a wanted one. A session may have any number."""
@@ -54,7 +57,7 @@ def upgrade(call: Call, nodes: list[int]) -> None:
     """Record the turns of these messages. That includes their other messages, which may have arrived without them."""
     view = call.context.view
     slots = view.slots_of_ids(Element.NODE, np.array(nodes, np.int64))
-    found = _infer(call, view, slots.compress(slots >= 0))
+    found = _infer(forgetting_times(call), view, slots.compress(slots >= 0))
     slots = np.array(list(found), np.int64)
     sessions = newest_neighbours(view, slots, "IN_SESSION", Direction.OUT).tolist()
     linked = newest_neighbours(view, slots, "ANSWERS", Direction.OUT).tolist()
@@ -101,15 +104,21 @@ def inferred(call: Call, view: GraphView, slots: IntArray) -> list[Inferred]:
         known = {}
     wanted = slots.tolist()
     if missing := [slot for slot in wanted if slot not in known]:
-        known.update(_infer(call, view, distinct(np.array(missing, np.int64))))
+        known.update(_infer(forgetting_times(call), view, distinct(np.array(missing, np.int64))))
     if stamp is not None:
         call.state.cache(_Known).last = state, known
     return [known[slot] for slot in wanted]
 
 
-def _infer(call: Call, view: GraphView, slots: IntArray) -> dict[int, Inferred]:
+def private_among(view: Snapshot, history: History, slots: IntArray) -> BitMap:
+    """Return the messages that the upgrade will mark as off the record, in the turns of some old ones."""
+    forgotten = forgetting_times_in(view, history, view.position, Cache(("status",)))
+    return BitMap(slot for slot, message in _infer(forgotten, view, slots).items() if message.is_private)
+
+
+def _infer(forgotten: list[int], view: GraphView, slots: IntArray) -> dict[int, Inferred]:
     """Work out the turns that have these messages, by slot."""
-    wanted, forgotten = set(slots.tolist()), forgetting_times(call)
+    wanted = set(slots.tolist())
     found: dict[int, Inferred] = {}
     for session, messages in _sessions(view, slots):
         name, stored_kind = (view.item(Element.NODE, session, key) for key in ("id", "kind"))

@@ -12,26 +12,26 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from functools import partial
 from itertools import chain, pairwise
-from typing import Final
+from typing import Any, Final
 
 import numpy as np
 from msgspec import Struct
 
+from memoradb.core.arrays import slots_of
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import IntArray
 from memoradb.core.errors import HistoryUnavailable
 from memoradb.core.temporal import DateTime
-from memoradb.storage.view import Element
+from memoradb.storage.view import Element, GraphView
 
 from ..call import Call
 from ..model.conversation import REPLIES, Kind, Part
+from ..model.restrictions import have_value
 from ..recall.cache import Arrays, Cache
 from ..text.off_record import is_off_record
 
 FORGOTTEN_MAX: Final = 200
 """The number of retracted memories, newest first, whose history is read."""
-
-_RETRACTED: Final = f"""\
-MATCH (m:Memory) WHERE m.status = 'retracted' RETURN id(m) ORDER BY id(m) DESC LIMIT {FORGOTTEN_MAX}"""
 
 
 class OldMessage(Struct):
@@ -95,20 +95,26 @@ def _time_us(message: OldMessage) -> int:
 def forgetting_times(call: Call) -> list[int]:
     """Return when ``forget`` last changed the newest retracted memories, ascending."""
     whole = call.unguarded
-    nodes = np.array([node for (node,) in whole.rows(_RETRACTED)][::-1], np.int64)
-    view = whole.context.view
+    view, past = whole.context.view, whole.context.past
+    assert past is not None, "memories are in a database"
     cached = whole.state.cache(Arrays).setdefault("forgotten at", Cache(("status",)))
-    times = cached.get(view, view.slots_of_ids(Element.NODE, nodes), partial(_forgotten_at, whole))
+    return forgetting_times_in(view, past.history, whole.context.position, cached)
+
+
+def forgetting_times_in(view: GraphView, history: Any, position: int, cached: Cache) -> list[int]:
+    """Return ``forgetting_times`` for the state at a log position."""
+    memories = slots_of(view.nodes_with_label("Memory"))
+    retracted = memories.compress(have_value(view, memories, "status", "retracted"))[-FORGOTTEN_MAX:]
+    times = cached.get(view, retracted, partial(_forgotten_at, view, history, position))
     return sorted(times.compress(times > 0).tolist())
 
 
-def _forgotten_at(call: Call, slots: IntArray) -> IntArray:
+def _forgotten_at(view: GraphView, history: Any, position: int, slots: IntArray) -> IntArray:
     """Return the time for each memory, in microseconds; 0 if the history does not tell."""
-    times, past = np.zeros(len(slots), np.int64), call.context.past
-    assert past is not None, "memories are in a database"
-    for place, node in enumerate(call.context.view.ids(Element.NODE, slots).tolist()):
+    times = np.zeros(len(slots), np.int64)
+    for place, node in enumerate(view.ids(Element.NODE, slots).tolist()):
         with suppress(HistoryUnavailable):
-            for version in past.history.element_history(Element.NODE, node, call.context.position, call.context.check):
+            for version in history.element_history(Element.NODE, node, position, check_cancelled):
                 if version.origin and version.origin.tool == "memory.forget":
                     times[place] = version.time_us
     return times

@@ -28,7 +28,7 @@ from . import core_tools
 from .catalogue import (
     INSTRUCTIONS,
     LEARNING_PROMPT,
-    PROMPT,
+    PROMPTS,
     QUERY,
     REMIND,
     RESOURCES,
@@ -145,14 +145,14 @@ class Handlers:
     @property
     def _prompt_names(self) -> list[str]:
         may_store = any(tool.operation == "store" for tool in self._tools.values())
-        return [PROMPT["name"], LEARNING_PROMPT["name"]] if may_store else [PROMPT["name"]]
+        return [prompt["name"] for prompt in PROMPTS if may_store or prompt is not LEARNING_PROMPT]
 
     async def list_prompts(
         self, context: Context, params: types.PaginatedRequestParams | None
     ) -> types.ListPromptsResult:
         """Handle ``prompts/list``."""
         may_learn = LEARNING_PROMPT["name"] in self._prompt_names and not await self._is_read_only(context)
-        prompts = [PROMPT, LEARNING_PROMPT] if may_learn else [PROMPT]
+        prompts = [prompt for prompt in PROMPTS if may_learn or prompt is not LEARNING_PROMPT]
         return types.ListPromptsResult(prompts=[types.Prompt(**prompt) for prompt in prompts])
 
     async def get_prompt(self, context: Context, params: types.GetPromptRequestParams) -> types.GetPromptResult:

@@ -241,6 +241,7 @@ LEARNING_PROMPT: Final[dict[str, Any]] = {
     "description": "Read my next prompts of earlier sessions in this project, and store how I want work done.",
     "arguments": [{"name": "again", "description": "yes, to repeat the last batch.", "required": False}],
 }
+PROMPTS: Final = (PROMPT, LEARNING_PROMPT)
 
 
 # --- resources

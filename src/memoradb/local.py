@@ -9,6 +9,7 @@ from contextlib import AbstractContextManager, nullcontext, suppress
 from functools import cache, partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
+from weakref import proxy
 
 from memoradb.core import signals
 from memoradb.core.clock import Clock
@@ -82,7 +83,7 @@ class LocalBackend:
         self.query_engine.procedures.further["memory"] = lambda layer=self.memory_layer: layer().procedures()
         self.query_engine.procedures.further["access"] = _access_procedures
         self.query_engine.before_guard = partial(_separate_spaces, engine, self.memory_layer)
-        engine.store.lineage = _lineage
+        engine.store.lineage = partial(_lineage, proxy(engine))  # the engine refers to its store
         self.resume_models()
         self.backup_offers: list[Offer] = []
         """The backups that this database's running servers offer to their clients."""
@@ -256,10 +257,10 @@ def _access_procedures() -> Iterable[Procedure]:
     return procedures()
 
 
-def _lineage() -> Lineage:
-    from memoradb.memory.model import lineage
+def _lineage(engine: Engine) -> Lineage:
+    from memoradb.memory.model.denied import MemoryLineage
 
-    return lineage
+    return MemoryLineage(engine)
 
 
 def _needs_upgrades(engine: Engine) -> bool:

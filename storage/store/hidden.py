@@ -6,7 +6,7 @@ The result for one snapshot is extended to the next, so a commit costs a reader 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
 import numpy as np
@@ -18,6 +18,7 @@ from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import BoolArray, Column, ConstantColumn, IntArray, StringColumn
 from memoradb.core.limits import BATCH_ROWS
 from memoradb.core.spaces import ALL, DEFAULT_SPACE, GLOBAL_LABELS, SPACE, WITHHELD, Spaces, SpaceSet
+from memoradb.core.values import Value
 
 from ..graph.bitmaps import below, bitmap_of, contained
 from ..view import Element, GraphView
@@ -29,11 +30,26 @@ _DEFAULT: Final = SpaceSet.of(DEFAULT_SPACE)
 _NONE: Final = BitMap()
 
 
+class Denial(Protocol):
+    """What one snapshot hides from models."""
+
+    nodes: BitMap
+
+    @property
+    def is_empty(self) -> bool:
+        """Whether a model needs no guard, for earlier states either."""
+        ...
+
+    def denies(self, properties: Mapping[str, Value], spaces: SpaceSet) -> bool:
+        """Return whether values from the history are kept from a model that reads some spaces."""
+        ...
+
+
 class Lineage(Protocol):
     """Knows which nodes come of others, and must be hidden with them. The layer that writes such nodes provides it."""
 
-    def with_withheld(self, view: GraphView, flagged: BitMap) -> BitMap:
-        """Return all that is hidden because some nodes have ``withheld: true``."""
+    def denied(self, view: Snapshot, flagged: BitMap, earlier: Denial | None, present: Denial | None) -> Denial:
+        """Return what no model may read, including the ``flagged`` nodes. Only a past state has a ``present``."""
         ...
 
     def with_foreign(self, view: GraphView, foreign: BitMap) -> BitMap:
@@ -60,8 +76,9 @@ class Hidden(Struct):
     """Their number by type."""
     family: object = field(default_factory=object)
     """Shared by all results that agree on the elements that they have in common."""
-    users: dict[tuple[Element, str], tuple[int, Any]] = field(default_factory=dict)
-    """For each property key, the slot at which the latest search for a visible user stopped, and the key's stamp."""
+    users: dict[tuple[Element, str], tuple[int, Any, bool]] = field(default_factory=dict)
+    """For each property key, where the latest search for a visible user stopped, the key's stamp, and its result."""
+    denial: Denial | None = None
 
 
 def inside(column: Column, spaces: SpaceSet) -> BoolArray:
@@ -81,9 +98,15 @@ def global_nodes(view: GraphView) -> BitMap:
 
 
 def hidden_in(
-    plain: Snapshot, spaces: Spaces, lineage: Lineage | None, known: Hidden | None, also: BitMap = _NONE
+    plain: Snapshot,
+    spaces: Spaces,
+    lineage: Lineage | None,
+    known: Hidden | None,
+    also: BitMap = _NONE,
+    present: Denial | None = None,
 ) -> Hidden:
     """Return what is hidden, including the nodes in ``also``. ``known`` is the result for another snapshot."""
+    denial = known.denial if known is not None and _precedes(known, plain) else None
     stamp = plain.property_stamp((SPACE, WITHHELD) if spaces.hides_withheld else (SPACE,))
     if known is None or stamp is None or stamp != known.stamp or not _precedes(known, plain):
         known = Hidden()
@@ -96,20 +119,23 @@ def hidden_in(
     settings = slots_of(global_nodes(plain) & foreign)
     settings = settings.compress(inside(plain.property(Element.NODE, settings, SPACE), _DEFAULT))
     nodes = (foreign - bitmap_of(settings)) | also
-    if flagged:
-        nodes |= flagged if lineage is None else lineage.with_withheld(plain, flagged)
+    if spaces.hides_withheld and lineage is not None:
+        denial = lineage.denied(plain, flagged, denial, present)
+    nodes |= flagged if denial is None else denial.nodes
     if foreign and DEFAULT_SPACE in spaces.read and lineage is not None:
         nodes |= lineage.with_foreign(plain, foreign)
     if below(nodes, known.nodes_top) != known.nodes:
         known = Hidden()
     relationships = known.relationships.copy()
-    for slots in _batches(known.relationships_top, plain.relationships_top):
+    for slots in _batches(known.relationships_top, plain.relationships_top) if nodes else ():
         starts, ends = plain.endpoints(slots)
         is_hidden = contained(starts, nodes) | contained(ends, nodes)
         relationships |= bitmap_of(slots.compress(is_hidden))
     live = relationships - plain.deleted_relationships
     tops, counts = (plain.nodes_top, plain.relationships_top), _counts(plain, live, known)
-    return Hidden(stamp, *tops, foreign, flagged, nodes, relationships, live, counts, known.family, known.users.copy())
+    return Hidden(
+        stamp, *tops, foreign, flagged, nodes, relationships, live, counts, known.family, known.users.copy(), denial
+    )
 
 
 def _counts(plain: Snapshot, live: BitMap, known: Hidden) -> Counter[str]:

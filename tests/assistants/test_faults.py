@@ -261,3 +261,12 @@ def test_a_clock_that_ran_ahead_is_named(tmp_path):
         assert not db.memory.run(health, {}).problems
     with memoradb.open(tmp_path / "store") as db:
         assert "400.0 days after" in db.memory.run(health, {}).problems[0]
+
+
+def test_a_capture_keeps_the_note_of_a_later_turn_that_failed_meanwhile(machine, db, monkeypatch):
+    monkeypatch.setattr(missed, "catch_up", lambda *_: None)
+    times = (datetime(2026, 1, day, tzinfo=UTC) for day in (1, 2))
+    monkeypatch.setattr(missed, "sent_at", lambda _: next(times))
+    monkeypatch.setattr(missed, "capture", lambda *_: machine.fail_turn(monkeypatch, "s", "Round half down"))
+    machine.end_turn("s", "Fix the invoices")
+    assert machine.folder.missed()

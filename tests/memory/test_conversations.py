@@ -121,7 +121,8 @@ def as_read(db):
     engine, procedure = db.backend.query_engine, make_procedure("read", (), (), list)
     with engine.context_of(procedure, Options()) as context:
         slots = context.view.slots_of_ids(Element.NODE, np.array([node for node, _ in rows], np.int64))
-        messages = Messages(Call(context, db.backend.memory_layer()), context.view, slots)
+        call = Call(context, db.backend.memory_layer())
+        messages = Messages(call, context.view, slots)
         text_of = dict(zip(slots.tolist(), (text for _, text in rows), strict=True))
         return [
             (
@@ -129,7 +130,7 @@ def as_read(db):
                 [part for part in Part if messages.are(part)[place]],
                 [author for author in Author if messages.are_by(author)[place]],
                 bool(messages.are_in_turns()[place]),
-                not Gate(messages._call, Audience.SEARCH).admits(messages.slots)[place],
+                not Gate(call, Audience.SEARCH).admits(messages.slots)[place],
                 text_of.get(messages.prompts()[place]),
                 text_of.get(messages.replies()[place]),
             )

@@ -1,8 +1,8 @@
-"""A model gets the same answers from two stores that differ only in the texts of hidden and waiting memories.
+"""A model gets the same answers from two stores that differ only in the texts of memories that it is denied.
 
-Operations, tools and resources are found from their declarations. Each is asked about every memory with inputs that
-reach as far as they can, and with random ones. In one store the withheld words are those of the visible memories, so
-that they would also show in a score.
+Operations, tools, resources and prompts are found from their declarations. Each is asked about every memory with
+inputs that reach as far as they can, and with random ones. In one store the withheld words are those of the visible
+memories, so that they would also show in a score.
 """
 
 from contextlib import ExitStack
@@ -13,9 +13,11 @@ from memoradb.core.caller import Caller
 from memoradb.core.errors import MemoraDBError
 from memoradb.core.origin import Origin
 from memoradb.memory.memory import OPERATIONS
+from memoradb.memory.model.access import TABLE, Audience, Restriction
+from memoradb.memory.model.conversation import Exclusion
 from memoradb.memory.schema import Status
 from memoradb.memql.options import Options
-from memoradb.server.mcp.catalogue import RESOURCES, TEMPLATES, tools_of
+from memoradb.server.mcp.catalogue import PROMPTS, RESOURCES, TEMPLATES, tools_of
 from memoradb.server.mcp.relay import Client
 from tests.server.two_stores import Pair
 
@@ -85,10 +87,45 @@ class WithheldPair(Pair):
             yield given
 
 
-@pytest.fixture
-def pair(tmp_path):
+class ExcludedPair(WithheldPair):
+    """Has a message for each other restriction that denies, and texts that were derived before it was restricted."""
+
+    def fill(self, db, hidden):
+        name, city, thing, other, *_ = hidden
+        memory = db.memory
+
+        def said(text, session="chat"):
+            text = f"{text} {name} has a {other} in the {thing}"
+            return memory.store(text, speaker="user", session=session, about="Ada").id
+
+        def change(id, clause):
+            db.execute(f"MATCH (m:Memory {{id: $id}}), (seen {{id: $seen}}) {clause}", {"id": id, "seen": seen})
+
+        seen = memory.store("Ada likes green tea", session="chat", about="Ada").id
+        messages = {exclusion: said(f"{exclusion}:") for exclusion in Exclusion}
+        rewound, marked = messages[Exclusion.REWOUND], said("Marked:")
+        fact = memory.store(f"{name} keeps a {other}", based_on=rewound, cues=city).id
+        rule = memory.store(f"Always water the {thing}", type="preference", based_on=rewound).id
+        memory.store("Ada buys a garden", based_on=[rewound, seen])
+        summary = memory.summarise(session="chat", sentences=50).id
+        memory.approve(summary)
+        old = said("Off the record:", "old")
+        memory.store(f"I will not tell {city}", speaker="assistant", session="old")
+        db.execute("MATCH (m)-[:IN_SESSION]->({id: 'old'}) REMOVE m.message, m.excluded")
+        change(fact, "SET m.distilled = 'run'")
+        change(marked, "CREATE (m)-[:REPEATS]->(:Memory {id: 'lost', revision: 'r', locked: true})")
+        for exclusion, id in messages.items():
+            change(id, f"SET m.excluded = '{exclusion}'")
+        return [seen, rewound, marked, fact, rule, summary, old]
+
+
+PAIRS = {Restriction.WITHHELD: WithheldPair, Restriction.EXCLUDED: ExcludedPair, Restriction.UNCORRECTED: ExcludedPair}
+
+
+@pytest.fixture(params=dict.fromkeys(PAIRS[restriction] for restriction in TABLE[Audience.LOOKUP]))
+def pair(request, tmp_path):
     with ExitStack() as stack:
-        yield WithheldPair(stack, tmp_path)
+        yield request.param(stack, tmp_path)
 
 
 def test_every_memory_operation(pair):
@@ -109,7 +146,9 @@ def test_every_tool_and_resource(pair):
         for id in pair.ids if "{id}" in resource.uri else [""]:
             uri = resource.uri.format(id=id, offset=0, label="Memory", type="ABOUT", index="memory_text")
             ask("resource", resource.uri, {"name": uri})
-    ask("prompt", "prompt", {"arguments": {"topic": QUESTION}})
+    for prompt in PROMPTS:
+        arguments = {argument["name"]: QUESTION for argument in prompt.get("arguments", ())}
+        ask("prompt", prompt["name"], {"name": prompt["name"], "arguments": arguments})
     for statement in STATEMENTS:
         ask("tool", statement, {"name": "query", "tools": "all", "arguments": {"query": statement}})
     tools = [(name, tool) for name in ("all", "core") for tool in tools_of(Client(name))]

@@ -132,7 +132,7 @@ def test_a_secret_is_masked_in_every_text(db, name):
 @pytest.mark.parametrize(
     ("pattern", "allowed"),
     [
-        (r"""\.withheld\b|["']withheld["']|\bWITHHELD\b""", ("model/",)),
+        (r"""\.withheld\b|["']withheld["']|(?<!Restriction\.)\bWITHHELD\b""", ("model/",)),
         (r"valid_to *[<>]=? *datetime\(\)", ("model/status.py",)),
         (r"\bsettle_(again|successions|trust)\(", ("model/changing.py", "graph/", "provenance/deriv")),
         (r"\bSET\b.*\.version\b", ("model/changing.py",)),
