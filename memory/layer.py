@@ -86,6 +86,7 @@ class MemoryLayer(State):
             match_sources,
             restore,
         )
+        from .operations.turns import erased_turns, link_turns, withhold_turns
 
         return map(
             self.procedure,
@@ -108,6 +109,9 @@ class MemoryLayer(State):
                 match_sources,
                 kept_out,
                 leave_out,
+                erased_turns,
+                link_turns,
+                withhold_turns,
                 restore,
                 readEntities,
                 changeEntities,

@@ -205,6 +205,10 @@ class QuestionLog:
         if _is_off_record(prompt):
             self._withheld.append(Period(time_us, time_us + TURN_US, session, home=_home(rights)))
 
+    def turn_starts(self, session: str | None = None) -> list[int]:
+        """Return the times of the latest prompts of a session or of all, as far as this process has seen them."""
+        return [start for start, name in list(self._prompts) if session in (None, name)]
+
     def turn_start(self, time_us: int, session: str | None = None) -> int:
         """Return when the turn that ran at a time began. Without a session, the earliest of those that may have run."""
         latest = {name: start for start, name in list(self._prompts) if start <= time_us}
@@ -358,6 +362,7 @@ class VisibleQuestions:
     def __init__(self, log: QuestionLog, spaces: SpaceSet) -> None:
         self._log, self._spaces = log, spaces
         self.begin_turn, self.turn_start, self.withhold = log.begin_turn, log.turn_start, log.withhold
+        self.turn_starts = log.turn_starts
         self._given: tuple[int, set[str]] = 0, set()
         """The number of the newest question that ``given`` has read, and its result."""
 

@@ -13,6 +13,7 @@ from msgspec import Struct
 
 from ..call import Call
 from ..model.changing import Edit
+from ..model.conversation import STORED
 from ..model.visibility import ADMITTED, HIDDEN, is_visible
 from ..model.withdrawals import REPEATS, STATED, How
 from ..operation import joined_notes
@@ -21,7 +22,10 @@ from ..search.repeats import repeating, repetitions
 _EACH: Final = "MATCH (memory:Memory {id: $id}) UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node"
 _LINK: Final = f"(m)-[:{REPEATS} {{after: '{How.HIDDEN}'}}]->(memory)"
 _UNLINKED: Final = f"{_EACH} AND NOT EXISTS {{ {_LINK} }} RETURN node, m.id, coalesce(m.locked, m.held, false)"
-_MARKED: Final = f"MATCH (m:Memory {{status: 'active'}})-[:{REPEATS}|{STATED}]->(:Memory {{id: $id}}) RETURN id(m)"
+_MARKED: Final = f"""\
+MATCH (m:Memory)-[:{REPEATS}|{STATED}|{STORED}]->(:Memory {{id: $id}})
+WHERE m.status = 'active' OR EXISTS {{ (m)-[:{REPEATS} {{after: '{How.HIDDEN}'}}]->() }} RETURN id(m)"""
+"""A turn may be withheld with several memories, and returns with the last of them."""
 _UNMARK: Final = f"MATCH (m:Memory {{id: $id}})-[link:{REPEATS}|{STATED}]->() WHERE m.hidden IS NULL DELETE link"
 _RELEASE: Final = f"""\
 MATCH (m:Memory)-[link:{REPEATS}]->(:Memory {{id: $id}}) WHERE link.after <> '{How.CORRECTED}'
@@ -79,7 +83,7 @@ def _note(repeats: int | None, protected: int) -> str | None:
 
 
 def _hide(call: Call, id: str, followed: Followed) -> None:
-    """Withhold the messages that repeat a memory, and link them to it, so that they return with it."""
+    """Withhold the messages that stored or repeat a memory, and link them to it, so that they return with it."""
     marked: list[Any] = call.rows(_MARKED, id=id)
     nodes = sorted({*repetitions(call, id, by_number=True), *(node for (node,) in marked)})
     rows: list[Any] = call.rows(_UNLINKED, id=id, nodes=nodes) if nodes else []

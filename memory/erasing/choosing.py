@@ -8,10 +8,11 @@ from unicodedata import normalize
 
 from memoradb.core.pieces import checked
 
+from ..graph.erased import Mark
 from ..graph.facts import KEY_PREFIX
 from ..graph.membership import source_in
 from ..graph.names import key_of
-from ..model.conversation import REPLIES
+from ..model.conversation import REPLIES, STORED
 from ..model.former import FORMER
 from ..model.visibility import is_admitted
 from ..model.withdrawals import REPEATS, STATED
@@ -25,6 +26,7 @@ KEY_MIN: Final = 10
 """The fewest characters of a text that a hash does not contain by chance."""
 SELECTED: Final = "selected"
 REPEATS_IT: Final = "repeats it"
+ITS_TURN: Final = "the turn that stored it"
 DELETED: Final = "deleted on another machine"
 """Such a node leaves no mark, so its source can be imported again."""
 RENEWABLE: Final = {"Session": ("title",), "Entity": ("aliases",), "ImportedDocument": ("path",)}
@@ -83,6 +85,8 @@ class Choice:
         self._longest_word = max((self._text or "").split(), key=len, default="")
         self.stripped: dict[Node, list[str]] = {}
         """The nodes that stay, with the properties of theirs that have held the text."""
+        self.marks: list[Mark] = []
+        """The marks for what is not stored yet."""
         self.asked_in: set[str] | None = set()
         """Further spaces whose recorded questions lose their texts; None for all."""
 
@@ -140,13 +144,19 @@ class Choice:
             if node.kind != "Memory":
                 continue
             resting = node.ends(*RESTS_ON, outgoing=False)
+            answers = node.ends("ANSWERS", outgoing=False)
+            if self.going[node] == ITS_TURN:  # what else the turn stored on purpose stays
+                resting = [one for one in resting if not one.ends(STORED, outgoing=False)]
+                answers = [one for one in answers if not one.is_protected]
+            turn = (said for said in node.ends(STORED, outgoing=False) if not said.is_protected)
             merged = (old for old in node.ends("SUPERSEDES", outgoing=True) if _is_merged(old, node))
             if self._is_unseen:
                 merged = (old for old in merged if old.last("content") in node.texts("content"))
             for why, some in (
                 ("a summary of it", (one for one in resting if "Summary" in one.labels)),
                 ("distilled from it", (one for one in resting if "distilled" in one.values)),
-                ("the answer to it", node.ends("ANSWERS", outgoing=False)),
+                ("the answer to it", answers),
+                (ITS_TURN, turn),
                 (REPEATS_IT, node.ends(REPEATS, STATED, outgoing=False)),
                 ("a shared copy", node.ends("COPIED_FROM", outgoing=False)),
                 ("merged into it", merged),

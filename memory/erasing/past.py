@@ -63,6 +63,11 @@ class Node(Struct, eq=False):
         """The name of its space; empty for the default one."""
         return str(self.last("space") or "")
 
+    @property
+    def is_protected(self) -> bool:
+        """Whether it is locked or on hold."""
+        return bool(self.last("locked") or self.last("held"))
+
     def texts(self, *keys: str) -> list[str]:
         """Return the strings in all versions of some properties, or of all that hold words."""
         found: list[str] = []

@@ -13,9 +13,12 @@ from typing import Any, Final
 from memoradb.storage.erasure.scope import scope_note
 
 from ..call import Call
+from ..graph.checksums import line_mark
 from ..graph.erased import PLACEHOLDER, Erased, Identity, Mark, by_id, ids_in, in_log, named_source, source_of
 from ..graph.names import key_of
 from ..model.changing import settle
+from ..model.conversation import Kind
+from ..model.headings import own_text
 from ..schema import RESTS_ON
 from ..storing.chats import PAGE, key_at, placeholder
 from .choosing import DELETED, Choice
@@ -80,6 +83,7 @@ def remove_questions(call: Call, choice: Choice, reason: str | None) -> int:
     """Erase only questions or prompts. An empty node stands for them, so that every copy purges and a receipt tells."""
     rights = call.context.caller.spaces
     rows: list[Any] = call.rows("CREATE (n {space: $space}) RETURN id(n)", space=(rights and rights.home) or None)
+    Erased(call).add(_marks(choice) if choice.marks else ())
     return _erase(call, choice, {rows[0][0]}, set(), reason)
 
 
@@ -99,6 +103,7 @@ def _as_stored(node: Node) -> dict[str, Any]:
 
 def _marks(choice: Choice) -> Iterator[Mark]:
     yield by_id(PLACEHOLDER)  # tells that the store has marks
+    yield from choice.marks
     sources = {node.last("id"): node.last("name") for node in choice.past.of("MemorySource")}
     for node in (node for node, why in choice.going.items() if why != DELETED):
         if node.kind in ("Memory", "Episode", "Trace", "Step", "ToolCall", "Distillation"):
@@ -106,6 +111,14 @@ def _marks(choice: Choice) -> Iterator[Mark]:
                 yield from (by_id(id), (ids_in(node.space), id))
         if node.kind == "Memory":
             yield from _marks_of_item(node, sources)
+            yield from _marks_of_line(node)
+
+
+def _marks_of_line(node: Node) -> Iterator[Mark]:
+    """Yield the marks of a line of an instruction file, which its assistant may move to another."""
+    if node.last("kind") == Kind.INSTRUCTIONS:
+        lines = (own_text(text, node.last("heading") or "") for text in node.texts("content"))
+        yield from filter(None, (line_mark(line, node.space) for line in lines))
 
 
 def _marks_of_item(node: Node, source_names: Mapping[str, str]) -> Iterator[Mark]:

@@ -1,13 +1,21 @@
-"""Choose the prompts of unfinished turns that an erasure takes. They would otherwise be captured after it."""
+"""Choose and mark the unfinished turns that an erasure takes. They would otherwise be captured after it."""
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from typing import Final
+
 from ..activity.waiting_prompts import WaitingPrompt, waiting_prompts
 from ..call import Call
+from ..graph.checksums import running_mark
+from ..graph.erased import Mark, session_times
 from ..schema import CAPTURED
 from ..selection import session_in
-from .choosing import Choice
+from .choosing import QUOTE_MIN, SELECTED, Choice
 from .selecting import Conditions
+
+QUOTES_MAX: Final = 10
+"""The most memories whose texts are looked for in running turns. Each may match by chance."""
 
 
 def chosen_prompts(call: Call, choice: Choice, conditions: Conditions, source: str | None) -> list[WaitingPrompt]:
@@ -32,3 +40,26 @@ def chosen_prompts(call: Call, choice: Choice, conditions: Conditions, source: s
         if is_selected or is_quoting or not names.isdisjoint(sessions):
             chosen.append(prompt)
     return chosen
+
+
+def marks_of_turns(
+    call: Call, choice: Choice, conditions: Conditions, text: str | None, source: str | None
+) -> Iterator[Mark]:
+    """Yield the marks for the turns that only their transcripts have so far."""
+    now_ns, rights, space = call.context.now_ns, call.context.caller.spaces, conditions.space
+    sessions = [node for node in choice.past.of("Session") if str(node.last("id")).startswith(f"{CAPTURED}:")]
+    if not (text or conditions.ids or conditions.about or conditions.until):
+        yield from ((session_times(one.last("id"), one.space), str(now_ns)) for one in sessions if one in choice.going)
+        return
+    is_by_person = call.is_by_window or str(call.client).startswith("memoradb ")
+    if not (sessions or is_by_person or call.state.question_log.turn_starts()):
+        return  # a program's store, which no hook uses, needs no checksums
+    if space is None and rights is not None:
+        space = rights.home
+    is_narrowed = conditions.ids or conditions.about or conditions.until or source
+    if text and not is_narrowed and (rights is None or space in rights.write):
+        yield running_mark(text, now_ns, space, conditions.session)
+    selected = [node for node in choice.memories() if is_narrowed and choice.going[node] == SELECTED]
+    for node in selected[:QUOTES_MAX]:
+        if len(quote := str(node.last("content")).rstrip(".!")) >= QUOTE_MIN:
+            yield running_mark(quote, now_ns, node.space, None)

@@ -1,7 +1,7 @@
 """Remember where erased memories came from, so that they are not captured or imported again.
 
 An item of a source is known by its ``Identity``, which erasure writes and which import, capture and sync look up. It
-has nothing that is computed from the words of a text, so it cannot confirm a guess.
+has nothing that is computed from the words of a text, so it cannot confirm a guess; but see ``checksums``.
 
 Identities and ids are stored as *marks*: a graph note for each source, named by a hash, lists positions in it. Sync
 sends these notes as they are, and machines of earlier releases look items up in them, so their spelling must stay.
@@ -46,6 +46,11 @@ def ids_in(space: str) -> str:
 def named_source(name: object) -> str:
     """Return the place that stands for all sources of a name, since a source that has grown may get another id."""
     return f"source {name}"
+
+
+def session_times(session: str, space: str) -> str:
+    """Return the source that lists when a captured session was erased as a whole."""
+    return source_of("session", session, space)
 
 
 def in_log(log: str, position: str) -> Mark:

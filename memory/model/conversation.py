@@ -4,6 +4,7 @@
 ``Session.kind``            a ``Kind``; none while the session has only prompts, or what was stored on purpose
 ``Memory.message``          a ``Part``; none if the memory is no message
 ``(reply)-[:ANSWERS]->()``  the prompt of a reply. The user's answer to a reply is the prompt that follows it.
+``(said)-[:STORED]->()``    a memory that the message's turn stored; ``created`` unless the turn only repeated it
 ``Memory.excluded``         an ``Exclusion``: why a model is not given this message
 ``Memory.follows``          of a message that was stored late: the id after which it stands, or "" for the start
 ``branch``, ``changed``     of a coding assistant's reply: the git branch, and the files that its turn changed
@@ -16,7 +17,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from enum import IntEnum, StrEnum
-from typing import Annotated, Any, Final
+from typing import Annotated, Any, Final, TypedDict
 
 from msgspec import Struct
 
@@ -103,6 +104,17 @@ class Message(Item, total=False):
     follows: Annotated[str | None, "If later messages are stored already: the key of the one before it, or empty."]
     branch: Annotated[str | None, "Of a final reply: the git branch, or HEAD."]
     changed: Annotated[list[str] | None, "Of a reply: the files that its turn changed."]
+
+
+STORED: Final = "STORED"
+
+
+class Storing(TypedDict):
+    """A text that a tool call of a turn has stored."""
+
+    text: Annotated[str, "The text that the assistant gave."]
+    id: Annotated[str | None, "The id in the call's result, if the transcript has that."]
+    status: Annotated[str | None, "The status in that result."]
 
 
 def as_item(message: Mapping[str, Any]) -> dict[str, Any]:

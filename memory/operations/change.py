@@ -28,8 +28,13 @@ from .review import Decided, decide
 
 _KEPT_OUT: Final = (
     "MemoraDB's hook will not capture this {}, and hides what it has of it when this turn ends. "
-    "Memories that were stored on purpose stay, and so does the client's own history."
+    "Memories that were stored {} stay, and so does the client's own history."
 )
+_EXTENTS: Final = {
+    "turn": ("turn", "in other turns"),
+    "previous": ("turn or the one before it", "in other turns"),
+    "session": ("session", "on purpose"),
+}
 
 
 @completed(Use.UPDATE)
@@ -146,7 +151,7 @@ def approve(
 class KeptOut(Choice):
     """How much of the current conversation ``forget`` keeps out of capture."""
 
-    NAMES = ("turn", "session")
+    NAMES = ("turn", "previous", "session")
 
 
 class Forgotten(Written):
@@ -170,7 +175,7 @@ def forget(
     ] = "retract",
     reason: Annotated[str | None, "The reason for the change, recorded in the history."] = None,
     *,
-    keep_out: Annotated[KeptOut | str | None, "Keep the current turn or session from being remembered."] = None,
+    keep_out: Annotated[KeptOut | str | None, "Do not remember this turn, the previous too, or the session."] = None,
 ) -> list[Forgotten]:
     """Remove memories, so that they are no longer recalled. If one fails, none is changed.
 
@@ -182,11 +187,11 @@ def forget(
     forgotten = _forget(call, ids, mode) if ids else []
     may_be_unwanted = mode == "hide" or "mode" not in call.named
     if keep_out or (call.is_by_model and may_be_unwanted):
-        note_forgetting(call, "session" if keep_out == "session" else "turn")
+        note_forgetting(call, str(keep_out or "turn"), is_private=bool(keep_out))
         log, now_us = call.state.question_log, call.context.now_ns // 1_000
         log.withhold([Period(log.turn_start(now_us), now_us + TURN_US)], call.context.caller.spaces)
     if keep_out:
-        forgotten.append(Forgotten("", "kept_out", note=_KEPT_OUT.format(keep_out)))
+        forgotten.append(Forgotten("", "kept_out", note=_KEPT_OUT.format(*_EXTENTS[keep_out])))
     return forgotten
 
 

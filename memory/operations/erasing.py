@@ -100,7 +100,7 @@ def erase(
     from ..erasing.past import Past
     from ..erasing.removing import remove, remove_questions
     from ..erasing.selecting import Conditions, names_of, selected
-    from ..erasing.waiting import chosen_prompts
+    from ..erasing.waiting import chosen_prompts, marks_of_turns
     from ..transfer.instruction_files import Files, still_in, without_words
 
     words = [one for one in (text, about, session, project, source) if one is not None]
@@ -133,6 +133,7 @@ def erase(
     if text:
         others.update(_choose_questions(call, choice, space))
     prompts = chosen_prompts(call, choice, conditions, source)
+    choice.marks += marks_of_turns(call, choice, conditions, text, source)
     others["prompts that wait to be captured"] = len(prompts)
     notes, gone = [UNREACHED], {node.id for node in (*choice.going, *choice.stripped)}
     for number, why, written in choice.past.reasons if call.context.caller.spaces is None else ():
@@ -192,7 +193,7 @@ def _take_repetitions(call: Call, choice: Choice, selected: list[Node]) -> None:
             found.update(repetitions(call, node.last("id")))
     if found:
         messages = (node for node in choice.past.of("Memory") if node.id in found)
-        choice.take([node for node in messages if not (node.last("locked") or node.last("held"))], REPEATS_IT)
+        choice.take([node for node in messages if not node.is_protected], REPEATS_IT)
         choice.take_unused()
 
 

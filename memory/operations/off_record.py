@@ -56,7 +56,7 @@ def leave_out(
 class Exclusion(Struct):
     """The result of ``kept_out``."""
 
-    extent: Annotated[str | None, "`session`, `turn`, or none if the turn may be captured."]
+    extent: Annotated[str | None, "`session`, `previous`, `turn`, or none if the turn may be captured."]
 
 
 @operation(writes=False)

@@ -87,6 +87,8 @@ def add_messages(call: Call, messages: Sequence[Said], session: str, shared: Map
             and in_log(log, gap := placeholder(number, redaction.storable(text))) in erased
         ):
             passed[place] = gap  # it was erased on another machine
+        elif one.role == "assistant" and ":" in "".join(passed[place - 1 : place] or stored[-1:]):
+            passed[place] = placeholder(number, redaction.storable(text))  # its turn was erased while it ran
         elif key not in restored and place not in off_record:
             role, source = ("person", "user_input") if one.role == "user" else ("assistant", "llm_inference")
             item: Any = {"content": redaction.storable(text), "speaker": one.speaker, "role": role, "source": source}

@@ -131,7 +131,8 @@ class Conversations:
         if dialogue.kind is not None:
             self._set_kind(session, dialogue.kind)
         # What people ask each other to forget is no request to this store.
-        if has_reply or dialogue.kind is Kind.CHAT:
+        is_with_user = dialogue.kind is None and all(message.speaker == "user" for message in said)
+        if has_reply or is_with_user or dialogue.kind is Kind.CHAT:
             self._exclude_private([*tail, *said])
 
     def _exclude_private(self, messages: list[_Said]) -> None:

@@ -8,14 +8,15 @@ no session, so without a transcript it counts for every session whose turn is ru
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator, Sequence
 from hashlib import blake2b
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from ..call import Call
 from ..model.changing import Edit
+from ..model.conversation import STORED, Part
 from ..model.visibility import HIDDEN
-from ..text.off_record import Extent
+from ..text.off_record import EXTENTS, Extent
 from .rejection import retraction
 
 _SHOWN: Final = """\
@@ -27,6 +28,60 @@ _DISTILLED: Final = f"""\
 UNWIND $nodes AS node MATCH (said)<-[:BASED_ON]-(m:Memory)
 WHERE id(said) = node AND m.distilled IS NOT NULL AND {_SHOWN}
 RETURN id(m), m {{.content, .subject, .predicate, .object}}"""
+_UNPROTECTED: Final = """\
+UNWIND $ids AS id MATCH (m:Memory {id: id})
+WHERE m.hidden IS NULL AND NOT coalesce(m.locked, false) AND NOT coalesce(m.held, false) RETURN DISTINCT id"""
+_CREATED: Final = f"UNWIND $ids AS id MATCH (:Memory {{id: id}})-[:{STORED} {{created: true}}]->(m) RETURN m.id"
+_LATEST: Final = """\
+MATCH (:Session {id: $session})<-[:IN_SESSION]-(m:Memory) WHERE m.message IS NOT NULL
+RETURN m.id, m.key, m.message, m.speaker, m.at ORDER BY m.id DESC LIMIT 100"""
+
+
+class StoredMessage(NamedTuple):
+    """A message of ``latest_turns``."""
+
+    id: str
+    key: str
+    part: str
+    speaker: str | None
+    at: object
+
+
+def latest_turns(call: Call, session: str) -> Iterator[list[StoredMessage]]:
+    """Yield a session's last turns, the latest first. Each has its replies, and the prompts of one person."""
+    rows: list[Any] = call.rows(_LATEST, session=session)
+    turn: list[StoredMessage] = []
+    prompt: StoredMessage | None = None
+    for message in map(StoredMessage._make, rows):
+        if prompt and message.part != Part.UNFINISHED and message.speaker != prompt.speaker:
+            yield turn[::-1]
+            turn, prompt = [], None
+        turn.append(message)
+        if message.part == Part.PROMPT:
+            prompt = message
+    if turn:
+        yield turn[::-1]
+
+
+def hide_turn(call: Call, space: str | None, turn: Sequence[StoredMessage]) -> int:
+    """Hide a turn with the memories that it created. Return their number."""
+    created: list[Any] = call.rows(_CREATED, ids=[message.id for message in turn])
+    return hide_stored(call, [id for (id,) in created]) + hide_messages(call, space, [message.key for message in turn])
+
+
+def hide_stored(call: Call, ids: Iterable[str]) -> int:
+    """Hide the memories of a private turn, and return their number.
+
+    Each is hidden only once, so that reading the turn again does not undo a person's revival.
+    """
+    new = [id for id in ids if not _read(call, _name("stored", id))]
+    rows: list[Any] = call.rows(_UNPROTECTED, ids=new) if new else []
+    if rows:
+        from ..editing.hiding import hide_all  # loads NumPy
+
+        for id in hide_all(call, [id for (id,) in rows]):
+            call.context.writer.put_note(_name("stored", id), "hidden")
+    return len(rows)
 
 
 def hide_messages(call: Call, space: str | None, keys: Iterable[str] = (), session: str | None = None) -> int:
@@ -59,14 +114,21 @@ def set_state(call: Call, session: str, state: str | None) -> None:
         call.context.writer.put_note(_name("session", session), state)
 
 
-def note_forgetting(call: Call, extent: Extent) -> None:
+def note_forgetting(call: Call, extent: str, is_private: bool) -> None:
     """Note that the caller forgets something now. A call names no session, so only its time tells the turn."""
     call.context.writer.put_note(_name(extent, "last", _home(call)), str(call.context.now_ns))
+    if is_private:
+        call.context.writer.put_note(_name("private", "last", _home(call)), str(call.context.now_ns))
+
+
+def is_private_since(call: Call, time_ns: int) -> bool:
+    """Return whether such a caller has passed ``keep_out`` since a time, and has not only removed a memory."""
+    return int(_read(call, _name("private", "last", _home(call))) or 0) >= time_ns
 
 
 def forgotten_since(call: Call, time_ns: int) -> Extent | None:
     """Return the most that a caller with the same home space has asked to keep out since a time."""
-    for extent in ("session", "turn"):
+    for extent in EXTENTS:
         if int(_read(call, _name(extent, "last", _home(call))) or 0) >= time_ns:
             return extent
     return None

@@ -3,19 +3,24 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from itertools import takewhile
-from typing import Any, Final
+from itertools import islice
+from typing import Final
 
 from ..activity.question_log import Period
 from ..call import Call
 from ..text.chat_messages import Said
-from ..text.off_record import PRIVATE_MARK, SESSION_MARK, Line, off_record_in, turns_in
+from ..text.off_record import (
+    PREVIOUS_MARK,
+    PRIVATE_MARK,
+    SESSION_MARK,
+    Line,
+    off_record_in,
+    requests_for_previous,
+    turns_in,
+)
 from ..text.redacting import without_private
-from .keeping_out import hide_messages, set_state, state_of
+from .keeping_out import hide_messages, hide_turn, latest_turns, set_state, state_of
 
-_LATEST: Final = """\
-MATCH (:Session {id: $session})<-[:IN_SESSION]-(m:Memory)
-RETURN m.key, m.role, m.speaker ORDER BY m.id DESC LIMIT 100"""
 _STAND_INS: Final = {"asked": Line(False, None, PRIVATE_MARK), "answered": Line(True, None, PRIVATE_MARK)}
 """For each state of a session whose current turn is off the record, what stands for that turn's earlier messages."""
 
@@ -41,7 +46,11 @@ def screen(call: Call, messages: Sequence[Said], new: set[int], session: str, sp
         return left_out
     first, *_ = turns = list(turns_in(lines))
     if not known and not before and lines[0].is_reply and not left_out.isdisjoint(first):
-        hide_messages(call, space, _current_turn(call, session))
+        has_previous = any(PREVIOUS_MARK in lines[position].text for position in first)
+        for turn in islice(latest_turns(call, session), 2 if has_previous else 1):
+            hide_turn(call, space, turn)
+    if left_out and state not in _STAND_INS:
+        left_out |= _hide_earlier(call, lines, session, space, new)
     is_off = not left_out.isdisjoint(turns[-1]) or (before == [_STAND_INS["asked"]] and len(turns) == 1)
     if is_off:
         set_state(call, session, "answered" if lines[-1].is_reply else "asked")
@@ -51,13 +60,15 @@ def screen(call: Call, messages: Sequence[Said], new: set[int], session: str, sp
     return left_out
 
 
-def _current_turn(call: Call, session: str) -> list[str]:
-    """Return the keys of the session's last replies, and of the messages of the person whom they answer."""
-    latest: list[Any] = call.rows(_LATEST, session=session)
-    replies = list(takewhile(lambda message: message[1] == "assistant", latest))
-    earlier = latest[len(replies) :]
-    prompts = takewhile(lambda message: message[1:] == earlier[0][1:], earlier)
-    return [key for key, *_ in (*replies, *prompts)]
+def _hide_earlier(call: Call, lines: list[Line], session: str, space: str | None, new: set[int]) -> set[int]:
+    """Hide the stored turn that a new request means, if the call lacks its prompt. Return the rest of it."""
+    first = next((position for position, line in enumerate(lines) if not line.is_reply), None)
+    if first in new and any(first in requests_for_previous(lines, turn) for turn in turns_in(lines)):
+        latest = next(latest_turns(call, session), [])
+        if latest and latest[0].speaker == lines[first].speaker:
+            hide_turn(call, space, latest)
+            return set(range(first))
+    return set()
 
 
 def _withhold_questions(call: Call) -> None:

@@ -12,35 +12,73 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Final, Literal, NamedTuple, TypeAlias
 
+from ..model.typed import PASTED, typed
 from .redacting import has_private
 
-Extent: TypeAlias = Literal["turn", "session"]
-"""How much of a conversation is kept out."""
+Extent: TypeAlias = Literal["turn", "previous", "session"]
+"""How much of a conversation is kept out. ``previous`` is a turn together with the one before it."""
+EXTENTS: Final[tuple[Extent, ...]] = ("session", "previous", "turn")
+"""The widest comes first."""
 
 PRIVATE_MARK: Final = "<private></private>"
 """Stands for a private part or a forgetting call where only texts are passed on."""
+PREVIOUS_MARK: Final = "<private>keep_out previous</private>"
+"""Stands for a call that keeps the turn before its own out too."""
 SESSION_MARK: Final = "<private>keep_out session</private>"
 """Stands for a call that keeps the whole session out."""
 
-_REQUEST: Final = re.compile(
-    r"""(?:^|>[ ]?|[.!?,;:][ ]|\b(?:please|but|and|you)[ ])(?:please[ ])?(?:
-      (?<!you[ ])(?:don['\u2019]?t|do[ ]not|never)[ ](?:
-        (?:remember|memori[sz]e)[ ](?:any[ ]of[ ])?(?:th(?:at|is)|it)(?=[ ]*(?:[.!,;:<]|$|please|conversation|chat))
-        |(?:store|save|keep|put)[ ](?:any[ ]of[ ])?(?:th(?:at|is)|it)[ ](?:in|to)[ ]your[ ]memory)
-      |forget[ ](?:(?:everything|all|anything|what)[ ](?:you[ ](?:know|remember)[ ]|I[ ]told[ ]you[ ])about
-        |everything[ ]about|(?:that[ ])?I[ ](?:ever[ ])?(?:told[ ]you|mentioned)|this[ ](?:conversation|chat))\b
-      |(?:remove|delete|erase)[ ][^.!?\n]{1,80}[ ]from[ ]your[ ]memory
-      |(?:this[ ]is[ ]|keep[ ]this[ ])?off[ ]the[ ]record\b
-      |(?:bitte[ ])?merke?[ ]dir[ ]das[ ](?:bitte[ ])?nicht\b
-      |(?:vergiss[ ]das(?:[ ]bitte)?,[ ]|(?:bitte[ ])?das[ ](?:bitte[ ])?)nicht[ ](?:speichern|merken)(?=[.!,;:<]|$)
-    )""",
-    re.IGNORECASE | re.MULTILINE | re.VERBOSE,
+_DO_NOT: Final = r"(?:don['\u2019]?t|do[ ]not|never|no[ ]need[ ]to)"
+_THAT: Final = r"""(?:(?:any[ ]of[ ]|all[ ](?:of[ ])?)?th(?:at|is)(?:[ ](?:last[ ])?(?:one|part|bit|message))?
+  |what[ ]I[ ](?:just[ ])?(?:said|wrote|told[ ]you)|(?:my|the)[ ](?:last|previous)[ ](?:message|prompt|turn))"""
+_IS: Final = r"(?:['\u2019]?s|[ ](?:is|was|stays))(?:[ ](?:all|just|strictly))?"
+_OFF: Final = r"off[ -](?:the[ -])?record\b"
+_BETWEEN_US: Final = r"between[ ](?:us|you[ ]and[ ]me|ourselves)"
+_END: Final = r"(?=[ ]*(?:[.!:<)\]\u2013\u2014]|-[ ]|$|,?[ ](?:please|but|thanks|ok|okay)\b))"
+_CLAUSE_END: Final = rf"(?:{_END}|(?=[ ]*[,;]))"
+_POINTING: Final = rf"""
+  (?<!you[ ]){_DO_NOT}[ ](?:
+    (?:remember|memori[sz]e)[ ](?:{_THAT}|(?:any[ ]of[ ])?it)(?:{_CLAUSE_END}|(?=[ ](?:conversation|chat|session)))
+    |(?:store|save|keep|put|add|commit)[ ](?:{_THAT}|(?:any[ ]of[ ])?it)[ ](?:(?:in|to)[ ]your|to)[ ]memory
+    |(?:store|save|record)[ ]{_THAT}(?:[ ]anywhere)?(?:{_END}|(?=,[ ](?:I|my)\b|[ ](?:conversation|chat)\b)))
+  |(?:{_THAT}|it){_IS}[ ](?:{_OFF}|(?:{_BETWEEN_US}|not[ ]for[ ]the[ ]record){_CLAUSE_END})
+  |(?:let['\u2019]?s[ ])?(?:keep|leave|take|strike)[ ](?:{_THAT}|it)[ ](?:{_OFF}
+    |(?:{_BETWEEN_US}|to[ ]yourself|out[ ]of[ ](?:your[ ])?memory|from[ ]the[ ]record){_CLAUSE_END})
+  |forget[ ](?:that[ ])?I[ ](?:ever[ ]|just[ ])?(?:said|mentioned|told[ ]you)[ ](?:that|this|it|anything){_END}
+  |forget[ ]what[ ]I[ ]just[ ](?:said|told[ ]you)(?=[.! ]*\Z)
+  |(?:remove|delete|erase)[ ](?:{_THAT}|it)[ ]from[ ]your[ ]memory
+  |(?:bitte[ ])?(?:merke?[ ]dir[ ]das[ ](?:bitte[ ])?nicht\b|speichere?[ ]das[ ](?:bitte[ ])?nicht{_END})
+  |(?:vergiss[ ]das(?:[ ]bitte)?,[ ]|(?:bitte[ ])?das[ ](?:bitte[ ])?)nicht[ ](?:speichern|merken){_CLAUSE_END}
+  |das[ ]bleibt[ ](?:bitte[ ])?unter[ ]uns
+"""
+"""The requests that only point at what is private. Said alone, they mean the turn before."""
+_REQUEST: Final = rf"""(?imx)
+  (?:^[*_]*|>[ ]?|[(\[\u2014]|[.!?,;:\u2013\u2014-][ ]|\b(?:please|pls|but|and|you|actually)[ ])(?:please[ ])?(?:
+    {_POINTING}
+    |forget[ ](?:(?:everything|all|anything|what)[ ](?:you[ ](?:know|remember)[ ]|I[ ]told[ ]you[ ])about
+      |everything[ ]about|(?:that[ ])?I[ ](?:ever[ ])?(?:told[ ]you|mentioned)|this[ ](?:conversation|chat))\b
+    |(?:remove|delete|erase)[ ][^.!?\n]{{1,80}}[ ]from[ ]your[ ]memory
+    |{_DO_NOT}[ ](?:remember|store|save|record|keep|log)[ ](?:this|the[ ]following|what[ ]follows):
+    |(?:(?:just|strictly|totally|completely|speaking|going|let['\u2019]?s[ ]go|the[ ]following[ ]is)[ ])?
+      (?:off[ ]the[ ]record\b|(?:{_OFF}|{_BETWEEN_US}|not[ ]for[ ](?:the[ ]record|your[ ]memory)){_CLAUSE_END})
+  )
+  |\A(?:otr|confidential(?:ly)?|in[ ]confidence|privately|this[ ]is[ ](?:private|confidential)|vertraulich
+    |unter[ ]uns(?:[ ]gesagt)?|(?:bitte[ ])?nicht[ ](?:speichern|merken)):"""
+"""Narrow on purpose: "forget that, use Redis" is a correction, and "don't forget the tests" an order.
+
+It is compiled when a message first has one of the signs.
+"""
+_FILLER: Final = r"""(?:[\s.,;!?()\u2013\u2014-]|\b(?:please|pls|oh|oops|wait|actually|sorry|no|ok|okay|hm+|and|but|also
+  |thanks|thank[ ]you|btw|by[ ]the[ ]way|on[ ]second[ ]thoughts?|(?:can|could)[ ]you|scratch[ ]that|forget[ ](?:that|it)
+  |(?:it|that)(?:['\u2019]s|[ ]is|[ ]was)[ ](?:private|personal|confidential)|bitte|ach|danke|moment)\b)*"""
+_BARE_REQUEST: Final = rf"(?ix){_FILLER}(?:(?:{_POINTING}){_FILLER}){{1,2}}"
+_REQUEST_SIGNS: Final = re.compile(
+    "remember|memor|forget|record|save|store|keep|log this|between|yourself|otr:|confiden|private"
+    "|cher|merk|unter uns|vertraulich"
 )
-"""Narrow on purpose: "forget that, use Redis" is a correction, and "don't forget the tests" an order."""
-_REQUEST_SIGNS: Final = ("remember", "memor", "forget", "record", "chern", "merk")
-"""Each request has one of these, which are much faster to look for. None has an i or s, whose cases vary."""
+"""Each request has one of these in lower case, which are much faster to look for."""
 _REQUEST_MAX: Final = 2_000
-"""Characters of the longest message that is read as a request. A longer one is mostly pasted."""
+"""Characters of the longest message that is read whole. A longer one is mostly pasted."""
+_QUOTED: Final = re.compile(r'```.*?```|(?<!\w)["\u201c\u201e][^"\u201c\u201d\n]*["\u201c\u201d]|^>[^\n]*', re.S | re.M)
 _TOOL: Final = re.compile(r"(?:forget_memory|(?<![a-z])delete_(?:entities|observations|relations))$")
 """Each client puts the server's name before a tool's in its own way."""
 _TOOL_FIELDS: Final = ("tool_name", "toolName", "ToolName")
@@ -64,7 +102,7 @@ _UNTRUE: Final = re.compile(
 )
 """Matches after ``_COMMAND``, if the same command or call says that what it removes is not true."""
 _UNWANTED: Final = re.compile(r"\b(?:hide|erase|do-not-keep|keep[_-]out)\b")
-_WHOLE_SESSION: Final = re.compile(r"""keep[_-]out[\\'"\s:=,]+session\b""")
+_KEEP_OUT: Final = re.compile(r"""keep[_-]out[\\'"\s:=,]+(turn|previous|session)\b""")
 
 
 def is_off_record(text: str, is_by_user: bool) -> bool:
@@ -75,9 +113,23 @@ def is_off_record(text: str, is_by_user: bool) -> bool:
     """
     if has_private(text):
         return True
-    if not is_by_user or len(text) > _REQUEST_MAX:
+    if not is_by_user:
         return False
-    return any(map(text.lower().__contains__, _REQUEST_SIGNS)) and bool(_REQUEST.search(text))
+    if len(text) > _REQUEST_MAX:
+        last_line = text.rstrip().rpartition("\n")[2]
+        if is_bare_request(last_line):
+            return True
+        text = typed(text[: _REQUEST_MAX + 1]).replace(PASTED, "\n")
+    return bool(_REQUEST_SIGNS.search(text.lower()) and re.search(_REQUEST, _QUOTED.sub('""', text)))
+
+
+def is_bare_request(text: str) -> bool:
+    """Return whether a user's message only asks not to remember something, and so means the turn before it.
+
+    >>> [is_bare_request(text) for text in ("Oh, don't remember that!", "I am ill. Don't remember that.")]
+    [True, False]
+    """
+    return len(text) <= _REQUEST_MAX and is_off_record(text, True) and bool(re.fullmatch(_BARE_REQUEST, text))
 
 
 def kept_out_by(tool: str, arguments: Any) -> Extent | None:
@@ -89,16 +141,36 @@ def kept_out_by(tool: str, arguments: Any) -> Extent | None:
     ('session', 'turn')
     >>> kept_out_by("forget_memory", {"ids": ["1"], "wrong": True})
     """
-    fields = _fields_of(arguments)
-    names = [tool, *(fields.get(name) for name in _TOOL_FIELDS)]
-    commands = [str(fields[name]) for name in _COMMAND_FIELDS if fields.get(name)]
-    is_tool = any(isinstance(name, str) and _TOOL.search(name) for name in names)
-    if not (is_tool and not _says_untrue(fields)) and not any(map(_removes_unwanted, commands)):
+    fields = fields_of(arguments)
+    is_removal = is_call_of(_TOOL, tool, fields) and not _says_untrue(fields)
+    if not is_removal and not any(map(_removes_unwanted, commands_in(fields))):
         return None
-    return "session" if _WHOLE_SESSION.search(str(fields)) else "turn"
+    return named_extent(fields) or "turn"
 
 
-def _fields_of(arguments: Any) -> Mapping[str, Any]:
+def named_extent(arguments: Any) -> Extent | None:
+    """Return the most that a forgetting call names in ``keep_out``."""
+    named = _KEEP_OUT.findall(str(arguments))
+    return next((extent for extent in EXTENTS if extent in named), None)
+
+
+def is_call_of(pattern: re.Pattern[str], tool: str, fields: Mapping[str, Any]) -> bool:
+    """Return whether a call is one of the MCP tools whose names match a pattern."""
+    return any(isinstance(name, str) and pattern.search(name) for name in (tool, *map(fields.get, _TOOL_FIELDS)))
+
+
+def inputs_in(fields: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Return the inputs that a call gives to an MCP tool."""
+    return next((fields_of(fields[name]) for name in _INPUT_FIELDS if name in fields), fields)
+
+
+def commands_in(fields: Mapping[str, Any]) -> list[str]:
+    """Return the shell lines and scripts that a call runs."""
+    return [str(fields[name]) for name in _COMMAND_FIELDS if fields.get(name)]
+
+
+def fields_of(arguments: Any) -> Mapping[str, Any]:
+    """Return a call's arguments as a mapping. They may be one, its JSON, or a script."""
     if isinstance(arguments, str) and arguments.startswith("{"):
         with suppress(ValueError, RecursionError):
             arguments = json.loads(arguments)
@@ -107,7 +179,7 @@ def _fields_of(arguments: Any) -> Mapping[str, Any]:
 
 def _says_untrue(fields: Mapping[str, Any]) -> bool:
     """Return whether the inputs of a forgetting tool say that the memory is wrong or outdated, and no more."""
-    inputs = next((_fields_of(fields[name]) for name in _INPUT_FIELDS if name in fields), fields)
+    inputs = inputs_in(fields)
     if inputs.get("keep_out"):
         return False
     if inputs.get("mode") is None:
@@ -125,7 +197,7 @@ def _removes_unwanted(command: str) -> bool:
 
 def mark_for(extent: Extent | None) -> str:
     """Return the text that stands for a tool call that keeps something out."""
-    return {"turn": PRIVATE_MARK, "session": SESSION_MARK, None: ""}[extent]
+    return {"turn": PRIVATE_MARK, "previous": PREVIOUS_MARK, "session": SESSION_MARK, None: ""}[extent]
 
 
 class Line(NamedTuple):
@@ -148,6 +220,24 @@ def turns_in(lines: Sequence[Line]) -> Iterator[range]:
         yield range(start, len(lines))
 
 
+def requests_for_previous(lines: Sequence[Line], turn: range) -> list[int]:
+    """Return the positions of a turn's prompts that take what was said before off the record."""
+    prompts = [position for position in turn if not lines[position].is_reply]
+    if any(lines[position].is_reply and PREVIOUS_MARK in lines[position].text for position in turn):
+        return prompts[-1:]
+    return [position for position in prompts if is_bare_request(lines[position].text)]
+
+
+def _taken_back(lines: Sequence[Line]) -> Iterator[int]:
+    """Yield the prompt that each such request means: its speaker's last one, in the same turn or the one before."""
+    start = 0
+    for turn in turns_in(lines):
+        for request in requests_for_previous(lines, turn):
+            prompts = (position for position in range(start, request) if not lines[position].is_reply)
+            yield from [position for position in prompts if lines[position].speaker == lines[request].speaker][-1:]
+        start = turn.start
+
+
 def off_record_in(lines: Sequence[Line]) -> set[int]:
     """Return the positions of a chat's messages that are left out.
 
@@ -156,10 +246,11 @@ def off_record_in(lines: Sequence[Line]) -> set[int]:
     """
     if any(line.is_reply and SESSION_MARK in line.text for line in lines):
         return set(range(len(lines)))
-    found: set[int] = set()
+    found = {position for position, line in enumerate(lines) if is_off_record(line.text, not line.is_reply)}
+    if found:
+        found.update(_taken_back(lines))
     for turn in turns_in(lines):
-        marked = [position for position in turn if is_off_record(lines[position].text, not lines[position].is_reply)]
-        found.update(marked)
+        marked = found.intersection(turn)
         if marked and lines[turn[-1]].is_reply:
             asking = [position for position in turn if not lines[position].is_reply and lines[position].speaker]
             speakers = {None, *(lines[position].speaker for position in (*marked, *asking[-1:]))}

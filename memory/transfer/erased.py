@@ -7,14 +7,19 @@ fractions of a second. Any other item also needs its place, or a neighbour that 
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable, Sequence
 from pathlib import PurePath
 from typing import Any
+from urllib.parse import unquote
 
 from ..call import Call
+from ..graph.checksums import line_mark
 from ..graph.erased import PLACEHOLDER, Erased, Identity, Mark, named_source, source_of
 from ..graph.membership import entries_of, entry_of
+from ..model.conversation import Kind
 from ..operations.transfer import Origin
+from .assistant_homes import Homes
 from .held import Held, held_under, key_of
 from .rereading import earlier_form
 
@@ -40,6 +45,7 @@ def leave_out_erased(
     for document in documents:
         before = keys_before(document["id"])
         file, names = file_of(document), _names_of(document, held, source)
+        is_assistants = _is_assistants_file(document, source)
         for place, item in enumerate(document["items"]):
             if key_of(item) in held:
                 continue
@@ -53,11 +59,28 @@ def leave_out_erased(
             lengths = (document.get("former_lengths") or {}).get(item["key"])
             if isinstance(lengths, list | tuple):
                 is_marked |= erased.has(Identity.of(item, names)._replace(lengths=tuple(lengths)))
-            if is_edited_in_place or is_marked:
+            if is_edited_in_place or is_marked or (is_assistants and _is_erased_line(erased, item)):
                 if document.get("former"):  # these keys are hashes of texts too
                     document["former"] = {old: new for old, new in document["former"].items() if item["key"] not in new}
                 item["key"], document["title"] = PLACEHOLDER, None
     erased.add(carried)  # the next import will not know of the earlier reading
+
+
+def _is_assistants_file(document: Any, source: Origin | None) -> bool:
+    """Return whether a document is one of the assistants' own files, unless a person has picked it for this import."""
+    if document.get("kind") != Kind.INSTRUCTIONS or not document.get("path"):
+        return False
+    path = PurePath(unquote(document["path"], errors="surrogateescape"))
+    if path.match("projects/*/memory/*.md") or path.match("tmp/*/memory/*.md"):
+        return not (source and source["path"] in (str(path), document["path"]))
+    return str(path) in map(os.path.realpath, Homes.here().personal_places())
+
+
+def _is_erased_line(erased: Erased, item: Any) -> bool:
+    """Return whether an item was erased from any instruction file. Its first lines may be headings."""
+    lines = item["content"].split("\n")
+    marks = (line_mark("\n".join(lines[start:]), item.get("space") or "") for start in range(len(lines)))
+    return any(mark in erased for mark in marks if mark)
 
 
 class _Recogniser:

@@ -26,6 +26,7 @@ from ..request import Request
 from ..session import Session
 from . import DELIVERY_MS, NOTHING_SAID, PRINT, PROBE, SAID
 from .events import Event, parse
+from .left_out import left_out_line
 
 _NEW_NS: Final = 86_400 * 10**9
 _NEW_RULES: Final = """\
@@ -42,7 +43,10 @@ async def serve(endpoint: Endpoint, connection: socket, address: str) -> None:
         session = Session(endpoint, "hook", name=name, address=address, options=options)
         given: list[str] = []
         text = await _text(session, event, setting, given)
-        shown = await _summary(session, event, given) if text else ""
+        if event.is_start:
+            shown = await _summary(session, event, given) if text else ""
+        else:  # the end of a turn reads a file
+            shown = await session.call(lambda: left_out_line(event)) if event.has_said else left_out_line(event)
         reply = event.delivery + (SAID if event.has_said else NOTHING_SAID) + event.answer(text, shown).encode()
         if event.name == PROBE:
             reply = PRINT + NOTHING_SAID + PROBE.encode()

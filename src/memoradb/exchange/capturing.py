@@ -13,18 +13,21 @@ from collections.abc import Iterable, Iterator
 from datetime import UTC, datetime
 from functools import cache
 from hashlib import blake2b
+from itertools import pairwise, zip_longest
 from typing import Any, Final, NamedTuple, TypeAlias
 
 from memoradb.core.repository import Place, name_of_remote, place_of, place_without_git
 from memoradb.memory.attribute import HasMemory
-from memoradb.memory.model.conversation import Part, as_item
+from memoradb.memory.model.conversation import Part, Storing, as_item
 from memoradb.memory.operations.capture import capture
 from memoradb.memory.operations.off_record import Exclusion, LeftOut, kept_out, leave_out
 from memoradb.memory.operations.transfer import Among, erased_among
+from memoradb.memory.operations.turns import ErasedTurns, erased_turns, link_turns, withhold_turns
 from memoradb.memory.reminding import CAPTURED
 from memoradb.memory.selection import session_in
-from memoradb.memory.text.redacting import HIDDEN, Redaction
-from memoradb.memory.text.secrets import for_key
+from memoradb.memory.text.off_record import EXTENTS, Extent
+from memoradb.memory.text.redacting import HIDDEN, Redaction, without_private
+from memoradb.memory.text.secrets import for_key, without_secrets
 
 from .earlier_holders import capture_without_procedure, run_if_known
 from .recurring import Recurring
@@ -132,6 +135,8 @@ class Capture:
         """Number of secrets left out of the new messages. They are masked here, not by the store."""
         self.with_erased = False
         """Whether a person asks for the erased messages too."""
+        self.has_earlier_turns = self.has_calls = True
+        """What the client tells. A plugin sends only the latest turn, and mere events also lack its tool calls."""
         self.items: list[dict[str, Any]] = []
         """The messages that are worth keeping, with the keys that they have in the store."""
         self.left_out = 0
@@ -152,10 +157,11 @@ class Capture:
             self._began_in = self._place(first_turn(path))
         return read_turns(path, self._damaged.append, offset if is_continued else 0)
 
-    def kept_out(self, others: Iterable[str] = (), since: datetime | None = None) -> str | None:
+    def kept_out(self, others: Iterable[str] = (), since: datetime | None = None) -> Extent | None:
         """Run ``kept_out`` for this session and some that it comes from."""
         given = {"sessions": [self._name, *filter(None, others)], "since": since, "space": self._space}
-        return run_if_known(self._database, kept_out, given, Exclusion(None)).extent
+        found = run_if_known(self._database, kept_out, given, Exclusion(None))
+        return next((extent for extent in EXTENTS if extent == found.extent), None)
 
     def store(self, turns: Iterable[Turn], ended: datetime | None = None) -> Captured:
         """Store what is new, in batches. ``ended`` is when the last turn ended, if it has just done so."""
@@ -163,7 +169,9 @@ class Capture:
         if read and not self._continued:
             self._began_in = self._place(read[0])
         origins = {name for turn in read for name in (turn.session, turn.parent)}
-        if any(turn.ends_capture for turn in read) or (read and self.kept_out(origins)):
+        is_whole = any(turn.ends_capture for turn in read) or bool(read and self.kept_out(origins))
+        self._withhold(read, is_whole, has_just_ended=ended is not None)
+        if is_whole:
             earlier = read_turns(self._continued) if self._continued else ()
             self._leave_out(self._keyed([*earlier, *read]), ended, is_whole=True)
             return Captured(0, 0)
@@ -174,10 +182,12 @@ class Capture:
         for (turn, keys, _), (_, following) in zip(keyed, with_following(read), strict=True):
             if not turn.is_off_record:
                 prepared.append((turn, list(self._entries(turn, keys, worth_keeping(turn, following)))))
-        added = self._store_entries(keyed, prepared)
+        added = self._store_entries(keyed, prepared, ended)
         return Captured(added, sum(len(entries) for _, entries in prepared) - added)
 
-    def _store_entries(self, keyed: list[_Keyed], prepared: list[tuple[Turn, list[_Entry]]]) -> int:
+    def _store_entries(
+        self, keyed: list[_Keyed], prepared: list[tuple[Turn, list[_Entry]]], ended: datetime | None
+    ) -> int:
         """Store the new entries, correct what is stored of the turns, and return the number of new ones."""
         notices = [keys for one in keyed for keys in one.notices]
         rewound = [keys for turn, of_turn, _ in keyed for keys in _rewound(turn, of_turn)]
@@ -187,7 +197,10 @@ class Capture:
         for entry in every:
             key = stored.key_among(entry.keys) or entry.keys[0]
             self.items.append({"key": key, "content": entry.text, "space": self._space, "session": self._session})
-        new = self._not_erased(list(self._new(prepared, stored)))
+        new = list(self._new(prepared, stored))
+        if new and not self.with_erased and find_erased(self._database, []).has_erased:
+            erased = self._erased_turns(prepared, stored, ended if prepared[-1][0] is keyed[-1].turn else None)
+            new = self._not_erased([(turn, entry) for turn, entry in new if id(turn) not in erased])
         for keys in notices:
             stored.mark_notice(keys)
         added = {entry.keys[0]: entry for _, entry in new}
@@ -202,7 +215,64 @@ class Capture:
             self._write(batch)
         removed = [{"after": turn.ended or _EPOCH, "until": turn.rewound_at} for turn, _, _ in keyed if turn.rewound_at]
         self._write(batches[-1], corrections=stored.corrections, rewound=removed)
+        self._link_stored(prepared, stored)
         return len(new)
+
+    def _stored_by(self, turn: Turn) -> list[Storing]:
+        """Return what a turn has stored, with the texts as the store has them."""
+        return [{**one, "text": without_secrets(without_private(one["text"]))[0].strip()} for one in turn.stored]
+
+    def _link_stored(self, prepared: list[tuple[Turn, list[_Entry]]], stored: StoredMessages) -> None:
+        turns: list[dict[str, Any]] = []
+        for turn, entries in prepared:
+            if turn.stored:
+                keys = {stored.key_among(entry.keys) or entry.keys[0] for entry in entries}
+                turns.append({"keys": sorted(keys), "stored": self._stored_by(turn)})
+        if turns:
+            run_if_known(self._database, link_turns, {"turns": turns, "space": self._space}, None)
+
+    def _withhold(self, read: list[Turn], is_whole: bool, has_just_ended: bool) -> None:
+        """Hide what private turns have stored, and an earlier turn that the client does not send again."""
+        private = [turn for turn in read if turn.is_off_record and not turn.only_forgets]
+        given: dict[str, Any] = {"stored": [one for turn in private for one in self._stored_by(turn)]}
+        if self.has_earlier_turns:
+            given["previous"] = has_just_ended and bool(read) and read[-1].takes_previous
+        elif not is_whole and (first := next((turn for turn in read if turn.is_off_record), None)):
+            given |= {"alone": True, "previous": read[0].takes_previous, "private": bool(private)}
+            given["since"] = None if self.has_calls else first.began
+        if any(given.values()):
+            run_if_known(self._database, withhold_turns, given | {"session": self._name, "space": self._space}, None)
+
+    def _erased_turns(
+        self, prepared: list[tuple[Turn, list[_Entry]]], stored: StoredMessages, ended: datetime | None
+    ) -> set[int]:
+        """Return the ``id`` of each turn that stays out whole. ``ended`` is when the last one ended, if just now."""
+        asked: dict[int, dict[str, Any]] = {}
+        follows_known = bool(self._continued)
+        for (turn, entries), following in zip_longest(prepared, prepared[1:]):
+            new = [entry.item for entry in entries if not stored.key_among(entry.keys)]
+            is_known = len(new) < len(entries)
+            follows_known |= is_known
+            if not new:
+                continue
+            # No event tells of an interruption, so such a turn waits to be captured with the next.
+            until = (None if turn.is_answered else following[0].ended) if following else ended
+            asked[id(turn)] = {
+                "items": [{name: item[name] for name in ("content", "speaker", "at")} for item in new],
+                "stored": self._stored_by(turn),
+                "began": turn.began,
+                "ended": until or (turn.ended if turn.is_answered or following else datetime.now(UTC)),
+                "is_known": is_known,
+                "follows_known": follows_known,
+            }
+        given = {"session": self._name, "turns": list(asked.values()), "space": self._space}
+        places = set(run_if_known(self._database, erased_turns, given, ErasedTurns([])).places)
+        erased = {turn for place, turn in enumerate(asked) if place in places}
+        for (before, _), (turn, _) in pairwise(prepared):  # earlier releases stored nothing of a turn of mere answers
+            answers = [message.is_of_call for message in turn.messages if message.speaker == "user"]
+            if id(before) in erased and answers and all(answers):
+                erased.add(id(turn))
+        return erased
 
     def _keyed(self, turns: list[Turn]) -> list[_Keyed]:
         seen = Counter[str]()
@@ -286,7 +356,7 @@ class Capture:
     def _not_erased(self, new: list[tuple[Turn, _Entry]]) -> list[tuple[Turn, _Entry]]:
         items = [as_item(entry.item) | {"session": self._session, "space": self._space} for _, entry in new]
         erased: set[int] = set()
-        for start in range(0, 0 if self.with_erased else len(items), BATCH):
+        for start in range(0, len(items), BATCH):
             erased.update(start + place for place in find_erased(self._database, items[start : start + BATCH]).places)
         return [one for place, one in enumerate(new) if place not in erased]
 

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from memoradb.memory.operations.transfer import Document
-from memoradb.memory.text.off_record import Line, off_record_in
+from memoradb.memory.text.off_record import Line, is_bare_request, off_record_in
 from memoradb.memory.text.redacting import has_private
 
 HELD_MAX: Final = 5_000
@@ -28,7 +28,8 @@ class Screen:
         """Take the next document."""
         roles = [item.get("role") for item in document["items"]]
         if self._messages >= HELD_MAX and roles[:1] != ["assistant"]:
-            self.flush()
+            if not any(is_bare_request(item["content"]) for item in document["items"][:1]):
+                self.flush()
         if not self._held and not any(roles):
             self._deliver(document, place, [])
             return

@@ -24,9 +24,11 @@ from typing import Any, Final, NamedTuple
 
 from msgspec import Struct
 
+from memoradb.memory.model.conversation import Storing
 from memoradb.memory.text.off_record import Extent, kept_out_by
 
 from .records import as_parts, joined_text, json_object, list_at, text_at, text_of, value_at
+from .storing_calls import stored_by
 
 COMMAND_MAX: Final = 200
 """Characters of the longest command that is kept with its refusal. To cut one might leave half a secret unmasked."""
@@ -72,6 +74,7 @@ class Call(Struct):
     has_failed: bool = False
     """Whether it failed or was refused."""
     is_answered: bool = False
+    result: Any = None
 
     @property
     def arguments(self) -> Any:
@@ -143,10 +146,17 @@ class Calls:
         for id, result in _results(record, parts):
             call = self._by_id.get(id)
             if call is not None and not call.is_answered:
+                call.result = result
                 found = [answer for answer in self._read(call, result, record, client) if answer.text.strip()]
                 call.is_answered |= bool(found)
                 answers += (answer._replace(refused=call.command if call.has_failed else "") for answer in found)
         return answers
+
+    def stored(self) -> list[Storing]:
+        """Return what the calls have stored in the memory."""
+        return [
+            one for call in self._made for one in stored_by(call.name, call.arguments, call.result, call.has_failed)
+        ]
 
     def end_turn(self) -> list[str]:
         """Return the files that the calls have changed, and drop the calls. A call without a result counts."""
@@ -236,7 +246,7 @@ def _read_codex(call: Call, result: Any) -> Iterator[Answer]:
         return
     output = joined_text(result.get("output"))
     # A patch that is rejected or does not fit has no event, only this output. That of a script is what it prints.
-    if call.name != "exec" and _CODEX_PATCHED not in output:
+    if call.name != "exec" and call.paths and _CODEX_PATCHED not in output:
         call.has_failed = True
     if call.name != "request_user_input" or text_at(call.fields, "namespace").startswith("mcp"):
         return

@@ -29,6 +29,8 @@ from typing import Any, Final, NamedTuple
 from msgspec import Struct, field
 
 from memoradb.core.model_marks import is_marked
+from memoradb.memory.model.conversation import Storing
+from memoradb.memory.text.off_record import EXTENTS, Extent, is_bare_request, named_extent
 from memoradb.memory.text.redacting import has_private
 
 from .queued_prompts import Queue
@@ -95,8 +97,13 @@ class Turn(Struct):
     """Whether the last message is the assistant's, with no tool call after it."""
     is_off_record: bool = False
     """Whether it has private text or forgets something. Nothing of such a turn is stored."""
-    ends_capture: bool = False
-    """Whether the model keeps the whole session out in it."""
+    kept_out: Extent | None = None
+    """The most that its calls keep out."""
+    only_forgets: bool = False
+    """Whether it is off the record, but not private. What it stores then stays in use."""
+    is_bare_request: bool = False
+    """Whether its prompt only asks not to remember what came before."""
+    stored: list[Storing] = field(default_factory=list)
     parent: str = ""
     """The session that its session was forked from."""
     began: datetime | None = None
@@ -111,6 +118,22 @@ class Turn(Struct):
     rewound_at: datetime | None = None
     """When Copilot removed the turns after it from the transcript."""
 
+    @property
+    def ends_capture(self) -> bool:
+        """Whether the model keeps the whole session out in it."""
+        return self.kept_out == "session"
+
+    @property
+    def takes_previous(self) -> bool:
+        """Whether it takes the turn before it off the record."""
+        return self.is_bare_request or self.kept_out == "previous"
+
+    def keep_out(self, extent: Extent | None) -> None:
+        """Take it off the record for its calls, once its words are known."""
+        if extent:
+            self.only_forgets |= not self.is_off_record
+            self.kept_out, self.is_off_record = extent, True
+
     def add(self, message: Message) -> None:
         """Append a message."""
         self.messages.append(message._replace(scope=message.scope or self.scope))
@@ -118,13 +141,13 @@ class Turn(Struct):
 
 
 def read_turns(path: str, on_damaged: Callable[[int], None] = lambda _: None, start_bytes: int = 0) -> list[Turn]:
-    """Return a file's turns from an offset, or all if a rewind goes back further. A missing file has none.
+    """Return a file's turns from an offset, or all if a rewind or a request goes back further. A missing file has none.
 
     The number of each damaged line is passed to ``on_damaged``.
     """
     reader, damaged = _Reader(""), list[int]()
     read = reader.read_all(read_records(path, damaged.append, start_bytes))
-    if start_bytes and reader.rewinds.reaches_back:
+    if start_bytes and (reader.rewinds.reaches_back or any(turn.takes_previous for turn in read)):
         return read_turns(path, on_damaged)
     for number in damaged:
         on_damaged(number)
@@ -142,6 +165,18 @@ def turns(records: Iterable[tuple[int, Any]], plugin: str = "") -> Iterator[Turn
     ``plugin`` names the client if a plugin has sent the records, since their form does not tell it.
     """
     yield from _Reader(plugin).read_all(records)
+
+
+def take_previous(read: list[Turn]) -> None:
+    """Take the turn before each such request off the record, with the replies to notices that continue it."""
+    previous: list[Turn] = []
+    for turn in read:
+        for earlier in previous if turn.takes_previous else ():
+            earlier.is_off_record, earlier.only_forgets = True, False
+        if turn.rewound_from != 0:
+            if turn.is_off_record or any(said.speaker == "user" and not said.is_of_call for said in turn.messages):
+                previous = []
+            previous.append(turn)
 
 
 def _has_content(turn: Turn) -> bool:
@@ -171,7 +206,9 @@ class _Reader:
         for point in self.rewinds.abandoned():
             turn = read[point.turn]
             turn.rewound_from = point.message if turn.rewound_from is None else min(point.message, turn.rewound_from)
-        return list(filter(_has_content, read))
+        read = list(filter(_has_content, read))
+        take_previous(read)
+        return read
 
     def read(self, records: Iterable[tuple[int, Any]]) -> Iterator[Turn]:
         """Yield each turn when it has ended."""
@@ -200,6 +237,8 @@ class _Reader:
         return text_at(record, "uuid id") or self._next_id
 
     def _end_turn(self) -> Turn:
+        self._turn.keep_out(self._turn.kept_out)
+        self._turn.stored = self._calls.stored()
         self._turn.changed = self._calls.end_turn()
         return self._turn
 
@@ -208,6 +247,8 @@ class _Reader:
         said = _own(record, [], typed, client)
         turn = Turn(self._id(record), offset, last.session, last.folder, last.branch, last.remote, parent=last.parent)
         turn.began = time_of(record)
+        turn.is_bare_request = _is_off_record(said) and is_bare_request(_joined(said))
+        turn.is_bare_request &= not any(map(has_private, typed))
         # A background task's notice only continues the last turn.
         goes_on = not _joined(said) and not _is_scheduled(record, typed)
         turn.is_off_record = self._is_switched_off or (last.is_off_record and goes_on)
@@ -287,8 +328,8 @@ class _Reader:
     def _take_call(self, call: Call, at: datetime | None) -> None:
         turn = self._turn
         if extent := call.kept_out:
-            turn.is_off_record = True
-            turn.ends_capture |= extent == "session"
+            turn.is_off_record |= named_extent(call.arguments) in ("turn", "previous")
+            turn.kept_out = min(extent, turn.kept_out or extent, key=EXTENTS.index)
         if plan := call.plan:  # like any text before a call, it is narration unless the user answers it
             self._add("assistant", [own_words(plan, "", is_by_user=False)], at, is_of_call=True)
         turn.is_answered = False

@@ -10,7 +10,7 @@ from memoradb.core.repository import place_of
 from memoradb.exchange.capturing import Capture
 from memoradb.exchange.earlier_holders import run_if_known
 from memoradb.exchange.repositories import inputs_to_follow
-from memoradb.exchange.transcripts import Message, Turn, turns
+from memoradb.exchange.transcripts import Message, Turn, take_previous, turns
 from memoradb.exchange.typed_text import own_words
 from memoradb.memory.operations.repositories import follow_repository
 from memoradb.server.hook.events import Event
@@ -50,12 +50,14 @@ def capture(database: Database, event: Event, store: str = "", sent: datetime | 
     held, sent = waiting.turns(), sent or sent_at(event)
     if not read and held and (extent := session.kept_out(since=held[0].began)):
         for turn in held:  # no transcript shows the call, so it may have been this session's
-            turn.is_off_record, turn.ends_capture = True, extent == "session"
+            turn.keep_out(extent)
+    take_previous(held)
     ended = _ended(read or held, event, sent)
     if held and ended:
         waiting.end(ended[-1])
     has_just_ended = not event.loses_context and event.name.lower() != "sessionend"
     wanted = (turn for turn in ended if event.scope.has(turn.folder or event.folder))
+    session.has_earlier_turns, session.has_calls = bool(read) and not event.records, bool(read)
     session.store(wanted, sent if has_just_ended else None)
     if ended and not event.remote and event.spaces is None and (inputs := inputs_to_follow(place_of(event.folder))):
         run_if_known(database, follow_repository, inputs, None)

@@ -16,8 +16,9 @@ from typing import Final
 import msgspec
 
 from memoradb.exchange.transcripts import Message, Turn
-from memoradb.exchange.typed_text import own_words
+from memoradb.exchange.typed_text import own_words, prompt_words
 from memoradb.memory.activity.waiting_prompts import file_name, folder_of
+from memoradb.memory.text.off_record import is_bare_request
 from memoradb.server.hook.events import Event
 
 KEPT_SECONDS: Final = 86_400
@@ -47,6 +48,7 @@ class Waiting:
             return  # some clients also run other clients' hooks
         turn = Turn(f"{event.session} {event.turn or now}", folder=event.folder, began=now)
         turn.is_off_record = is_off_record or any(earlier.is_off_record for earlier in turns)
+        turn.is_bare_request = is_bare_request(prompt_words(event.prompt, event.adder))
         if text and not turn.is_off_record:
             turn.add(Message("user", text, now))
         self._write([*turns, turn])
@@ -54,7 +56,7 @@ class Waiting:
 
     def end(self, turn: Turn) -> None:
         """Drop the texts. What remains tells whether a further reply is off the record."""
-        self._write([msgspec.structs.replace(turn, messages=[], is_answered=False, ended=datetime.now(UTC))])
+        self._write([msgspec.structs.replace(turn, messages=[], stored=[], is_answered=False, ended=datetime.now(UTC))])
 
     def _write(self, turns: list[Turn]) -> None:
         folder = self._path.parent

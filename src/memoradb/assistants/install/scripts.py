@@ -31,6 +31,9 @@ const stopped = (event) => args.includes("--capture") && ask({ hook_event_name: 
 const said = (type, content, id) => ({ type, content, id });
 const called = (name, input, id) => said("assistant", [{ type: "tool_use", name, input, id }]);
 
+const storing = (name, input) =>
+  /(store|update)_memor(y|ies)$/.test(name) ? { content: input?.content, items: input?.items } : undefined;
+
 const delegated = (event) => ask({ hook_event_name: "SubagentStart", ...event });
 const edited = (event, tool_input) => ask({ hook_event_name: "PostToolUse", tool_name: "Edit", tool_input, ...event });
 const ran = (event, command, error) =>
@@ -68,7 +71,7 @@ export const MemoraDB = async ({ directory: cwd } = {}) => {
     },
     "tool.execute.after": async ({ sessionID, callID, tool, args }, result) => {
       const { filePath: path, patchText, command, keep_out } = args ?? {};
-      turns.get(sessionID)?.push(called(tool, patchText ?? { path, command, keep_out }));
+      turns.get(sessionID)?.push(called(tool, storing(tool, args) ?? patchText ?? { path, command, keep_out }));
       if (tool === "question")
         result?.metadata?.answers?.forEach((chosen, number) =>
           answered(sessionID, `${callID} ${number}`, chosen.join("\\n"), args.questions[number]?.question),
@@ -137,7 +140,9 @@ export default {
       if (parentAgentId || start < 0) return;
       const answers = messages.slice(start).flatMap(({ role, content }) => (role === "assistant" ? content : []));
       const transcript = answers.map(({ type, text, toolName, toolCallId, input }) =>
-        toolName ? called(toolName, recorded(input), toolCallId) : said("assistant", [{ type, text }]),
+        toolName
+          ? called(toolName, storing(toolName, input) ?? recorded(input), toolCallId)
+          : said("assistant", [{ type, text }]),
       );
       const failed = messages.slice(start).flatMap(({ content }) => content).filter(hasFailed);
       for (const { toolCallId } of failed)
