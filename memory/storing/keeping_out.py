@@ -30,7 +30,8 @@ WHERE id(said) = node AND m.distilled IS NOT NULL AND {_SHOWN}
 RETURN id(m), m {{.content, .subject, .predicate, .object}}"""
 _UNPROTECTED: Final = """\
 UNWIND $ids AS id MATCH (m:Memory {id: id})
-WHERE m.hidden IS NULL AND NOT coalesce(m.locked, false) AND NOT coalesce(m.held, false) RETURN DISTINCT id"""
+WHERE m.hidden IS NULL AND NOT coalesce(m.locked, false) AND NOT coalesce(m.held, false)
+RETURN DISTINCT id(m), m {.id, .content, .subject, .predicate, .object}"""
 _CREATED: Final = f"UNWIND $ids AS id MATCH (:Memory {{id: id}})-[:{STORED} {{created: true}}]->(m) RETURN m.id"
 _LATEST: Final = """\
 MATCH (:Session {id: $session})<-[:IN_SESSION]-(m:Memory) WHERE m.message IS NOT NULL
@@ -77,10 +78,10 @@ def hide_stored(call: Call, ids: Iterable[str]) -> int:
     new = [id for id in ids if not _read(call, _name("stored", id))]
     rows: list[Any] = call.rows(_UNPROTECTED, ids=new) if new else []
     if rows:
-        from ..editing.hiding import hide_all  # loads NumPy
-
-        for id in hide_all(call, [id for (id,) in rows]):
-            call.context.writer.put_note(_name("stored", id), "hidden")
+        with Edit(call) as edit:
+            edit.set({node: retraction(memory) | HIDDEN for node, memory in rows}, keeps_version=True)
+    for _, memory in rows:
+        call.context.writer.put_note(_name("stored", memory["id"]), "hidden")
     return len(rows)
 
 

@@ -329,7 +329,7 @@ class _Reader:
         turn = self._turn
         if extent := call.kept_out:
             turn.is_off_record |= named_extent(call.arguments) in ("turn", "previous")
-            turn.kept_out = min(extent, turn.kept_out or extent, key=EXTENTS.index)
+            turn.kept_out = EXTENTS[min(EXTENTS.index(extent), EXTENTS.index(turn.kept_out or extent))]
         if plan := call.plan:  # like any text before a call, it is narration unless the user answers it
             self._add("assistant", [own_words(plan, "", is_by_user=False)], at, is_of_call=True)
         turn.is_answered = False
