@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import weakref
 from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, overload
 
 import numpy as np
 from pyroaring import BitMap
@@ -37,6 +37,7 @@ from .search_indexes import TextSearches, fulltext, is_fulltext, is_vector, link
 from .statistics import SnapshotStatistics
 
 if TYPE_CHECKING:
+    from ..guard import Guarded
     from ..text.reader import TextReader
 
 
@@ -54,6 +55,10 @@ class Snapshot(Elements, TextSearches):
         """The same state without a guard."""
         return self
 
+    @overload
+    def guarded(self, spaces: Spaces) -> Guarded: ...
+    @overload
+    def guarded(self, spaces: None) -> Snapshot: ...
     def guarded(self, spaces: Spaces | None) -> Snapshot:
         """Return this state as a caller with these spaces sees it; see ``storage.guard``."""
         if spaces is None:
