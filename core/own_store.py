@@ -6,6 +6,8 @@ import sys
 VARIABLE = "MEMORADB_DATA"
 """The environment variable that names another store."""
 
+OFF_VARIABLE = "MEMORADB_OFF"
+
 
 def own_store() -> str:
     """Return the path of the user's default store.

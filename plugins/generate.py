@@ -13,9 +13,10 @@ import tomllib
 from pathlib import Path
 from typing import Any
 
-from memoradb.assistants.install.clients import ACTION_EVENTS, SKILL_PATH
-from memoradb.assistants.install.launch import Launch
-from memoradb.assistants.install.scripts import MARK, skill
+from memoradb.clients.registry import ASSISTANTS
+from memoradb.clients.setup.client import SKILL_PATH
+from memoradb.clients.setup.launch import Launch
+from memoradb.clients.setup.scripts import MARK, skill
 
 ROOT = Path(__file__).resolve().parents[1]
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
@@ -32,6 +33,7 @@ PLUGIN = {**ABOUT, "author": OWNER, "license": PROJECT["license"], "keywords": [
 SERVE = ["mcp", "--tools", "core"]
 SERVERS = {"mcpServers": {NAME: {"command": NAME, "args": SERVE}}}
 HOOK = {"command": f"{NAME} memory hook", "timeout": 10}
+ACTION_EVENTS = {name: dict(assistant.hooks.actions) for name, assistant in ASSISTANTS.items()}
 PROMPT_EVENTS = {"SessionStart": "", "UserPromptSubmit": ""}
 
 BUNDLE_PROJECT = f"""\

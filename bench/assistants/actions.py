@@ -18,11 +18,11 @@ from typing import Any, NamedTuple
 
 import memoradb
 from bench.report import Row
+from memoradb.clients.reading.records import text_at
 from memoradb.core.repository import place_of
 from memoradb.exchange.capturing import Capture
 from memoradb.exchange.formats.documents import Reading
 from memoradb.exchange.importing import Import
-from memoradb.exchange.records import text_at
 from memoradb.exchange.transcripts import Turn, read_turns
 from memoradb.sharing.knock import knock
 

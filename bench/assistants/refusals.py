@@ -12,8 +12,8 @@ from pathlib import Path
 
 import memoradb
 from bench.report import Row
+from memoradb.clients.reading.records import joined_text, list_at
 from memoradb.exchange.importing import import_source
-from memoradb.exchange.records import joined_text, list_at
 
 from .sessions import records, teams
 

@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from bench.datasets import SOURCES
-from memoradb.exchange.records import json_object
+from memoradb.clients.reading.records import json_object
 
 COMMITS = {
     "first team": SOURCES["entire"].commit,

@@ -23,7 +23,7 @@ from uuid import uuid4
 
 import memoradb
 from bench.parts import read_from_clone
-from memoradb.exchange.records import text_at
+from memoradb.clients.reading.records import text_at
 
 RULE_SHARE_MIN: Final = 0.6
 """The share of a rule's words that the hook's text must have."""

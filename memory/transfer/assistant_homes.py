@@ -3,37 +3,60 @@
 from __future__ import annotations
 
 import os
-import re
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Final, NamedTuple
+from typing import Final
 
-VARIABLES: Final = {"CLAUDE_CONFIG_DIR": "~/.claude", "CODEX_HOME": "~/.codex", "GEMINI_CLI_HOME": "~"}
-"""The variables that move the assistants' folders, with their defaults."""
+from msgspec import Struct
+
+from memoradb.clients.declaration import OwnFiles
+from memoradb.clients.registry import ASSISTANTS
+
+VARIABLES: Final = [assistant.own_files.variable for assistant in ASSISTANTS.values() if assistant.own_files]
+"""The variables that move the assistants' folders."""
 
 
-class Homes(NamedTuple):
-    """The folders of Claude Code, Codex and Gemini CLI."""
+class Homes(Struct, frozen=True):
+    """The folders of the assistants that declare files of their own."""
 
-    claude: Path
-    codex: Path
-    gemini: Path
+    declared: list[tuple[Path, OwnFiles]]
 
     @classmethod
     def here(cls) -> Homes:
         """Return those of this process's environment."""
-        claude, codex, gemini = (Path(os.path.expanduser(os.environ.get(name) or at)) for name, at in VARIABLES.items())
-        return cls(claude, codex, gemini / ".gemini")
+        return cls(
+            [(assistant.home(), assistant.own_files) for assistant in ASSISTANTS.values() if assistant.own_files]
+        )
+
+    def __iter__(self) -> Iterator[Path]:
+        return (home for home, _ in self.declared)
 
     def personal_places(self) -> list[Path]:
         """Return the files that assistants read in every folder, also those that do not exist."""
-        files = [self.claude / "CLAUDE.md", *sorted(self.claude.glob("rules/**/*.md")), self.gemini / "GEMINI.md"]
-        files += [self.codex / name for name in ("AGENTS.md", "AGENTS.override.md", "memories/memory_summary.md")]
+        files: list[Path] = []
+        for home, own in self.declared:
+            files += (home / name for name in own.personal)
+            if own.rules:
+                files += sorted(home.glob(f"{own.rules}/**/*.md"))
         return files
 
     def memory_folders(self) -> list[Path]:
         """Return the folder for the memory files of each project that an assistant knows. It may not exist yet."""
-        projects = (*self.claude.glob("projects/*"), *self.gemini.glob("tmp/*"))
-        return sorted(project / "memory" for project in projects)
+        folders: list[Path] = []
+        for home, own in self.declared:
+            if own.projects:
+                folders += (project / "memory" for project in home.glob(f"{own.projects}/*"))
+        return sorted(folders)
+
+    def watched_places(self) -> list[Path]:
+        """Return the places at which a new file would appear."""
+        places: list[Path] = []
+        for home, own in self.declared:
+            if own.projects:
+                places.append(home / own.projects)
+            if own.rules:
+                places += (home / own.rules, *home.glob(f"{own.rules}/**/"))
+        return [*places, *self.memory_folders(), *self.personal_places()]
 
     def files(self) -> list[Path]:
         """Return all instruction and memory files."""
@@ -41,8 +64,3 @@ class Homes(NamedTuple):
         for folder in self.memory_folders():
             files += sorted(folder.glob("*.md"))
         return list(filter(os.path.isfile, files))
-
-
-def slug_of(folder: str) -> str:
-    """Return the name under which Claude Code keeps a project."""
-    return re.sub("[^A-Za-z0-9]", "-", folder)

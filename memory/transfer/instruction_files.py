@@ -26,7 +26,7 @@ from ..recall.cache import stamp_of
 from ..text.redacting import without_private
 from .assistant_homes import Homes
 from .includes import with_included
-from .loaded_files import Loader
+from .loaded_files import loaded_texts
 
 FILE_BYTES_MAX: Final = 4 << 20
 """A larger file is not compared, since a prompt waits for that."""
@@ -46,8 +46,6 @@ _READ_PROPERTIES: Final = ("content", "key", "checked_at", "revision", "locked",
 _COMMENT: Final = re.compile(r"<!--.*?-->", re.DOTALL)
 _BULLET: Final = re.compile(r"^(?:(?:[-*+]|\d{1,3}[.)]) )+")
 _SECRET: Final = "[secret]"
-_CLIENT: Final = re.compile(r"claude-code|[a-z]*")
-"""The start of a caller's name, as in ``codex hook`` and ``codex-mcp-client``."""
 
 
 class _Line(NamedTuple):
@@ -229,9 +227,9 @@ def _paths_of(lines: Iterable[_Line]) -> set[str]:
 
 def _loaded(call: Call, known: _Known, projects: Iterable[str], is_subagent: bool) -> _Text:
     """Return all that the calling client loads itself."""
-    (client, *_) = _CLIENT.findall((call.client or "").lower())
+    client = call.client or ""
     root = next((Path(name) for name in projects if os.path.isabs(name)), None)
-    raw = "\n".join(Loader(Homes.here(), root, known.raw).texts(client, is_subagent))
+    raw = "\n".join(loaded_texts(client, root, known.raw, is_subagent))
     text = known.loaded.get(client)
     if text is None or text.raw != raw:
         text = known.loaded[client] = _Text(raw)

@@ -7,45 +7,33 @@ import os
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
+from memoradb.clients.declaration import Hooks, Naming
+from memoradb.clients.reading.records import json_object, text_at, value_at
+from memoradb.clients.registry import ASSISTANTS, DEFAULT, HOOKS, assistant_named
 from memoradb.core.local_paths import identity_of, path_of
 from memoradb.core.model_marks import is_marked
 from memoradb.core.spaces import Spaces, bound_to
-from memoradb.exchange.records import json_object, text_at, value_at
 
 from . import FAULT, OPTIONS, PRINT, QUIET, REMOTE, SPACES, UNABLE, WRITE
 from .tool_calls import ToolCall, tool_call_of
 
-_CLIENTS: Final = {
-    "cursor_version": "cursor",  # first, because Cursor also runs the hooks of Claude Code
-    "hookName": "cline",
-    "agent_action_name": "windsurf",
-    "invocationNum": "antigravity",
-    "workspacePaths": "antigravity",
-    "event": "goose",
-}
-"""The field that identifies each client. All others follow Claude Code."""
-_PROMPTS: Final = ("UserPromptSubmit", "BeforeAgent", "beforeSubmitPrompt", "pre_user_prompt")
-_STARTS: Final = ("sessionstart", "taskstart", "subagentstart")
-_COMPACTIONS: Final = ("precompact", "precompress")
-_ENDS: Final = (
-    *_COMPACTIONS,
-    *"sessionend stop afteragent afteragentresponse taskcomplete post_cascade_response".split(),
-)
-"""The events after a session or a turn, in lower case."""
-_REPLIES: Final = (
-    "last_assistant_message prompt_response text tool_info.response taskComplete.taskMetadata.result turn.outputText"
-)
-_OF_CLINE_CLI: Final = {"prompt_submit": "UserPromptSubmit", "agent_end": "TaskComplete"}
-"""The names that Cline's command line gives the extension's scripts. It drops what they print."""
-_SESSIONS: Final = "conversation_id conversationId session_id sessionId taskId trajectory_id"
-_FOLDERS: Final = ("cwd", "working_dir", "workspace_roots", "workspaceRoots", "workspacePaths")
-_WITHOUT_REPLY: Final = ("windsurf", "cline-cli")
-_SHOWING: Final = ("claude-code", "codex", "gemini")
-"""The clients that show a ``systemMessage`` to their user."""
-_PASSING_AS_TYPED: Final = ("cursor", "antigravity")
-"""The clients that wrap a prompt only in their transcripts."""
-_FORGETFUL: Final = ("goose", "antigravity", "openclaw")
-"""The clients that show a reminder to their model for one turn only."""
+
+def _paths(field: str) -> str:
+    return " ".join(hooks.fields.get(field, "") for hooks in HOOKS)
+
+
+_CLIENTS: Final = {mark: name for name, assistant in ASSISTANTS.items() for mark in assistant.hooks.marks}
+_PROMPTS: Final = {event for hooks in HOOKS for event in hooks.prompts}
+_STARTS: Final = {event.lower() for hooks in HOOKS for event in hooks.starts}
+_COMPACTIONS: Final = {event.lower() for hooks in HOOKS for event in hooks.compactions}
+_ENDS: Final = _COMPACTIONS | {event.lower() for hooks in HOOKS for event in hooks.ends}
+_NAMES: Final = f"{_paths('name')} hookEventName hook_event_name"
+_TEXTS: Final = f"prompt {_paths('prompt')}"
+_REPLIES: Final = f"last_assistant_message {_paths('response')}"
+_SESSIONS: Final = f"conversation_id conversationId session_id sessionId {_paths('session')}"
+_FOLDERS: Final = ("cwd", *_paths("folder").split())
+_SCRIPTS: Final = "-cli"
+"""Ends the name of a command line that runs its extension's scripts, and drops what they print."""
 
 
 class Scope(NamedTuple):
@@ -121,18 +109,26 @@ class Event(NamedTuple):
         return self.remote[0] if self.remote else ""
 
     @property
+    def hooks(self) -> Hooks:
+        """What the client declares about its events."""
+        return assistant_named(self.client).hooks
+
+    @property
     def delivery(self) -> bytes:
         """How the hook hands a reply to the client."""
-        return WRITE if self.client == "goose" else PRINT
+        return WRITE if self.hooks.reads_file else PRINT
 
     @property
     def adder(self) -> str:
         """The client whose additions ``prompt`` and ``response`` may have, as ``typed_text`` names it."""
-        if self.client in _PASSING_AS_TYPED:
+        if self.hooks.passes_as_typed:
             return ""
         if not self.client:  # the hook of a plugin names none
-            return "gemini" if self.name in ("BeforeAgent", "AfterAgent") else "claude-code"
-        return self.client.removesuffix("-cli")
+            for name, assistant in ASSISTANTS.items():
+                if not assistant.hooks.marks and self.name in (*assistant.hooks.prompts, *assistant.hooks.ends):
+                    return name
+            return DEFAULT
+        return self.client.removesuffix(_SCRIPTS)
 
     @property
     def is_start(self) -> bool:
@@ -144,7 +140,7 @@ class Event(NamedTuple):
         """Whether the model no longer has what it was given before."""
         if self.is_start:
             return self.source in ("compact", "clear")
-        return self.name.lower() in _COMPACTIONS or (self.is_prompt and self.client in _FORGETFUL)
+        return self.name.lower() in _COMPACTIONS or (self.is_prompt and self.hooks.is_forgetful)
 
     @property
     def reaches_model(self) -> bool:
@@ -170,12 +166,12 @@ class Event(NamedTuple):
     @property
     def is_unsaved(self) -> bool:
         """Whether the user has told the client not to save the session, as with ``codex exec --ephemeral``."""
-        return self.client in ("claude-code", "codex") and not os.path.isfile(os.path.expanduser(self.transcript))
+        return self.hooks.needs_transcript and not os.path.isfile(os.path.expanduser(self.transcript))
 
     @property
     def shows_lines(self) -> bool:
         """Whether the client can show a line to its user."""
-        return self.adder in _SHOWING
+        return assistant_named(self.adder).hooks.shows_lines
 
     def answer(self, text: str, shown: str = "") -> str:
         """Like ``reply``, with a line ``shown`` to the user. A ``fault`` replaces that, or goes by the model."""
@@ -189,18 +185,11 @@ class Event(NamedTuple):
 
     def reply(self, text: str) -> str:
         """Return what makes the client show ``text`` to its model."""
-        if not text or self.client == "goose":
+        if not text or self.hooks.reads_file:
             return text
-        specific = {"hookSpecificOutput": {"hookEventName": self.name, "additionalContext": text}}
-        forms = {
-            "cursor": {"additional_context": text}
-            if self.tool_call
-            else {"continue": True, "additional_context": text},
-            "cline": {"cancel": False, "contextModification": text, **specific},  # its extension and the plugin
-            "antigravity": {"injectSteps": [{"ephemeralMessage": text}]},
-            "copilot": {"additionalContext": text, **specific},
-        }
-        return "" if self.client in _WITHOUT_REPLY else json.dumps(forms.get(self.client, specific)) + "\n"
+        if self.hooks.reply is None or self.client.endswith(_SCRIPTS):
+            return ""
+        return json.dumps(self.hooks.reply(text, self.name, self.tool_call is not None)) + "\n"
 
 
 def parse(raw: bytes) -> Event:
@@ -211,30 +200,13 @@ def parse(raw: bytes) -> Event:
         for name, _, value in (os.fsdecode(option).partition("=") for option in listed.split(OPTIONS)):
             options.setdefault(name, []).append(value)
     fields = json_object(raw.decode("utf-8-sig", "replace"))
-    client = next((name for field, name in _CLIENTS.items() if field in fields), options.get("--client", [""])[-1])
-    name = text_at(fields, "hookName agent_action_name event hookEventName hook_event_name")
-    if name == "beforeSubmitPrompt":
-        client = "cursor"
-    elif name in _OF_CLINE_CLI and "--client" not in options:  # with that option comes a plugin, which does more
-        client, name = "cline-cli", _OF_CLINE_CLI[name]
-    elif client == "antigravity" and not name:
-        # Its events have no names. Versions count a turn's model calls from 0 or 1.
-        name = "UserPromptSubmit" if fields.get("invocationNum") in (0, 1) else ""
-        name = name if "invocationNum" in fields else "Stop"
-    agent = "" if "hookName" in fields else text_at(fields, "agent_id")  # Cline's scripts also name the main agent
-    if client == "copilot" and not name and "agentName" in fields:  # this event has no name
-        name, agent = "SubagentStart", text_at(fields, "agentId")
-    elif agent and name in _PROMPTS:  # a model wrote this prompt
-        name = "SubagentStart"
-    # Cursor runs these hooks of Claude Code too, but takes a reply to them for a decision.
-    if client == "cursor" and name.lower() in ("pretooluse", "posttoolusefailure", "subagentstart"):
-        name = ""
+    client, name, agent = _naming(fields, options.get("--client", [""])[-1])
     return Event(
         client,
         name,
         session=(agent and text_at(fields, "parent_agent_id parentAgentId")) or text_at(fields, _SESSIONS),
         turn=text_at(fields, "generation_id turn_id prompt_id"),
-        prompt=text_at(fields, "prompt message userPromptSubmit.prompt tool_info.user_prompt"),
+        prompt=text_at(fields, _TEXTS),
         response=text_at(fields, _REPLIES),
         transcript=text_at(fields, "transcript_path transcriptPath"),
         records=records if isinstance(records := fields.get("transcript"), list) else None,
@@ -252,6 +224,17 @@ def parse(raw: bytes) -> Event:
         is_quiet=QUIET in options,
     )
 
+
+def _naming(fields: dict[str, Any], installed_for: str) -> Naming:
+    client = next((name for mark, name in _CLIENTS.items() if mark in fields), installed_for)
+    naming = Naming(client, text_at(fields, _NAMES), text_at(fields, "agent_id"))
+    for hooks in HOOKS:
+        if hooks.rename:
+            naming = hooks.rename(naming, fields, bool(installed_for))
+    if naming.agent and naming.event in _PROMPTS:  # a model wrote this prompt
+        naming = naming._replace(event="SubagentStart")
+    is_unanswered = naming.event.lower() in assistant_named(naming.client).hooks.unanswered
+    return naming._replace(event="") if is_unanswered else naming
 
 def _scope(fields: dict[str, Any], options: dict[str, list[str]]) -> Scope:
     """Return the folders to capture. A prompt may be about any root of a workspace, so an excepted one excepts all."""

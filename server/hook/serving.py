@@ -136,7 +136,7 @@ def _from_server(event: Event, operation: Operation[..., Any], inputs: dict[str,
 
 def _located(event: Event) -> tuple[Event, dict[str, Any]]:
     """Reduce the prompt to the user's own words, and return the inputs that say where the session is."""
-    if event.client == "antigravity" and event.is_prompt:  # only its transcript has the prompt
+    if event.hooks.omits_prompt and event.is_prompt:
         prompts: list[str] = []
         for turn in read_turns(event.transcript):
             mark = PRIVATE_MARK if turn.is_off_record else ""

@@ -6,16 +6,14 @@ import os
 import re
 from typing import Any, Final, NamedTuple
 
-from memoradb.exchange.records import json_object, text_at, value_at
+from memoradb.clients.reading.records import json_object, text_at, value_at
+from memoradb.clients.registry import HOOKS
 
 FILES_MAX: Final = 20
 
-_EVENTS: Final = ("PreToolUse", "PostToolUse", "PostToolUseFailure", "AfterTool", "postToolUse")
-_SHELLS: Final = ("Bash", "PowerShell", "run_shell_command", "Shell", "run_in_terminal")
-_EDITORS: Final = (
-    *("Edit", "MultiEdit", "Write", "NotebookEdit", "apply_patch", "write_file", "replace"),
-    *("create_file", "replace_string_in_file", "insert_edit_into_file"),  # VS Code's
-)
+_EVENTS: Final = {event for hooks in HOOKS for event, tools in hooks.actions.items() if tools}
+_SHELLS: Final = {tool for hooks in HOOKS for tool in hooks.shells}
+_EDITORS: Final = {tool for hooks in HOOKS for tool in hooks.editors}
 _PATHS: Final = "tool_input.file_path tool_input.notebook_path tool_input.path tool_input.filePath"
 _PATCHED: Final = re.compile(r"^\*\*\* (?:(?:Add|Update|Delete) File|Move to): (.+)", re.MULTILINE)
 _ENTERED: Final = re.compile(r"""(?:(?:^|[;&(]) *cd|\bgit -C) +["']?([^"';&|\s]+)""")

@@ -6,9 +6,9 @@ from unittest.mock import patch
 
 import click
 
-from memoradb.assistants.install import files
-from memoradb.assistants.install.entries import Entry, Hook
-from memoradb.assistants.install.launch import Launch, shell_line, this_program
+from memoradb.clients.setup import files
+from memoradb.clients.setup.entries import Entry, Hook
+from memoradb.clients.setup.launch import Launch, shell_line, this_program
 from tests.cli.command import memoradb as cli
 
 LAUNCH, NODE = Launch(["/bin/memoradb"], [], ["--capture"]), shutil.which("node")

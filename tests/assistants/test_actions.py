@@ -5,7 +5,7 @@ import sys
 import pytest
 from mcp.client.stdio import StdioServerParameters
 
-from memoradb.exchange.transcripts import SWITCHED_OFF
+from memoradb.clients.reading.reader import SWITCHED_OFF
 from tests.server.mcp.talking import talk
 
 from .claude_sessions import Client, home  # noqa: F401 - a fixture

@@ -13,10 +13,10 @@ import pytest
 import memoradb
 from memoradb.assistants.hook import command, following
 from memoradb.assistants.hook.watching import FOLLOW
+from memoradb.clients.claude_code import slug_of
 from memoradb.exchange.importing import import_source
 from memoradb.memory.reminding.asking import AT_START
-from memoradb.memory.transfer.assistant_homes import Homes, slug_of
-from memoradb.memory.transfer.loaded_files import Loader
+from memoradb.memory.transfer.loaded_files import loaded_texts
 from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
 from memoradb.server.hook.events import value_at
@@ -205,8 +205,9 @@ def test_the_window_is_told_of_a_file_and_another_client_of_the_server_is_not(ma
 )
 def test_each_client_loads_its_own_files(home, client, files, loaded):
     texts = {put(home / "shop" / name, ""): name for name in files.split()}
-    loader = Loader(Homes.here(), home / "shop", lambda path: texts.get(path, ""))
-    assert set(loader.texts(client, is_subagent=False)) - {""} == set(loaded.split())
+    assert set(loaded_texts(client, home / "shop", lambda path: texts.get(path, ""), False)) - {""} == set(
+        loaded.split()
+    )
 
 
 def test_claude_code_loads_imports_and_the_start_of_its_index_but_no_rule_for_some_paths(home):
@@ -218,5 +219,5 @@ def test_claude_code_loads_imports_and_the_start_of_its_index_but_no_rule_for_so
         put(home / ".claude/rules/go.md", ""): f"---\npaths: ['*.go']\n---\n{TABS}",
         home / ".claude/projects" / slug_of(str(root)) / "memory/MEMORY.md": "\n".join(f"<{n}>" for n in range(1, 300)),
     }
-    loaded = "\n".join(Loader(Homes.here(), root, lambda path: texts.get(path, "")).texts("claude-code", False))
+    loaded = "\n".join(loaded_texts("claude-code", root, lambda path: texts.get(path, ""), False))
     assert [text in loaded for text in (JEST, "<200>", HOST, TABS, "<201>")] == [True, True, False, False, False]

@@ -14,19 +14,20 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 import memoradb
-from memoradb.assistants.install import files, json_text, language
+from memoradb.assistants.install import language
 from memoradb.assistants.install.clients import clients
-from memoradb.assistants.install.entries import Document, Entry, Hook
-from memoradb.assistants.install.launch import (
+from memoradb.cli import install as command
+from memoradb.cli import install_files, install_questions, install_store
+from memoradb.cli.install_files import _is_temporary
+from memoradb.clients.setup import files, json_text
+from memoradb.clients.setup.entries import Document, Entry, Hook
+from memoradb.clients.setup.launch import (
     Launch,
     access_warning,
     is_hook_line,
     shell_line,
     shell_words,
 )
-from memoradb.cli import install as command
-from memoradb.cli import install_files, install_questions, install_store
-from memoradb.cli.install_files import _is_temporary
 from tests.assistants.installing import LAUNCH, NODE, answering, install, install_first_release, put, snapshot
 from tests.cli.command import memoradb as cli
 from tests.windows.skips import needs_symlinks

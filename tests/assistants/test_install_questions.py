@@ -12,10 +12,10 @@ import pytest
 
 import memoradb
 from memoradb.assistants.hook import command as hook
-from memoradb.assistants.install import files
 from memoradb.assistants.installed import known_clients, launch_in_force
 from memoradb.cli import install as command
 from memoradb.cli import install_questions, reembed
+from memoradb.clients.setup import files
 from memoradb.memory.embed import models
 from tests.assistants.installing import answering, install, put, snapshot
 from tests.cli.command import memoradb as cli

@@ -10,8 +10,8 @@ import pytest
 import memoradb
 from memoradb.assistants.hook import command
 from memoradb.assistants.hook.capture import capture
+from memoradb.clients.reading.reader import SWITCHED_OFF
 from memoradb.core.caller import Caller
-from memoradb.exchange.transcripts import SWITCHED_OFF
 from memoradb.memql.options import Options
 from memoradb.server.hook.events import parse
 from tests.cli.command import memoradb as cli

@@ -7,7 +7,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from memoradb.assistants.install.scripts import plugin
+from memoradb.clients import cline, opencode
 from memoradb.exchange.transcripts import turns
 from tests.assistants.installing import NODE
 
@@ -18,7 +18,7 @@ KEEP_EVENT = "import sys; open('event.json', 'wb').write(sys.stdin.buffer.read()
 
 def last_turn(folder, client, script):
     launch = SimpleNamespace(hook=lambda _: [sys.executable, "-c", KEEP_EVENT, "--capture"])
-    (folder / "plugin.mjs").write_text(plugin(launch, client))
+    (folder / "plugin.mjs").write_text({"cline": cline, "opencode": opencode}[client].plugin(launch))
     (folder / "run.mjs").write_text(f'import * as plugin from "./plugin.mjs";\n{script}')
     subprocess.run([NODE, "run.mjs"], cwd=folder, check=True, timeout=60)
     (turn,) = turns(enumerate(json.loads((folder / "event.json").read_text())["transcript"]), client)

@@ -9,7 +9,8 @@ import pytest
 
 import memoradb
 from memoradb.cli import memory_origin
-from memoradb.cli.memory_origin import ASSISTANT_VARIABLES, with_origin
+from memoradb.cli.memory_origin import with_origin
+from memoradb.clients.registry import ASSISTANT_VARIABLES
 
 TEXT = {"content": "I take the ferry"}
 

@@ -2,8 +2,9 @@
 
 import pytest
 
+from memoradb.clients.gemini import ACKNOWLEDGEMENT
 from memoradb.exchange.transcripts import turns
-from memoradb.exchange.typed_text import ACKNOWLEDGEMENT, own_words
+from memoradb.exchange.typed_text import own_words
 
 RECORDS = {
     "antigravity": lambda who, text: {"type": "USER_INPUT" if who == "user" else "PLANNER_RESPONSE", "content": text},

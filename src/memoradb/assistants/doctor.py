@@ -18,13 +18,19 @@ from datetime import datetime
 from typing import IO, Any, Final, NamedTuple
 
 import memoradb
+from memoradb.clients.declaration import Assistant
+from memoradb.clients.reading.records import json_object, text_at, value_at
+from memoradb.clients.registry import ASSISTANTS
+from memoradb.clients.setup import NAME
+from memoradb.clients.setup.entries import Hook, SlotTaken
+from memoradb.clients.setup.files import File, OwnFile, SharedFile, shown
+from memoradb.clients.setup.launch import access_warning, shell_line
 from memoradb.core.errors import MemoraDBError
 from memoradb.core.hook_folder import CLOSED, HookFolder
 from memoradb.core.local_paths import is_same
 from memoradb.core.own_store import remote_store
 from memoradb.core.version import __version__
 from memoradb.exchange.earlier_holders import run_if_known
-from memoradb.exchange.records import json_object, text_at, value_at
 from memoradb.memory.embed.choice import SHORT_NAMES
 from memoradb.memory.operations import health
 from memoradb.server.client.assistant import Remote
@@ -35,12 +41,8 @@ from memoradb.sharing.ready import warm_up
 from memoradb.sharing.store import VARIABLE, own_store
 
 from .hook.missed import catch_up
-from .install import NAME
-from .install.clients import clients, windows_shell
-from .install.entries import Hook, SlotTaken
-from .install.files import File, OwnFile, SharedFile, shown
+from .install.clients import clients
 from .install.language import proposed_model
-from .install.launch import access_warning, shell_line
 from .installed import Problem, command_in, hooks_of, known_clients, launch_of, option_in, parsed, server_entry
 from .starting import bare_environment, invocation
 
@@ -51,10 +53,6 @@ HOOK_ATTEMPTS: Final = 5
 """The hook is silent if the holder takes over a second, as it may while it loads."""
 UNREAD_MAX: Final = 0.2
 """The share of memories in a script that the model cannot read, from which another model is advised."""
-CLAUDE_CODE_MIN: Final = (2, 1, 139)
-"""The first version that passes a hook's ``args`` on."""
-_MCP_NAMES: Final = {"claude-desktop": "claudeai", "vscode": "visualstudiocode"}
-"""The letters in a client's name for itself, where they differ from the installer's name."""
 _HELLO: Final = {
     "protocolVersion": "2025-11-25",
     "capabilities": {},
@@ -92,7 +90,7 @@ class Doctor(ExitStack):
 
     def check(self, name: str) -> Health | None:
         """Return None if an assistant is not set up. Raise ``Problem`` at the first that it has."""
-        first = self.known[name].files[0]
+        assistant, first = ASSISTANTS[name], self.known[name].files[0]
         if not (entry := server_entry(first)):
             return None
         if "mcp" not in (server := command_in(entry)):
@@ -121,8 +119,8 @@ class Doctor(ExitStack):
             elif isinstance(file, SharedFile) or file.path != first.path:
                 _check_hooks(file, again)
 
-        if name == "claude-code" and not all(handler.line for handler in handlers):
-            _check_claude_code()
+        if assistant.hooks.version_min and not all(handler.line for handler in handlers):
+            _check_version(assistant)
 
         store = os.path.abspath(os.path.expanduser(data or str(added.get(VARIABLE, "")) or own_store()))
         if hooks and not (data or remote.url) and not is_same(store, own_store()):
@@ -138,10 +136,10 @@ class Doctor(ExitStack):
                 _check_key(store, of_server)
             self._tools[key] = self._serve(server, of_server)
         for handler in handlers:
-            _check_answer(invocation(handler, windows_shell(name), environment["PATH"]), environment)
+            _check_answer(invocation(handler, assistant.hooks.windows_shell, environment["PATH"]), environment)
         hook_name = f"{option_in(list(hooks[0]), '--client')} hook" if hooks else ""
         opener = remote.connect if remote.url else lambda: memoradb.open(store)
-        tool_called, hook_called = _last_calls(opener, _MCP_NAMES.get(name, name.replace("-", "")), hook_name)
+        tool_called, hook_called = _last_calls(opener, assistant.mcp_name or name.replace("-", ""), hook_name)
         location = remote.url or store
         if location not in self._health:
             self._health[location] = _checked_health(opener, remote_store() if remote.url else store, remote.url or "")
@@ -199,13 +197,14 @@ def _check_program(program: str, environment: dict[str, str], advice: str) -> No
         raise Problem(f"{program} {problem}. {advice}")
 
 
-def _check_claude_code() -> None:
-    if program := shutil.which("claude"):
+def _check_version(assistant: Assistant) -> None:
+    if program := shutil.which(assistant.program):
         with suppress(OSError, subprocess.SubprocessError):
             printed = subprocess.check_output([program, "--version"], stdin=subprocess.DEVNULL, timeout=SERVER_SECONDS)
             version = re.match(rb"(\d+)\.(\d+)\.(\d+)", printed)
-            if version and tuple(map(int, version.groups())) < CLAUDE_CODE_MIN:
-                raise Problem(f"Claude Code {version[0].decode()} is too old to run the hook. Run `claude update`.")
+            if version and tuple(map(int, version.groups())) < assistant.hooks.version_min:
+                advice = f"Run `{assistant.program} update`."
+                raise Problem(f"{assistant.title} {version[0].decode()} is too old to run the hook. {advice}")
 
 
 def _check_hooks(file: File, advice: str) -> None:

@@ -7,12 +7,13 @@ from contextlib import suppress
 from itertools import pairwise
 from typing import TYPE_CHECKING, Any, TypeVar
 
+from memoradb.clients.setup import NAME
+from memoradb.clients.setup.client import Client
+from memoradb.clients.setup.files import File, read, shown
+from memoradb.clients.setup.launch import HookCommand, Launch
 from memoradb.server.hook import REMOTE, SPACES
 
-from .install import NAME
-from .install.clients import Client, clients
-from .install.files import File, read, shown
-from .install.launch import HookCommand, Launch
+from .install.clients import clients
 
 if TYPE_CHECKING:
     from memoradb.server.client.assistant import Remote

@@ -9,7 +9,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
-from .install.launch import HookCommand, Shell
+from memoradb.clients.setup.launch import HookCommand, Shell
 
 _OF_THE_DESKTOP: Final = """
     HOME USER LOGNAME SHELL TMPDIR LANG SSH_AUTH_SOCK

@@ -9,7 +9,7 @@ from pathlib import Path
 import click
 
 from memoradb.assistants.doctor import Doctor, Health, Problem
-from memoradb.assistants.install.files import shown
+from memoradb.clients.setup.files import shown
 from memoradb.core.printable import printable
 from memoradb.sharing.store import directory
 

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import msgspec
 
-from memoradb.assistants.install.launch import shell_line
+from memoradb.clients.setup.launch import shell_line
 from memoradb.server.config import ServerConfig
 
 OF_THE_SAMPLE = (

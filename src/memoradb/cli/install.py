@@ -13,10 +13,11 @@ from typing import Final
 import click
 
 from memoradb.assistants.hook import following
-from memoradb.assistants.install import NAME
-from memoradb.assistants.install.clients import Client, clients
-from memoradb.assistants.install.launch import Launch, this_program
+from memoradb.assistants.install.clients import clients
 from memoradb.assistants.installed import launch_in_force, scope_in
+from memoradb.clients.setup import NAME
+from memoradb.clients.setup.client import Client
+from memoradb.clients.setup.launch import Launch, this_program
 from memoradb.core.errors import AuthenticationError
 from memoradb.core.printable import printable
 from memoradb.server.client.assistant import Remote

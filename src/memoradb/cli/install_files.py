@@ -9,10 +9,10 @@ from pathlib import Path
 
 import click
 
-from memoradb.assistants.install import NAME, files
-from memoradb.assistants.install.clients import Client
-from memoradb.assistants.install.entries import SlotTaken
-from memoradb.assistants.install.launch import Launch, access_warning
+from memoradb.clients.setup import NAME, files
+from memoradb.clients.setup.client import Client
+from memoradb.clients.setup.entries import SlotTaken
+from memoradb.clients.setup.launch import Launch, access_warning
 from memoradb.core.printable import printable
 
 

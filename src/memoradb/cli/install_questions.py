@@ -12,11 +12,11 @@ from typing import Final
 
 import click
 
-from memoradb.assistants.install.clients import Client
-from memoradb.assistants.install.files import shown
 from memoradb.assistants.install.language import proposed_model
-from memoradb.assistants.install.launch import Launch
 from memoradb.assistants.installed import known_clients
+from memoradb.clients.setup.client import Client
+from memoradb.clients.setup.files import shown
+from memoradb.clients.setup.launch import Launch
 from memoradb.core.printable import printable
 from memoradb.exchange import history
 from memoradb.memory.transfer.assistant_homes import Homes

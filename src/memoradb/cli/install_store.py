@@ -16,8 +16,9 @@ import click
 import memoradb
 from memoradb.assistants.hook import following
 from memoradb.assistants.install.language import proposed_model
-from memoradb.assistants.install.launch import Launch
 from memoradb.assistants.installed import option_in
+from memoradb.clients.registry import ASSISTANTS
+from memoradb.clients.setup.launch import Launch
 from memoradb.core.errors import MemoraDBError
 from memoradb.core.extras import extra_hint
 from memoradb.core.printable import printable
@@ -45,10 +46,11 @@ class Learner(NamedTuple):
         return [os.path.abspath(path), *self.arguments] if path else []
 
 
-LEARNERS: Final = (
-    Learner("claude-code", "Claude Code", "claude", ("-p", "--model", "haiku")),
-    Learner("codex", "Codex", "codex", ("exec",)),
-)
+LEARNERS: Final = [
+    Learner(name, assistant.title, assistant.program, assistant.as_model)
+    for name, assistant in ASSISTANTS.items()
+    if assistant.as_model
+]
 
 
 class Models(NamedTuple):

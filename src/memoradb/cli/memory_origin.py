@@ -9,19 +9,6 @@ import os
 import sys
 from typing import Any, Final
 
-ASSISTANT_VARIABLES: Final = (
-    "AGENT",
-    "AI_AGENT",
-    "CLAUDECODE",
-    "CLINE_ACTIVE",
-    "CODEX_SANDBOX",
-    "CODEX_THREAD_ID",
-    "COPILOT_AGENT",
-    "CURSOR_AGENT",
-    "GEMINI_CLI",
-    "OPENCODE",
-)
-"""Set by assistants for the commands that they run. Some of them type into a real terminal."""
 _OF_OTHERS: Final = ("source", "speaker", "role", "proposed")
 """The inputs by which a command says itself whose words it stores."""
 
@@ -36,6 +23,8 @@ def with_origin(inputs: dict[str, Any]) -> dict[str, Any]:
 def _is_typed() -> bool:
     if not (sys.stdin and sys.stdin.isatty() and sys.stdout and sys.stdout.isatty()):
         return False
+    from memoradb.clients.registry import ASSISTANT_VARIABLES  # other commands need not load it
+
     if any(os.environ.get(name) for name in ASSISTANT_VARIABLES):
         return False
     if sys.platform == "win32":  # it has no process groups

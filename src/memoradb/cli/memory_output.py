@@ -82,7 +82,7 @@ def same_store() -> str:
     given = click.get_current_context().params
     for name in ("data", "url"):
         if value := given.get(name):
-            from memoradb.assistants.install.launch import shell_line  # most commands name no store
+            from memoradb.clients.setup.launch import shell_line  # most commands name no store
 
             value = re.sub(r"(?<=://)[^/]*@", "", value) if name == "url" else value
             return " " + shell_line([f"--{name}", value], "powershell")

@@ -10,9 +10,9 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final
 
-from memoradb.memory.transfer.assistant_homes import Homes, slug_of
-
-from .records import value_at
+from memoradb.clients.claude_code import slug_of
+from memoradb.clients.reading.records import value_at
+from memoradb.memory.transfer.assistant_homes import Homes
 
 _INSTRUCTIONS: Final = ("CLAUDE.md", "CLAUDE.local.md", "AGENTS.md", "AGENTS.override.md", "GEMINI.md")
 _SLUG: Final = r"(?:[A-Za-z]-)?-[A-Za-z0-9-]*"
@@ -32,15 +32,19 @@ _SESSION_MARKS: Final = (
 
 def found() -> list[Path]:
     """Return the files and folders to import from this home folder: memory files first, then sessions."""
-    claude, codex, gemini = Homes.here()
-    folders = [claude / "projects", codex / "sessions", codex / "archived_sessions", *gemini.glob("tmp/*/memory")]
+    folders: list[Path] = []
+    for home, own in Homes.here().declared:
+        for pattern in own.history:
+            folders += home.glob(pattern)
     return [*personal_files(), *(one for one in folders if any(one.rglob("*.jsonl")) or any(one.rglob("*.md")))]
 
 
 def latest_folders(most: int) -> list[Path]:
     """Return the folders of this machine in which Claude Code and Codex worked last, the latest first."""
-    claude, codex, _ = Homes.here()
-    sessions = [*claude.glob("projects/*/*.jsonl"), *codex.glob("sessions/**/*.jsonl")]
+    sessions: list[Path] = []
+    for home, own in Homes.here().declared:
+        if own.sessions:
+            sessions += home.glob(own.sessions)
     folders: dict[str, None] = {}
     for session in sorted(filter(Path.is_file, sessions), key=os.path.getmtime, reverse=True)[:_LATEST_SESSIONS]:
         with suppress(OSError, ValueError), session.open("rb") as file:

@@ -10,10 +10,9 @@ import re
 from collections import deque
 from typing import Any, Final
 
+from memoradb.clients.reading.blocks import begins_with_block
+from memoradb.clients.reading.records import joined_text, json_object
 from memoradb.memory.text.redacting import has_private
-
-from .records import joined_text, json_object
-from .typed_text import begins_with_block
 
 _COMMAND: Final = re.compile(r"/[\w:-]+(?:\s|$)")
 

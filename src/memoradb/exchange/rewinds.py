@@ -17,7 +17,7 @@ from __future__ import annotations
 from bisect import bisect_right
 from typing import Any, NamedTuple
 
-from .records import text_at, value_at
+from memoradb.clients.reading.records import text_at, value_at
 
 
 class Point(NamedTuple):

@@ -10,10 +10,9 @@ import re
 from collections.abc import Iterator
 from typing import Any, Final
 
+from memoradb.clients.reading.records import json_object, list_at, text_at
 from memoradb.memory.model.conversation import Storing
 from memoradb.memory.text.off_record import commands_in, fields_of, inputs_in, is_call_of
-
-from .records import json_object, list_at, text_at
 
 _TOOL: Final = re.compile(r"(?:store_memory|store_memories|update_memory)$")
 _IN_SHELL: Final = re.compile(r"""\bmemoradb(?:\.exe)? memory store (["'])(.+?)(?<!\\)\1""", re.DOTALL)

@@ -1,26 +1,13 @@
 """Read a client's transcript turn by turn: what the user typed, what the assistant said, and the files it changed.
 
-===========  ========================================================================
-Claude Code  ``{type: user | assistant, message: {content}}``
-Cursor       ``{role, message: {content}}``
-Codex        ``{type: response_item, payload: {role, content}}``
-Gemini CLI   ``{type: user | gemini, content}``, or one document with ``messages``
-Copilot      ``{type: user.message | assistant.message, data: {content}}``
-Antigravity  ``{type: USER_INPUT | PLANNER_RESPONSE, content}``
-===========  ========================================================================
-
-Clients also file skills, instructions and notifications under the user's role. Those would get the user's trust, so
-only the records that a client marks as typed count.
+Each assistant's module in ``clients`` has the reader of its records.
 
 What the user says while the assistant works begins no turn: a prompt that is sent meanwhile (``queued_prompts``), and
 an answer to a call (``tool_calls``). The final reply is to all of it, so it is off the record together.
-
-Without a terminal, Cline puts a workflow's text into the prompt unmarked, so that text counts as the user's.
 """
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Iterable, Iterator
 from datetime import datetime
 from itertools import chain, pairwise
@@ -28,45 +15,32 @@ from typing import Any, Final, NamedTuple
 
 from msgspec import Struct, field
 
+from memoradb.clients.gemini import ACKNOWLEDGEMENT
+from memoradb.clients.reading.blocks import is_block
+from memoradb.clients.reading.calls import Answer, Call
+from memoradb.clients.reading.reader import Reader
+from memoradb.clients.reading.records import (
+    as_parts,
+    joined_text,
+    read_records,
+    text_at,
+    text_of,
+    time_of,
+    value_at,
+)
+from memoradb.clients.registry import ASSISTANTS, DEFAULT
 from memoradb.core.model_marks import is_marked
 from memoradb.memory.model.conversation import Storing
-from memoradb.memory.text.off_record import EXTENTS, Extent, is_bare_request, named_extent
+from memoradb.memory.text.off_record import EXTENTS, Extent, is_bare_request, kept_out_by, named_extent
 from memoradb.memory.text.redacting import has_private
 
 from .queued_prompts import Queue
-from .records import as_parts, joined_text, parts_of, read_records, text_at, text_of, time_of, value_at
 from .rewinds import Rewinds
-from .tool_calls import Answer, Call, Calls, has_result, is_tool_search
-from .typed_text import ACKNOWLEDGEMENT, Words, is_block, own_words, without_mention, without_notice
+from .tool_calls import Calls, has_result
+from .typed_text import Words, own_words, without_mention, without_notice
 
-SWITCHED_OFF: Final = "MemoraDB is off for this session."
-"""What the hook says at the start of a session without memory, so that its transcript shows that."""
-
-_SPEAKERS: Final = {
-    **dict.fromkeys(("user", "user.message", "USER_INPUT"), "user"),
-    **dict.fromkeys(("assistant", "assistant.message", "gemini", "PLANNER_RESPONSE"), "assistant"),
-}
-_WITH_ROLE: Final = ("", "message", "response_item")
-"""The types of records whose role names the speaker."""
-_NOT_SAID: Final = (
-    "isSidechain",
-    "isCompactSummary",
-    "isApiErrorMessage",
-    "agentId",
-    "metadata.compaction_output",
-)
-_NOT_TYPED: Final = ("isMeta", "planContent", "scheduledTaskId", "data.isAutopilotContinuation")
-"""Fields of records that start a turn although the user has typed nothing."""
-_KINDS: Final = "payload.internal_chat_message_metadata_passthrough.content_item_kinds"
-_TAG: Final = re.compile(r"\s*<[a-z][\w -]*>\s*")
 _PLAN_FEEDBACK: Final = "\n\nUser feedback on this plan: "
 """What Claude Code puts before the user's words when it starts a session with an approved plan."""
-_CLIENTS: Final = {
-    **dict.fromkeys(("user.message", "assistant.message"), "copilot"),
-    **dict.fromkeys(("USER_INPUT", "PLANNER_RESPONSE"), "antigravity"),
-    "gemini": "gemini",
-}
-"""The types of records that only one client writes."""
 
 
 class Message(NamedTuple):
@@ -145,7 +119,7 @@ def read_turns(path: str, on_damaged: Callable[[int], None] = lambda _: None, st
 
     The number of each damaged line is passed to ``on_damaged``.
     """
-    reader, damaged = _Reader(""), list[int]()
+    reader, damaged = _TurnBuilder(""), list[int]()
     read = reader.read_all(read_records(path, damaged.append, start_bytes))
     if start_bytes and (reader.rewinds.reaches_back or any(turn.takes_previous for turn in read)):
         return read_turns(path, on_damaged)
@@ -156,7 +130,7 @@ def read_turns(path: str, on_damaged: Callable[[int], None] = lambda _: None, st
 
 def first_turn(path: str, start_bytes: int = 0) -> Turn:
     """Return the turn at an offset without reading on, so not knowing whether it was rewound. It may be empty."""
-    return next(filter(_has_content, _Reader("").read(read_records(path, lambda _: None, start_bytes))), Turn())
+    return next(filter(_has_content, _TurnBuilder("").read(read_records(path, lambda _: None, start_bytes))), Turn())
 
 
 def turns(records: Iterable[tuple[int, Any]], plugin: str = "") -> Iterator[Turn]:
@@ -164,7 +138,7 @@ def turns(records: Iterable[tuple[int, Any]], plugin: str = "") -> Iterator[Turn
 
     ``plugin`` names the client if a plugin has sent the records, since their form does not tell it.
     """
-    yield from _Reader(plugin).read_all(records)
+    yield from _TurnBuilder(plugin).read_all(records)
 
 
 def take_previous(read: list[Turn]) -> None:
@@ -186,12 +160,15 @@ def _has_content(turn: Turn) -> bool:
     return bool(turn.messages or turn.is_off_record or turn.notices or turn.rewound_at)
 
 
-class _Reader:
+class _TurnBuilder:
     """Builds the turns of one transcript."""
 
     def __init__(self, plugin: str) -> None:
         self.rewinds = Rewinds()
         self._plugin = plugin
+        self._readers = {name: assistant.reader() for name, assistant in ASSISTANTS.items() if assistant.reader}
+        self._reader = Reader()
+        """The reader of the current record."""
         self._turn, self._turn_number = Turn(), 0
         self._calls, self._queue = Calls(), Queue()
         self._next_id = ""
@@ -213,11 +190,13 @@ class _Reader:
     def read(self, records: Iterable[tuple[int, Any]]) -> Iterator[Turn]:
         """Yield each turn when it has ended."""
         for offset, record in _without_copies(records):
-            if not _is_said(record):
+            client = self._client(record)
+            self._reader = reader = self._readers.get(client) or Reader()
+            if not reader.is_said(record):
                 self.rewinds.take(record, is_prompt=False)
                 continue
-            parts = parts_of(record)
-            client, speaker = _client(record, parts, self._plugin), _speaker(record)
+            parts = reader.parts(record)
+            speaker = reader.speakers.get(reader.role(record))
             texts = list(map(text_of, parts)) if speaker else []
             is_prompt = speaker == "user" and any(texts) and self._begins_turn(record, parts, texts)
             self.rewinds.take(record, is_prompt)
@@ -228,9 +207,30 @@ class _Reader:
             self._take_setting(record, parts)
         yield self._end_turn()
 
+    def _client(self, record: Any) -> str:
+        """Tell the client by the form of its record. Cursor also runs the hooks of Claude Code, so an event may not."""
+        for name, reader in self._readers.items():
+            if reader.recognises(record):
+                return name
+        likely = (name for name, reader in self._readers.items() if reader.may_have_written(record))
+        return self._plugin or next(likely, DEFAULT)
+
+    def _typed(self, record: Any, texts: list[str]) -> list[str]:
+        """Return the texts of a record with the user's role that the user has typed."""
+        typed = self._reader.typed(record, texts)
+        return [text for text in typed if not self._reader.looks_added(record, text) or has_private(text)]
+
+    def _own(self, record: Any, parts: list[Any], typed: list[str], client: str) -> list[Words]:
+        """Return the user's words among the texts that ``_typed`` has left."""
+        if self._reader.is_notice(record, parts):
+            return []
+        return [own_words(without_notice(without_mention(text, client), client), client) for text in typed]
+
     def _begins_turn(self, record: Any, parts: list[Any], texts: list[str]) -> bool:
         id = self._id(record)
-        is_skill = id and id == self._turn.id and not _typed(record, texts)  # Codex adds it to the prompt's own turn
+        is_skill = (
+            id and id == self._turn.id and not self._typed(record, texts)
+        )  # Codex adds it to the prompt's own turn
         return not is_skill and not (id and has_result(parts))
 
     def _id(self, record: Any) -> str:
@@ -243,14 +243,14 @@ class _Reader:
         return self._turn
 
     def _begin_turn(self, record: Any, offset: int, texts: list[str], client: str) -> None:
-        last, typed = self._turn, _typed(record, texts)
-        said = _own(record, [], typed, client)
+        last, typed = self._turn, self._typed(record, texts)
+        said = self._own(record, [], typed, client)
         turn = Turn(self._id(record), offset, last.session, last.folder, last.branch, last.remote, parent=last.parent)
         turn.began = time_of(record)
         turn.is_bare_request = _is_off_record(said) and is_bare_request(_joined(said))
         turn.is_bare_request &= not any(map(has_private, typed))
         # A background task's notice only continues the last turn.
-        goes_on = not _joined(said) and not _is_scheduled(record, typed)
+        goes_on = not _joined(said) and not self._reader.is_scheduled(record, typed)
         turn.is_off_record = self._is_switched_off or (last.is_off_record and goes_on)
         self._turn, self._turn_number = turn, self._turn_number + 1
         self._queue, self._queued = Queue(), {}
@@ -264,31 +264,30 @@ class _Reader:
             self._take_queue_operation(record, at)
         elif value_at(record, "attachment.commandMode") == "prompt":
             self._take_queued_command(record["attachment"], at)
-        calls = self._calls.add(record, parts)
+        calls = self._calls.add(record, parts, self._reader)
         for call in calls:
             self._take_call(call, at)
-        answers = self._calls.settle(record, parts, client)
+        answers = self._calls.settle(record, parts, self._reader)
         for answer in answers:
             self._take_answer(answer, at)
         if speaker == "user" and any(texts):
             self._take_prompt(record, parts, texts, client)
-        if client == "codex" and _is_picture(record, parts, texts):  # it counts among the prompts of a rollback
+        if self._reader.counts_without_words(parts) and not any(self._typed(record, texts)):
             self.rewinds.add_point(self._turn_number, len(turn.messages), is_typed=True)
         if speaker or calls or answers:
             turn.ended = at or turn.ended
 
     def _take_prompt(self, record: Any, parts: list[Any], texts: list[str], client: str) -> None:
-        turn, at, typed = self._turn, time_of(record), _typed(record, texts)
+        turn, at, typed = self._turn, time_of(record), self._typed(record, texts)
         is_beside_result = has_result(parts)
         if is_beside_result:
             turn.scope = self._id(record)
-        said = _own(record, parts, typed, client)
+        said = self._own(record, parts, typed, client)
         with_notices = [own_words(without_mention(text, client), client) for text in typed]
         turn.is_off_record |= _is_off_record(with_notices)
         if _joined(with_notices) not in ("", _joined(said)):
             turn.notices.append(Message("user", _joined(with_notices), at, turn.scope))
-        # In Claude Code, a text beside a result was typed on approving the call.
-        self._add("user", said, at, is_of_call=is_beside_result and client == "claude-code")
+        self._add("user", said, at, is_of_call=is_beside_result and self._reader.approves_with_text)
         if plan := text_at(record, "planContent"):
             feedback = "".join(texts).rpartition(plan)[2].partition(_PLAN_FEEDBACK)[2]
             self._take_answer(Answer("plan", feedback, plan), at)
@@ -307,7 +306,7 @@ class _Reader:
         # This record replaces that of the queue, since it tells who sent the text.
         if (position := self._queued_position(id, _joined(said))) is not None:
             self._drop(position)
-        if _typed(queued, texts):
+        if self._typed(queued, texts):
             self.rewinds.add_point(self._turn_number, len(turn.messages), is_typed=True)
             self._add_queued(said, id, at)
 
@@ -327,7 +326,7 @@ class _Reader:
 
     def _take_call(self, call: Call, at: datetime | None) -> None:
         turn = self._turn
-        if extent := call.kept_out:
+        if not call.is_patch and (extent := kept_out_by(call.name, call.arguments)):
             turn.is_off_record |= named_extent(call.arguments) in ("turn", "previous")
             turn.kept_out = EXTENTS[min(EXTENTS.index(extent), EXTENTS.index(turn.kept_out or extent))]
         if plan := call.plan:  # like any text before a call, it is narration unless the user answers it
@@ -353,50 +352,16 @@ class _Reader:
         self._turn.is_off_record |= _is_off_record(said)
 
     def _take_setting(self, record: Any, parts: list[Any]) -> None:
-        turn, is_header = self._turn, record.get("type") == "session_meta"
-        self._is_switched_off = self._is_switched_off or _is_switched_off(record, parts)
-        self._next_id = text_at(record, "payload.turn_id") or self._next_id
-        turn.session = text_at(record, "sessionId payload.id" if is_header else "sessionId") or turn.session
-        turn.parent = text_at(record, "forkedFrom.sessionId payload.forked_from_id") or turn.parent
-        turn.folder = text_at(record, "cwd payload.cwd") or turn.folder
-        turn.branch = text_at(record, "gitBranch payload.git.branch") or turn.branch
-        turn.remote = text_at(record, "payload.git.repository_url") or turn.remote
+        turn, setting = self._turn, self._reader.setting(record)
+        self._is_switched_off = self._is_switched_off or self._reader.is_switched_off(record, parts)
+        self._next_id = setting.next_turn or self._next_id
+        turn.session = setting.session or turn.session
+        turn.parent = setting.parent or turn.parent
+        turn.folder = setting.folder or turn.folder
+        turn.branch = setting.branch or turn.branch
+        turn.remote = setting.remote or turn.remote
         if value_at(record, "data.infoType") == "rewind":
             turn.rewound_at = time_of(record)
-
-
-def _is_said(record: Any) -> bool:
-    """Return whether a record belongs to the conversation between the user and the assistant."""
-    # A scheduled prompt is marked like a skill's text, but starts a turn.
-    is_skill = record.get("isMeta") and "turnOrigin" not in record
-    return not is_skill and not any(value_at(record, at) for at in _NOT_SAID)
-
-
-def _speaker(record: Any) -> str | None:
-    kind = text_at(record, "type")
-    return _SPEAKERS.get(text_at(record, "payload.role message.role role") if kind in _WITH_ROLE else kind)
-
-
-def _client(record: Any, parts: list[Any], plugin: str) -> str:
-    """Tell the client by the form of its record. Cursor also runs the hooks of Claude Code, so an event may not."""
-    kind = text_at(record, "type")
-    if kind in _CLIENTS:
-        return _CLIENTS[kind]
-    if "payload" in record:
-        return "codex"
-    if "message" in record:
-        return "claude-code" if kind else "cursor"
-    if "attachment" in record:
-        return "claude-code"
-    is_googles = "timestamp" in record or any(isinstance(part, dict) and "type" not in part for part in parts)
-    return plugin or ("gemini" if is_googles else "claude-code")
-
-
-def _own(record: Any, parts: list[Any], typed: list[str], client: str) -> list[Words]:
-    """Return the user's words among the texts that ``_typed`` has left."""
-    if is_tool_search(parts) or record.get("promptSource") == "system" or record.get("rowSource") == "harness":
-        return []
-    return [own_words(without_notice(without_mention(text, client), client), client) for text in typed]
 
 
 def _joined(said: list[Words]) -> str:
@@ -405,17 +370,6 @@ def _joined(said: list[Words]) -> str:
 
 def _is_off_record(said: list[Words]) -> bool:
     return any(words.is_off_record for words in said)
-
-
-def _is_picture(record: Any, parts: list[Any], texts: list[str]) -> bool:
-    """Return whether a prompt of Codex has a picture and no words."""
-    return any(value_at(part, "type") == "input_image" for part in parts) and not any(_typed(record, texts))
-
-
-def _is_scheduled(record: Any, typed: list[str]) -> bool:
-    if record.get("scheduledTaskId") or record.get("turnOrigin") == "scheduled":
-        return True
-    return any("<scheduled-task" in text for text in typed)
 
 
 def _without_copies(records: Iterable[tuple[int, Any]]) -> Iterator[tuple[int, dict[str, Any]]]:
@@ -435,23 +389,3 @@ def _is_summary(text: str, following: Any) -> bool:
     if joined_text(value_at(following, "content")) == ACKNOWLEDGEMENT:
         return True
     return is_block(text, "state_snapshot") and not has_private(text)
-
-
-def _typed(record: Any, texts: list[str]) -> list[str]:
-    """Return the texts of a record with the user's role that the user has typed."""
-    origin = text_at(record, "origin.kind data.source")
-    if any(value_at(record, at) for at in _NOT_TYPED) or origin not in ("", "human", "user"):
-        return []
-    if "payload" not in record:
-        return texts
-    if isinstance(kinds := value_at(record, _KINDS) or value_at(record, "payload.content_item_kinds"), list):
-        return [text for text, kind in zip(texts, kinds, strict=False) if kind == "user.text"]
-    # Earlier versions of Codex have no marks, but each of their additions is a part of its own.
-    return [text for text in texts if has_private(text) or not (_TAG.fullmatch(text) or is_block(text))]
-
-
-def _is_switched_off(record: Any, parts: list[Any]) -> bool:
-    """Return whether a record is the hook's word that the session has no memory. Claude Code and Codex keep that."""
-    if text_at(record, "attachment.type").startswith("hook_"):
-        return SWITCHED_OFF in str(record["attachment"].get("content"))
-    return text_at(record, "payload.role") == "developer" and SWITCHED_OFF in map(str.strip, map(text_of, parts))

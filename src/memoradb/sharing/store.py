@@ -2,9 +2,7 @@
 
 import os
 
-from memoradb.core.own_store import VARIABLE, own_store
-
-OFF_VARIABLE = "MEMORADB_OFF"
+from memoradb.core.own_store import OFF_VARIABLE, VARIABLE, own_store
 
 
 def is_switched_off() -> bool:

@@ -43,7 +43,7 @@ class Consent(msgspec.Struct):
     def give(self) -> None:
         """Record it. All files count as changed, since other folders may be chosen now."""
         _write(_consent_beside(self.listed), msgspec.json.encode(self))
-        known = dict.fromkeys((*stamps_in(self.listed), str(Homes.here().claude)), "unread")
+        known = dict.fromkeys((*stamps_in(self.listed), str(next(iter(Homes.here())))), "unread")
         _write_stamps(self.listed, known)
 
     def withdraw(self) -> None:
@@ -71,7 +71,7 @@ def follow(listed: str) -> Report:
     os.environ.update({name: at for name, at in consent.variables.items() if os.environ.get(name, "") != at})
     homes, before = Homes.here(), stamps_in(listed)
     # Stamps come before listing and reading, so that what is written meanwhile counts as a change.
-    now = _stamps_of_places(homes)
+    now = {str(place): stamp(str(place)) for place in homes.watched_places()}
     files, changed = set[str](), set[str]()
     for file in homes.files():
         real = os.path.realpath(file)
@@ -90,15 +90,6 @@ def follow(listed: str) -> Report:
             read_changed(database, reading, changed, gone)
     _write_stamps(listed, now)
     return reading.report
-
-
-def _stamps_of_places(homes: Homes) -> dict[str, str]:
-    """Stamp the places at which a new file would appear."""
-    rules = homes.claude / "rules"
-    stamps = {str(folder): stamp(str(folder)) for folder in (homes.claude / "projects", homes.gemini / "tmp", rules)}
-    for place in (*rules.glob("**/"), *homes.memory_folders(), *homes.personal_places()):
-        stamps[str(place)] = stamp(str(place))
-    return stamps
 
 
 def _consent_beside(listed: str) -> str:

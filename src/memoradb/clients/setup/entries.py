@@ -4,19 +4,22 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import suppress
+from importlib import import_module
 from typing import Any, Final, NamedTuple
 
-from . import NAME, Keys, json_text, toml_text, yaml_text
+from . import NAME, Keys
 from .launch import hook_of
 
-_FORMATS: Final = {".json": json_text, ".jsonc": json_text, ".toml": toml_text, ".yaml": yaml_text}
+_FORMATS: Final = {".toml": "toml_text", ".yaml": "yaml_text"}
+"""Any other file is JSON. The parsers load at first use, since answering a hook needs none."""
 
 
 class Document:
     """A text and its parsed value. Each edit is made in both, and refused unless they still agree."""
 
     def __init__(self, text: str, suffix: str) -> None:
-        self._format = _FORMATS.get(suffix, json_text)  # a variable may give OpenClaw's file any name
+        self._format = import_module(f"{__package__}.{_FORMATS.get(suffix, 'json_text')}")
+        self._is_yaml = suffix == ".yaml"
         self.text = text
         self._value: Any = self._format.load(text)
 
@@ -37,7 +40,7 @@ class Document:
     def set(self, keys: Keys, value: Any) -> None:
         """Set a key or append to a list, creating missing parents. A mapping is merged into an existing one."""
         parent, kind = self.get(keys[:-1]), dict if isinstance(keys[-1], str) else list
-        if parent is None and self._format is yaml_text and self.has(keys[:-1]):  # a key with nothing below it yet
+        if parent is None and self._is_yaml and self.has(keys[:-1]):  # a key with nothing below it yet
             parent = self.get(keys[:-2])[keys[-2]] = {}
         if parent is None and keys[:-1]:
             self.set(keys[:-1], {keys[-1]: value} if kind is dict else [value])

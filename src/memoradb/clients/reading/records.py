@@ -9,9 +9,7 @@ import os
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from datetime import UTC, datetime
-from typing import Any, Final
-
-_CONTENTS: Final = ("displayContent", "message.content", "payload.content", "data.content", "content")
+from typing import Any
 
 
 def read_records(path: str, on_damaged: Callable[[int], None], offset: int) -> Iterator[tuple[int, Any]]:
@@ -33,14 +31,6 @@ def read_records(path: str, on_damaged: Callable[[int], None], offset: int) -> I
             inner = record.get("messages") or value_at(record, "$set.messages")
             yield from ((offset, one) for one in (inner if isinstance(inner, list) else [record]))
             offset += len(raw)
-
-
-def parts_of(record: Any) -> list[Any]:
-    """Return the parts of a record's content, wherever its client keeps that."""
-    for path in _CONTENTS:
-        if content := value_at(record, path):
-            return as_parts(content)
-    return []
 
 
 def as_parts(content: Any) -> list[Any]:
@@ -93,3 +83,8 @@ def text_at(fields: Any, paths: str) -> str:
     """Return the first text at one of several dotted paths, as valid Unicode."""
     found = (value_at(fields, path) for path in paths.split())
     return next((text for text in found if text and isinstance(text, str)), "").encode(errors="replace").decode()
+
+
+def mapping_of(value: Any) -> dict[str, Any]:
+    """Return a mapping as it is. Anything else gives an empty one."""
+    return value if isinstance(value, dict) else {}

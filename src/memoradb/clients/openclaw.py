@@ -1,4 +1,4 @@
-"""The plugin for OpenClaw.
+"""OpenClaw.
 
 OpenClaw offers an MCP server's tools in every chat, also to strangers. So the plugin passes them on itself. Only a
 tool's factory is told whether the sender is the owner, so a turn is reminded and captured if it was given the tools.
@@ -7,11 +7,18 @@ tool's factory is told whether the sender is the owner, so a turn is reminded an
 from __future__ import annotations
 
 import json
+from functools import partial
+from pathlib import Path
 from typing import Final
 
-from . import NAME, scripts
-from .launch import Launch
-from .scripts import PURPOSE
+from .declaration import Assistant, Hooks
+from .folders import folder_in
+from .setup import NAME, scripts
+from .setup.client import Client, Setup, settings
+from .setup.entries import AllowlistItem, Entry
+from .setup.files import OwnFile
+from .setup.launch import Launch
+from .setup.scripts import PURPOSE
 
 SETTINGS: Final = {"enabled": True, "hooks": {"allowConversationAccess": True}}
 """The plugin's entry. Without that access, OpenClaw drops its handlers silently."""
@@ -117,9 +124,9 @@ def plugin(launch: Launch, state: str) -> str:
     return f"{scripts.plugin_head(launch, 'openclaw', _IMPORTS)}\n{constants}{_PLUGIN}"
 
 
-def manifest(launch: Launch) -> str:
+def manifest(setup: Setup) -> str:
     """Return ``openclaw.plugin.json``. It has no ``kind``, with which it would replace OpenClaw's own memory."""
-    names = [tool["name"] for tool in scripts.tool_schemas(launch)]
+    names = [tool["name"] for tool in setup.tools()]
     return scripts.json_file(
         {
             "id": NAME,
@@ -131,3 +138,37 @@ def manifest(launch: Launch) -> str:
             "configSchema": {"type": "object", "additionalProperties": False},
         }
     )
+
+
+def home() -> Path:
+    """Return the folder of its settings."""
+    return folder_in("OPENCLAW_STATE_DIR", folder_in("OPENCLAW_HOME", Path.home()) / ".openclaw")
+
+
+def _install(setup: Setup) -> Client:
+    folder = setup.home / "extensions" / NAME
+    return Client(
+        [setup.home, "openclaw"],
+        [
+            OwnFile(folder / "index.js", plugin(setup.launch, str(setup.home))),
+            OwnFile(folder / "tools.json", setup.tools_file),
+            OwnFile(folder / "openclaw.plugin.json", partial(manifest, setup)),
+            OwnFile(folder / "package.json", PACKAGE),
+            settings(
+                folder_in("OPENCLAW_CONFIG_PATH", setup.home / "openclaw.json"),
+                Entry(("plugins", "entries", NAME), SETTINGS),
+                AllowlistItem(("plugins", "allow"), NAME),
+            ),
+        ],
+        "A direct chat has the memory only if you are in commands.ownerAllowFrom.",
+    )
+
+
+ASSISTANT: Final = Assistant(
+    name="openclaw",
+    title="OpenClaw",
+    home=home,
+    install=_install,
+    tested="2026.9.6",
+    hooks=Hooks(is_forgetful=True),
+)

@@ -18,7 +18,7 @@ from hashlib import blake2b
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
-from memoradb.sharing.store import own_store
+from memoradb.core.own_store import own_store
 
 from . import NAME
 from .entries import Document, Entry, Hook

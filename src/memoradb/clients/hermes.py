@@ -1,4 +1,4 @@
-"""The memory provider for Hermes Agent. It runs in Hermes's own Python, so it only starts MemoraDB's commands.
+"""Hermes Agent. Its memory provider runs in Hermes's own Python, so it only starts MemoraDB's commands.
 
 Hermes offers an MCP server's tools in every chat, also to strangers. So the provider passes them on itself.
 
@@ -9,11 +9,18 @@ left is the list of allowed users: if it names one person, that is the owner.
 from __future__ import annotations
 
 import json
+import sys
+from pathlib import Path
 from typing import Final
 
-from . import NAME
-from .launch import Launch
-from .scripts import MARK, PURPOSE
+from .declaration import Additions, Assistant
+from .folders import folder_in, local_data
+from .setup import NAME
+from .setup.client import Client, Setup, settings
+from .setup.entries import Slot
+from .setup.files import OwnFile
+from .setup.launch import Launch
+from .setup.scripts import MARK, PURPOSE
 
 MANIFEST: Final = f"# {MARK}\nname: {NAME}\ndescription: {PURPOSE}\nkind: exclusive\n"
 
@@ -151,3 +158,32 @@ def provider(launch: Launch) -> str:
     # JSON's escapes for characters outside the basic plane mean something else in Python.
     hook, server = (json.dumps(words, ensure_ascii=False) for words in (launch.hook("hermes"), launch.server))
     return f"# {MARK}\n{_IMPORTS}\nHOOK = {hook}\nSERVER = {server}\n{_PROVIDER}"
+
+
+def home() -> Path:
+    """Return the folder of its settings."""
+    return folder_in("HERMES_HOME", local_data() / "hermes" if sys.platform == "win32" else Path.home() / ".hermes")
+
+
+def _install(setup: Setup) -> Client:
+    folder = setup.home / "plugins" / NAME
+    return Client(
+        [setup.home],  # a program of this name may be the JavaScript engine
+        [
+            OwnFile(folder / "__init__.py", provider(setup.launch)),
+            OwnFile(folder / "tools.json", setup.tools_file),
+            OwnFile(folder / "plugin.yaml", MANIFEST),
+            settings(setup.home / "config.yaml", Slot(("memory", "provider"), NAME)),
+        ],
+        "Chats get the memory only if you are the one allowed user, as in TELEGRAM_ALLOWED_USERS.",
+    )
+
+
+ASSISTANT: Final = Assistant(
+    name="hermes",
+    title="Hermes Agent",
+    home=home,
+    install=_install,
+    tested="0.19.0",
+    additions=Additions(notices=r"\[(?:IMPORTANT: |ASYNC DELEGATION |Continuing toward ).*"),
+)

@@ -1,0 +1,70 @@
+"""Google's Antigravity."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any, ClassVar, Final
+
+from .declaration import Additions, Assistant, Hooks, Naming
+from .reading.reader import Reader
+from .reading.records import text_at
+from .setup import NAME
+from .setup.client import Client, Setup, hook_on, settings
+
+
+def _install(setup: Setup) -> Client:
+
+    return Client(
+        [setup.home, Path.home() / ".gemini/antigravity-cli", "agy"],
+        [
+            settings(setup.home / "mcp_config.json", setup.server),
+            settings(
+                setup.home / "hooks.json",
+                hook_on("PreInvocation", setup.handler(), NAME),
+                setup.capture_on("Stop", setup.handler(captures=True), NAME),
+            ),
+        ],
+    )
+
+
+def _rename(naming: Naming, fields: dict[str, Any], is_named: bool) -> Naming:
+    """Name an event, since none has a name. Versions count a turn's model calls from 0 or 1."""
+    if naming.client != "antigravity" or naming.event:
+        return naming
+    if "invocationNum" not in fields:
+        return naming._replace(event="Stop")
+    return naming._replace(event="UserPromptSubmit" if fields["invocationNum"] in (0, 1) else "")
+
+
+def _reply(text: str, event: str, is_of_call: bool) -> dict[str, Any]:
+    return {"injectSteps": [{"ephemeralMessage": text}]}
+
+
+class _Reader(Reader):
+    """Reads ``{type: USER_INPUT | PLANNER_RESPONSE, content}``."""
+
+    speakers: ClassVar[Mapping[str, str]] = {"USER_INPUT": "user", "PLANNER_RESPONSE": "assistant"}
+
+    def recognises(self, record: Any) -> bool:
+        return text_at(record, "type") in self.speakers
+
+
+ASSISTANT: Final = Assistant(
+    name="antigravity",
+    title="Antigravity",
+    home=lambda: Path.home() / ".gemini/config",
+    install=_install,
+    hooks=Hooks(
+        marks=("invocationNum", "workspacePaths"),
+        fields={"folder": "workspacePaths"},
+        rename=_rename,
+        reply=_reply,
+        is_forgetful=True,
+        passes_as_typed=True,
+        omits_prompt=True,
+        windows_shell="cmd",
+    ),
+    additions=Additions(wrapper="USER_REQUEST"),
+    reader=_Reader,
+)

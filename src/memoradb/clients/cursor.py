@@ -1,0 +1,69 @@
+"""Cursor. It also runs the hooks of Claude Code, and does not document ``additional_context`` for a prompt's hook."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any, Final
+
+from .declaration import Additions, Assistant, Hooks, Naming
+from .reading.reader import Reader
+from .reading.records import text_at
+from .setup.client import Client, Setup, hook_on, settings
+from .setup.entries import Default
+
+_ACTIONS: Final = {"postToolUse": "Shell|Write"}
+
+
+def _install(setup: Setup) -> Client:
+
+    return Client(
+        [setup.home, "cursor"],
+        [
+            settings(setup.home / "mcp.json", setup.server),
+            settings(
+                setup.home / "hooks.json",
+                Default(("version",), 1),
+                *(hook_on(event, setup.handler()) for event in ("sessionStart", "beforeSubmitPrompt", "preCompact")),
+                *setup.acting(_ACTIONS, is_grouped=False),
+                setup.capture_on("stop", setup.handler(captures=True)),
+            ),
+        ],
+    )
+
+
+def _rename(naming: Naming, fields: dict[str, Any], is_named: bool) -> Naming:
+    return naming._replace(client="cursor") if naming.event == "beforeSubmitPrompt" else naming
+
+def _reply(text: str, event: str, is_of_call: bool) -> dict[str, Any]:
+    return {"additional_context": text} if is_of_call else {"continue": True, "additional_context": text}
+
+
+class _Reader(Reader):
+    """Reads ``{role, message: {content}}``."""
+
+    def recognises(self, record: Any) -> bool:
+        return "message" in record and not text_at(record, "type")
+
+
+ASSISTANT: Final = Assistant(
+    name="cursor",
+    title="Cursor",
+    home=lambda: Path.home() / ".cursor",
+    install=_install,
+    hooks=Hooks(
+        marks=("cursor_version",),
+        prompts=("beforeSubmitPrompt",),
+        ends=("afterAgentResponse",),
+        actions=_ACTIONS,
+unanswered=("pretooluse", "posttoolusefailure", "subagentstart"),
+        fields={"response": "text", "folder": "workspace_roots"},
+        shells=("Shell",),
+        rename=_rename,
+        reply=_reply,
+        passes_as_typed=True,
+    ),
+    additions=Additions(blocks="system_reminder", wrapper="user_query"),
+    reader=_Reader,
+    loaded=lambda loader: loader.read_root("AGENTS.md", "CLAUDE.md"),
+    variables=("CURSOR_AGENT",),
+)
