@@ -236,6 +236,7 @@ def _naming(fields: dict[str, Any], installed_for: str) -> Naming:
     is_unanswered = naming.event.lower() in assistant_named(naming.client).hooks.unanswered
     return naming._replace(event="") if is_unanswered else naming
 
+
 def _scope(fields: dict[str, Any], options: dict[str, list[str]]) -> Scope:
     """Return the folders to capture. A prompt may be about any root of a workspace, so an excepted one excepts all."""
     scope = Scope(tuple(options.get("--only", ())), tuple(options.get("--except", ())))

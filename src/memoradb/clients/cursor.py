@@ -34,6 +34,7 @@ def _install(setup: Setup) -> Client:
 def _rename(naming: Naming, fields: dict[str, Any], is_named: bool) -> Naming:
     return naming._replace(client="cursor") if naming.event == "beforeSubmitPrompt" else naming
 
+
 def _reply(text: str, event: str, is_of_call: bool) -> dict[str, Any]:
     return {"additional_context": text} if is_of_call else {"continue": True, "additional_context": text}
 
@@ -55,7 +56,7 @@ ASSISTANT: Final = Assistant(
         prompts=("beforeSubmitPrompt",),
         ends=("afterAgentResponse",),
         actions=_ACTIONS,
-unanswered=("pretooluse", "posttoolusefailure", "subagentstart"),
+        unanswered=("pretooluse", "posttoolusefailure", "subagentstart"),
         fields={"response": "text", "folder": "workspace_roots"},
         shells=("Shell",),
         rename=_rename,
