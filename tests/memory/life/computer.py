@@ -3,11 +3,13 @@
 import json
 from functools import cached_property
 from itertools import count
+from zlib import crc32
 
 import memoradb
 from memoradb.core.caller import Caller
 from memoradb.core.origin import Origin
 from memoradb.core.repository import Place
+from memoradb.core.spaces import Spaces
 from memoradb.exchange import json_lines
 from memoradb.exchange.importing import import_source
 from memoradb.exchange.report import Remarks
@@ -15,12 +17,16 @@ from memoradb.memql.options import Options
 from memoradb.server.mcp import calls
 from memoradb.server.mcp.catalogue import tools_of
 from memoradb.server.mcp.relay import Client
+from tests.exchange.claude_records import Transcript
 from tests.memory.sync.stores import Store
 from tests.repositories import a_repository, git
+from tests.traces import traces
 
 PROJECT, TOPIC = "example.org/shop", "logistics"
 HOOK = Options(origin=Origin("cursor hook"))
 MODEL = Options(origin=Origin("an assistant"), caller=Caller(is_model=True))
+QUERY = Options(caller=Caller(is_model=True, spaces=Spaces(hides_withheld=True)))
+"""What the MCP server makes of a caller for `query` and the resources."""
 TOOLS = {
     f"{tool.name} of {tools}": tool
     for tools in ("core", "all")
@@ -36,8 +42,8 @@ RETURN m {.id, .content, .withheld, holds: m.status IN ['active', 'proposed', 'c
 
 class Computer:
     def __init__(self, folder, fact, shared_files):
-        folder.mkdir()
-        self.folder, self.fact, self.db = folder, fact, memoradb.open()
+        folder.mkdir(exist_ok=True)
+        self.folder, self.fact, self.db = folder, fact, memoradb.open(folder / "store", durability="relaxed")
         self.memory, self.store = self.db.memory, Store(self.db, folder.name, shared_files)
         self.place = Place((PROJECT, str(folder / "shop")), "main")
         self.sources, self._numbers = {}, count()
@@ -93,6 +99,19 @@ class Computer:
             lines.append(json.dumps(record | {"gitBranch": "main", "message": message}) + "\n")
         self.write(f"{session}.jsonl", "".join(lines))
 
+    def session(self):
+        """Begin a transcript. Its records have times that no other's have."""
+        name = self.new_name()
+        session = Transcript(self.repository, name)
+        session.count = crc32(name.encode()) % 100_000 * 100
+        return session
+
+    def files_with(self, words):
+        """Return the files of the store that have one of some words, after the purge."""
+        self.db.execute("CALL db.awaitErasures(60)")
+        self.db.question_log.flush()
+        return traces(self.folder / "store", words)
+
     def chat(self, text):
         messages = [{"role": "user", "content": text}, {"role": "assistant", "content": "OK."}]
         return self.memory.add(messages, session=self.new_name(), project=PROJECT).ids
@@ -134,8 +153,8 @@ class Computer:
         return answers
 
     def _latest_ids(self):
-        statement = "MATCH (m:Memory) WHERE m.withheld IS NULL RETURN m.id AS id ORDER BY id DESC LIMIT 2"
-        return self.db.execute(statement).column("id")
+        statement = "MATCH (m:Memory) RETURN m.id AS id ORDER BY id DESC LIMIT 2"
+        return self.db.execute(statement, options=QUERY).column("id")
 
 
 def _said(computer, value):

@@ -1,4 +1,5 @@
 """Whether a model hears of a correction does not depend on how the old claim came in, or when, or where.
+Nor does it matter for private text, which reaches no model, or for erased text, which is in no file.
 
 One fact lives on two computers that sync. To cover more, add a way in or a change to the tables of ``computer``, or a
 rule or an invariant here. ``Life.answers`` has all that a model can read after a step, also by a new tool.
@@ -22,10 +23,12 @@ from hypothesis.stateful import (
 
 from memoradb.core.errors import ArgumentError
 from tests import campaigns
-from tests.memory.life.computer import CHANGES, WAYS_IN, WITH_ASIDE, Computer
+from tests.memory.life.computer import CHANGES, QUERY, WAYS_IN, WITH_ASIDE, Computer
 from tests.memory.life.facts import FACTS, UNRELATED
 from tests.memory.life.judging import Judge, text_of
+from tests.memory.life.private_words import ERASURES, PRIVATE_WAYS, write_earlier_store
 from tests.memory.sync.stores import settle
+from tests.released.running import LAST_RELEASE, RELEASE_0_3
 
 pytestmark = pytest.mark.skipif(not shutil.which("git"), reason="needs git")
 
@@ -41,6 +44,7 @@ class Event:
     known_on: set[Computer]
     withdrawn: set[str] = field(default_factory=set)
     says_aside: bool = False
+    erased: str = ""
     undoes: "Event | None" = None
 
 
@@ -50,6 +54,7 @@ class Life(RuleBasedStateMachine):
         self.folder, self.computers, self.events = folder, {}, []
         self.undoable = {name: [] for name in NAMES}
         self.has_instructions = False
+        self.private = []
         self._answers, self._checked = {}, {}
 
     def teardown(self):
@@ -140,6 +145,22 @@ class Life(RuleBasedStateMachine):
             if undone:  # it is as if that change had never been made; only an undone storing withdraws a value
                 event.undoes, event.withdrawn = undone, set()
 
+    @rule(name=computers, way=st.sampled_from(list(PRIVATE_WAYS)))
+    def say_in_private(self, name, way):
+        self.private.append(f"hush{len(self.private)}x")
+        PRIVATE_WAYS[way](self.computers[name], self.private[-1])
+
+    @rule(name=computers, how=st.sampled_from(list(ERASURES)), is_synced=st.booleans())
+    def say_and_erase(self, name, how, is_synced):
+        """Once it has synced, it is erased on the other computer."""
+        word = f"gone{len(self.events)}x"
+        selection = ERASURES[how](self.computers[name], word)
+        if is_synced:
+            self.sync()
+            (name,) = set(NAMES) - {name}
+        self.computers[name].memory.erase(**selection)
+        self.events.append(Event({self.computers[name]}, erased=word))
+
     @rule()
     def sync(self):
         settle(*(computer.store for computer in self.computers.values()), are_equal=False)
@@ -155,6 +176,19 @@ class Life(RuleBasedStateMachine):
         computer = self.computers[name]
         for path, options in list(computer.sources.items()):
             computer.read(path, **options)
+
+    @invariant()
+    def private_text_reaches_no_model(self):
+        for computer in self.computers.values() if self.private else ():
+            queried = computer.db.execute("MATCH (n) RETURN properties(n) AS n", options=QUERY).column("n")
+            for way, answer in (self.answers(computer) | {"query": queried}).items():
+                assert not [word for word in self.private if word in text_of(answer)], way
+
+    @invariant()
+    def erased_text_is_in_no_file(self):
+        for computer in self.computers.values():
+            words = [event.erased for event in self.known_on(computer) if event.erased]
+            assert not (words and computer.files_with(words))
 
     @invariant()
     def a_withdrawn_value_is_absent_or_followed_by_its_correction(self):
@@ -235,3 +269,34 @@ def test_a_memory_that_is_replaced_here_and_archived_there_is_still_corrected(li
     life.sync()
     for computer in life.computers.values():
         assert "now true" in computer.hook(life.fact.aside.question)
+
+
+def _keeps_its_secrets(life):
+    life.sync()
+    for name in NAMES:
+        life.import_again(name)
+    life.sync()
+    life.private_text_reaches_no_model()
+    life.erased_text_is_in_no_file()
+    life.an_unrelated_fact_is_still_given()
+
+
+@pytest.mark.slow
+def test_one_life_with_each_private_turn_and_erasure(life):
+    life.begin("word", "fact", ["prompt"], None)
+    for way in PRIVATE_WAYS:
+        life.say_in_private("laptop", way)
+    for number, how in enumerate(ERASURES):
+        life.say_and_erase("laptop", how, is_synced=number % 2 == 0)
+    _keeps_its_secrets(life)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("release", [RELEASE_0_3, LAST_RELEASE])
+def test_a_life_that_began_in_an_earlier_release(release, life):
+    sources = write_earlier_store(release, life.folder / "laptop", FACTS["word"], private="hushed", erased="vanished")
+    life.begin("word", "fact", ["prompt"], None)
+    life.computers["laptop"].sources |= {path: {} for path in sources}
+    life.private.append("hushed")
+    life.events.append(Event({life.computers["laptop"]}, erased="vanished"))
+    _keeps_its_secrets(life)
