@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import subprocess
+import sys
 from pathlib import Path
 from typing import Final
 
@@ -24,7 +25,7 @@ def run_git(folder: str | Path, *arguments: str, seconds: float, given: str = ""
     environment = {name: value for name, value in os.environ.items() if name not in ("GIT_DIR", "GIT_WORK_TREE")}
     try:
         done = subprocess.run(
-            ["git", "-C", folder, "-c", "core.fsmonitor=false", *arguments],
+            ["git", "-C", folder, "-c", "core.fsmonitor=false", *_without_checkout(Path(folder)), *arguments],
             input=given.encode(),
             capture_output=True,
             timeout=seconds,
@@ -42,3 +43,15 @@ def run_git(folder: str | Path, *arguments: str, seconds: float, given: str = ""
         said = done.stderr.decode(errors="replace").strip().partition("\n")[0]
         raise ArgumentError(f"git says: {said}")
     return done.stdout.decode(errors="replace")
+
+
+def _without_checkout(folder: Path) -> tuple[str, ...]:
+    """Return the options for running in a git directory, which ``safe.bareRepository`` wants to be named.
+
+    Git does not check the owner of a named one, so that of another user is left for git to find.
+    """
+    if os.path.exists(folder / ".git") or not os.path.isfile(folder / "HEAD"):
+        return ()
+    is_own = sys.platform == "win32" or folder.stat().st_uid == os.getuid()
+    is_git = any(os.path.exists(folder / name) for name in ("objects", "commondir"))
+    return ("--git-dir=.", "-c", "mailmap.blob=HEAD:.mailmap") if is_own and is_git else ()

@@ -8,14 +8,19 @@ from __future__ import annotations
 
 import os
 import re
+from contextlib import suppress
 from typing import Final, NamedTuple
 
+from .errors import ArgumentError
 from .folders import is_absolute, working_folders
 
 FILE_BYTES_MAX: Final = 1 << 20
+SHARED_BRANCHES: Final = frozenset(("main", "master", "trunk", "develop", "dev", "HEAD"))
+"""The branches whose names tell nothing about the work on them."""
 
 _SECTION: Final = re.compile(r'\s*\[\s*([\w.-]+)(?:\s+"(.*)")?\s*\]')
 _URL: Final = re.compile(r'\s*url\s*=\s*(?:"([^"]*)"|([^\s;#]+))', re.IGNORECASE)
+_WORK_TREE: Final = re.compile(r'^\s*worktree\s*=\s*"?(.+?)"?\s*$', re.MULTILINE)
 _ADDRESS: Final = re.compile(r"(?:[\w+.-]+://(?:.*@)?([^/:]+)(?::\d*)?/|(?:[^/]*@)?([^/\\:]{2,}):(?!//))([^?#]+)")
 
 
@@ -42,8 +47,18 @@ class Place(NamedTuple):
 
     @property
     def has_unnamed_branch(self) -> bool:
-        """Whether ``HEAD`` is detached, or has only the placeholder of the reftable format."""
-        return self.branch in ("HEAD", ".invalid")
+        """Whether ``HEAD`` is detached."""
+        return self.branch == "HEAD"
+
+    @property
+    def warning(self) -> str:
+        """What to tell about a worktree whose main checkout is gone. Its names are those of both folders."""
+        if not (self.is_repository and len(self.projects) == 2 and is_absolute(self.projects[0])):
+            return ""
+        return (
+            f"The main checkout of the worktree {self.projects[1]} is gone from {self.projects[0]}, or no longer lists "
+            "it. If it was moved, run `git worktree repair` in it. With --except, capture needs the main checkout."
+        )
 
 
 def place_of(folder: str) -> Place:
@@ -58,9 +73,46 @@ def place_of(folder: str) -> Place:
     while top != home:
         if git := _git_directory(top):
             return _place_in(git)
+        if common := _common_directory(top):
+            return Place((_path_of(common), top), "HEAD")
         if top == (top := os.path.dirname(top)):
             break
     return place_without_git(start)
+
+
+def main_checkouts(folder: str) -> list[tuple[str, str]]:
+    """Return each linked worktree that contains a real path, with its main checkout or bare repository.
+
+    That may be gone.
+    """
+    found: list[tuple[str, str]] = []
+    while True:
+        if common := _common_directory(folder):
+            named = _WORK_TREE.search(_read(common, "config"))  # a submodule's git directory is not in its checkout
+            found.append((folder, os.path.realpath(os.path.join(common, named[1])) if named else _path_of(common)))
+        if folder == (folder := os.path.dirname(folder)):
+            return found
+
+
+def worktrees_of(repository: str) -> list[str]:
+    """Return the folders of a repository's linked worktrees. Git lists a deleted one until it is pruned."""
+    pointers = {git: _read(git, "gitdir") for git in _linked_directories(repository)}
+    return [os.path.dirname(os.path.realpath(os.path.join(git, path))) for git, path in pointers.items() if path]
+
+
+def heads_at(place: Place) -> tuple[str, ...]:
+    """Return the revisions of the checkouts that are on a place's branch, as all of them can name those."""
+    main = place.projects[-1]
+    heads = {git: f"worktrees/{os.path.basename(git)}/HEAD" for git in _linked_directories(main)}
+    heads[_git_directory(main) or main] = "main-worktree/HEAD"
+    return tuple(head for git, head in heads.items() if _branch_in(git) == place.branch) or ("HEAD",)
+
+
+def has_had_branch(repository: str, branch: str) -> bool:
+    """Return whether a repository has a branch, or its log of ``HEAD`` shows that the branch was merged."""
+    git, names = _git_directory(repository) or repository, (f"refs/heads/{branch}", f"refs/remotes/origin/{branch}")
+    packed = _read(git, "packed-refs").split()
+    return any(name in packed or _read(git, name) for name in names) or f"\tmerge {branch}:" in _read(git, "logs/HEAD")
 
 
 def is_git_directory(path: str) -> bool:
@@ -81,10 +133,23 @@ def place_of_git(path: str) -> Place:
 
 def _place_in(git: str) -> Place:
     common = os.path.realpath(os.path.join(git, _read(git, "commondir")))
-    path = os.path.dirname(common) if os.path.basename(common) == ".git" else common
+    return Place(tuple(filter(None, (name_of_remote(_remote(common)), _path_of(common)))), _branch_in(git))
+
+
+def _path_of(common: str) -> str:
+    return os.path.dirname(common) if os.path.basename(common) == ".git" else common
+
+
+def _branch_in(git: str) -> str:
     head = _read(git, "HEAD")
     branch = head.removeprefix("ref: refs/heads/") if head.startswith("ref: ") else "HEAD"
-    return Place(tuple(filter(None, (name_of_remote(_remote(common)), path))), branch)
+    if branch != ".invalid":  # the placeholder of the reftable format, whose binary tables only git reads
+        return branch
+    from .git import PROMPT_SECONDS, run_git  # loads subprocess
+
+    with suppress(ArgumentError):
+        return run_git(git, "branch", "--show-current", seconds=PROMPT_SECONDS).strip() or "HEAD"
+    return "HEAD"
 
 
 def place_without_git(folder: str) -> Place:
@@ -109,11 +174,30 @@ def _home() -> str:
     return os.path.realpath(os.path.expanduser("~"))
 
 
+def _pointed_to(folder: str) -> str:
+    pointer = _read(folder, ".git")
+    is_valid = pointer.startswith("gitdir:") and "\0" not in pointer
+    return os.path.join(folder, pointer.removeprefix("gitdir:").strip() if is_valid else ".git")
+
+
 def _git_directory(folder: str) -> str | None:
-    git = os.path.join(folder, ".git")
-    if (pointer := _read(folder, ".git")).startswith("gitdir:"):
-        git = os.path.join(folder, pointer.removeprefix("gitdir:").strip())
+    git = _pointed_to(folder)
     return git if os.path.isfile(os.path.join(git, "HEAD")) else None
+
+
+def _common_directory(folder: str) -> str | None:
+    """Return the git directory that a linked worktree shares, even if it is gone. Other folders have none."""
+    git = _pointed_to(folder)
+    above = os.path.dirname(git)
+    is_linked = os.path.basename(above) == "worktrees" and os.path.basename(git) != ".git"
+    return os.path.realpath(os.path.dirname(above)) if is_linked else None
+
+
+def _linked_directories(repository: str) -> list[str]:
+    folder = os.path.join(_git_directory(repository) or repository, "worktrees")
+    with suppress(OSError):
+        return [os.path.join(folder, name) for name in sorted(os.listdir(folder))]
+    return []
 
 
 def _remote(common: str) -> str:

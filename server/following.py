@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import os
 from collections.abc import Hashable
 from contextlib import suppress
 from functools import partial
@@ -11,11 +10,12 @@ from typing import Final
 from weakref import WeakKeyDictionary
 
 from memoradb.core.errors import MemoraDBError
-from memoradb.core.repository import Place
+from memoradb.core.repository import Place, heads_at, is_git_directory, place_of_git
 from memoradb.exchange.repositories import inputs_to_follow
 from memoradb.memory.model.conversation import Kind
 from memoradb.memory.operations.repositories import follow_repository
 from memoradb.memory.operations.transfer import match_sources
+from memoradb.memory.search.lines import remark_line
 
 from .endpoint import Endpoint
 from .request import Request
@@ -39,13 +39,15 @@ _followed: WeakKeyDictionary[Endpoint, set[Hashable]] = WeakKeyDictionary()
 async def follow(session: Session, place: Place, occasion: Hashable) -> str:
     """Follow a place once for an occasion, such as a session. Return what the model should be told, if anything."""
     followed = _followed.setdefault(session.server, set())
-    if (place.projects, occasion) in followed or not session.caller.is_local:
+    if (place, occasion) in followed or not session.caller.is_local:
         return ""
     if len(followed) >= FOLLOWED_MAX:
         followed.clear()
-    followed.add((place.projects, occasion))
+    followed.add((place, occasion))
+    if place.warning:
+        return remark_line(f"perhaps not all of this project; tell the user: {place.warning}")
     if place.is_repository:
-        asyncio.get_running_loop().call_later(COMMITS_AFTER_SECONDS, _start_import, session.server, place.projects[-1])
+        asyncio.get_running_loop().call_later(COMMITS_AFTER_SECONDS, _start_import, session.server, place)
     with suppress(MemoraDBError):  # as when the store is read-only
         if inputs := await session.call(lambda: inputs_to_follow(place)):
             parameters = follow_repository.statement_parameters(inputs)
@@ -54,10 +56,10 @@ async def follow(session: Session, place: Place, occasion: Hashable) -> str:
     return ""
 
 
-def _start_import(endpoint: Endpoint, folder: str) -> None:
+def _start_import(endpoint: Endpoint, place: Place) -> None:
     async def run() -> None:
         with suppress(MemoraDBError, OSError):  # the next session tries again
-            await Session(endpoint, "hook", name="memoradb memory import").perform(partial(_import_again, folder))
+            await Session(endpoint, "hook", name="memoradb memory import").perform(partial(_import_again, place))
 
     if not endpoint.is_draining:
         task = asyncio.create_task(run())
@@ -65,11 +67,15 @@ def _start_import(endpoint: Endpoint, folder: str) -> None:
         task.add_done_callback(_importing.discard)
 
 
-def _import_again(folder: str, access: Access) -> None:
+def _import_again(place: Place, access: Access) -> None:
     """Read a repository's commits again if a person has imported them, and has not removed them."""
-    path = os.path.join(folder, ".git")
     for source in access.memory.run(match_sources, {"items": []}):
-        if source.path == path and access.execute(_IS_KEPT, {"id": source.id}).value():
+        if _is_repository_of(place, source.path) and access.execute(_IS_KEPT, {"id": source.id}).value():
             from memoradb.exchange.importing import import_source  # loads all readers
 
-            import_source(access, path, **source.options or {})
+            import_source(access, source.path, heads=heads_at(place), **source.options or {})
+
+
+def _is_repository_of(place: Place, path: str | None) -> bool:
+    """Return whether a source's path is the git directory of any checkout of a place's repository."""
+    return path is not None and is_git_directory(path) and place_of_git(path).projects == place.projects

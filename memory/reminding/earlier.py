@@ -10,6 +10,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from memoradb.core.columns import BoolArray, IntArray
+from memoradb.core.repository import SHARED_BRANCHES
 from memoradb.storage.view import Element
 
 from ..call import Call
@@ -29,7 +30,6 @@ from .prompts import mentions
 
 RECENT_DAYS: Final = 14
 """The briefing reaches this far back from the project's latest turn."""
-_SHARED_BRANCHES: Final = frozenset(("main", "master", "trunk", "develop", "dev", "HEAD"))
 
 
 class EarlierThreads:
@@ -49,7 +49,7 @@ class EarlierThreads:
 
     def on_branch(self) -> Iterator[list[Line]]:
         """Yield where the work on a feature branch stopped, newest first. On a shared branch, all work is mixed."""
-        if not self._workspace.is_repository or self._workspace.branch in (None, *_SHARED_BRANCHES):
+        if not self._workspace.is_repository or self._workspace.branch in (None, *SHARED_BRANCHES):
             return iter(())
         is_recent = self.finder.age_days < RECENT_DAYS
         return _briefly(self.finder.latest(is_recent & (self._branches() == self._workspace.branch)))

@@ -12,6 +12,7 @@ from memoradb.clients.reading.records import json_object, text_at, value_at
 from memoradb.clients.registry import ASSISTANTS, DEFAULT, HOOKS, assistant_named
 from memoradb.core.local_paths import identity_of, path_of
 from memoradb.core.model_marks import is_marked
+from memoradb.core.repository import main_checkouts
 from memoradb.core.spaces import Spaces, bound_to
 
 from . import FAULT, OPTIONS, PRINT, QUIET, REMOTE, SPACES, UNABLE, WRITE
@@ -42,19 +43,40 @@ class Scope(NamedTuple):
     only: tuple[str, ...] = ()
     excepted: tuple[str, ...] = ()
 
-    def has(self, folder: str) -> bool:
-        """Return whether a session in a folder is captured."""
+    def has(self, folder: str, checkout: str | None = None) -> bool:
+        """Return whether a session in a folder is captured. A worktree also counts as being at its main checkout.
+
+        A deleted folder comes with its ``checkout``. If that is empty, or gone, it may have been an excepted one.
+        """
         if not (self.only or self.excepted):
             return True
-        only = {identity_of(_resolved(named)) for named in self.only}
-        excepted = {identity_of(_resolved(named)) for named in self.excepted}
-        path = _resolved(folder)
-        for identity in map(identity_of, (path, *path.parents)):
-            if identity in excepted:
-                return False
-            if identity in only:
-                return True
-        return not only
+        if checkout == "" and (self.excepted or not folder):
+            return False
+        given = [_resolved(folder), _resolved(checkout)] if checkout else [_resolved(folder)]
+        paths = list(given)
+        for path in given:
+            for worktree, main in main_checkouts(str(path)):
+                if self.excepted and not os.path.isdir(main):
+                    return False
+                paths.append(main / path.relative_to(worktree))
+        verdicts = set(map(self._verdict, paths))
+        return False not in verdicts and (True in verdicts or not self.only)
+
+    def _verdict(self, path: Path) -> bool | None:
+        """Return whether the nearest named folder around a path is one of ``only``; None if there is none."""
+        verdicts = {identity_of(_resolved(named)): True for named in self.only}
+        verdicts |= {identity_of(_resolved(named)): False for named in self.excepted}
+        return next((verdicts[one] for one in map(identity_of, (path, *path.parents)) if one in verdicts), None)
+
+    def warnings(self) -> list[str]:
+        """Return a sentence for each named folder that does not exist."""
+        found: list[str] = []
+        for option, folders in (("--only", self.only), ("--except", self.excepted)):
+            for folder in folders:
+                if not os.path.isdir(_resolved(folder)):
+                    advice = " Patterns are not expanded; a folder covers all below it." if "*" in folder else ""
+                    found.append(f"The folder of {option} does not exist: {folder}.{advice}")
+        return found
 
     def has_open(self, folder: str) -> bool:
         """Like ``has``, for a running session. A folder that is not found may be an excepted one by another name."""

@@ -197,6 +197,38 @@ def test_new_commits_follow_when_a_session_starts_until_the_source_is_removed(re
         assert current(db) == []
 
 
+@pytest.mark.parametrize("kind", ["worktree", "detached", "bare", "submodule"])
+def test_new_commits_follow_in_every_kind_of_checkout(db, repository, tmp_path, monkeypatch, kind):
+    repository.commit(RETRIES)
+    source, checkout = repository.git, tmp_path / "other"
+    if kind == "submodule":
+        outer = Repository(tmp_path / "outer")
+        outer.run("-c", "protocol.file.allow=always", "submodule", "add", str(repository.path), "inner")
+        checkout = outer.path / "inner"
+        source = checkout / ".git"
+    else:
+        if kind == "bare":
+            repository.run("clone", "--bare", ".", str(source := tmp_path / "shop.git"))
+            repository.path = source
+        repository.run("worktree", "add", "--detach" if kind == "detached" else "-bfix", str(checkout))
+    (tmp_path / "settings").write_text("[safe]\nbareRepository = explicit\n")
+    monkeypatch.setenv("GIT_CONFIG_GLOBAL", str(tmp_path / "settings"))
+    assert not import_source(db, source).failed
+    repository.path = checkout
+    repository.commit(ROUNDING)
+    following._import_again(place_of(str(checkout)), db)
+    assert current(db) == [RETRIES, ROUNDING]
+    assert [project.name for project in db.memory.projects()] == [place_of(str(checkout)).project]
+
+
+def test_a_breaking_change_explains_a_commit_and_the_mailmap_names_its_author(db, repository):
+    (repository.path / ".mailmap").write_text("Ada Lovelace <someone@example.org>\n")
+    message = "Drop v1\n\nBREAKING-CHANGE: clients must send cents"
+    repository.commit(f"{message}\nSigned-off-by: Ada")
+    import_source(db, repository.git)
+    assert db.execute("MATCH (m:Memory) RETURN m.content, m.speaker").rows == [(message, "Ada Lovelace")]
+
+
 SIDE, BACK, PICK = "switch -c side HEAD~1", "switch main", "cherry-pick main"
 OTHER, REVERT, REBASE = "commit --allow-empty -m Other", "revert --no-edit HEAD", "rebase --signoff --root"
 MERGE = (SIDE, OTHER, "merge --no-edit main")

@@ -9,8 +9,10 @@ from pathlib import Path
 import click
 
 from memoradb.assistants.doctor import Doctor, Health, Problem
+from memoradb.assistants.installed import launch_in_force, scope_in
 from memoradb.clients.setup.files import shown
 from memoradb.core.printable import printable
+from memoradb.core.repository import place_of
 from memoradb.sharing.store import directory
 
 from .copies import copies_of, is_stopped_sync, line_of
@@ -44,6 +46,8 @@ def run() -> bool:
                     stores.add(health.store)
                     where = health.store if "://" in health.store else shown(Path(health.store))
                     click.echo(printable(f"{name}: works, with {where}\n{_details(health)}"))
+                    if launch := launch_in_force(client):
+                        advice |= dict.fromkeys(f"Warning: {one}" for one in scope_in(launch.capture).warnings())
                     if health.advice:
                         advice[health.advice] = None
                     if client.note and not (health.tool_called and (health.hook_called or not health.has_hook)):
@@ -55,6 +59,8 @@ def run() -> bool:
             except Problem as problem:
                 works.append(False)
                 click.secho(printable(f"{name}: has a problem\n  {problem}"), fg="red")
+    if warning := place_of(".").warning:
+        advice[f"Warning: {warning}"] = None
     for line in advice:
         click.echo(printable(line))
     if absent or not works:

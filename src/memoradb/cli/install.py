@@ -58,6 +58,8 @@ def run(
     questions = Questions(yes, dry_run)
     if remove:
         return _remove(names, launch, questions, dry_run)
+    for warning in scope.warnings():
+        click.echo(printable(f"Warning: {warning}"), err=True)
     if remote:
         _check_server(remote, model)
 

@@ -26,6 +26,7 @@ WRITTEN: Final[dict[str, str]] = {
     "erase": ".memory_erase",
     "remove": ".memory_remove",
     "review": ".memory_review",
+    "merge-projects": ".memory_projects",
     "import": ".memory_import",
     "export": ".memory_export",
 }

@@ -14,6 +14,7 @@ from datetime import UTC, datetime
 from functools import cache
 from hashlib import blake2b
 from itertools import pairwise, zip_longest
+from pathlib import PureWindowsPath
 from typing import Any, Final, NamedTuple, TypeAlias
 
 from memoradb.core.repository import Place, name_of_remote, place_of, place_without_git
@@ -347,10 +348,11 @@ class Capture:
 
     def _place_of_folder(self, turn: Turn) -> Place:
         folder = turn.folder if self._is_here and os.path.isdir(turn.folder) else self._folder
-        if not folder and turn.folder:  # it was deleted, or is on another machine
-            name = name_of_remote(turn.remote) or (turn.folder if turn.branch not in ("", "HEAD") else None)
+        place = self._place_of(turn.checkout or folder) if self._is_here else Place()
+        if turn.folder and not (place.is_repository or os.path.isdir(folder)):  # deleted, or on another machine
+            had_git = turn.branch not in ("", "HEAD") or "worktrees" in PureWindowsPath(turn.folder).parts
+            name = name_of_remote(turn.remote) or (turn.folder if had_git else None)
             return Place((name,), turn.branch) if name else place_without_git(turn.folder)
-        place = self._place_of(folder) if self._is_here else Place()
         return place._replace(branch=turn.branch) if place.is_repository and turn.branch else place
 
     def _not_erased(self, new: list[tuple[Turn, _Entry]]) -> list[tuple[Turn, _Entry]]:

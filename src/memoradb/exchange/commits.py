@@ -39,7 +39,7 @@ _LOG: Final = (
     *("--no-ext-diff", f"--format=%x00{'%x00'.join(_FIELDS)}"),
 )
 _BOT: Final = re.compile(r"\[bot\]|(?:^|[-_. ])bot(?:@|$)", re.IGNORECASE)
-_TRAILERS: Final = re.compile(r"(?:\n+\w+(?:-\w+)+: .*)+\Z")
+_TRAILERS: Final = re.compile(r"(?:\n+(?!BREAKING-CHANGE:)\w+(?:-\w+)+: .*)+\Z")
 """The last lines, such as ``Signed-off-by``. One whose name is a single word, such as ``Reason``, may explain."""
 _HASH: Final = re.compile(r"[0-9a-f]{40,64}")
 _TO_BE_SQUASHED: Final = ("fixup! ", "squash! ", "amend! ")
@@ -77,7 +77,7 @@ def read_commits(path: Path, reading: Reading) -> Document:
     project, items = place_of_git(str(path)).project, list[dict[str, Any]]()
     if not (project or reading.project):
         raise ArgumentError("a repository at the home folder is no project; name one with --project")
-    commits = _log(path)
+    commits = _log(path, reading.heads)
     reverted = _reverted(_folder_of(path), {commit.hash for commit in commits})
     for commit in reversed(commits):
         reading.report.read["commits"] += 1
@@ -125,14 +125,14 @@ def _item(commit: _Commit, message: str, reading: Reading) -> dict[str, Any]:
     return reading.item(("commit", commit.seconds), message, commit.seconds, speaker=commit.author, metadata=metadata)
 
 
-def _log(path: Path) -> list[_Commit]:
+def _log(path: Path, heads: tuple[str, ...]) -> list[_Commit]:
     folder = _folder_of(path)
-    if not run_git(folder, "rev-list", "--max-count=1", "--ignore-missing", "HEAD", "--", seconds=GIT_SECONDS):
+    if not run_git(folder, "rev-list", "--max-count=1", "--ignore-missing", *heads, "--", seconds=GIT_SECONDS):
         return []
     try:
-        printed = run_git(folder, *_LOG, "--name-only", "HEAD", "--", seconds=GIT_SECONDS)
+        printed = run_git(folder, *_LOG, "--name-only", *heads, "--", seconds=GIT_SECONDS)
     except ArgumentError:  # a partial clone may lack the trees
-        printed = run_git(folder, *_LOG, "HEAD", "--", seconds=GIT_SECONDS)
+        printed = run_git(folder, *_LOG, *heads, "--", seconds=GIT_SECONDS)
     return [commit for commit in _parsed(printed) if commit.has_parent or not _is_merge(folder, commit.hash)]
 
 
@@ -143,8 +143,8 @@ def _is_merge(folder: Path, hash: str) -> bool:
 
 
 def _folder_of(path: Path) -> Path:
-    """Return where to run git. In a worktree, ``.git`` is a file."""
-    return path if path.is_dir() else path.parent
+    """Return where to run git: in the checkout, which has ``.mailmap``, or in a bare repository."""
+    return path.parent if path.name == ".git" else path
 
 
 def _parsed(printed: str) -> Iterator[_Commit]:

@@ -5,8 +5,9 @@ from __future__ import annotations
 import json
 import os
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
+from itertools import chain
 from pathlib import Path
 from typing import Any, Final
 
@@ -39,7 +40,7 @@ def found() -> list[Path]:
     return [*personal_files(), *(one for one in folders if any(one.rglob("*.jsonl")) or any(one.rglob("*.md")))]
 
 
-def latest_folders(most: int) -> list[Path]:
+def latest_folders(most: int | None = None) -> list[Path]:
     """Return the folders of this machine in which Claude Code and Codex worked last, the latest first."""
     sessions: list[Path] = []
     for home, own in Homes.here().declared:
@@ -47,10 +48,16 @@ def latest_folders(most: int) -> list[Path]:
             sessions += home.glob(own.sessions)
     folders: dict[str, None] = {}
     for session in sorted(filter(Path.is_file, sessions), key=os.path.getmtime, reverse=True)[:_LATEST_SESSIONS]:
-        with suppress(OSError, ValueError), session.open("rb") as file:
-            if named := _CWD.search(file.read(_HEAD_BYTES)):
-                folders[json.loads(named[1])] = None
+        folders[_folder_in(session)] = None
     return [Path(folder) for folder in folders if os.path.isdir(folder)][:most]
+
+
+def _folder_in(session: Path) -> str:
+    """Return the folder in which a session began, if its transcript tells."""
+    with suppress(OSError, ValueError), session.open("rb") as file:
+        if named := _CWD.search(file.read(_HEAD_BYTES)):
+            return json.loads(named[1])
+    return ""
 
 
 def personal_files() -> list[Path]:
@@ -90,9 +97,8 @@ def folder_of(path: Path, worked_in: Iterable[str], is_here: bool = True) -> str
         return "" if path.name in _INSTRUCTIONS else None
     directory = path.parent.parent
     if path.parent.name == "memory" and re.fullmatch(_SLUG, directory.name):
-        known = (folder for folder in worked_in if slug_of(folder) == directory.name)
-        root = f"{directory.name[0]}:\\" if directory.name[0] != "-" else "/"
-        return _unslugged(root, directory.name) or next(known, directory.name.replace("-", "/"))
+        beside = map(_folder_in, filter(Path.is_file, sorted(directory.glob("*.jsonl"))))
+        return _with_slug(directory.name, chain(beside, sorted(worked_in)))
     if path.parent.name == "memory":
         with suppress(OSError):  # Gemini CLI
             return os.fsdecode((directory / ".project_root").read_bytes()).strip()
@@ -101,12 +107,22 @@ def folder_of(path: Path, worked_in: Iterable[str], is_here: bool = True) -> str
     return None
 
 
-def _unslugged(folder: str, slug: str) -> str | None:
-    """Return the folder at or below ``folder`` that has this slug."""
+def _with_slug(slug: str, worked_in: Iterable[str]) -> str:
+    """Return the folder that has a slug. Several may, so the sessions' own folders count before those on the disk."""
+    for folder in worked_in:
+        if slug_of(folder[: len(slug)]) == slug and folder[len(slug) : len(slug) + 1] in ("", "/", "\\"):
+            return folder[: len(slug)]
+    found = list(_unslugged(f"{slug[0]}:\\" if slug[0] != "-" else "/", slug))
+    is_certain = len(set(map(os.path.realpath, found))) == 1
+    return found[0] if is_certain else slug if found else slug.replace("-", "/")
+
+
+def _unslugged(folder: str, slug: str) -> Iterator[str]:
+    """Yield the folders at or below ``folder`` that have this slug."""
     if slug_of(folder) == slug:
-        return folder
+        yield folder
+        return
     with suppress(OSError):
         for path in (os.path.join(folder, name) for name in sorted(os.listdir(folder))):
-            if f"{slug}-".startswith(f"{slug_of(path)}-") and os.path.isdir(path) and (below := _unslugged(path, slug)):
-                return below
-    return None
+            if f"{slug}-".startswith(f"{slug_of(path)}-") and os.path.isdir(path):
+                yield from _unslugged(path, slug)

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import os
 import re
+import shlex
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, suppress
 from copy import deepcopy
@@ -19,6 +20,7 @@ from msgspec.structs import asdict
 
 from memoradb.core.errors import ArgumentError, ArithmeticOverflow, ConstraintError, LimitError, TypeMismatch
 from memoradb.core.heap import give_back_freed_memory
+from memoradb.core.repository import place_of
 from memoradb.memory.attribute import HasMemory
 from memoradb.memory.model.conversation import Kind
 from memoradb.memory.model.masking import mask_inputs
@@ -45,7 +47,7 @@ from .note_files import entry_path
 from .old_notes import OldNotes
 from .origin import SourceOfImport, read_again
 from .recognising import OFF_RECORD, PathReader
-from .report import Report
+from .report import Remark, Report
 from .transcripts import Turn
 
 BATCH_MEMORIES: Final = 1_000
@@ -65,6 +67,11 @@ _AGAIN: Final = (
     "memoradb memory import --again {} --project ."
 )
 _AGAIN_IN_WINDOW: Final = "To offer them in one, choose Import again on this source's page, and fill in the project."
+_DELETED: Final = "deleted folders whose repository is unknown; the sessions of each are a project of their own"
+_MERGE: Final = "To assign them to a repository, run in it: memoradb memory merge-projects {} --project ."
+_IN_PROJECTS: Final = """\
+UNWIND $keys AS key MATCH (m:Memory {key: key}) WHERE m.project IN $projects AND m.status = 'active'
+RETURN m.project, collect(m.id)"""
 _REFUSED: Final = "records that the store refused"
 _RESTORE_WITHOUT_OPTIONS: Final = "CALL memory.restore($nodes, $links)"
 """The form that a holder or server of an earlier release takes."""
@@ -130,6 +137,8 @@ class Import:
         if self._unplaced and self._source.id in self._report.sources:
             how = _AGAIN_IN_WINDOW if self._reading.uploaded_as else _AGAIN.format(self._source.id)
             self._report.hints.add(_UNPLACED, how, self._unplaced)
+        if deleted := sorted(self._reading.unplaced):
+            self._report.hints[_DELETED] = Remark(len(deleted), [_MERGE.format(shlex.join(deleted))])
 
     def add_session(self, name: str, turns: Iterator[Turn], file: File) -> None:
         """Store the turns of an assistant's session."""
@@ -137,16 +146,31 @@ class Import:
         try:
             capture = Capture(self._db, name, space=self._reading.space, is_here=not self._reading.uploaded_as)
             capture.with_erased = self._reading.erased
-            report.memories.update(capture.store(turns)._asdict())
+            read = list(turns)
+            report.memories.update(capture.store(read)._asdict())
             if capture.items and (given := self._source.inputs([{"items": capture.items}])):
                 given |= {"keys": [item["key"] for item in capture.items], "space": self._reading.space}
                 returned = self._db.memory.run(enlist, given).added
                 report.memories.update(added=returned, known=-returned)
                 self._source.stored([], has_memories=True)
+            if not self._reading.uploaded_as:
+                self._place_deleted(read, [item["key"] for item in capture.items])
             report.warnings.add(_MASKED_SESSIONS, str(file.name), capture.masked)
             report.skipped.add(OFF_RECORD, count=capture.left_out)
         except _REFUSALS as error:
             report.failed.add(_REFUSED, f"{file.name}: {error.message}")
+
+    def _place_deleted(self, turns: list[Turn], keys: list[str]) -> None:
+        """Move the messages whose project is a deleted folder to its repository, or note it for the report."""
+        checkouts = {turn.folder: turn.checkout for turn in turns if turn.folder and not os.path.isdir(turn.folder)}
+        if not checkouts:
+            return
+        for folder, ids in self._db.execute(_IN_PROJECTS, {"keys": keys, "projects": list(checkouts)}).rows:
+            if project := place_of(checkouts[folder]).project:
+                moved = self._db.memory.move(ids, project=project).moved
+                self._report.memories.update(moved=moved, known=-moved)
+            else:
+                self._reading.unplaced.add(folder)
 
     def end_note(self, file: File) -> None:
         """End the note that an earlier release made of a file that is none."""

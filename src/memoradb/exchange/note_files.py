@@ -22,6 +22,7 @@ from memoradb.memory.model.conversation import Kind
 from memoradb.memory.operations.transfer import Document, adopted, end_documents
 
 from . import history
+from .deleted_folders import DeletedFolders
 from .files import READ_ERRORS, File
 from .formats import notes, pages
 from .formats.chats import is_chat
@@ -64,10 +65,10 @@ def without_extra() -> str:
 
 
 class Notes:
-    """Reads the notes among the ``files`` at a path. ``worked_in`` has the folders of the sessions read so far."""
+    """Reads the notes among the ``files`` at a path."""
 
-    def __init__(self, path: Path, files: Sequence[File], reading: Reading, worked_in: Collection[str]) -> None:
-        self._reading, self._report, self._worked_in = reading, reading.report, worked_in
+    def __init__(self, path: Path, files: Sequence[File], reading: Reading, folders: DeletedFolders) -> None:
+        self._reading, self._report, self._folders = reading, reading.report, folders
         self._vault = notes.Vault(files, reading)
         self._personal = {str(path.resolve()) for path in history.personal_files()}
         self._root, self._templates_at = path.resolve(), cache(_templates_at)
@@ -95,9 +96,8 @@ class Notes:
             self._report.failed.add("Markdown exports, which `memoradb memory edit PATH` reads", str(file.name))
             return
         is_personal = file.origin in self._personal
-        folder = (
-            "" if is_personal else history.folder_of(Path(file.origin), self._worked_in, not self._reading.uploaded_as)
-        )
+        is_here = not self._reading.uploaded_as
+        folder = "" if is_personal else history.folder_of(Path(file.origin), self._folders.worked_in, is_here)
         is_template = folder is None and self._is_template(file, text)
         self._report.read["notes" if folder is None else "memory files"] += 1
         if folder is None:
@@ -113,10 +113,10 @@ class Notes:
                     self._emptied.append(document["id"])
             self._keys.update(item.get("key") for item in document["items"])
             yield document
-        elif folder and not self._reading.has_folder(folder):
+        elif (checkout := folder and self._folders.locate(folder)) is None:
             self._report.skipped.add(ELSEWHERE)
         else:  # like a session, it keeps the name of a folder that is gone
-            project = place_of(folder).project if os.path.isdir(folder) else folder
+            project = place_of(checkout or folder).project if checkout or os.path.isdir(folder) else folder
             type = "preference" if is_personal else None
             yield RuleFile(self._vault, self._reading, self._origins, project=project, type=type).read(file, text)
 

@@ -19,6 +19,7 @@ from memoradb.memory.operations.transfer import Document
 from . import history, json_lines
 from .commits import read_commits
 from .decoding import decode
+from .deleted_folders import DeletedFolders
 from .files import READ_ERRORS, File, files_of, start_of
 from .formats import (
     Format,
@@ -106,7 +107,7 @@ class PathReader:
         self._reading, self._report = reading, reading.report
         self._read_bytes, self._total_bytes = 0, 1
         reading.mem0_users.paths.append(path)
-        self._worked_in: set[str] = set()
+        self._folders = DeletedFolders(reading)
         # The folders of an upload are not this machine's, and git would follow the paths in their files.
         self._is_repository = not reading.uploaded_as and is_git_directory(str(path))
         found = [] if self._is_repository else files_of(path, stack, reading.report)
@@ -116,7 +117,7 @@ class PathReader:
         if shown := reading.uploaded_as:
             root = str(path.resolve())
             self.files = [replace(file, origin=shown + file.origin.removeprefix(root)) for file in self.files]
-        self.notes = Notes(path, self.files, reading, self._worked_in)
+        self.notes = Notes(path, self.files, reading, self._folders)
         self._layout = Layout(self.files)
         reading.names |= self._layout.channels
 
@@ -265,8 +266,9 @@ class PathReader:
 
     def _wanted(self, found: Iterator[Turn]) -> Iterator[Turn]:
         for turn in found:
-            self._worked_in.add(turn.folder)
-            if self._reading.has_folder(turn.folder):
+            self._folders.worked_in.add(turn.folder)
+            if (checkout := self._folders.locate(turn.folder, turn.branch, turn.remote)) is not None:
+                turn.checkout = checkout
                 yield turn
             else:
                 self._report.skipped.add(ELSEWHERE)

@@ -11,7 +11,7 @@ from memoradb.core.repository import Place
 
 def inputs_to_follow(place: Place) -> dict[str, Any] | None:
     """Return the inputs of ``follow_repository``; None unless the place is a repository with a remote."""
-    if not place.is_repository or len(place.projects) < 2:
+    if not place.is_repository or len(place.projects) < 2 or place.warning:
         return None
     name, folder = place.projects
     return {"name": name, "folder": folder, "first_commit": _first_commit(folder)}

@@ -87,6 +87,8 @@ class Turn(Struct):
     """The ``scope`` of its next message. Earlier releases began a turn at each text beside a tool's result."""
     notices: list[Message] = field(default_factory=list)
     """What the client wrote, and earlier releases stored as the user's."""
+    checkout: str = ""
+    """If its folder was deleted, the equivalent in the repository that an import has found for it."""
     rewound_from: int | None = None
     """The position of its first message that the user has taken back."""
     rewound_at: datetime | None = None

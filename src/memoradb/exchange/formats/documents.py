@@ -39,8 +39,12 @@ class Reading(Struct):
     """The order of day, month and year in files that do not show it."""
     project: str | None = None
     """The project of whatever does not tell its own."""
-    has_folder: Callable[[str], bool] = lambda _: True
-    """Whether to import the sessions and memory files of a folder."""
+    has_folder: Callable[..., bool] = lambda *_: True
+    """Whether to import the sessions and memory files of a folder. It is called like ``Scope.has``."""
+    heads: tuple[str, ...] = ("HEAD",)
+    """The revisions whose commits are read from a repository."""
+    unplaced: set[str] = set()
+    """The projects that are named after the deleted folders of sessions."""
     has_file: Callable[[str], bool] = lambda _: True
     """Whether to read the file with this absolute path."""
     report: Report = field(default_factory=Report)
