@@ -1,4 +1,4 @@
-"""Where coding assistants keep their instruction and memory files in the user's home folder."""
+"""Where assistants keep their instruction and memory files in the user's home folder."""
 
 from __future__ import annotations
 
@@ -9,10 +9,10 @@ from typing import Final
 
 from msgspec import Struct
 
-from memoradb.clients.declaration import OwnFiles
+from memoradb.clients.declaration import Kept, OwnFiles
 from memoradb.clients.registry import ASSISTANTS
 
-VARIABLES: Final = [assistant.own_files.variable for assistant in ASSISTANTS.values() if assistant.own_files]
+VARIABLES: Final = [own.variable for one in ASSISTANTS.values() if (own := one.own_files) and own.variable]
 """The variables that move the assistants' folders."""
 
 
@@ -20,16 +20,32 @@ class Homes(Struct, frozen=True):
     """The folders of the assistants that declare files of their own."""
 
     declared: list[tuple[Path, OwnFiles]]
+    kept: list[Kept]
 
     @classmethod
-    def here(cls) -> Homes:
-        """Return those of this process's environment."""
-        return cls(
-            [(assistant.home(), assistant.own_files) for assistant in ASSISTANTS.values() if assistant.own_files]
-        )
+    def here(cls, kept: list[Kept] | None = None) -> Homes:
+        """Return those of this process's environment. ``kept`` replaces the further files that they declare."""
+        declared = [(own.root(one.home()), own) for one in ASSISTANTS.values() if (own := one.own_files)]
+        return cls(declared, [one for home, own in declared for one in own.kept(home)] if kept is None else kept)
 
     def __iter__(self) -> Iterator[Path]:
-        return (home for home, _ in self.declared)
+        """Yield the outermost folders from which files are imported."""
+        folders = [home for home, own in self.declared if own.personal or own.rules or own.projects]
+        folders += (kept.folder for kept in self.imported())
+        return (folder for folder in dict.fromkeys(folders) if not any(other in folder.parents for other in folders))
+
+    def imported(self) -> list[Kept]:
+        """Return those of ``kept`` that an import reads."""
+        return [kept for kept in self.kept if kept.use != "searched"]
+
+    def by_real_path(self) -> dict[str, Kept]:
+        """Return how each of the ``imported`` and the personal files is read."""
+        found = {os.path.realpath(file): kept for kept in self.imported() for file in kept.files()}
+        return found | {os.path.realpath(file): Kept(file.parent, file.name) for file in self.personal_places()}
+
+    def searched_files(self) -> list[Path]:
+        """Return all files in which an assistant may still read what was erased."""
+        return [*self.files(), *(file for kept in self.kept if kept.use == "searched" for file in kept.files())]
 
     def personal_places(self) -> list[Path]:
         """Return the files that assistants read in every folder, also those that do not exist."""
@@ -56,11 +72,14 @@ class Homes(Struct, frozen=True):
                 places.append(home / own.projects)
             if own.rules:
                 places += (home / own.rules, *home.glob(f"{own.rules}/**/"))
+        places += (kept.folder if "*" in kept.pattern else kept.folder / kept.pattern for kept in self.imported())
         return [*places, *self.memory_folders(), *self.personal_places()]
 
     def files(self) -> list[Path]:
-        """Return all instruction and memory files."""
+        """Return the instruction and memory files that are imported."""
         files = self.personal_places()
         for folder in self.memory_folders():
             files += sorted(folder.glob("*.md"))
+        for kept in self.imported():
+            files += kept.files()
         return list(filter(os.path.isfile, files))

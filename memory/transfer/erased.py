@@ -7,7 +7,6 @@ fractions of a second. Any other item also needs its place, or a neighbour that 
 
 from __future__ import annotations
 
-import os
 from collections.abc import Callable, Sequence
 from pathlib import PurePath
 from typing import Any
@@ -73,7 +72,7 @@ def _is_assistants_file(document: Any, source: Origin | None) -> bool:
     path = PurePath(unquote(document["path"], errors="surrogateescape"))
     if path.match("projects/*/memory/*.md") or path.match("tmp/*/memory/*.md"):
         return not (source and source["path"] in (str(path), document["path"]))
-    return str(path) in map(os.path.realpath, Homes.here().personal_places())
+    return str(path) in Homes.here().by_real_path()
 
 
 def _is_erased_line(erased: Erased, item: Any) -> bool:

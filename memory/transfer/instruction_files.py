@@ -21,21 +21,23 @@ from memoradb.core.own_store import own_store
 
 from ..call import Call
 from ..graph.membership import IS_UNTOUCHED
+from ..model.conversation import Kind
 from ..model.headings import SEPARATOR
 from ..recall.cache import stamp_of
 from ..text.redacting import without_private
 from .assistant_homes import Homes
 from .includes import with_included
 from .loaded_files import loaded_texts
+from .sources import records
 
 FILE_BYTES_MAX: Final = 4 << 20
 """A larger file is not compared, since a prompt waits for that."""
 SEARCHED_MAX: Final = 100
 """The most texts of one change that are looked for in all files. Others are only in those that they came from."""
 
-_DOCUMENTS: Final = """\
-MATCH (d:ImportedDocument) WHERE d.path ENDS WITH '.md' AND size(d.keys) > 0
-  AND any(name IN ['CLAUDE', 'AGENTS', 'GEMINI', 'memory', 'rules'] WHERE d.path CONTAINS name)
+_DOCUMENTS: Final = f"""\
+MATCH (d:ImportedDocument) WHERE size(d.keys) > 0 AND d.path IS NOT NULL AND (d.kind = '{Kind.INSTRUCTIONS}' OR (
+  d.path ENDS WITH '.md' AND any(name IN ['CLAUDE', 'AGENTS', 'GEMINI', 'memory', 'rules'] WHERE d.path CONTAINS name)))
 RETURN d.path, coalesce(d.space, ''), d.keys"""
 """The names only spare the lookup of other notes. What tells a line from a note is that it has no session."""
 _LINES: Final = f"""\
@@ -260,8 +262,9 @@ class Files:
     def _texts(self) -> dict[str, _Text]:
         homes, paths = Homes.here(), set[str]().union(*self._origins.values())
         folders = tuple(os.path.join(os.path.realpath(home), "") for home in homes)
-        if _is_own_store(self._call) or any(path.startswith(folders) for path in paths):
-            paths.update(map(os.path.realpath, homes.files()))
+        sources = {str(source.get("path")) + os.sep for source in records(self._call).values()}
+        if _is_own_store(self._call) or any(path.startswith(folders) for path in paths | sources):
+            paths.update(map(os.path.realpath, homes.searched_files()))
         return {path: text for path in paths if (text := self._known.text(path))}
 
     def having(self, contents: Sequence[str], words: str | None = None) -> list[str]:

@@ -6,7 +6,7 @@ import os
 import re
 from typing import Any, Final, NamedTuple
 
-from memoradb.clients.reading.records import json_object, text_at, value_at
+from memoradb.clients.reading.records import json_object, list_at, text_at, value_at
 from memoradb.clients.registry import HOOKS
 
 FILES_MAX: Final = 20
@@ -42,6 +42,8 @@ def tool_call_of(event_name: str, fields: dict[str, Any]) -> ToolCall | None:
         path = text_at(fields, _PATHS)
         patch = command or text_at(fields, "tool_input tool_input.input")
         files = [path] if path else [name.strip() for name in _PATCHED.findall(patch)]
+        replaced = (text_at(one, "filePath") for one in list_at(fields, "tool_input.replacements"))
+        files += dict.fromkeys(filter(None, replaced))
         return ToolCall("", files[:FILES_MAX], "") if files else None
     if tool and tool not in _SHELLS:
         return None

@@ -6,6 +6,7 @@ import pytest
 from mcp.client.stdio import StdioServerParameters
 
 from memoradb.clients.reading.reader import SWITCHED_OFF
+from memoradb.server.hook.tool_calls import tool_call_of
 from tests.server.mcp.talking import talk
 
 from .claude_sessions import Client, home  # noqa: F401 - a fixture
@@ -125,3 +126,9 @@ def test_a_subagent_gets_no_distilled_preference_that_is_unapproved(home):  # no
     )
     home.db.execute(distil, ids)
     assert "Indent" in session.start() and not session.send("SubagentStart", agent_id="a")
+
+
+def test_an_edit_of_several_files_names_each():
+    replacements = [{"filePath": name} for name in ("a.py", "b.py", "a.py")]
+    fields = {"tool_name": "multi_replace_string_in_file", "tool_input": {"replacements": replacements}}
+    assert tool_call_of("PreToolUse", fields).files == ["a.py", "b.py"]

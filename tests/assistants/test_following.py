@@ -221,3 +221,18 @@ def test_claude_code_loads_imports_and_the_start_of_its_index_but_no_rule_for_so
     }
     loaded = "\n".join(loaded_texts("claude-code", root, lambda path: texts.get(path, ""), False))
     assert [text in loaded for text in (JEST, "<200>", HOST, TABS, "<201>")] == [True, True, False, False, False]
+
+
+def test_an_earlier_consent_gains_no_files_unasked(machine):
+    machine.install("--follow")
+    (path,) = Path(following.watch_list("", "", "")).parent.glob("*.json")
+    released = {name: value for name, value in json.loads(path.read_text()).items() if name != "kept"}
+    path.write_text(json.dumps(released))
+    profile = put(machine.home / ".hermes/memories/USER.md", "Likes tea")
+    put(machine.index, f"- {HOST}")
+    machine.install()
+    assert machine.current() == {HOST}
+    machine.install("--follow")
+    assert machine.current() == {HOST, "USER\nLikes tea"}
+    put(profile, "Likes coffee")
+    assert machine.current() == {HOST, "USER\nLikes coffee"}

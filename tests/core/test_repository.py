@@ -77,3 +77,11 @@ def test_the_translated_folders_of_a_linux_desktop_are_no_projects(tmp_path, mon
     (tmp_path / "user-dirs.dirs").write_text('XDG_DESKTOP_DIR="$HOME/Schreibtisch"\nXDG_MUSIC_DIR="$HOME/"\n')
     assert not place_of("~/Schreibtisch").projects
     assert place_of("~/Schreibtisch/Steuer").projects == (str(tmp_path / "Schreibtisch" / "Steuer"),)
+
+
+def test_git_names_the_branch_of_a_reftable_repository(tmp_path, monkeypatch):
+    folder = a_repository(tmp_path / "shop")
+    (folder / ".git/HEAD").write_text("ref: refs/heads/.invalid\n")
+    assert place_of(str(folder)).branch == "HEAD"
+    monkeypatch.setattr("memoradb.core.git.run_git", lambda *_, seconds: "fix\n")
+    assert place_of(str(folder)).branch == "fix"

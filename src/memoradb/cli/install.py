@@ -80,7 +80,7 @@ def run(
     store = Store(data, remote, spaces[0] if spaces else "", scope, is_read_only=bool(read_spaces and not spaces))
     sources = history_sources(scope) if not store.is_read_only and (imports or (pending and imports is None)) else []
     imported = sources if imports or questions.imports(sources) else []
-    if follow is None:
+    if follow is None and not store.consent.is_given:
         follow = questions.follow(store)
     learner = questions.learner(store) if captured or imported else None
     if model is None and pending:

@@ -78,8 +78,8 @@ class Questions:
 
     def follow(self, store: Store) -> bool:
         """Return whether the assistants' own files are followed."""
-        if store.is_read_only or store.consent.is_given:
-            return store.consent.is_given
+        if store.is_read_only:
+            return False
         homes = [shown(home) for home in Homes.here() if home.is_dir()]
         where = f"Assistants keep instructions and memories of their own in {', '.join(homes)}."
         question = "Read those files whenever they change, so that all assistants know them?"

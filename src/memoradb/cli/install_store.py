@@ -106,7 +106,7 @@ class Store:
                     return Models(progress.wanted or progress.active, database.memory.distilling().model)
         return Models()
 
-    def set_up(self, imported: list[Path], follow: bool, learner: Learner | None, model: str | None) -> None:
+    def set_up(self, imported: list[Path], follow: bool | None, learner: Learner | None, model: str | None) -> None:
         """Do what the user has chosen. The models come last, since their work would slow the import down."""
         if self.is_local:
             self._set_zone()
@@ -173,13 +173,14 @@ class Store:
                 raise
             self.is_complete &= end.code != 1
 
-    def _follow(self, follow: bool) -> None:
+    def _follow(self, follow: bool | None) -> None:
+        """Start or stop following. With None, it goes on for the same files."""
         consent = self.consent
-        if not follow:
+        if follow is False:
             consent.withdraw()
             return
         try:
-            consent.give()
+            consent.give(is_renewal=follow is None)
             report = following.follow(consent.listed)
         except (MemoraDBError, OSError) as error:
             click.echo(printable(f"The assistants' memory files were not read: {error}"), err=True)

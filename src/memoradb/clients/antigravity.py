@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
 from pathlib import Path
 from typing import Any, ClassVar, Final
 
-from .declaration import Additions, Assistant, Hooks, Naming
+from .declaration import Additions, Assistant, Hooks, Kept, Naming, OwnFiles
+from .reading.past import Past, PastSession, querying
 from .reading.reader import Reader
-from .reading.records import text_at
+from .reading.records import read_records, text_at
 from .setup import NAME
 from .setup.client import Client, Setup, hook_on, settings
 
@@ -50,6 +52,18 @@ class _Reader(Reader):
         return text_at(record, "type") in self.speakers
 
 
+def _past(brain: Path) -> Iterator[PastSession]:
+    prompts = read_records(str(brain.parent / "history.jsonl"), lambda _: None, 0)
+    folders = {text_at(prompt, "conversationId"): text_at(prompt, "workspace") for _, prompt in prompts}
+    subagents: set[str] = set()
+    with suppress(OSError), querying(brain.parent / "conversation_summaries.db") as query:
+        rows = query("SELECT conversation_id FROM conversation_summaries WHERE parent_conversation_id <> ''")
+        subagents = {row["conversation_id"] for row in rows}
+    for path in sorted(brain.glob("*/.system_generated/logs/transcript.jsonl")):
+        if (id := path.parents[2].name) not in subagents:
+            yield PastSession(id, path, folders.get(id, ""))
+
+
 ASSISTANT: Final = Assistant(
     name="antigravity",
     title="Antigravity",
@@ -67,4 +81,9 @@ ASSISTANT: Final = Assistant(
     ),
     additions=Additions(wrapper="USER_REQUEST"),
     reader=_Reader,
+    own_files=OwnFiles(
+        root=lambda home: home.parent,
+        kept=lambda home: [Kept(home, "antigravity*/knowledge/**/*.md", "searched")],
+        past=Past("antigravity*/brain", _past),
+    ),
 )

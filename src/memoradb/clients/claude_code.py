@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
+import os
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any, Final
 
-from .declaration import Additions, Assistant, Hooks, OwnFiles
+from .declaration import Additions, Assistant, Hooks, Kept, OwnFiles
 from .folders import folder_in
 from .reading.calls import Answer, Call, form_answer
 from .reading.loader import Loader, start_of
+from .reading.past import text_in
 from .reading.reader import SWITCHED_OFF, Reader
-from .reading.records import as_parts, joined_text, list_at, mapping_of, text_at, value_at
+from .reading.records import as_parts, joined_text, json_object, list_at, mapping_of, text_at, value_at
 from .setup import NAME
 from .setup.client import SERVER_KEYS, Client, Setup, settings
 from .setup.entries import Entry, Item
@@ -88,7 +90,8 @@ def _memory_index(loader: Loader) -> str:
     files += loader.in_root(".claude/settings.json", ".claude/settings.local.json")
     if loader.root is None or any(_MEMORY_OFF.search(loader.read(path)) for path in files):
         return ""
-    index = loader.read(home() / "projects" / slug_of(str(loader.root)) / "memory/MEMORY.md")
+    usual = home() / "projects" / slug_of(str(loader.root)) / "memory"
+    index = loader.read((_memory_folder(map(loader.read, files)) or usual) / "MEMORY.md")
     return start_of("\n".join(index.split("\n")[:INDEX_LINES]), INDEX_BYTES)
 
 
@@ -182,6 +185,23 @@ def _form(call: Call, form: Any) -> Iterator[Answer]:
     yield Answer(call.id, text_at(form, "response"), "\n".join(by_text))  # typed in place of all choices
 
 
+def _memory_folder(settings_texts: Iterable[str]) -> Path | None:
+    """Return the ``autoMemoryDirectory`` of the last settings that have one."""
+    named = [os.path.expanduser(text_at(json_object(text), "autoMemoryDirectory")) for text in settings_texts]
+    return next((Path(folder) for folder in reversed(named) if os.path.isabs(folder)), None)
+
+
+def _kept(home: Path) -> list[Kept]:
+    state = json_object(text_in(folder_in("CLAUDE_CONFIG_DIR", Path.home()) / ".claude.json"))
+    # A repository's shared settings are left out, since others could name any folder in them.
+    files = {project: Path(project, ".claude/settings.local.json") for project in mapping_of(state.get("projects"))}
+    kept = [Kept(home / "agent-memory", "**/*.md", "searched")]
+    for project, file in (files | {"": home / "settings.json"}).items():
+        if folder := _memory_folder([text_in(file)]):
+            kept.append(Kept(folder, "*.md", about=project))
+    return kept
+
+
 ASSISTANT: Final = Assistant(
     name="claude-code",
     title="Claude Code",
@@ -219,6 +239,7 @@ ASSISTANT: Final = Assistant(
         projects="projects",
         history=("projects",),
         sessions="projects/*/*.jsonl",
+        kept=_kept,
     ),
     loaded=_loaded,
     variables=("CLAUDECODE",),

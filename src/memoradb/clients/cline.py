@@ -12,7 +12,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final
 
-from .declaration import Additions, Assistant, Hooks, Naming, context_reply
+from .declaration import Additions, Assistant, Hooks, Kept, Naming, OwnFiles, context_reply
 from .folders import applications, existing, xdg_config
 from .setup import NAME, scripts
 from .setup.client import SERVER_KEYS, Client, Setup, settings
@@ -162,4 +162,5 @@ ASSISTANT: Final = Assistant(
     ),
     loaded=lambda loader: loader.read_root("AGENTS.md"),
     variables=("CLINE_ACTIVE",),
+    own_files=OwnFiles(kept=lambda _: [Kept(_documents(Path.home(), xdg_config()) / "Cline/Rules", "*.md")]),
 )

@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from memoradb.core.own_store import OFF_VARIABLE
 
-from .declaration import Additions, Assistant, Hooks, OwnFiles
+from .declaration import Additions, Assistant, Hooks, Kept, OwnFiles
 from .folders import folder_in
 from .reading.blocks import is_block
 from .reading.calls import CALL_TYPES, Answer, Call, form_answer
@@ -154,6 +154,7 @@ ASSISTANT: Final = Assistant(
         personal=("AGENTS.md", "AGENTS.override.md", "memories/memory_summary.md"),
         history=("sessions", "archived_sessions"),
         sessions="sessions/**/*.jsonl",
+        kept=lambda home: [Kept(home / "memories", "**/*.md", "searched")],
     ),
     loaded=_loaded,
     variables=("CODEX_SANDBOX", "CODEX_THREAD_ID"),

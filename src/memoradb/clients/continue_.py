@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Final
 
-from .declaration import Assistant
+from .declaration import Assistant, Kept, OwnFiles
 from .setup import NAME
 from .setup.client import Client, Setup
 from .setup.files import OwnFile
@@ -32,4 +32,5 @@ ASSISTANT: Final = Assistant(
     title="Continue",
     home=lambda: Path.home() / ".continue",
     install=_install,
+    own_files=OwnFiles(kept=lambda home: [Kept(home / "rules", "*.md")]),
 )

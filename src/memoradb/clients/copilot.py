@@ -8,11 +8,13 @@ from typing import Any, ClassVar, Final
 
 from memoradb.core.own_store import OFF_VARIABLE
 
-from .declaration import Additions, Assistant, Hooks, Naming, context_reply
+from .declaration import Additions, Assistant, Hooks, Kept, Naming, OwnFiles, context_reply
 from .folders import folder_in
 from .reading.calls import Answer, Call
+from .reading.loader import Loader
+from .reading.past import Past, PastSession
 from .reading.reader import Reader
-from .reading.records import text_at, value_at
+from .reading.records import read_records, text_at, value_at
 from .setup import NAME, scripts
 from .setup.client import SERVER_KEYS, SKILL_PATH, Client, Setup, hook_on, settings
 from .setup.entries import Default, Entry
@@ -22,6 +24,7 @@ _ACTIONS: Final = {"subagentStart": "", "PostToolUse": "Bash|PowerShell|Edit|Wri
 """Its PreToolUse would deny each call once the program is moved or removed."""
 _REFUSAL: Final = "The user rejected this tool call. User feedback:"
 _PLAN_REFUSAL: Final = "Plan not approved. User feedback:"
+_INSTRUCTIONS: Final = "copilot-instructions.md"
 _CHOICES: Final = ("User responded:", "User selected:")
 
 
@@ -103,6 +106,17 @@ class _Reader(Reader):
             yield Answer(call.id, output.removeprefix(beginning), question)
 
 
+def _loaded(loader: Loader) -> list[str]:
+    return [loader.read(ASSISTANT.home() / _INSTRUCTIONS), *loader.read_root("AGENTS.md", "CLAUDE.md", "GEMINI.md")]
+
+
+def _past(state: Path) -> Iterator[PastSession]:
+    for path in sorted([*state.glob("*/events.jsonl"), *state.glob("*.jsonl")]):
+        _, start = next(read_records(str(path), lambda _: None, 0), (0, None))
+        id = path.stem if path.parent == state else path.parent.name
+        yield PastSession(id, path, text_at(start, "data.context.cwd"), text_at(start, "data.context.branch"))
+
+
 ASSISTANT: Final = Assistant(
     name="copilot",
     title="Copilot CLI",
@@ -112,6 +126,10 @@ ASSISTANT: Final = Assistant(
     hooks=Hooks(actions=_ACTIONS, rename=_rename, reply=_reply),
     additions=Additions(blocks="system_reminder"),
     reader=_Reader,
-    loaded=lambda loader: loader.read_root("AGENTS.md", "CLAUDE.md", "GEMINI.md"),
+    loaded=_loaded,
     variables=("COPILOT_AGENT",),
+    own_files=OwnFiles(
+        kept=lambda home: [Kept(home, _INSTRUCTIONS), Kept(home / "instructions", "**/*.md", "searched")],
+        past=Past("session-state", _past),
+    ),
 )

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import sys
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, Final
 
-from .declaration import Additions, Assistant, Hooks, Naming
+from .declaration import Additions, Assistant, Hooks, Naming, OwnFiles
+from .reading.past import Past, PastSession, text_in
 from .reading.reader import Reader
-from .reading.records import text_at
+from .reading.records import json_object, text_at
 from .setup.client import Client, Setup, hook_on, settings
 from .setup.entries import Default
 
@@ -46,6 +49,14 @@ class _Reader(Reader):
         return "message" in record and not text_at(record, "type")
 
 
+def _past(transcripts: Path) -> Iterator[PastSession]:
+    project = transcripts.parent
+    folder = text_at(json_object(text_in(project / ".workspace-trusted")), "workspacePath")
+    slug = project.name.replace("-", "--", 1) if sys.platform == "win32" else f"-{project.name}"
+    for path in sorted([*transcripts.glob("*.jsonl"), *transcripts.glob("*/*.jsonl")]):  # subagents' lie deeper
+        yield PastSession(path.stem, path, folder, slug=slug)
+
+
 ASSISTANT: Final = Assistant(
     name="cursor",
     title="Cursor",
@@ -67,4 +78,5 @@ ASSISTANT: Final = Assistant(
     reader=_Reader,
     loaded=lambda loader: loader.read_root("AGENTS.md", "CLAUDE.md"),
     variables=("CURSOR_AGENT",),
+    own_files=OwnFiles(past=Past("projects/*/agent-transcripts", _past)),
 )

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from pathlib import Path
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, Literal, NamedTuple
 
 from msgspec import Struct
 
 from .reading.loader import Loader
+from .reading.past import Past
 from .reading.reader import Reader
 from .setup.client import Client, Setup
 from .setup.launch import Shell
@@ -96,10 +98,27 @@ class Additions(Struct, frozen=True):
     """The tags of the blocks that have instruction files, which may mention ``<private>``."""
 
 
+class Kept(NamedTuple):
+    """Some instruction or memory files of an assistant."""
+
+    folder: Path
+    pattern: str
+    use: Literal["rules", "notes", "searched"] = "rules"
+    """How they are imported. Notes stay out of repositories unless pinned. The last are only named by an erasure."""
+    about: str = ""
+    """The folder of the project that rules apply to, if not to all."""
+
+    def files(self) -> list[Path]:
+        """Return those that exist."""
+        with suppress(OSError, ValueError):
+            return sorted(filter(Path.is_file, self.folder.glob(self.pattern)))
+        return []
+
+
 class OwnFiles(Struct, frozen=True):
     """An assistant's instruction files, memory files and sessions. Paths and patterns start at its home."""
 
-    variable: str
+    variable: str = ""
     """The environment variable that moves its home."""
     personal: tuple[str, ...] = ()
     """The files that it reads in every folder."""
@@ -111,6 +130,11 @@ class OwnFiles(Struct, frozen=True):
     """The folders that ``import --assistants`` reads."""
     sessions: str = ""
     """The transcripts that name their ``cwd``."""
+    kept: Callable[[Path], list[Kept]] = lambda _: []
+    """Finds further files, given its home. Add new ones here: ``--follow`` reads only those that it was asked for."""
+    past: Past | None = None
+    root: Callable[[Path], Path] = lambda home: home
+    """Finds the folder that counts as its home here, if its settings are in another."""
 
 
 class Assistant(Struct, frozen=True):

@@ -6,7 +6,7 @@ import sys
 from pathlib import Path
 from typing import Final
 
-from .declaration import Assistant
+from .declaration import Assistant, Kept, OwnFiles
 from .folders import roaming_data
 from .setup.client import server_only
 
@@ -21,4 +21,5 @@ ASSISTANT: Final = Assistant(
     title="Devin",
     home=home,
     install=server_only("mcp_config.json"),
+    own_files=OwnFiles(kept=lambda home: [Kept(home, "AGENTS.md")]),
 )

@@ -15,6 +15,7 @@ from .declaration import Additions, Assistant, Hooks, OwnFiles
 from .folders import folder_in
 from .reading.calls import Answer, Call, form_answer
 from .reading.loader import Loader
+from .reading.past import Past, PastSession, text_in
 from .reading.reader import Reader
 from .reading.records import json_object, list_at, text_at, value_at
 from .setup.client import SERVER_KEYS, Client, Setup, group, hook_on, settings
@@ -96,6 +97,15 @@ class _Reader(Reader):
                 yield form_answer(call, number, question, [value_at(answers, str(number))])
 
 
+def _past(chats: Path) -> Iterator[PastSession]:
+    folder = text_in(chats.parent / ".project_root").strip()
+    for path in sorted([*chats.glob("*.json"), *chats.glob("*.jsonl")]):
+        text = text_in(path)
+        header = json_object(text.partition("\n")[0]) or json_object(text)
+        if header.get("kind") != "subagent":
+            yield PastSession(text_at(header, "sessionId") or path.stem, path, folder)
+
+
 ASSISTANT: Final = Assistant(
     name="gemini",
     title="Gemini CLI",
@@ -119,7 +129,13 @@ ASSISTANT: Final = Assistant(
         steering=r"User steering update:\n<user_input>\n(.*)\n</user_input>\n[^\n]*",
     ),
     reader=_Reader,
-    own_files=OwnFiles("GEMINI_CLI_HOME", personal=("GEMINI.md",), projects="tmp", history=("tmp/*/memory",)),
+    own_files=OwnFiles(
+        "GEMINI_CLI_HOME",
+        personal=("GEMINI.md",),
+        projects="tmp",
+        history=("tmp/*/memory",),
+        past=Past("tmp/*/chats", _past),
+    ),
     loaded=_loaded,
     variables=("GEMINI_CLI",),
 )

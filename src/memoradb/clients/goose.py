@@ -6,7 +6,7 @@ import sys
 from pathlib import Path
 from typing import Final
 
-from .declaration import Assistant, Hooks
+from .declaration import Assistant, Hooks, Kept, OwnFiles
 from .folders import roaming_data, xdg_config
 from .setup import NAME
 from .setup.client import Client, Setup, group, hook_on, settings
@@ -50,4 +50,7 @@ ASSISTANT: Final = Assistant(
         windows_shell="sh",
     ),
     loaded=lambda loader: loader.read_root("AGENTS.md"),
+    own_files=OwnFiles(
+        kept=lambda home: [Kept(home, "AGENTS.md"), Kept(home, ".goosehints"), Kept(home / "memory", "*.txt", "notes")]
+    ),
 )

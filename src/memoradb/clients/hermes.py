@@ -8,13 +8,21 @@ left is the list of allowed users: if it names one person, that is the owner.
 
 from __future__ import annotations
 
+import inspect
 import json
+import os
+import re
 import sys
+from collections.abc import Callable, Iterator
+from datetime import UTC, datetime
+from itertools import chain
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
-from .declaration import Additions, Assistant
+from .declaration import Additions, Assistant, Kept, OwnFiles
 from .folders import folder_in, local_data
+from .reading.past import Past, PastSession, querying, text_in
+from .reading.records import text_at
 from .setup import NAME
 from .setup.client import Client, Setup, settings
 from .setup.entries import Slot
@@ -24,26 +32,13 @@ from .setup.scripts import MARK, PURPOSE
 
 MANIFEST: Final = f"# {MARK}\nname: {NAME}\ndescription: {PURPOSE}\nkind: exclusive\n"
 
+_SETTING: Final = re.compile(r"""^\s*(?:export +)?(\w+_ALLOWED_USERS) *= *["']?([^"'#\r\n]*)""", re.MULTILINE)
+_SUMMARY: Final = re.compile(r"^\[CONTEXT (?:COMPACTION|SUMMARY)", re.MULTILINE)
+_PARTS: Final = "\0json:"
+"""Begins a stored content that is a list of parts."""
+
 _PROVIDER: Final = '''
-LOCAL_PLATFORMS = ("cli", "tui", "desktop", "acp")
-# Mail and text messages are left out, since their senders can be forged.
-CHAT_PLATFORMS = ("telegram", "discord", "signal", "whatsapp", "slack")
 HELLO = {"protocolVersion": "2025-11-25", "capabilities": {}, "clientInfo": {"name": "hermes", "version": "1"}}
-
-
-def is_owner(platform="", chat_type="", chat_id="", user_id="", **_):
-    """Return whether the owner writes in a session, and nobody else reads it."""
-    if platform in LOCAL_PLATFORMS:
-        return not os.environ.get("HERMES_KANBAN_TASK")  # a model writes the prompts of such a worker
-    if platform not in CHAT_PLATFORMS or chat_type != "dm":
-        return False
-    if platform == "slack" and not chat_id.startswith("D"):  # its adapter also calls a small group a "dm"
-        return False
-    allowed = (get_secret(f"{platform.upper()}_ALLOWED_USERS") or "").strip(", ")
-    sender = str(user_id)
-    if platform == "whatsapp":  # the list has bare telephone numbers
-        allowed, sender = allowed.lstrip("+"), sender.removesuffix("@s.whatsapp.net")
-    return bool(sender) and allowed == sender
 
 
 def run(command, messages, folder, timeout):
@@ -82,7 +77,9 @@ class MemoraDB(MemoryProvider):
     def initialize(self, session_id, **context):
         self.is_initialized = True
         self.session, self.folder = session_id, str(resolve_agent_cwd())
-        self.serves = is_owner(**context)
+        self.serves = is_owner(context, get_secret, Path(__file__).parents[2])
+        if os.environ.get("HERMES_KANBAN_TASK"):  # a model writes the prompts of such a worker
+            self.serves = False
 
     def on_session_switch(self, new_session_id, **_):
         self.session = new_session_id
@@ -145,6 +142,7 @@ import json
 import os
 import subprocess
 import uuid
+from collections.abc import Callable
 from pathlib import Path
 
 from agent.memory_provider import MemoryProvider
@@ -153,11 +151,34 @@ from agent.secret_scope import get_secret
 """
 
 
+def is_owner(context: dict[str, object], setting: Callable[[str], str | None], home: Path) -> bool:
+    """Return whether the owner writes in a session, and nobody else reads it. The provider has a copy of this."""
+    platform, sender = str(context.get("platform")), str(context.get("user_id") or "")
+    if platform in ("cli", "tui", "desktop", "acp"):
+        return True
+    # Mail and text messages are left out, since their senders can be forged.
+    if platform not in ("telegram", "discord", "signal", "whatsapp", "slack") or context.get("chat_type") != "dm":
+        return False
+    if platform == "slack" and not str(context.get("chat_id")).startswith("D"):  # a small group is a "dm" too
+        return False
+    allowed = (setting(f"{platform.upper()}_ALLOWED_USERS") or setting("GATEWAY_ALLOWED_USERS") or "").strip(", ")
+    if platform == "whatsapp":  # the list has bare telephone numbers, and the bridge maps linked ids to those
+        allowed, sender = allowed.lstrip("+"), sender.removesuffix("@s.whatsapp.net")
+        linked = sender.removesuffix("@lid").partition(":")[0]
+        if sender.endswith("@lid") and linked.isdigit() and allowed.isdigit():
+            for folder in ("platforms/whatsapp/session", "whatsapp/session"):
+                for name, other in ((f"{linked}_reverse", allowed), (allowed, linked)):
+                    path = home / folder / f"lid-mapping-{name}.json"
+                    if path.is_file() and path.read_bytes().strip(b'"\r\n').partition(b"@")[0] == other.encode():
+                        return True
+    return bool(sender) and allowed == sender
+
+
 def provider(launch: Launch) -> str:
     """Return the provider's module."""
     # JSON's escapes for characters outside the basic plane mean something else in Python.
     hook, server = (json.dumps(words, ensure_ascii=False) for words in (launch.hook("hermes"), launch.server))
-    return f"# {MARK}\n{_IMPORTS}\nHOOK = {hook}\nSERVER = {server}\n{_PROVIDER}"
+    return f"# {MARK}\n{_IMPORTS}\nHOOK = {hook}\nSERVER = {server}\n\n\n{inspect.getsource(is_owner)}\n{_PROVIDER}"
 
 
 def home() -> Path:
@@ -179,6 +200,55 @@ def _install(setup: Setup) -> Client:
     )
 
 
+def _kept(home: Path) -> list[Kept]:
+    kept = [Kept(home / "memories", name, "notes") for name in ("USER.md", "MEMORY.md")]
+    return [*kept, Kept(home, "SOUL.md", "searched"), Kept(home / "profiles", "*/memories/*.md", "searched")]
+
+
+def _past(database: Path) -> Iterator[PastSession]:
+    allowed = {**os.environ, **dict(_SETTING.findall(text_in(database.with_name(".env"))))}
+    seen: dict[object, set[object]] = {}
+    with querying(database) as query:
+        for session in query("SELECT * FROM sessions ORDER BY started_at"):
+            id, rows = session["id"], []
+            is_delegated = "_delegate_from" in text_at(session, "model_config")
+            if not is_delegated and is_owner(session | {"platform": session["source"]}, allowed.get, database.parent):
+                rows = query("SELECT * FROM messages WHERE session_id = ? ORDER BY id", id)
+            if rows and text_at(rows[0], "content").startswith("work kanban task "):
+                rows = []
+            # Compacting and branching copy turns, within the session or into a new one.
+            copied = set(seen.get(session.get("parent_session_id"), ()))
+            seen[id], records = set(copied), []
+            for turn in _turns(rows):
+                if (said := (turn[0]["content"], turn[-1]["content"])) not in copied:
+                    records += chain.from_iterable(map(_records, turn))
+                seen[id].add(said)
+                if turn[0].get("compacted"):
+                    copied.add(said)
+            yield PastSession(id, database, text_at(session, "cwd"), records=records)
+
+
+def _turns(rows: list[dict[str, Any]]) -> list[list[dict[str, Any]]]:
+    """Group stored messages into turns, without summaries and what ``/undo`` took back."""
+    turns: list[list[dict[str, Any]]] = []
+    for row in rows:
+        if row.get("active", True) or row.get("compacted"):
+            if row["role"] == "user" or _SUMMARY.search(text_at(row, "content")):
+                turns.append([row])
+            elif row["role"] == "assistant" and turns:
+                turns[-1].append(row)
+    return [turn for turn in turns if not _SUMMARY.search(text_at(turn[0], "content"))]
+
+
+def _records(row: dict[str, Any]) -> Iterator[dict[str, Any]]:
+    text, at = text_at(row, "content"), datetime.fromtimestamp(row["timestamp"], UTC).isoformat()
+    record = {"type": row["role"], "id": f"{row['session_id']}@{at}", "timestamp": at}
+    yield record | {"content": json.loads(text.removeprefix(_PARTS)) if text.startswith(_PARTS) else text}
+    for call in json.loads(row.get("tool_calls") or "[]"):
+        function = call.get("function", call)
+        yield record | {"content": [{"type": "tool_use", "name": function["name"], "input": function["arguments"]}]}
+
+
 ASSISTANT: Final = Assistant(
     name="hermes",
     title="Hermes Agent",
@@ -186,4 +256,5 @@ ASSISTANT: Final = Assistant(
     install=_install,
     tested="0.19.0",
     additions=Additions(notices=r"\[(?:IMPORTANT: |ASYNC DELEGATION |Continuing toward ).*"),
+    own_files=OwnFiles(kept=_kept, past=Past("state.db", _past)),
 )

@@ -7,12 +7,17 @@ tool's factory is told whether the sender is the owner, so a turn is reminded an
 from __future__ import annotations
 
 import json
+import os
+import re
+from collections.abc import Iterator
 from functools import partial
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
-from .declaration import Assistant, Hooks
+from .declaration import Assistant, Hooks, Kept, OwnFiles
 from .folders import folder_in
+from .reading.past import Past, PastSession, querying, text_in
+from .reading.records import as_parts, json_object, text_at, value_at
 from .setup import NAME, scripts
 from .setup.client import Client, Setup, settings
 from .setup.entries import AllowlistItem, Entry
@@ -25,6 +30,12 @@ SETTINGS: Final = {"enabled": True, "hooks": {"allowConversationAccess": True}}
 PACKAGE: Final = scripts.json_file(
     {"name": NAME, "version": "1.0.0", "type": "module", "openclaw": {"extensions": ["./index.js"]}}
 )
+
+_NOT_PRIVATE: Final = re.compile(":(group|channel|cron|hook|subagent):|:incognito-")
+"""Others read a group's replies, even when the owner asks. The other keys are of runs that nobody has typed."""
+# The settings are JSON5.
+_HIDES_GROUPS: Final = re.compile(r"""\b(?:scope["']?\s*:\s*["']global|groupScope["']?\s*:\s*["']main)["']""")
+_WORKSPACE: Final = re.compile(r"""\bworkspace["']?\s*:\s*(["'])(.+?)\1""")
 
 _PLUGIN: Final = """
 const { tools } = JSON.parse(readFileSync(new URL("tools.json", import.meta.url), "utf8"));
@@ -62,12 +73,10 @@ const recordOf = ({ type, text, name, id, arguments: input }) => {
 const folderOf = ({ workspaceDir }) =>
   !workspaceDir || /^workspace(-|$)/.test(relative(STATE, workspaceDir)) ? homedir() : workspaceDir;
 
-// Others read a group's replies, even when the owner asks. The other keys are of runs that nobody has typed.
-const notPrivate = /:(group|channel|cron|hook|subagent):|:incognito-/;
 const hidesGroups = ({ session, bindings = [] }) =>
   session?.scope === "global" || [{ session }, ...bindings].some((route) => route.session?.groupScope === "main");
 const isOwners = ({ senderIsOwner, sessionKey, messageChannel = "webchat", runtimeConfig, config }) => {
-  if (senderIsOwner !== true || notPrivate.test(sessionKey ?? "")) return false;
+  if (senderIsOwner !== true || NOT_PRIVATE.test(sessionKey ?? "")) return false;
   return messageChannel === "webchat" || !hidesGroups(runtimeConfig ?? config ?? {});
 };
 
@@ -121,6 +130,7 @@ import { relative } from "node:path";
 def plugin(launch: Launch, state: str) -> str:
     """Return the plugin's module. ``state`` is OpenClaw's own folder."""
     constants = f"const SERVER = {json.dumps(launch.server)};\nconst STATE = {json.dumps(state)};\n"
+    constants += f"const NOT_PRIVATE = /{_NOT_PRIVATE.pattern}/;\n"
     return f"{scripts.plugin_head(launch, 'openclaw', _IMPORTS)}\n{constants}{_PLUGIN}"
 
 
@@ -155,13 +165,61 @@ def _install(setup: Setup) -> Client:
             OwnFile(folder / "openclaw.plugin.json", partial(manifest, setup)),
             OwnFile(folder / "package.json", PACKAGE),
             settings(
-                folder_in("OPENCLAW_CONFIG_PATH", setup.home / "openclaw.json"),
+                _settings_file(setup.home),
                 Entry(("plugins", "entries", NAME), SETTINGS),
                 AllowlistItem(("plugins", "allow"), NAME),
             ),
         ],
         "A direct chat has the memory only if you are in commands.ownerAllowFrom.",
     )
+
+
+def _settings_file(home: Path) -> Path:
+    return folder_in("OPENCLAW_CONFIG_PATH", home / "openclaw.json")
+
+
+def _kept(home: Path) -> list[Kept]:
+    named = [Path(os.path.expanduser(path)) for _, path in _WORKSPACE.findall(text_in(_settings_file(home)))]
+    workspaces = [folder_in("OPENCLAW_WORKSPACE_DIR", home / "workspace"), *sorted(home.glob("workspace-*")), *named]
+    kept: list[Kept] = []
+    for folder in dict.fromkeys(filter(Path.is_absolute, workspaces)):
+        kept += (Kept(folder, name, "notes") for name in ("USER.md", "MEMORY.md"))
+        kept += (Kept(folder / "memory", "*.md", "notes"), Kept(folder, "*.md", "searched"))
+    return kept
+
+
+def _past(database: Path) -> Iterator[PastSession]:
+    hides_groups = _HIDES_GROUPS.search(text_in(_settings_file(home())))
+    with querying(database) as query:
+        for session in query("SELECT * FROM session_windows ORDER BY created_at"):
+            id, rows = session["session_id"], []
+            is_shared = _NOT_PRIVATE.search(session["session_key"]) or session.get("chat_type") in ("group", "channel")
+            if not (is_shared or hides_groups):  # a session keeps only its last channel
+                rows = query("SELECT * FROM transcript_events WHERE session_id = ? ORDER BY seq", id)
+            yield PastSession(id, database, records=list(_owners_records(rows)))
+
+
+def _owners_records(rows: list[dict[str, Any]]) -> Iterator[dict[str, Any]]:
+    """Yield the records of the turns that the owner began. Several senders may share a session."""
+    from memoradb.core.codec import zstd  # only an import needs it
+
+    is_owners = False
+    for row in rows:
+        event = json_object(row["event_json"] or zstd.decompress(row["event_zstd"]).decode())
+        role = text_at(event, "message.role")
+        if role == "user":
+            is_typed = text_at(event, "message.provenance.kind") in ("", "external_user")
+            is_owners = is_typed and value_at(event, "message.__openclaw.senderIsOwner") is True
+        if is_owners and role in ("user", "assistant"):
+            content = list(map(_part, as_parts(value_at(event, "message.content"))))
+            yield {"type": role, "id": event.get("id"), "timestamp": event.get("timestamp"), "content": content}
+
+
+def _part(part: Any) -> Any:
+    if text_at(part, "type") != "toolCall":
+        return part
+    name, given = ("arguments.id", "arguments.args") if part.get("name") == "tool_call" else ("name", "arguments")
+    return {"type": "tool_use", "id": part.get("id"), "name": text_at(part, name), "input": value_at(part, given)}
 
 
 ASSISTANT: Final = Assistant(
@@ -171,4 +229,5 @@ ASSISTANT: Final = Assistant(
     install=_install,
     tested="2026.9.6",
     hooks=Hooks(is_forgetful=True),
+    own_files=OwnFiles(kept=_kept, past=Past("agents/*/agent/openclaw-agent.sqlite", _past)),
 )

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Final
 
 from . import claude_code
-from .declaration import Assistant
+from .declaration import Assistant, Kept, OwnFiles
 from .folders import existing, xdg_config
 from .reading.loader import Loader
 from .setup import NAME, scripts
@@ -119,4 +119,5 @@ ASSISTANT: Final = Assistant(
     tested="1.19.5",
     loaded=_loaded,
     variables=("OPENCODE",),
+    own_files=OwnFiles(kept=lambda home: [Kept(home, "AGENTS.md")]),
 )

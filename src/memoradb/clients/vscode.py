@@ -2,12 +2,17 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Final
 
+from memoradb.core.local_paths import path_of
+
 from . import copilot
-from .declaration import Assistant, Hooks
+from .declaration import Assistant, Hooks, Kept, OwnFiles
 from .folders import applications
+from .reading.past import Past, PastSession, text_in
+from .reading.records import json_object, text_at
 from .setup import NAME
 from .setup.client import Client, Setup, settings
 from .setup.entries import Entry
@@ -24,13 +29,28 @@ def _install(setup: Setup) -> Client:
     )
 
 
+def _kept(home: Path) -> list[Kept]:
+    return [
+        Kept(home / "globalStorage/github.copilot-chat/memory-tool/memories", "*.md"),
+        Kept(home / "workspaceStorage", "*/GitHub.copilot-chat/memory-tool/memories/**/*.md", "searched"),
+        Kept(home / "prompts", "*.instructions.md", "searched"),
+    ]
+
+
+def _past(transcripts: Path) -> Iterator[PastSession]:
+    folder = path_of(text_at(json_object(text_in(transcripts.parents[1] / "workspace.json")), "folder"))
+    return (PastSession(path.stem, path, folder) for path in sorted(transcripts.glob("*.jsonl")))
+
+
 ASSISTANT: Final = Assistant(
     name="vscode",
     title="VS Code",
     home=lambda: applications() / "Code/User",
     install=_install,
     hooks=Hooks(
-        shells=("run_in_terminal",), editors=("create_file", "replace_string_in_file", "insert_edit_into_file")
+        shells=("run_in_terminal",),
+        editors=("create_file", "replace_string_in_file", "multi_replace_string_in_file", "insert_edit_into_file"),
     ),
     mcp_name="visualstudiocode",
+    own_files=OwnFiles(kept=_kept, past=Past("workspaceStorage/*/GitHub.copilot-chat/transcripts", _past)),
 )

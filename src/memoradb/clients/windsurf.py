@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Final
 
-from .declaration import Assistant, Hooks
+from .declaration import Assistant, Hooks, Kept, OwnFiles
 from .setup.client import Client, Setup, settings
 
 
@@ -41,4 +41,5 @@ ASSISTANT: Final = Assistant(
         },
         reply=None,
     ),
+    own_files=OwnFiles(kept=lambda home: [Kept(home / "memories", "global_rules.md")]),
 )

@@ -6,7 +6,7 @@ import sys
 from pathlib import Path
 from typing import Final
 
-from .declaration import Assistant
+from .declaration import Assistant, Kept, OwnFiles
 from .folders import roaming_data, xdg_config
 from .setup import NAME
 from .setup.client import Client, Setup, settings
@@ -29,4 +29,5 @@ ASSISTANT: Final = Assistant(
     title="Zed",
     home=home,
     install=_install,
+    own_files=OwnFiles(kept=lambda home: [Kept(home, "AGENTS.md")]),
 )

@@ -41,6 +41,9 @@ FILES_MAX: Final = 20
 
 _EPOCH: Final = datetime.fromtimestamp(0, UTC)
 _PROGRESS: Final = "MATCH (s:Session {id: $session}) RETURN s.turn, s.turn_offset"
+_CAPTURED_LIVE: Final = """\
+MATCH (m:Memory)-[:IN_SESSION]->(:Session {id: $session}) WHERE m.message IS NOT NULL AND m.sources IS NULL
+RETURN m.content, m.at"""
 
 _Keys: TypeAlias = list[str]
 """A message's key, and the one that it has if it was stored without the id of its turn."""
@@ -158,6 +161,19 @@ class Capture:
             self._began_in = self._place(first_turn(path))
         return read_turns(path, self._damaged.append, offset if is_continued else 0)
 
+    def not_captured(self, turns: list[Turn]) -> list[Turn]:
+        """Leave out the imported turns of a personal assistant that its plugin has sent, or could have."""
+        if not any(turn.is_personal for turn in turns):
+            return turns
+        rows = self._database.execute(_CAPTURED_LIVE, {"session": self._session}).rows
+        texts, since = {text for text, _ in rows}, min((at for _, at in rows if at), default=None)
+
+        def is_captured(turn: Turn) -> bool:
+            said = (self._redaction.storable(without_secrets(message.text)[0]) for message in turn.messages)
+            return since is not None and ((turn.ended or _EPOCH) >= since or not texts.isdisjoint(said))
+
+        return [turn for turn in turns if turn.is_off_record or not is_captured(turn)]
+
     def kept_out(self, others: Iterable[str] = (), since: datetime | None = None) -> Extent | None:
         """Run ``kept_out`` for this session and some that it comes from."""
         given = {"sessions": [self._name, *filter(None, others)], "since": since, "space": self._space}
@@ -258,6 +274,8 @@ class Capture:
                 continue
             # No event tells of an interruption, so such a turn waits to be captured with the next.
             until = (None if turn.is_answered else following[0].ended) if following else ended
+            if turn.is_personal:  # it was captured with other times, so only its place in the session tells it
+                new = [item | {"at": None} for item in new]
             asked[id(turn)] = {
                 "items": [{name: item[name] for name in ("content", "speaker", "at")} for item in new],
                 "stored": self._stored_by(turn),
@@ -342,7 +360,7 @@ class Capture:
 
     def _place(self, turn: Turn) -> Place:
         """Return where a turn belongs. Without git, a session that enters a subfolder stays in its project."""
-        place = self._place_of_folder(turn)
+        place = Place() if turn.is_personal else self._place_of_folder(turn)
         has_descended = not place.is_repository and self._began_in.project in place.projects
         return self._began_in if has_descended else place
 

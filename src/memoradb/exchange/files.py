@@ -23,10 +23,12 @@ from unicodedata import normalize
 
 from msgspec import Struct
 
+from memoradb.core.codec import zstd
+
 from .report import Report
 
 CHUNK_BYTES: Final = 1 << 16
-READ_ERRORS: Final = (OSError, EOFError, zlib.error, zipfile.BadZipFile, RuntimeError)
+READ_ERRORS: Final = (OSError, EOFError, zlib.error, zstd.ZstdError, zipfile.BadZipFile, RuntimeError)
 """What reading a file can raise. ``zipfile`` raises ``RuntimeError`` for encryption and unknown compression."""
 DEPTH_MAX: Final = 5
 """Number of archives that may be around a file."""
@@ -43,6 +45,8 @@ _JANUARY_2_1980: Final = 315_619_200
 _TARS: Final = (".tar", ".tgz", ".tar.gz")
 _DOCUMENTS: Final = (".docx", ".xlsx", ".pptx", ".odt", ".ods", ".odp", ".epub")
 """Zip archives that are one document."""
+_GZIP: Final = b"\x1f\x8b"
+_ZSTD: Final = b"\x28\xb5\x2f\xfd"
 _ZIP: Final = b"PK\x03\x04"
 _ZIP_HEADER: Final = struct.Struct("<8xH8xI4xHH")
 """A member's compression method, compressed size, and the lengths of its name and extra field."""
@@ -131,8 +135,11 @@ def _walk(root: Path, report: Report) -> Iterator[File]:
 
 def _chunks(opener: Callable[[], Any], packed_bytes: int) -> Iterator[bytes]:
     with opener() as file:
-        is_packed = file.peek(2)[:2] == b"\x1f\x8b"
-        stream: io.BufferedIOBase = gzip.GzipFile(fileobj=file) if is_packed else file
+        start = file.peek(len(_ZSTD))
+        is_packed = start.startswith((_GZIP, _ZSTD))
+        stream: io.BufferedIOBase = file
+        if is_packed:
+            stream = gzip.GzipFile(fileobj=file) if start.startswith(_GZIP) else zstd.ZstdFile(file)
         chunks = iter(partial(stream.read1, CHUNK_BYTES), b"")
         yield from _limited(chunks, packed_bytes) if is_packed and packed_bytes else chunks  # a pipe has no size
 

@@ -30,15 +30,17 @@ class _Following(Import):
         super().add_document(document, place, left_out)
 
 
-def read_changed(db: HasMemory, reading: Reading, changed: Collection[str], gone: Collection[str]) -> None:
+def read_changed(
+    db: HasMemory, reading: Reading, homes: Homes, changed: Collection[str], gone: Collection[str]
+) -> None:
     """Import the files with these real paths again, and end the lines of those that are gone or empty.
 
     They are read as parts of the same sources as by ``memoradb memory import --assistants``.
     """
-    reading.has_file = changed.__contains__
+    reading.has_file, reading.homes = changed.__contains__, homes
     following = _Following(db, reading)
-    in_folders = [file for file in Homes.here().files() if os.path.realpath(file) in changed]
-    for source in history.found():
+    in_folders = [file for file in homes.files() if os.path.realpath(file) in changed]
+    for source in history.file_sources(homes):
         if any(file.is_relative_to(source) for file in in_folders):
             following.run(source)
     ids = following.emptied + [id for path, id in imported_paths(db, reading.space).items() if path in gone]
@@ -52,8 +54,8 @@ def imported_paths(db: HasMemory, space: str | None) -> dict[str, str]:
     return {unquote(one.path, errors="surrogateescape"): one.id for one in documents if one.path}
 
 
-def deleted_before(db: HasMemory, space: str | None) -> set[str]:
+def deleted_before(db: HasMemory, homes: Homes, space: str | None) -> set[str]:
     """Return the files that were imported from the assistants' folders, and are no longer there."""
-    homes = [home.resolve() for home in Homes.here() if home.is_dir()]
+    folders = [home.resolve() for home in homes if home.is_dir()]
     missing = (path for path in imported_paths(db, space) if not os.path.lexists(path))
-    return {path for path in missing if any(map(Path(path).is_relative_to, homes))}
+    return {path for path in missing if any(map(Path(path).is_relative_to, folders))}

@@ -12,7 +12,9 @@ from pathlib import Path
 from typing import Any, Final
 
 from memoradb.clients.claude_code import slug_of
+from memoradb.clients.reading.past import Past
 from memoradb.clients.reading.records import value_at
+from memoradb.clients.registry import ASSISTANTS
 from memoradb.memory.transfer.assistant_homes import Homes
 
 _INSTRUCTIONS: Final = ("CLAUDE.md", "CLAUDE.local.md", "AGENTS.md", "AGENTS.override.md", "GEMINI.md")
@@ -33,11 +35,32 @@ _SESSION_MARKS: Final = (
 
 def found() -> list[Path]:
     """Return the files and folders to import from this home folder: memory files first, then sessions."""
-    folders: list[Path] = []
-    for home, own in Homes.here().declared:
+    past = (path for path, (_, past) in past_sources().items() if path.is_file() or next(past.read(path), None))
+    return [*file_sources(Homes.here()), *past]
+
+
+def file_sources(homes: Homes) -> list[Path]:
+    """Return the sources whose files are read one by one."""
+    sources = list(filter(os.path.isfile, homes.personal_places()))
+    for kept in homes.imported():
+        files = kept.files()
+        is_whole_folder = "*" in kept.pattern and files and set(files).issuperset(kept.folder.glob("[!.]*"))
+        sources += [kept.folder] if is_whole_folder else files
+    for home, own in homes.declared:
         for pattern in own.history:
-            folders += home.glob(pattern)
-    return [*personal_files(), *(one for one in folders if any(one.rglob("*.jsonl")) or any(one.rglob("*.md")))]
+            sources += (one for one in home.glob(pattern) if any(one.rglob("*.jsonl*")) or any(one.rglob("*.md")))
+    return list(dict.fromkeys(sources))
+
+
+def past_sources() -> dict[Path, tuple[str, Past]]:
+    """Return the real paths whose sessions an assistant's own module lists, each with the assistant's name."""
+    sources: dict[Path, tuple[str, Past]] = {}
+    for name, assistant in ASSISTANTS.items():
+        if (own := assistant.own_files) and own.past:
+            with suppress(OSError):
+                for path in sorted(own.root(assistant.home()).glob(own.past.pattern)):
+                    sources[path.resolve()] = name, own.past
+    return sources
 
 
 def latest_folders(most: int | None = None) -> list[Path]:
@@ -58,11 +81,6 @@ def _folder_in(session: Path) -> str:
         if named := _CWD.search(file.read(_HEAD_BYTES)):
             return json.loads(named[1])
     return ""
-
-
-def personal_files() -> list[Path]:
-    """Return the memory files that assistants read in every folder."""
-    return list(filter(os.path.isfile, Homes.here().personal_places()))
 
 
 def is_working_file(path: str) -> bool:
@@ -98,7 +116,7 @@ def folder_of(path: Path, worked_in: Iterable[str], is_here: bool = True) -> str
     directory = path.parent.parent
     if path.parent.name == "memory" and re.fullmatch(_SLUG, directory.name):
         beside = map(_folder_in, filter(Path.is_file, sorted(directory.glob("*.jsonl"))))
-        return _with_slug(directory.name, chain(beside, sorted(worked_in)))
+        return with_slug(directory.name, chain(beside, sorted(worked_in)))
     if path.parent.name == "memory":
         with suppress(OSError):  # Gemini CLI
             return os.fsdecode((directory / ".project_root").read_bytes()).strip()
@@ -107,7 +125,7 @@ def folder_of(path: Path, worked_in: Iterable[str], is_here: bool = True) -> str
     return None
 
 
-def _with_slug(slug: str, worked_in: Iterable[str]) -> str:
+def with_slug(slug: str, worked_in: Iterable[str]) -> str:
     """Return the folder that has a slug. Several may, so the sessions' own folders count before those on the disk."""
     for folder in worked_in:
         if slug_of(folder[: len(slug)]) == slug and folder[len(slug) : len(slug) + 1] in ("", "/", "\\"):

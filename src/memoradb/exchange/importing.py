@@ -146,7 +146,7 @@ class Import:
         try:
             capture = Capture(self._db, name, space=self._reading.space, is_here=not self._reading.uploaded_as)
             capture.with_erased = self._reading.erased
-            read = list(turns)
+            read = capture.not_captured(list(turns))
             report.memories.update(capture.store(read)._asdict())
             if capture.items and (given := self._source.inputs([{"items": capture.items}])):
                 given |= {"keys": [item["key"] for item in capture.items], "space": self._reading.space}

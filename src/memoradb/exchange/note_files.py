@@ -20,6 +20,7 @@ from memoradb.core.repository import place_of
 from memoradb.memory.attribute import HasMemory
 from memoradb.memory.model.conversation import Kind
 from memoradb.memory.operations.transfer import Document, adopted, end_documents
+from memoradb.memory.transfer.assistant_homes import Homes
 
 from . import history
 from .deleted_folders import DeletedFolders
@@ -56,6 +57,8 @@ _OVERVIEWS: Final = {"chat.html": re.compile(r"^conversations.*\.json$"), "index
 """Pages that only repeat the exports of ChatGPT and Notion, each with the names of the files beside it."""
 _ENTRY: Final = "#"
 """Ends the recorded path of a document that is one of many in its file. In a file's name it is quoted."""
+_ENTRY_BREAK: Final = re.compile(r"^§\r?$", re.MULTILINE)
+"""The line between the entries of Hermes's memory files."""
 _SCANNED: Final = "without text, such as scans; run text recognition (OCR) on them first"
 
 
@@ -70,7 +73,7 @@ class Notes:
     def __init__(self, path: Path, files: Sequence[File], reading: Reading, folders: DeletedFolders) -> None:
         self._reading, self._report, self._folders = reading, reading.report, folders
         self._vault = notes.Vault(files, reading)
-        self._personal = {str(path.resolve()) for path in history.personal_files()}
+        self._kept = (reading.homes or Homes.here()).by_real_path()
         self._root, self._templates_at = path.resolve(), cache(_templates_at)
         self._origins = {file.origin for file in files}
         self._overviews = {
@@ -95,11 +98,14 @@ class Notes:
         if is_export(text):
             self._report.failed.add("Markdown exports, which `memoradb memory edit PATH` reads", str(file.name))
             return
-        is_personal = file.origin in self._personal
-        is_here = not self._reading.uploaded_as
-        folder = "" if is_personal else history.folder_of(Path(file.origin), self._folders.worked_in, is_here)
+        if (kept := self._kept.get(file.origin)) is None:
+            folder = history.folder_of(Path(file.origin), self._folders.worked_in, not self._reading.uploaded_as)
+        elif kept.use == "notes":
+            folder, text = None, _ENTRY_BREAK.sub("\n---\n", text)
+        else:
+            folder = kept.about
         is_template = folder is None and self._is_template(file, text)
-        self._report.read["notes" if folder is None else "memory files"] += 1
+        self._report.read["notes" if folder is None and not kept else "memory files"] += 1
         if folder is None:
             document = self._vault.read(file, text, is_template)
             if bundle:
@@ -117,7 +123,7 @@ class Notes:
             self._report.skipped.add(ELSEWHERE)
         else:  # like a session, it keeps the name of a folder that is gone
             project = place_of(checkout or folder).project if checkout or os.path.isdir(folder) else folder
-            type = "preference" if is_personal else None
+            type = "preference" if kept and not folder else None
             yield RuleFile(self._vault, self._reading, self._origins, project=project, type=type).read(file, text)
 
     def read_binary(self, file: File, as_formerly: bool = False) -> Iterator[Document]:

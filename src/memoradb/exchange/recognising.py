@@ -12,15 +12,16 @@ from typing import TYPE_CHECKING, Any, Final, Protocol
 from msgspec import ValidationError
 from msgspec.structs import replace
 
+from memoradb.clients.reading.past import Past
 from memoradb.core.errors import ArgumentError
 from memoradb.core.repository import is_git_directory
 from memoradb.memory.operations.transfer import Document
 
-from . import history, json_lines
+from . import history, json_lines, past_sessions
 from .commits import read_commits
 from .decoding import decode
 from .deleted_folders import DeletedFolders
-from .files import READ_ERRORS, File, files_of, start_of
+from .files import READ_ERRORS, File, files_of, on_disk, start_of
 from .formats import (
     Format,
     calendars,
@@ -57,7 +58,7 @@ UNKNOWN_CHATS: Final = "chats in no known format; to import one as a note, renam
 OFF_RECORD: Final = "messages of turns that are private, or that forget something"
 NOTHING: Final = "paths with nothing to import"
 
-_JSON_SUFFIXES: Final = (".json", ".jsonl", ".ndjson", ".af", ".json.gz", ".jsonl.gz")
+_JSON_SUFFIXES: Final = (".json", ".jsonl", ".ndjson", ".af", ".json.gz", ".jsonl.gz", ".jsonl.zst")
 _TABLE_SUFFIXES: Final = (".csv", ".tsv", ".csv.gz", ".tsv.gz")
 _HISTORY_SUFFIXES: Final = (*_JSON_SUFFIXES, *_TABLE_SUFFIXES, ".txt", ".txt.gz", ".enex", ".ics", ".ical")
 _CHAT_PAGE: Final = re.compile(
@@ -110,7 +111,8 @@ class PathReader:
         self._folders = DeletedFolders(reading)
         # The folders of an upload are not this machine's, and git would follow the paths in their files.
         self._is_repository = not reading.uploaded_as and is_git_directory(str(path))
-        found = [] if self._is_repository else files_of(path, stack, reading.report)
+        self._past = None if reading.uploaded_as else history.past_sources().get(path.resolve())
+        found = [] if self._is_repository or self._past else files_of(path, stack, reading.report)
         self.files = [file for file in found if reading.has_file(file.origin)]
         self.commits: Document | None = None
         """What was read of a repository."""
@@ -126,6 +128,8 @@ class PathReader:
         report, speakers = self._report, self._reading.speakers
         if self._is_repository:
             return self._read_commits()
+        if self._past:
+            return self._read_past(*self._past)
         wanted = list(self._wanted_files())
         self._total_bytes += sum(file.size_bytes for file in wanted)
         first = {name: place - len(slack.LISTS) for place, name in enumerate(slack.LISTS)}
@@ -158,6 +162,12 @@ class PathReader:
         if not self._report.read["commits"]:
             self._report.failed.add("repositories without a commit", str(self._path))
         self._sink.add_document(self.commits, self._reading.place, [])
+
+    def _read_past(self, client: str, past: Past) -> None:
+        for session in past_sessions.listed(past, self._path.resolve(), self._report):
+            self._report.read["sessions"] += 1
+            if wanted := list(self._wanted(past_sessions.turns_of(session, client, self._report))):
+                self._sink.add_session(session.id, iter(wanted), on_disk(session.path, session.id))
 
     def _wanted_files(self) -> Iterator[File]:
         names = {file.name for file in self.files}

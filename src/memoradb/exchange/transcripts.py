@@ -87,6 +87,8 @@ class Turn(Struct):
     """The ``scope`` of its next message. Earlier releases began a turn at each text beside a tool's result."""
     notices: list[Message] = field(default_factory=list)
     """What the client wrote, and earlier releases stored as the user's."""
+    is_personal: bool = False
+    """Whether it is imported from a personal assistant. It then has no project, and another id than if captured."""
     checkout: str = ""
     """If its folder was deleted, the equivalent in the repository that an import has found for it."""
     rewound_from: int | None = None

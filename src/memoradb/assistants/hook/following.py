@@ -12,6 +12,7 @@ from pathlib import Path
 import msgspec
 
 import memoradb
+from memoradb.clients.declaration import Kept
 from memoradb.exchange.report import Report
 from memoradb.memory.transfer.assistant_homes import VARIABLES, Homes
 from memoradb.server.client.assistant import Remote
@@ -29,6 +30,8 @@ class Consent(msgspec.Struct):
     scope: Scope
     variables: dict[str, str] = msgspec.field(default_factory=lambda: {n: os.environ.get(n, "") for n in VARIABLES})
     """Where the assistants' folders are. One client does not pass on the variable of another."""
+    kept: list[Kept] = []
+    """The further files that were declared when the user agreed. Release 0.4.0 had none."""
 
     @property
     def listed(self) -> str:
@@ -40,9 +43,16 @@ class Consent(msgspec.Struct):
         """Whether the user has agreed for this store and space."""
         return os.path.exists(_consent_beside(self.listed))
 
-    def give(self) -> None:
-        """Record it. All files count as changed, since other folders may be chosen now."""
-        _write(_consent_beside(self.listed), msgspec.json.encode(self))
+    def give(self, is_renewal: bool = False) -> None:
+        """Record it. All files count as changed, since other folders may be chosen now.
+
+        A renewal, for which the user is not asked, gains no files.
+        """
+        if not is_renewal:
+            self.kept = Homes.here().imported()
+        elif earlier := _read_consent(self.listed):
+            self.kept = earlier.kept
+        _write(_consent_beside(self.listed), msgspec.json.encode(self, enc_hook=str))
         known = dict.fromkeys((*stamps_in(self.listed), str(next(iter(Homes.here())))), "unread")
         _write_stamps(self.listed, known)
 
@@ -63,13 +73,11 @@ def follow(listed: str) -> Report:
     from memoradb.exchange.formats.documents import Reading
     from memoradb.memory.transfer.instruction_files import files_read_with
 
-    try:
-        consent = msgspec.json.decode(Path(_consent_beside(listed)).read_bytes(), type=Consent)
-    except (FileNotFoundError, msgspec.DecodeError):
+    if (consent := _read_consent(listed)) is None:
         _forget(listed)
         return Report()
     os.environ.update({name: at for name, at in consent.variables.items() if os.environ.get(name, "") != at})
-    homes, before = Homes.here(), stamps_in(listed)
+    homes, before = Homes.here(consent.kept), stamps_in(listed)
     # Stamps come before listing and reading, so that what is written meanwhile counts as a change.
     now = {str(place): stamp(str(place)) for place in homes.watched_places()}
     files, changed = set[str](), set[str]()
@@ -86,10 +94,18 @@ def follow(listed: str) -> Report:
         remote = consent.remote
         with remote.connect(os.environ.get("MEMORADB_TOKEN")) if remote else memoradb.open(consent.store) as database:
             if remote is None:  # a server may have such files from another machine
-                gone |= deleted_before(database, reading.space)
-            read_changed(database, reading, changed, gone)
+                gone |= deleted_before(database, homes, reading.space)
+            read_changed(database, reading, homes, changed, gone)
     _write_stamps(listed, now)
     return reading.report
+
+
+def _read_consent(listed: str) -> Consent | None:
+    try:
+        content = Path(_consent_beside(listed)).read_bytes()
+        return msgspec.json.decode(content, type=Consent, dec_hook=lambda _, path: Path(path))
+    except (FileNotFoundError, msgspec.DecodeError):
+        return None
 
 
 def _consent_beside(listed: str) -> str:

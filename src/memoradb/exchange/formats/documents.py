@@ -12,6 +12,7 @@ from msgspec import Struct, ValidationError, convert, field
 from memoradb.memory.model.conversation import Kind
 from memoradb.memory.model.keys import digest, import_key
 from memoradb.memory.operations.transfer import Document
+from memoradb.memory.transfer.assistant_homes import Homes
 
 from ..report import Report
 from .mem0_users import Users
@@ -41,6 +42,8 @@ class Reading(Struct):
     """The project of whatever does not tell its own."""
     has_folder: Callable[..., bool] = lambda *_: True
     """Whether to import the sessions and memory files of a folder. It is called like ``Scope.has``."""
+    homes: Homes | None = None
+    """The assistants' folders, if they are not those of this process."""
     heads: tuple[str, ...] = ("HEAD",)
     """The revisions whose commits are read from a repository."""
     unplaced: set[str] = set()
