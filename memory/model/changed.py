@@ -16,11 +16,12 @@ from memoradb.storage.view import Element, GraphView
 from ..call import Call
 from ..recall.cache import Cache, stamp_of
 from ..schema import CURRENT, FORGOTTEN
+from .conversation import Kind
 from .former import FORMER, Secret, former_in
 from .status import status_then, would_lapse
 
 _DECIDING: Final = ("status", FORMER, "valid_to")
-_READ: Final = (*_DECIDING, "id", "content", "ended_by", "removed", "withheld", "space", "project")
+_READ: Final = (*_DECIDING, "id", "content", "ended_by", "removed", "withheld", "space", "project", "kind")
 
 
 class Change(Struct, frozen=True):
@@ -100,6 +101,8 @@ def _change(slot: int, memory: dict[str, Any], now_ns: int) -> Change | None:
         kind, successor, time_ns = "wrong", None, former.removed_ns
         if former.is_disputed:
             texts.append(content)
+    elif status == "ended" and memory["kind"] == Kind.COMMIT and not (successor or memory[FORMER]):
+        return None  # git has taken it back, and the revert or amended commit that repeats its subject is current
     else:
         kind = "replaced" if successor else "outdated"
         # A replaced memory may be archived too. Unlike a merged one, it then has an end or a time of removal.
