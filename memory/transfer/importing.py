@@ -300,6 +300,8 @@ class _Revisions:
         now = {"id": document["id"], "keys": [key for key, _ in keys], "concepts": concepts, "revised": revised}
         space = now["space"] = keys[0][1] if keys else last.get("space")
         now["path"] = document.get("path")
+        if now["path"] and document.get("kind") == Kind.INSTRUCTIONS:
+            now["has_rules"] = True
         if document.get("former") is not None:
             self._pairs[document["id"]] = self._replacements(document, last)
             for old, new in self._pairs[document["id"]].items():

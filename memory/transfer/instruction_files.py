@@ -21,7 +21,6 @@ from memoradb.core.own_store import own_store
 
 from ..call import Call
 from ..graph.membership import IS_UNTOUCHED
-from ..model.conversation import Kind
 from ..model.headings import SEPARATOR
 from ..recall.cache import stamp_of
 from ..text.redacting import without_private
@@ -35,11 +34,11 @@ FILE_BYTES_MAX: Final = 4 << 20
 SEARCHED_MAX: Final = 100
 """The most texts of one change that are looked for in all files. Others are only in those that they came from."""
 
-_DOCUMENTS: Final = f"""\
-MATCH (d:ImportedDocument) WHERE size(d.keys) > 0 AND d.path IS NOT NULL AND (d.kind = '{Kind.INSTRUCTIONS}' OR (
+_DOCUMENTS: Final = """\
+MATCH (d:ImportedDocument) WHERE size(d.keys) > 0 AND (d.has_rules = true OR (
   d.path ENDS WITH '.md' AND any(name IN ['CLAUDE', 'AGENTS', 'GEMINI', 'memory', 'rules'] WHERE d.path CONTAINS name)))
 RETURN d.path, coalesce(d.space, ''), d.keys"""
-"""The names only spare the lookup of other notes. What tells a line from a note is that it has no session."""
+"""The names are for earlier releases' records. What tells a line from a note is that it has no session."""
 _LINES: Final = f"""\
 UNWIND $rows AS row UNWIND row[2] AS key MATCH (m:Memory {{key: key}})
 WHERE coalesce(m.space, '') = row[1] AND NOT EXISTS {{ (m)-[:IN_SESSION]->() }}

@@ -129,6 +129,7 @@ MEMORY_SECTIONS: Final = {
     "Projects and spaces": {
         "projects": "List the projects.",
         "move": "Move memories to a project, or out of one.",
+        "merge-projects": "Make projects part of another.",
         "rename-project": "Rename a project.",
         "share": "Copy memories into another space.",
     },

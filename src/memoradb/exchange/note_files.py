@@ -8,13 +8,14 @@ import os
 import re
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
-from functools import cache
+from functools import cache, cached_property
 from pathlib import Path, PurePosixPath
 from typing import Any, Final
 from urllib.parse import unquote
 
 from msgspec.structs import replace
 
+from memoradb.clients.declaration import Kept
 from memoradb.core.extras import extra_hint
 from memoradb.core.repository import place_of
 from memoradb.memory.attribute import HasMemory
@@ -73,7 +74,6 @@ class Notes:
     def __init__(self, path: Path, files: Sequence[File], reading: Reading, folders: DeletedFolders) -> None:
         self._reading, self._report, self._folders = reading, reading.report, folders
         self._vault = notes.Vault(files, reading)
-        self._kept = (reading.homes or Homes.here()).by_real_path()
         self._root, self._templates_at = path.resolve(), cache(_templates_at)
         self._origins = {file.origin for file in files}
         self._overviews = {
@@ -86,6 +86,10 @@ class Notes:
         self._emptied: list[str] = []
         self._former: set[str] = set()
         """The keys that earlier releases gave to the text of notes that have no items."""
+
+    @cached_property
+    def _kept(self) -> dict[str, Kept]:
+        return (self._reading.homes or Homes.here()).by_real_path()
 
     def wants(self, file: File) -> bool:
         """Return whether a file that was found in a folder or archive is a note or a document."""
@@ -270,7 +274,8 @@ def as_note(file: File, text: str | None, reading: Reading, name: str | None) ->
     quiet = Reading(space=reading.space, project=reading.project, encoding=reading.encoding, may_hold=lambda _: True)
     if text is not None:
         return notes.Vault([file], quiet).read(file, text)
-    return next(Notes(Path(file.origin), [file], quiet, ()).read_binary(file, as_formerly=True), None)
+    reader = Notes(Path(file.origin), [file], quiet, DeletedFolders(quiet))
+    return next(reader.read_binary(file, as_formerly=True), None)
 
 
 def _content(file: File, bytes_max: int) -> bytes:
