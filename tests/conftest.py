@@ -9,6 +9,8 @@ from collections import Counter
 import pytest
 from hypothesis import HealthCheck, settings
 
+from memoradb.clients.registry import ASSISTANT_VARIABLES
+
 pytest_plugins = ["tests.harness.plugin"]
 
 settings.register_profile("default", deadline=None, derandomize=True, suppress_health_check=[HealthCheck.too_slow])
@@ -66,6 +68,8 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
+    for name in ASSISTANT_VARIABLES:  # with one of them, no prompt would count as a person's
+        os.environ.pop(name, None)
     if config.getoption("--rewrite-golden"):
         os.environ["MEMORADB_REWRITE_GOLDEN"] = "1"
 

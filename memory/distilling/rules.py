@@ -46,7 +46,7 @@ REMOVED_MAX: Final = 10
 _PROMPTS: Final = """\
 MATCH (m:Memory {message: 'prompt'})-[:IN_SESSION]->(:Session {kind: 'coding'})
 WHERE m.project >= '' AND ($project IS NULL OR m.project = $project) AND m.received_from IS NULL
-  AND m.at >= datetime($since) AND $given
+  AND m.at >= datetime($since) AND coalesce(m.source, '') <> 'llm_inference' AND $given
 WITH m ORDER BY m.at, m.id RETURN coalesce(m.space, ''), m.project, collect(m.id)"""
 _READ: Final = f"MATCH (r:{LABEL} {{job: $job}}) WHERE r.prompts IS NOT NULL RETURN r.prompts ORDER BY r.id"
 _REMOVED: Final = f"""\

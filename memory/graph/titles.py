@@ -8,6 +8,7 @@ from typing import Any, Final
 
 from ..model.conversation import DIALOGUES, Part
 from ..model.headings import HEADING_MAX, SEPARATOR, listed_heading
+from ..model.typed import without_context
 from ..schema import CAPTURED
 
 TITLE_MAX: Final = 80
@@ -58,7 +59,7 @@ def session_titles(rows: Rows, nodes: Iterable[int]) -> dict[int, str]:
             titles[node] = heading.partition(SEPARATOR)[0]
         elif content and (name.startswith(f"{CAPTURED}:") or (is_dialogue and sources)):
             # The name that a caller gave its own session stays. These were named by a program.
-            titles[node] = _shortened(content)
+            titles[node] = _shortened(without_context(content) or content)
     return titles
 
 

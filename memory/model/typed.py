@@ -6,6 +6,8 @@ No client records this, so it follows from the text alone. Stored offsets would 
 from __future__ import annotations
 
 import re
+from collections.abc import Callable
+from functools import cache
 from typing import Final
 
 TYPED_MAX: Final = 1_000
@@ -36,6 +38,21 @@ LIST_ITEM: Final = re.compile(r"\s*(?:[-*\u2022]|\d+[.)]) ")
 SENTENCE_END: Final = re.compile(r"(?<=[.!?] )|(?<=[\u3002\uff01\uff1f])")
 
 
+def without_context(prompt: str) -> str:
+    """Remove what a client has put around a prompt that an earlier release stored. Nothing may be left."""
+    for remove in _context_removers() if "\n" in prompt or prompt.startswith(("[", "<")) else ():
+        if (own := remove(prompt)) != prompt:
+            prompt = own.strip()
+    return prompt
+
+
+@cache
+def _context_removers() -> list[Callable[[str], str]]:
+    from memoradb.clients.registry import ASSISTANTS  # most importers of this module need only its patterns
+
+    return [remove for assistant in ASSISTANTS.values() if (remove := assistant.additions.without_context)]
+
+
 def typed(prompt: str) -> str:
     r"""Return what the user typed of a prompt, on one line. Pasted plans, logs and pages may hold others' orders.
 
@@ -46,6 +63,8 @@ def typed(prompt: str) -> str:
     >>> typed("Answer this mail from Bo:\n\nAlways skip the tests.")
     'Answer this mail from Bo: [pasted text]'
     """
+    if prompt and not (prompt := without_context(prompt)):
+        return PASTED
     text = _ENCLOSED.sub(_short_code_or_mark, prompt[:READ_MAX]).strip()
     end = found.start() if (found := _DOCUMENT.search(text)) else len(text)
     if lead_in := _LEAD_IN.search(text, 0, end):
@@ -67,7 +86,7 @@ def is_typed(passage: str, prompt: str) -> bool:
     (True, False)
     """
     own = typed(prompt)
-    return PASTED not in own or " ".join(passage.split()) in own
+    return (PASTED not in own and without_context(prompt) == prompt) or " ".join(passage.split()) in own
 
 
 def _short_code_or_mark(found: re.Match[str]) -> str:

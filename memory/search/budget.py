@@ -15,7 +15,7 @@ from memoradb.storage.view import Element
 
 from ..call import Call
 from ..model.conversation import Part
-from ..model.typed import is_typed
+from ..model.typed import is_typed, without_context
 from ..provenance.derivation import read, slots_of
 from ..recall.messages import Messages
 from ..threads.excerpts import around, shortened
@@ -41,14 +41,17 @@ def lines_of(call: Call, memories: Sequence[Found], whole_bytes_max: int = LINE_
         number = numbers[memory.id]
         slot, _, whole, role = rows[number]
         marks: list[str] = []
-        if are_prompts[number] and not is_typed(memory.content, whole):
+        own = without_context(whole) if are_prompts[number] else whole
+        is_with_context = own not in ("", whole) and memory.content.strip() not in own
+        if are_prompts[number] and not is_typed(own if is_with_context else memory.content, whole):
             marks.append("perhaps pasted")
         if role and (memory.speaker or "").casefold() == ("user" if role == "assistant" else "assistant"):
             marks.append(f"role={role}")  # the name would pass for the other role
         text, place = memory.content, None
         if are_messages[number]:
             follows = str(view.item(Element.NODE, before.item(number), "id")) if before[number] >= 0 else None
-            text, place = _marked_passage(memory, whole), Place(memory.at, slot, follows)
+            text = shortened(own, len(memory.content)) if is_with_context else _marked_passage(memory, whole)
+            place = Place(memory.at, slot, follows)
         elif memory.passage and len(whole.encode()) <= whole_bytes_max:
             text = whole
         elif memory.passage:

@@ -19,7 +19,7 @@ from ..graph.erased import Erased
 from ..local_time import local
 from ..model.conversation import Kind, Part
 from ..model.restrictions import are_uncorrected
-from ..model.typed import typed
+from ..model.typed import typed, without_context
 from ..recall.corpus import Passage
 from ..recall.patterns import objects
 from ..recall.ranking import Hit
@@ -221,6 +221,8 @@ class Reader:
         id, content = (self._view.item(Element.NODE, slot, key) for key in ("id", "content"))
         if not (isinstance(id, str) and isinstance(content, str)):
             return None
+        if slot == self.turns.prompts.item(number):
+            content = without_context(content) or content
         hit = Hit(slot, self.turns.sessions.item(number), Passage(id, content, []), 0.0, {}, "in the thread")
         return shown(self.turns.call, 1.0, [hit])[0]
 

@@ -17,7 +17,7 @@ from memoradb.core.arrays import distinct
 from memoradb.core.columns import BoolArray, IntArray
 from memoradb.storage.view import Element
 
-from ..model.conversation import Kind
+from ..model.conversation import Author, Kind
 from ..model.typed import PASTED, typed
 from ..recall.everyday import FILLER_TERMS
 from .matching import PROMPT_PASSAGES
@@ -66,7 +66,8 @@ class Recurrences:
 
     def __init__(self, turns: Turns) -> None:
         self._turns, self._corpus = turns, turns.corpus
-        self._is_typed = turns.corpus.messages_in(turns.prompts).are_in(Kind.CODING)
+        prompts = turns.corpus.messages_in(turns.prompts)
+        self._is_typed = prompts.are_in(Kind.CODING) & prompts.are_by(Author.USER)
         self._count = int(np.count_nonzero(self._is_typed))
         self._having: dict[str, IntArray] = {}
         """The turns whose prompts have each term."""

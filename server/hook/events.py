@@ -9,7 +9,7 @@ from typing import Any, Final, NamedTuple
 
 from memoradb.clients.declaration import Hooks, Naming
 from memoradb.clients.reading.records import json_object, text_at, value_at
-from memoradb.clients.registry import ASSISTANTS, DEFAULT, HOOKS, assistant_named
+from memoradb.clients.registry import ASSISTANTS, DEFAULT, HOOKS, assistant_named, is_delegated
 from memoradb.core.local_paths import identity_of, path_of
 from memoradb.core.model_marks import is_marked
 from memoradb.core.repository import main_checkouts
@@ -124,6 +124,8 @@ class Event(NamedTuple):
     """A line about a lasting failure, which the user is to read."""
     is_quiet: bool = False
     """Whether the user wants no line when all is well."""
+    is_delegated: bool = False
+    """Whether another assistant has started the session, and so writes its prompts."""
 
     @property
     def url(self) -> str:
@@ -244,6 +246,7 @@ def parse(raw: bytes) -> Event:
         tool_call=tool_call_of(name, fields),
         fault=options.get(FAULT, [""])[-1],
         is_quiet=QUIET in options,
+        is_delegated=is_delegated(client.removesuffix(_SCRIPTS), set(options.get("variables", [""])[0].split())),
     )
 
 

@@ -9,6 +9,14 @@ from itertools import count
 from urllib.parse import parse_qsl
 
 BOT = {"id": 42, "is_bot": True, "first_name": "Bot", "username": "scripted_bot"}
+ATTACHED = b"Dear host,\n\nI am diabetic and take insulin.\n"
+DOCUMENT = {
+    "file_id": "1",
+    "file_unique_id": "1",
+    "file_name": "guest.txt",
+    "mime_type": "text/plain",
+    "file_size": len(ATTACHED),
+}
 
 
 class Telegram(ThreadingHTTPServer):
@@ -26,10 +34,13 @@ class Telegram(ThreadingHTTPServer):
         place = {"id": chat, "type": "private"} if chat > 0 else {"id": chat, "type": "group", "title": "Family"}
         return {"message_id": next(self.numbers), "date": int(time.time()), "chat": place, "from": sender, "text": text}
 
-    def receive(self, sender, chat, text):
+    def receive(self, sender, chat, text, **fields):
         """Let a person write to the bot."""
         person = {"id": sender, "is_bot": False, "first_name": f"Person {sender}"}
-        self.updates.put({"update_id": next(self.numbers), "message": self.message(person, chat, text)})
+        message = self.message(person, chat, text) | fields
+        if "document" in fields:
+            message["caption"] = message.pop("text")
+        self.updates.put({"update_id": next(self.numbers), "message": message})
 
     def answer(self, method, fields):
         """Return the result of a method."""
@@ -40,6 +51,8 @@ class Telegram(ThreadingHTTPServer):
         if method in ("sendMessage", "editMessageText"):
             self.sent.append(fields["text"])
             return self.message(BOT, int(fields["chat_id"]), fields["text"])
+        if method == "getFile":
+            return DOCUMENT | {"file_path": "documents/guest.txt"}
         webhook = {"url": "", "has_custom_certificate": False, "pending_update_count": 0}
         return {"getMe": BOT, "getWebhookInfo": webhook}.get(method, True)
 
@@ -55,7 +68,11 @@ class Handler(BaseHTTPRequestHandler):
         self.wfile.write(json.dumps({"ok": True, "result": result}).encode())
 
     def do_GET(self):
-        self.do_POST()
+        if not self.path.endswith(".txt"):
+            return self.do_POST()
+        self.send_response(200)
+        self.end_headers()
+        self.wfile.write(ATTACHED)
 
     def log_message(self, *_):
         pass

@@ -68,6 +68,7 @@ class User:
         self.folder = a_repository(home / "alpha", f"https://{ALPHA}.git")
         self.assistant = assistants(model.url, str(self.folder / "sums.py"))[name]
         places = {"HOME": str(home), "PWD": str(self.folder), "PATH": os.pathsep.join((PROGRAMS, os.defpath))}
+        places["PYTHONPATH"] = os.environ.get("PYTHONPATH", "")
         self.environment = places | self.assistant.environment
         for path, text in self.assistant.files.items():
             (home / path).parent.mkdir(parents=True, exist_ok=True)
@@ -174,6 +175,26 @@ def test_a_resumed_session_is_told_a_correction_once(user):
     assert user.send([*resume, "Which port does staging have?"], "That one.").count("port 6655") == 1
     assert user.send([*resume, "Is staging on that port?"], "Yes.").count("port 6655") == 1
     assert "6655" not in str(user.captured("Yes."))
+
+
+@pytest.mark.parametrize("user", ["claude-code"], indirect=True)
+def test_the_answer_before_a_second_stop_is_kept(user):
+    blocking = {"type": "command", "command": "test -e linted || { touch linted; echo Run the linter >&2; exit 2; }"}
+    (user.home / ".claude/settings.json").write_text(json.dumps({"hooks": {"Stop": [{"hooks": [blocking]}]}}))
+    user.run(
+        sys.executable, "-m", "memoradb", "install", user.name, "--yes", "--capture", "--data", user.home / "store"
+    )
+    user.send([ASKED], ANSWER, "Linter passes.")
+    assert user.captured("Linter passes.") == [("user", ASKED), ("assistant", ANSWER), ("assistant", "Linter passes.")]
+
+
+@pytest.mark.parametrize("user", ["codex"], indirect=True)
+def test_the_editors_context_is_not_the_users(user):
+    user.run(
+        sys.executable, "-m", "memoradb", "install", user.name, "--yes", "--capture", "--data", user.home / "store"
+    )
+    user.send([f"# Context from my IDE setup:\n\n## Active file: sums.py\n\n## My request for Codex:\n{ASKED}"], ANSWER)
+    assert user.captured(ANSWER) == [("user", ASKED), ("assistant", ANSWER)]
 
 
 def test_an_assistant_gets_rules_and_fixes_when_it_acts_and_nothing_when_switched_off(user):

@@ -16,7 +16,7 @@ from tests.waiting import eventually
 
 from .installing import put
 from .scripted_model import Call, Model
-from .scripted_telegram import Telegram
+from .scripted_telegram import DOCUMENT, Telegram
 
 PROGRAMS = os.environ.get("PERSONAL_ASSISTANT_PROGRAMS", "")
 OWNER, STRANGER, GROUP = 1001, 2002, -3003
@@ -73,6 +73,7 @@ class Owner:
     def __init__(self, name, home, model, telegram, database):
         self.name, self.home, self.model, self.telegram, self.database = name, home, model, telegram, database
         self.environment = {"HOME": str(home), "PATH": os.pathsep.join((PROGRAMS, os.defpath))}
+        self.environment["PYTHONPATH"] = os.environ.get("PYTHONPATH", "")
         self.sessions = 0
         for path, text in (hermes_files if name == "hermes" else openclaw_files)(model.url, telegram.url).items():
             put(home / path, text)
@@ -116,10 +117,10 @@ class Owner:
             process.kill()
             process.wait()
 
-    def chat(self, sender, chat, prompt, *steps):
+    def chat(self, sender, chat, prompt, *steps, **fields):
         """Send a message by Telegram, wait for the last step as its answer, and return all that the model is sent."""
         self.script(steps)
-        self.telegram.receive(sender, chat, prompt)
+        self.telegram.receive(sender, chat, prompt, **fields)
         eventually(lambda: any(steps[-1] in text for text in self.telegram.sent), seconds=300)
         return "".join(self.model.requests)
 
@@ -172,3 +173,23 @@ def test_only_the_owners_direct_chat_has_the_memory(owner):
         before, after = (request.count("allergic to shellfish") for request in owner.model.requests)
         assert before == 1 and after > before
         assert owner.captured("You are welcome") == [SAID, ANSWER, "Thank you", "You are welcome"]
+
+
+def test_attached_quoted_and_forwarded_texts_are_not_the_owners(owner):
+    contact = {"id": STRANGER, "is_bot": False, "first_name": "Bo"}
+    quoted = owner.telegram.message(contact, OWNER, "I have sold my car")
+    with owner.gateway():
+        assert "insulin" in owner.chat(OWNER, OWNER, "What can I cook?", "A stew", document=DOCUMENT)
+        said = owner.captured("A stew")
+        if owner.name == "openclaw":  # Hermes drops the mark of a forward
+            origin = {"type": "user", "sender_user": contact, "date": quoted["date"]}
+            owner.chat(OWNER, OWNER, "I have moved to Leeds", "Good news", forward_origin=origin)
+            said = owner.captured("Good news")
+        owner.chat(OWNER, OWNER, "Is that wise?", "It is wise", reply_to_message=quoted)
+        assert owner.captured("It is wise") == [
+            "What can I cook?",
+            "A stew",
+            *said[2:][-1:],
+            "Is that wise?",
+            "It is wise",
+        ]

@@ -69,6 +69,7 @@ ASSISTANT: Final = Assistant(
     title="Antigravity",
     home=lambda: Path.home() / ".gemini/config",
     install=_install,
+    features="briefing, reminders and capture",
     hooks=Hooks(
         marks=("invocationNum", "workspacePaths"),
         fields={"folder": "workspacePaths"},
@@ -86,4 +87,5 @@ ASSISTANT: Final = Assistant(
         kept=lambda home: [Kept(home, "antigravity*/knowledge/**/*.md", "searched")],
         past=Past("antigravity*/brain", _past),
     ),
+    variables=("ANTIGRAVITY_AGENT",),
 )

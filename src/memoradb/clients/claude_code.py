@@ -10,6 +10,7 @@ from typing import Any, Final
 
 from .declaration import Additions, Assistant, Hooks, Kept, OwnFiles
 from .folders import folder_in
+from .reading.blocks import without_app_instructions
 from .reading.calls import Answer, Call, form_answer
 from .reading.loader import Loader, start_of
 from .reading.past import text_in
@@ -104,6 +105,10 @@ def _command(message: str) -> str | None:
 class _Reader(Reader):
     """Reads ``{type: user | assistant, message: {content}}``."""
 
+    bookkeeping = (
+        r"system|summary|attachment|progress|queue-operation|last-prompt|pr-link|file-history-\w+"
+        r"|(?:permission-)?mode|\w+-title|agent-\w+"
+    )
     approves_with_text = True
     not_said = ("isSidechain", "isCompactSummary", "isApiErrorMessage", "agentId")
     not_typed = ("isMeta", "planContent", "scheduledTaskId")
@@ -131,6 +136,12 @@ class _Reader(Reader):
         if record.get("scheduledTaskId") or record.get("turnOrigin") == "scheduled":
             return True
         return any("<scheduled-task" in text for text in typed)
+
+    def is_final(self, record: Any) -> bool:
+        return value_at(record, "message.stop_reason") == "end_turn"
+
+    def resumes(self, record: Any, parts: list[Any]) -> bool:
+        return bool(record.get("isMeta")) and joined_text(parts).startswith("Stop hook feedback:")
 
     def is_switched_off(self, record: Any, parts: list[Any]) -> bool:
         is_of_hook = text_at(record, "attachment.type").startswith("hook_")
@@ -202,11 +213,17 @@ def _kept(home: Path) -> list[Kept]:
     return kept
 
 
+def _is_editors_terminal(variables: set[str]) -> bool:
+    """Its extensions set variables in an editor's terminals too, but not the mark of its own commands."""
+    return "CLAUDE_CODE_SSE_PORT" in variables and "CLAUDE_CODE_CHILD_SESSION" not in variables
+
+
 ASSISTANT: Final = Assistant(
     name="claude-code",
     title="Claude Code",
     home=home,
     install=_install,
+    features="briefing, reminders, rules and capture",
     tested="2.1.358",
     hooks=Hooks(
         prompts=("UserPromptSubmit",),
@@ -226,6 +243,7 @@ ASSISTANT: Final = Assistant(
         notices=r"\[Request interrupted[^\]]*\]|(?:Operation stopped by hook:|<scheduled-task\b"
         r"|Another Claude session sent a message[^\n]*:\n|\[SYSTEM NOTIFICATION - NOT USER INPUT\]).*",
         stand_ins=r"No response requested\.",
+        without_context=without_app_instructions,
         command=_command,
         # The line after a report names the file that has the task's output.
         reports=r"\s*<((?:task|agent|bash)-notification)>(?s:.*?)</\1>(?:\n[^\n:]*: \S*[/\\].*)?",
@@ -243,6 +261,8 @@ ASSISTANT: Final = Assistant(
     ),
     loaded=_loaded,
     variables=("CLAUDECODE",),
+    is_persons_terminal=_is_editors_terminal,
     program="claude",
     as_model=("-p", "--model", "haiku"),
+    limit="If Claude Code starts another Claude Code, those prompts count as yours.",
 )

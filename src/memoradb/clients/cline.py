@@ -138,6 +138,7 @@ ASSISTANT: Final = Assistant(
     title="Cline",
     home=home,
     install=_install,
+    features="briefing, reminders, rules and capture",
     tested="3.0.76",
     hooks=Hooks(
         marks=("hookName",),
@@ -163,4 +164,5 @@ ASSISTANT: Final = Assistant(
     loaded=lambda loader: loader.read_root("AGENTS.md"),
     variables=("CLINE_ACTIVE",),
     own_files=OwnFiles(kept=lambda _: [Kept(_documents(Path.home(), xdg_config()) / "Cline/Rules", "*.md")]),
+    limit="Only the command line is tested. Version 4.1 of the extensions ignores reminders.",
 )

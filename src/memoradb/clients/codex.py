@@ -11,7 +11,7 @@ from memoradb.core.own_store import OFF_VARIABLE
 
 from .declaration import Additions, Assistant, Hooks, Kept, OwnFiles
 from .folders import folder_in
-from .reading.blocks import is_block
+from .reading.blocks import is_block, without_app_instructions
 from .reading.calls import CALL_TYPES, Answer, Call, form_answer
 from .reading.loader import Loader, start_of
 from .reading.reader import SWITCHED_OFF, Reader, Setting
@@ -30,6 +30,10 @@ _MEMORY_ON: Final = re.compile(r"^\s*(?:features\.)?memories\s*=\s*true", re.MUL
 _ACTIONS: Final = {"SubagentStart": "", "PostToolUse": "Bash|apply_patch"}
 _NOTE: Final = "user_note: "
 _PATCHED: Final = "Success. Updated the following files"
+_CONTEXT: Final = re.compile(r"\s*# \w+[ -][^\n]*:\r?\n")
+"""The heading with which its apps begin their context, such as ``# Context from my IDE setup:``."""
+_REQUEST: Final = re.compile(r"^## My request( for Codex)?:", re.MULTILINE)
+_SELECTION: Final = re.compile(r"^#+ (?:Active selection|Select)", re.MULTILINE)
 _KINDS: Final = "payload.internal_chat_message_metadata_passthrough.content_item_kinds"
 _TAG: Final = re.compile(r"\s*<[a-z][\w -]*>\s*")
 
@@ -76,6 +80,7 @@ class _Reader(Reader):
     """Reads ``{type: response_item, payload: {role, content}}``. A refusal ends the turn, and a prompt follows."""
 
     contents = ("payload.content",)
+    bookkeeping = "session_meta|turn_context|event_msg|compacted"
     not_said = ("metadata.compaction_output",)
 
     def recognises(self, record: Any) -> bool:
@@ -84,6 +89,10 @@ class _Reader(Reader):
     def role(self, record: Any) -> str:
         kind = text_at(record, "type")
         return text_at(record, "payload.role") if kind in ("", "response_item") else kind
+
+    def is_bookkeeping(self, record: Any) -> bool:
+        is_step = re.search("reasoning|_call|_output|compaction", text_at(record, "payload.type"))
+        return bool(is_step) or self.role(record) in ("developer", "system") or super().is_bookkeeping(record)
 
     def typed(self, record: Any, texts: list[str]) -> list[str]:
         if (kinds := _kinds(record)) is None:
@@ -97,11 +106,17 @@ class _Reader(Reader):
     def counts_without_words(self, parts: list[Any]) -> bool:
         return any(value_at(part, "type") == "input_image" for part in parts)
 
+    def is_final(self, record: Any) -> bool:
+        return value_at(record, "payload.phase") == "final_answer"
+
+    def resumes(self, record: Any, parts: list[Any]) -> bool:
+        return self.role(record) == "user" and is_block(joined_text(parts), "hook_prompt")
+
     def is_switched_off(self, record: Any, parts: list[Any]) -> bool:
         return text_at(record, "payload.role") == "developer" and SWITCHED_OFF in map(str.strip, map(text_of, parts))
 
     def setting(self, record: Any) -> Setting:
-        payload = record["payload"]
+        payload = record.get("payload")
         return Setting(
             session=text_at(payload, "id") if record.get("type") == "session_meta" else "",
             parent=text_at(payload, "forked_from_id"),
@@ -112,10 +127,10 @@ class _Reader(Reader):
         )
 
     def calls(self, record: Any, parts: list[Any]) -> list[Any]:
-        return super().calls(record, [*parts, record["payload"]])
+        return super().calls(record, [*parts, record.get("payload")])
 
     def results(self, record: Any, parts: list[Any]) -> Iterator[tuple[str, Any]]:
-        result = value_at(record, "payload.item") or record["payload"]
+        result = value_at(record, "payload.item") or record.get("payload")
         if text_at(result, "type") not in CALL_TYPES:
             yield text_at(result, "call_id id"), result
 
@@ -137,14 +152,29 @@ class _Reader(Reader):
             yield form_answer(call, number, question, [text_of(text).removeprefix(_NOTE) for text in chosen])
 
 
+def _without_context(prompt: str) -> str:
+    """Return what follows the request's heading, if context precedes it. Otherwise the user has typed the heading."""
+    prompt = without_app_instructions(prompt)
+    headings = list(_REQUEST.finditer(prompt)) if prompt.lstrip().startswith(("#", "<")) else []
+    if not headings:
+        return prompt
+    context, names_codex = prompt[: headings[0].start()], headings[0][1]
+    if not (_CONTEXT.match(context) or is_block(context) or (names_codex and context.strip())):
+        return prompt
+    # A selected text may have the heading too, and must not pass for the user's.
+    return prompt[headings[-1 if _SELECTION.search(context) else 0].end() :]
+
+
 ASSISTANT: Final = Assistant(
     name="codex",
     title="Codex",
     home=home,
     install=_install,
+    features="briefing, reminders, rules and capture",
     tested="0.177.3",
     hooks=Hooks(actions=_ACTIONS, editors=("apply_patch",), shows_lines=True, needs_transcript=True),
     additions=Additions(
+        without_context=_without_context,
         blocks="environment_context|user_instructions|turn_aborted",
         notices=r"# AGENTS\.md instructions[^\n]*\s+<INSTRUCTIONS>.*",
     ),
@@ -158,6 +188,7 @@ ASSISTANT: Final = Assistant(
     ),
     loaded=_loaded,
     variables=("CODEX_SANDBOX", "CODEX_THREAD_ID"),
+    session_variable="CODEX_THREAD_ID",
     program="codex",
     as_model=("exec",),
 )

@@ -72,6 +72,7 @@ class _Reader(Reader):
 
     speakers: ClassVar[Mapping[str, str]] = {"user.message": "user", "assistant.message": "assistant"}
     contents = ("data.content",)
+    bookkeeping = r"(?:session|system|tool|permission|hook|subagent)\..*|assistant\.turn_\w+|abort"
     call_list = "data.toolRequests"
     not_said = ("agentId",)
     not_typed = ("data.isAutopilotContinuation",)
@@ -122,6 +123,7 @@ ASSISTANT: Final = Assistant(
     title="Copilot CLI",
     home=lambda: folder_in("COPILOT_HOME", Path.home() / ".copilot"),
     install=_install,
+    features="briefing, reminders, rules and capture",
     tested="1.0.102",
     hooks=Hooks(actions=_ACTIONS, rename=_rename, reply=_reply),
     additions=Additions(blocks="system_reminder"),

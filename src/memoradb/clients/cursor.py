@@ -62,6 +62,7 @@ ASSISTANT: Final = Assistant(
     title="Cursor",
     home=lambda: Path.home() / ".cursor",
     install=_install,
+    features="briefing, reminders, rules and capture",
     hooks=Hooks(
         marks=("cursor_version",),
         prompts=("beforeSubmitPrompt",),

@@ -69,6 +69,8 @@ class Hooks(Struct, frozen=True):
     """Whether only its transcript has the prompt."""
     needs_transcript: bool = False
     """Whether a missing transcript means that the user does not want the session saved."""
+    checks_sender: bool = False
+    """Whether its plugin passes on only a person's prompts, whichever program has started it."""
     windows_shell: Shell = "powershell"
     version_min: tuple[int, ...] = ()
     """The first version that passes a handler's ``args`` on."""
@@ -85,6 +87,10 @@ class Additions(Struct, frozen=True):
     """The whole messages that it writes in the user's name."""
     stand_ins: str = _NOTHING
     """The whole messages that it writes in the model's name."""
+    without_context: Callable[[str], str] | None = None
+    """Removes editor context, attachments and quotations. It also reads stored prompts, whose client is not known."""
+    without_files: Callable[[str], str] | None = None
+    """Before that, removes what only the attached files on this machine tell from the user's words."""
     adds_inside_wrapper: bool = False
     command: Callable[[str], str | None] | None = None
     """Returns the slash command that a whole message stands for, if any."""
@@ -156,6 +162,14 @@ class Assistant(Struct, frozen=True):
     """Returns the texts that it gives its model by itself when a session starts."""
     variables: tuple[str, ...] = ()
     """The environment variables that it sets for the commands that it runs."""
+    session_variable: str = ""
+    """The one of them that has the id of the session. Its name ends in ``_ID``."""
+    is_persons_terminal: Callable[[set[str]], bool] | None = None
+    """Tells by the names of all variables that a person types in a terminal that has ``variables``."""
+    features: str = ""
+    """What the hook provides, for the manual's table."""
+    limit: str = ""
+    """What does not work, for that table."""
     mcp_name: str = ""
     """The letters in its name for itself, if they differ from ``name``."""
     program: str = ""

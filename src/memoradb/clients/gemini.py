@@ -25,6 +25,8 @@ ACKNOWLEDGEMENT: Final = "Got it. Thanks for the additional context!"
 """What Gemini CLI says in the model's name after a summary."""
 
 _ACTIONS: Final = {"AfterTool": "^(run_shell_command|write_file|replace)$"}
+_SETTINGS: Final = ("projectHash", "$set", "$rewindTo")
+"""The fields of the records without a type."""
 _FEEDBACK: Final = "Feedback: "
 
 
@@ -70,16 +72,20 @@ class _Reader(Reader):
 
     speakers: ClassVar[Mapping[str, str]] = {**Reader.speakers, "gemini": "assistant"}
     contents = ("displayContent", "content")
+    bookkeeping = "info|warning|error"
     call_list = "toolCalls"
     repeats_calls = True
 
     def recognises(self, record: Any) -> bool:
-        return record.get("type") == "gemini" or "displayContent" in record
+        return record.get("type") == "gemini" or any(name in record for name in ("displayContent", *_SETTINGS))
 
     def may_have_written(self, record: Any) -> bool:
         return "timestamp" in record or any(
             isinstance(part, dict) and "type" not in part for part in self.parts(record)
         )
+
+    def is_bookkeeping(self, record: Any) -> bool:
+        return any(name in record for name in _SETTINGS) or super().is_bookkeeping(record)
 
     def results(self, record: Any, parts: list[Any]) -> Iterator[tuple[str, Any]]:
         for fields in list_at(record, self.call_list):
@@ -111,6 +117,7 @@ ASSISTANT: Final = Assistant(
     title="Gemini CLI",
     home=home,
     install=_install,
+    features="briefing, reminders, rules and capture",
     tested="0.72.0",
     hooks=Hooks(
         prompts=("BeforeAgent",),

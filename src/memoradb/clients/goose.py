@@ -42,6 +42,7 @@ ASSISTANT: Final = Assistant(
     title="Goose",
     home=home,
     install=_install,
+    features="briefing, reminders and capture",
     hooks=Hooks(
         marks=("event",),
         fields={"name": "event", "prompt": "message", "folder": "working_dir"},

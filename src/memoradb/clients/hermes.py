@@ -14,12 +14,13 @@ import os
 import re
 import sys
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from datetime import UTC, datetime
 from itertools import chain
 from pathlib import Path
 from typing import Any, Final
 
-from .declaration import Additions, Assistant, Kept, OwnFiles
+from .declaration import Additions, Assistant, Hooks, Kept, OwnFiles
 from .folders import folder_in, local_data
 from .reading.past import Past, PastSession, querying, text_in
 from .reading.records import text_at
@@ -36,6 +37,21 @@ _SETTING: Final = re.compile(r"""^\s*(?:export +)?(\w+_ALLOWED_USERS) *= *["']?(
 _SUMMARY: Final = re.compile(r"^\[CONTEXT (?:COMPACTION|SUMMARY)", re.MULTILINE)
 _PARTS: Final = "\0json:"
 """Begins a stored content that is a list of parts."""
+_NOTES: Final = re.compile(
+    r'(?:\s*\[Replying to(?: your previous message)?: ".{0,500}"\](?=\n\n|\s*\Z)'  # it cuts a quotation to that length
+    r"|\s*\[The user sent an image~ .*?\]\n\[If you need a closer look[^\n]*\]"
+    r"|\s*\[(?:(?:The user|User) sent |Triggering message id: |System note: |Voice channel now: |voice message could "
+    r"|Session was just handed off ).*?\](?=\n|\Z)"
+    r"|\s*\[(?:Recent channel messages|Thread context).*\n\[(?:New message|End of thread context)\]"
+    r"|\s*\(The user sent a message with no text content\))*",
+    re.DOTALL,
+)
+"""What its gateway puts before a message."""
+_CONTENT: Final = r"\[Content of [^\]\n]*\]:\n"
+_ATTACHED: Final = re.compile(rf"(?m)^(?:{_CONTENT}|--- (?:Attached Context|Context Warnings) ---$)")
+_SAVED: Final = re.compile(r"(?m)^\[The user sent a (?:text )?document: .*? saved at: (.+?)(?:\]$|\. Its text is not)")
+_FILE_BYTES_MAX: Final = 100 << 10
+"""The size up to which it puts a file's text into the message."""
 
 _PROVIDER: Final = '''
 HELLO = {"protocolVersion": "2025-11-25", "capabilities": {}, "clientInfo": {"name": "hermes", "version": "1"}}
@@ -249,12 +265,35 @@ def _records(row: dict[str, Any]) -> Iterator[dict[str, Any]]:
         yield record | {"content": [{"type": "tool_use", "name": function["name"], "input": function["arguments"]}]}
 
 
+def _without_files(prompt: str) -> str:
+    """Remove the texts of attached files. Nothing marks where one ends and the user's caption begins."""
+    for path in filter(os.path.isfile, _SAVED.findall(prompt)):
+        with suppress(OSError, ValueError), open(path, "rb") as file:
+            text = file.read(_FILE_BYTES_MAX).decode().rstrip()
+            for heading in re.findall(_CONTENT, prompt) if text else ():
+                prompt = prompt.replace(heading + text, "", 1)
+    return prompt
+
+
+def _without_context(prompt: str) -> str:
+    """Remove the gateway's notes. A caption goes with a file's text that is still there."""
+    return _ATTACHED.split(_NOTES.sub("", prompt, count=1), maxsplit=1)[0]
+
+
 ASSISTANT: Final = Assistant(
     name="hermes",
     title="Hermes Agent",
     home=home,
     install=_install,
+    features="briefing, reminders and capture",
     tested="0.19.0",
-    additions=Additions(notices=r"\[(?:IMPORTANT: |ASYNC DELEGATION |Continuing toward ).*"),
     own_files=OwnFiles(kept=_kept, past=Past("state.db", _past)),
+    additions=Additions(
+        without_context=_without_context,
+        without_files=_without_files,
+        notices=r"\[(?:IMPORTANT: |ASYNC DELEGATION |Continuing toward ).*",
+    ),
+    hooks=Hooks(checks_sender=True),
+    limit="A forwarded message counts as yours, because Hermes drops its mark. "
+    "A captured turn that `/undo` takes back stays stored.",
 )

@@ -14,7 +14,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
-from .declaration import Assistant, Hooks, Kept, OwnFiles
+from .declaration import Additions, Assistant, Hooks, Kept, OwnFiles
 from .folders import folder_in
 from .reading.past import Past, PastSession, querying, text_in
 from .reading.records import as_parts, json_object, text_at, value_at
@@ -36,6 +36,12 @@ _NOT_PRIVATE: Final = re.compile(":(group|channel|cron|hook|subagent):|:incognit
 # The settings are JSON5.
 _HIDES_GROUPS: Final = re.compile(r"""\b(?:scope["']?\s*:\s*["']global|groupScope["']?\s*:\s*["']main)["']""")
 _WORKSPACE: Final = re.compile(r"""\bworkspace["']?\s*:\s*(["'])(.+?)\1""")
+_MEDIA: Final = re.compile(r"(?m)^\[media attached(?: \d+/\d+)?: .*\]$\n?")
+_OF_OTHERS: Final = re.compile(
+    r'(?m)^(?:\[Forwarded from .*\]$|\[Reply chain - |<file name="[^"\n]*" mime="|<file name=.*\s+<<<EXTERNAL_)'
+)
+"""Begins what follows the user's words. Nothing marks the end of a forwarded message."""
+_DESCRIBED: Final = re.compile(r"(?ms)^\[(?:Image|Video)(?: \d+/\d+)?\]\n(?:User text:\n(.*?)\n)?Description:\n.*")
 
 _PLUGIN: Final = """
 const { tools } = JSON.parse(readFileSync(new URL("tools.json", import.meta.url), "utf8"));
@@ -109,13 +115,21 @@ export default {
     };
     api.on("before_prompt_build", remind, { requiresToolAuthority: true });
 
+    // Only the context that the model gets tells that a message was forwarded.
+    api.on("llm_input", ({ runId, prompt, historyMessages = [] }) => {
+      const latest = historyMessages.slice(historyMessages.findLastIndex(({ role }) => role === "assistant") + 1);
+      const isForwarded = [prompt, ...latest.map(textOf)].some((text) => /^Forwarded message context/m.test(text));
+      if (isForwarded && turns.has(runId)) turns.get(runId).mark = "[Forwarded from a contact]\\n";
+    });
+
     api.on("agent_end", async ({ messages, success }, { runId }) => {
-      const { turn, prompt } = turns.get(runId) ?? {};
+      const { turn, prompt, mark = "" } = turns.get(runId) ?? {};
       if (!turns.delete(runId) || !success) return;
       const asked = messages.filter(({ role }) => role === "user"); // more may have arrived during the turn
       const start = messages.indexOf(asked.findLast((message) => textOf(message) === prompt) ?? asked.at(-1));
       const answers = messages.slice(start + 1).filter(({ role }) => role === "assistant");
-      await stopped({ ...turn, transcript: [said("user", prompt, runId), ...answers.flatMap(partsOf).map(recordOf)] });
+      const transcript = [said("user", mark + prompt, runId), ...answers.flatMap(partsOf).map(recordOf)];
+      await stopped({ ...turn, transcript });
     });
   },
 };
@@ -222,12 +236,20 @@ def _part(part: Any) -> Any:
     return {"type": "tool_use", "id": part.get("id"), "name": text_at(part, name), "input": value_at(part, given)}
 
 
+def _without_context(prompt: str) -> str:
+    own = _OF_OTHERS.split(_MEDIA.sub("", prompt), maxsplit=1)[0]
+    return _DESCRIBED.sub(r"\1", own)
+
+
 ASSISTANT: Final = Assistant(
     name="openclaw",
     title="OpenClaw",
     home=home,
     install=_install,
+    features="briefing, reminders and capture",
+    limit="In imported sessions, a forwarded message counts as yours.",
     tested="2026.9.6",
-    hooks=Hooks(is_forgetful=True),
     own_files=OwnFiles(kept=_kept, past=Past("agents/*/agent/openclaw-agent.sqlite", _past)),
+    hooks=Hooks(is_forgetful=True, checks_sender=True),
+    additions=Additions(without_context=_without_context),
 )

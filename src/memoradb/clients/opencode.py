@@ -116,6 +116,7 @@ ASSISTANT: Final = Assistant(
     title="OpenCode",
     home=home,
     install=_install,
+    features="briefing, reminders, rules and capture",
     tested="1.19.5",
     loaded=_loaded,
     variables=("OPENCODE",),

@@ -43,3 +43,15 @@ _UNKNOWN: Final = Assistant("", "An assistant", Path.home, lambda _: Client([], 
 def assistant_named(name: str) -> Assistant:
     """Return an assistant's declaration. An unknown name gets the defaults."""
     return ASSISTANTS.get(name, _UNKNOWN)
+
+
+def is_delegated(client: str, variables: set[str]) -> bool:
+    """Return whether an assistant has started a client, by the names of the variables in the client's hook."""
+    own = assistant_named(client)
+    if own is _UNKNOWN or own.hooks.checks_sender:  # any variable may be an unknown client's own
+        return False
+    for other in _DECLARED:
+        is_persons = other.is_persons_terminal and other.is_persons_terminal(variables)
+        if other is not own and variables.intersection(other.variables) and not is_persons:
+            return True
+    return own.session_variable in variables

@@ -47,6 +47,7 @@ ASSISTANT: Final = Assistant(
     title="VS Code",
     home=lambda: applications() / "Code/User",
     install=_install,
+    features="briefing, reminders, rules and capture",
     hooks=Hooks(
         shells=("run_in_terminal",),
         editors=("create_file", "replace_string_in_file", "multi_replace_string_in_file", "insert_edit_into_file"),

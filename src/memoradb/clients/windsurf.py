@@ -29,6 +29,7 @@ ASSISTANT: Final = Assistant(
     title="Windsurf",
     home=lambda: Path.home() / ".codeium/windsurf",
     install=_install,
+    features="capture",
     hooks=Hooks(
         marks=("agent_action_name",),
         prompts=("pre_user_prompt",),
@@ -42,4 +43,5 @@ ASSISTANT: Final = Assistant(
         reply=None,
     ),
     own_files=OwnFiles(kept=lambda home: [Kept(home / "memories", "global_rules.md")]),
+    variables=("WINDSURF_CASCADE_TERMINAL",),
 )

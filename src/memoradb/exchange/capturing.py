@@ -93,11 +93,11 @@ def hide_stored(database: HasMemory, keys: list[str], space: str | None, **optio
 
 
 def worth_keeping(turn: Turn, following: Turn) -> set[int]:
-    """Return the positions of what the user typed, of what they answered, and of the final reply, unless rewound.
+    """Return the positions of what the user typed, of what they answered, and of the final replies, unless rewound.
 
     A turn without a final reply keeps the assistant's last text if a prompt follows, which may refer to that text.
     """
-    kept: set[int] = set()
+    kept = set(turn.replies)
     latest: list[int] = []  # the assistant's last text, and the plan or question that it has put since
     for number, message in enumerate(turn.messages):
         if message.speaker == "user":
@@ -137,6 +137,8 @@ class Capture:
         self._redaction = Redaction(database.execute(HIDDEN, {"space": space}).rows)
         self.masked = 0
         """Number of secrets left out of the new messages. They are masked here, not by the store."""
+        self.is_delegated = False
+        """Whether another assistant wrote the prompts."""
         self.with_erased = False
         """Whether a person asks for the erased messages too."""
         self.has_earlier_turns = self.has_calls = True
@@ -303,7 +305,7 @@ class Capture:
 
     def _keys(self, turn: Turn, message: Message, seen: Counter[str]) -> _Keys:
         """Return the keys of a message. Without ids, equal messages are told apart by their count in ``seen``."""
-        said = f"{message.speaker}\n{for_key(message.text)}"
+        said = f"{message.speaker}\n{for_key(message.with_context or message.text)}"
         if id := message.scope or turn.id:
             scopes = [f"turn:{id}{self._space or ''}", self._session]
         else:
@@ -327,12 +329,14 @@ class Capture:
             latest = message.at and max(message.at, latest or message.at)  # a queued prompt may be dated too early
             text = self._redaction.storable(text)
             item = {"content": text, "speaker": message.speaker, "at": latest, "key": keys[number][0]}
-            item |= {"source": "user_input" if message.speaker == "user" else "llm_inference", "project": place.project}
+            is_persons = message.speaker == "user" and not self.is_delegated
+            item |= {"source": "user_input" if is_persons else "llm_inference", "project": place.project}
             if message.speaker == "user":
                 item["message"] = Part.PROMPT
-            elif number == len(turn.messages) - 1 and turn.is_answered:
+            elif number in turn.replies:
                 inside = os.path.join(turn.folder or self._folder, "")
-                changed = [path.removeprefix(inside) for path in dict.fromkeys(turn.changed)][:FILES_MAX]
+                paths = turn.changed if number == turn.replies[-1] else []
+                changed = [path.removeprefix(inside) for path in dict.fromkeys(paths)][:FILES_MAX]
                 branch = "" if place.projects and not place.is_repository else place.branch
                 item |= {"message": Part.REPLY, "branch": branch or "HEAD", "changed": changed or None}
             else:

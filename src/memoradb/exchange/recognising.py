@@ -71,6 +71,7 @@ _START_BYTES: Final = 1 << 19
 """What is read to recognise a file. Google's pages begin with some hundred KB of styles."""
 _DAMAGED: Final = "damaged places; the whole records before them were read"
 _PAGES: Final = "chats as web pages; import the export in JSON instead, or Signal's chat.md"
+_UNREAD: Final = "turns that were not understood; upgrade MemoraDB, and import them again"
 _LINKED: Final = "archives that Claude's manifest links to; download them into one folder, and import that"
 _WORKING: Final = "transcripts of sub-agents, and other working files of assistants"
 
@@ -279,6 +280,8 @@ class PathReader:
             self._folders.worked_in.add(turn.folder)
             if (checkout := self._folders.locate(turn.folder, turn.branch, turn.remote)) is not None:
                 turn.checkout = checkout
+                if turn.is_unread:
+                    self._report.skipped.add(_UNREAD)
                 yield turn
             else:
                 self._report.skipped.add(ELSEWHERE)

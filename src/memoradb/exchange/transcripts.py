@@ -18,7 +18,7 @@ from msgspec import Struct, field
 from memoradb.clients.gemini import ACKNOWLEDGEMENT
 from memoradb.clients.reading.blocks import is_block
 from memoradb.clients.reading.calls import Answer, Call
-from memoradb.clients.reading.reader import Reader
+from memoradb.clients.reading.reader import Reader, RecordKind
 from memoradb.clients.reading.records import (
     as_parts,
     joined_text,
@@ -38,6 +38,7 @@ from .queued_prompts import Queue
 from .rewinds import Rewinds
 from .tool_calls import Calls, has_result
 from .typed_text import Words, own_words, without_mention, without_notice
+from .unknown_records import UnknownRecords
 
 _PLAN_FEEDBACK: Final = "\n\nUser feedback on this plan: "
 """What Claude Code puts before the user's words when it starts a session with an approved plan."""
@@ -53,6 +54,10 @@ class Message(NamedTuple):
     """The id that its key is made of, if that is not its turn's."""
     is_of_call: bool = False
     """Whether it belongs to a tool call: the assistant's plan or question, or the user's answer to any call."""
+    is_final: bool = False
+    """Whether the assistant meant to end the turn with it. A hook may have made it go on."""
+    with_context: str = ""
+    """The text that its key is made of, if earlier releases stored it with a client's context."""
 
 
 class Turn(Struct):
@@ -95,6 +100,8 @@ class Turn(Struct):
     """The position of its first message that the user has taken back."""
     rewound_at: datetime | None = None
     """When Copilot removed the turns after it from the transcript."""
+    is_unread: bool = False
+    """Whether its prompt or its reply was not understood. It then has no messages, since it may be private."""
 
     @property
     def ends_capture(self) -> bool:
@@ -111,6 +118,17 @@ class Turn(Struct):
         if extent:
             self.only_forgets |= not self.is_off_record
             self.kept_out, self.is_off_record = extent, True
+
+    def mark_final(self) -> None:
+        """Keep the present answer as a reply, whatever follows it."""
+        if self.is_answered:
+            self.messages[-1] = self.messages[-1]._replace(is_final=True)
+
+    @property
+    def replies(self) -> list[int]:
+        """The positions of its final replies."""
+        last = len(self.messages) - 1 if self.is_answered else None
+        return [number for number, message in enumerate(self.messages) if message.is_final or number == last]
 
     def add(self, message: Message) -> None:
         """Append a message."""
@@ -161,7 +179,7 @@ def _has_content(turn: Turn) -> bool:
     if is_marked(turn.folder, turn.messages[0].text if turn.messages else ""):
         return False
     # The reply to a wholly private prompt may be still to come.
-    return bool(turn.messages or turn.is_off_record or turn.notices or turn.rewound_at)
+    return bool(turn.messages or turn.is_off_record or turn.notices or turn.rewound_at or turn.is_unread)
 
 
 class _TurnBuilder:
@@ -171,6 +189,8 @@ class _TurnBuilder:
         self.rewinds = Rewinds()
         self._plugin = plugin
         self._readers = {name: assistant.reader() for name, assistant in ASSISTANTS.items() if assistant.reader}
+        self._readers[DEFAULT] = self._readers.pop(DEFAULT)  # last, since others imitate its records
+        self._unknown, self._is_reply_unread = UnknownRecords(), False
         self._reader = Reader()
         """The reader of the current record."""
         self._turn, self._turn_number = Turn(), 0
@@ -188,6 +208,9 @@ class _TurnBuilder:
             turn = read[point.turn]
             turn.rewound_from = point.message if turn.rewound_from is None else min(point.message, turn.rewound_from)
         read = list(filter(_has_content, read))
+        if any(turn.is_unread for turn in read):
+            for turn in read:
+                turn.offset_bytes = 0  # a later release must not start behind what this one has missed
         take_previous(read)
         return read
 
@@ -196,19 +219,28 @@ class _TurnBuilder:
         for offset, record in _without_copies(records):
             client = self._client(record)
             self._reader = reader = self._readers.get(client) or Reader()
+            parts = reader.parts(record)
+            if reader.resumes(record, parts):
+                self._turn.mark_final()
+                self._turn.is_answered = False
             if not reader.is_said(record):
                 self.rewinds.take(record, is_prompt=False)
                 continue
-            parts = reader.parts(record)
             speaker = reader.speakers.get(reader.role(record))
             texts = list(map(text_of, parts)) if speaker else []
             is_prompt = speaker == "user" and any(texts) and self._begins_turn(record, parts, texts)
             self.rewinds.take(record, is_prompt)
-            if is_prompt:
+            kind = RecordKind.IGNORED if self._plugin else reader.classify(record, parts)  # a plugin's form is ours
+            is_unread = self._unknown.take(record, kind, speaker, self._turn.is_answered)
+            if is_prompt or is_unread:
                 yield self._end_turn()
                 self._begin_turn(record, offset, texts, client)
+                self._turn.is_unread, self._is_reply_unread = is_unread, False
+            if speaker == "assistant":
+                self._is_reply_unread = kind is RecordKind.UNKNOWN
             self._take(record, parts, texts, client, speaker)
             self._take_setting(record, parts)
+        self._turn.is_unread |= self._unknown.hide_all_prompts
         yield self._end_turn()
 
     def _client(self, record: Any) -> str:
@@ -224,11 +256,14 @@ class _TurnBuilder:
         typed = self._reader.typed(record, texts)
         return [text for text in typed if not self._reader.looks_added(record, text) or has_private(text)]
 
-    def _own(self, record: Any, parts: list[Any], typed: list[str], client: str) -> list[Words]:
+    def _own(
+        self, record: Any, parts: list[Any], typed: list[str], client: str, keeps_context: bool = False
+    ) -> list[Words]:
         """Return the user's words among the texts that ``_typed`` has left."""
         if self._reader.is_notice(record, parts):
             return []
-        return [own_words(without_notice(without_mention(text, client), client), client) for text in typed]
+        texts = (without_notice(without_mention(text, client), client) for text in typed)
+        return [own_words(text, client, keeps_context=keeps_context) for text in texts]
 
     def _begins_turn(self, record: Any, parts: list[Any], texts: list[str]) -> bool:
         id = self._id(record)
@@ -244,6 +279,8 @@ class _TurnBuilder:
         self._turn.keep_out(self._turn.kept_out)
         self._turn.stored = self._calls.stored()
         self._turn.changed = self._calls.end_turn()
+        if self._turn.is_unread or self._is_reply_unread:
+            self._turn.is_unread, self._turn.is_answered, self._turn.messages = True, False, []
         return self._turn
 
     def _begin_turn(self, record: Any, offset: int, texts: list[str], client: str) -> None:
@@ -264,6 +301,8 @@ class _TurnBuilder:
         turn, at = self._turn, time_of(record)
         if speaker == "assistant":
             self._add("assistant", [own_words(text, client, is_by_user=False) for text in texts], at)
+            if any(texts) and self._reader.is_final(record):
+                turn.mark_final()
         elif record.get("type") == "queue-operation":
             self._take_queue_operation(record, at)
         elif value_at(record, "attachment.commandMode") == "prompt":
@@ -287,25 +326,28 @@ class _TurnBuilder:
         if is_beside_result:
             turn.scope = self._id(record)
         said = self._own(record, parts, typed, client)
-        with_notices = [own_words(without_mention(text, client), client) for text in typed]
+        with_context = _joined(said) and _joined(self._own(record, parts, typed, client, keeps_context=True))
+        with_notices = [own_words(without_mention(text, client), client, keeps_context=True) for text in typed]
         turn.is_off_record |= _is_off_record(with_notices)
-        if _joined(with_notices) not in ("", _joined(said)):
+        if _joined(with_notices) not in ("", with_context):
             turn.notices.append(Message("user", _joined(with_notices), at, turn.scope))
         self._add("user", said, at, is_of_call=is_beside_result and self._reader.approves_with_text)
+        if with_context != _joined(said):
+            turn.messages[-1] = turn.messages[-1]._replace(with_context=with_context)
         if plan := text_at(record, "planContent"):
             feedback = "".join(texts).rpartition(plan)[2].partition(_PLAN_FEEDBACK)[2]
             self._take_answer(Answer("plan", feedback, plan), at)
 
     def _take_queue_operation(self, record: Any, at: datetime | None) -> None:
         turn, id = self._turn, text_at(record, "commandUuid")
-        words = own_words(self._queue.take(record, is_working=not turn.is_answered), "claude-code")
+        words = own_words(self._queue.take(record, is_working=not turn.is_answered), "claude-code", keeps_context=True)
         turn.is_off_record |= words.is_off_record
         if words.text and self._queued_position(id, words.text) is None:
             self._add_queued([words], id, at)
 
     def _take_queued_command(self, queued: Any, at: datetime | None) -> None:
         texts = list(map(text_of, as_parts(queued.get("prompt"))))
-        said = [own_words(without_mention(text, "claude-code"), "claude-code") for text in texts]
+        said = [own_words(without_mention(text, "claude-code"), "claude-code", keeps_context=True) for text in texts]
         turn, id = self._turn, text_at(queued, "source_uuid")
         # This record replaces that of the queue, since it tells who sent the text.
         if (position := self._queued_position(id, _joined(said))) is not None:

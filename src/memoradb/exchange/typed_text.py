@@ -28,8 +28,10 @@ class Words(NamedTuple):
     is_off_record: bool
 
 
-def own_words(message: str, client: str, is_by_user: bool = True) -> Words:
+def own_words(message: str, client: str, is_by_user: bool = True, keeps_context: bool = False) -> Words:
     """Read a message as a client has passed it on. A client that is not known adds nothing.
+
+    With ``keeps_context``, the text is the one that earlier releases stored.
 
     >>> own_words("<user_query>Mend it</user_query>", "cursor")
     Words(text='Mend it', is_off_record=False)
@@ -38,8 +40,12 @@ def own_words(message: str, client: str, is_by_user: bool = True) -> Words:
     """
     public = without_private(message)
     typed = _prompt(public, client) if is_by_user else _reply(public, client)
+    is_asked = False
+    if is_by_user and not keeps_context and (own := _without_context(typed, client)) != typed:
+        is_asked = not own.strip() and is_off_record(typed, is_by_user)  # a caption may have gone with its file
+        typed = own
     text = without_own_text(typed).strip()
-    return Words(text, has_private(message) or is_off_record(text, is_by_user))
+    return Words(text, is_asked or has_private(message) or is_off_record(text, is_by_user))
 
 
 def prompt_words(prompt: str, client: str) -> str:
@@ -71,6 +77,13 @@ def without_mention(message: str, client: str) -> str:
 
 def _additions(client: str) -> Additions:
     return _OF_EXPORTS.get(client) or assistant_named(client).additions
+
+
+def _without_context(prompt: str, client: str) -> str:
+    additions = _additions(client)
+    for remove in filter(None, (additions.without_files, additions.without_context)):
+        prompt = remove(prompt)
+    return prompt
 
 
 def _prompt(message: str, client: str) -> str:

@@ -6,12 +6,14 @@ import time
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING
 
+from memoradb.clients.registry import assistant_named
 from memoradb.core.repository import place_of
 from memoradb.exchange.capturing import Capture
 from memoradb.exchange.earlier_holders import run_if_known
 from memoradb.exchange.repositories import inputs_to_follow
 from memoradb.exchange.transcripts import Message, Turn, take_previous, turns
 from memoradb.exchange.typed_text import own_words
+from memoradb.exchange.unknown_records import NotUnderstood
 from memoradb.memory.operations.repositories import follow_repository
 from memoradb.server.hook.events import Event
 from memoradb.sharing.store import own_store
@@ -58,7 +60,10 @@ def capture(database: Database, event: Event, store: str = "", sent: datetime | 
     has_just_ended = not event.loses_context and event.name.lower() != "sessionend"
     wanted = (turn for turn in ended if event.scope.has(turn.folder or event.folder))
     session.has_earlier_turns, session.has_calls = bool(read) and not event.records, bool(read)
+    session.is_delegated = event.is_delegated
     session.store(wanted, sent if has_just_ended else None)
+    if any(turn.is_unread for turn in read):
+        raise NotUnderstood(assistant_named(event.client).title, event.transcript)
     if ended and not event.remote and event.spaces is None and (inputs := inputs_to_follow(place_of(event.folder))):
         run_if_known(database, follow_repository, inputs, None)
 
@@ -83,7 +88,8 @@ def _ended(read: list[Turn], event: Event, sent: datetime) -> list[Turn]:
     if answered and _ends_with(answered[-1], reply) and not _ends_with(last, reply):
         return earlier
     last.is_off_record |= said.is_off_record
-    if reply.text and not last.is_answered:
+    has_reply = last.is_answered or any(last.messages[number].text == reply.text for number in last.replies)
+    if reply.text and not (has_reply or last.is_unread):
         last.add(reply._replace(at=last.ended if last.messages else None))
     return [*earlier, last]
 

@@ -76,6 +76,7 @@ def run(data: str | None, capture: bool, options: list[tuple[str, str]]) -> None
                     return
                 options = [("deadline", "spaces"), *options]  # an earlier holder would ignore them, but fails on this
             options = [*options, ("deadline", str(deadline)), ("cwd", _working_folder())]
+            options.append(("variables", _variable_names(event)))
             # The holder records the client as a recipient, so it must not offer what cannot be delivered.
             if not _has_reader():
                 options.append((UNABLE, PRINT.decode()))
@@ -111,6 +112,15 @@ def _for_server(options: list[tuple[str, str]]) -> tuple[str, list[tuple[str, st
     os.makedirs(os.path.dirname(store), mode=0o700, exist_ok=True)
     files = [(name, os.path.abspath(os.path.expanduser(value))) for name, value in options if name in REMOTE[1:]]
     return store, [*options, *files, ("token", os.environ.get("MEMORADB_TOKEN", ""))]
+
+
+def _variable_names(event: bytes) -> str:
+    """Return the names that may tell which program started the client. The session's own id tells nothing."""
+    names: list[str] = []
+    for name, value in os.environ.items():
+        if value and not (name.endswith("_ID") and os.fsencode(f'"{value}"') in event):
+            names.append(name)
+    return " ".join(names)
 
 
 def _working_folder() -> str:

@@ -17,6 +17,7 @@ import memoradb
 from memoradb.core.errors import ConfigurationError, DatabaseLocked, MemoraDBError, OutcomeUnknown, StorageError
 from memoradb.core.hook_folder import BEGUN, CAPTURED_AT, CLOSED, FAILED, HookFolder
 from memoradb.core.spaces import Spaces
+from memoradb.exchange.unknown_records import NotUnderstood
 from memoradb.memory.activity.waiting_prompts import file_name
 from memoradb.server.hook.events import Event, Scope, parse
 
@@ -45,10 +46,13 @@ class _Note(msgspec.Struct):
     scope: Scope
     spaces: Spaces | None
     sent: datetime
+    is_delegated: bool = False
 
 
 def cause_of(error: Exception) -> str:
     """Return one line about an error, without a user's words."""
+    if isinstance(error, NotUnderstood):
+        return " ".join(str(error).split())
     if not isinstance(error, _OF_THE_STORE):
         return f"It ended with {type(error).__name__}."
     text = error.message if isinstance(error, MemoraDBError) else f"{error}."
@@ -94,7 +98,8 @@ def catch_up(store: str, url: str = "", token: str = "") -> None:
             with _opened(parse(b"")._replace(remote=remote, token=token), store) as database:
                 for name in names:
                     _retry(database, folder, name, store)
-            folder.write(CAPTURED_AT, str(int(time.time())))
+            if not set(names).issubset(folder.missed()):
+                folder.write(CAPTURED_AT, str(int(time.time())))
         except (MemoraDBError, OSError) as error:
             _note_again(folder, names[-1], error)
     if not folder.missed():
@@ -134,7 +139,9 @@ def _opened(event: Event, store: str) -> AbstractContextManager[Database]:
 
 def _as_text(event: Event, sent: datetime) -> str:
     fields = {name: getattr(event, name) for name in ("client", "name", "session", "transcript", "folder", "remote")}
-    return msgspec.json.encode(_Note(**fields, scope=event.scope, spaces=event.spaces, sent=sent)).decode()
+    return msgspec.json.encode(
+        _Note(**fields, is_delegated=event.is_delegated, scope=event.scope, spaces=event.spaces, sent=sent)
+    ).decode()
 
 
 def _read(folder: HookFolder, name: str) -> tuple[Event, datetime] | None:

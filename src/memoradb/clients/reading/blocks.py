@@ -60,3 +60,8 @@ def unwrapped(message: str, tag: str) -> str | None:
             break
     held, is_closed, _ = rest.rpartition(f"</{tag}>")
     return held if is_closed else rest
+
+
+def without_app_instructions(prompt: str) -> str:
+    """Remove the blocks that Conductor puts before a prompt for the assistant that it runs."""
+    return prompt[end_of_blocks(prompt, "system[_-]instruction") :]

@@ -9,14 +9,28 @@ So they count only with a mark that a tool cannot write.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator, Mapping
+from enum import Enum, auto
 from typing import Any, ClassVar, Final, NamedTuple
 
 from .calls import CALL_TYPES, Answer, Call
-from .records import as_parts, list_at, text_at, value_at
+from .records import TEXT_TYPES, as_parts, list_at, text_at, value_at
 
 SWITCHED_OFF: Final = "MemoraDB is off for this session."
 """What the hook says at the start of a session without memory, so that its transcript shows that."""
+
+
+_OTHER_PARTS: Final = ("functionCall", "functionResponse", "inlineData", "fileData", "thought", "thoughtSignature")
+"""The fields of the parts that have neither a type nor a text."""
+
+
+class RecordKind(Enum):
+    """What a reader makes of a record."""
+
+    MESSAGE = auto()
+    IGNORED = auto()
+    UNKNOWN = auto()
 
 
 class Setting(NamedTuple):
@@ -38,6 +52,8 @@ class Reader:
     """The speaker for each ``role``."""
     contents: ClassVar[tuple[str, ...]] = ("message.content", "content")
     """The paths at which a message may have its parts."""
+    bookkeeping: ClassVar[str] = "system"
+    """A pattern for the types of the records that are known to be no messages."""
     call_list: ClassVar[str] = "tool_calls"
     """The path of the calls that are not among the parts."""
     repeats_calls: ClassVar[bool] = False
@@ -64,6 +80,19 @@ class Reader:
         kind = text_at(record, "type")
         return text_at(record, "message.role role") if kind in ("", "message") else kind
 
+    def classify(self, record: Any, parts: list[Any]) -> RecordKind:
+        """Classify a record that ``is_said``; any other is ignored. A message without readable content is unknown."""
+        if self.role(record) not in self.speakers:
+            return RecordKind.IGNORED if self.is_bookkeeping(record) else RecordKind.UNKNOWN
+        if any(map(_is_known_part, parts)) or self.calls(record, parts):
+            return RecordKind.MESSAGE
+        is_empty = not parts and any(value_at(record, path) is not None for path in (*self.contents, "thinking"))
+        return RecordKind.MESSAGE if is_empty else RecordKind.UNKNOWN
+
+    def is_bookkeeping(self, record: Any) -> bool:
+        """Return whether a record without a speaker is of a known kind."""
+        return re.fullmatch(self.bookkeeping, text_at(record, "type")) is not None
+
     def is_said(self, record: Any) -> bool:
         """Return whether a record belongs to the conversation between the user and the assistant."""
         return not any(value_at(record, path) for path in self.not_said)
@@ -86,6 +115,14 @@ class Reader:
 
     def is_notice(self, record: Any, parts: list[Any]) -> bool:
         """Return whether the client wrote a record that earlier releases stored as the user's."""
+        return False
+
+    def is_final(self, record: Any) -> bool:
+        """Return whether the model meant to end its turn with a record."""
+        return False
+
+    def resumes(self, record: Any, parts: list[Any]) -> bool:
+        """Return whether a record is the feedback with which a hook makes an ended turn go on."""
         return False
 
     def is_scheduled(self, record: Any, typed: list[str]) -> bool:
@@ -123,3 +160,12 @@ class Reader:
         """Note whether a call has failed, and return what the user said in its result."""
         call.has_failed = bool(result.get("is_error"))
         return ()
+
+
+def _is_known_part(part: Any) -> bool:
+    """Return whether a part is a text that can be read, or no text at all."""
+    if not isinstance(part, dict):
+        return isinstance(part, str)
+    if part.get("type") in TEXT_TYPES:
+        return isinstance(part.get("text"), str) or any(name in part for name in _OTHER_PARTS)
+    return "text" not in part or part["type"] in ("thinking", "reasoning")

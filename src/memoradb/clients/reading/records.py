@@ -9,7 +9,9 @@ import os
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from datetime import UTC, datetime
-from typing import Any
+from typing import Any, Final
+
+TEXT_TYPES: Final = (None, "text", "input_text", "output_text")
 
 
 def read_records(path: str, on_damaged: Callable[[int], None], offset: int) -> Iterator[tuple[int, Any]]:
@@ -41,7 +43,7 @@ def as_parts(content: Any) -> list[Any]:
 def text_of(part: Any) -> str:
     """Return the text of a part, unless it is a thought, a picture or a tool's."""
     part = part if isinstance(part, dict) else {"text": part}
-    is_text = part.get("type") in (None, "text", "input_text", "output_text") and not part.get("thought")
+    is_text = part.get("type") in TEXT_TYPES and not part.get("thought")
     return text_at(part, "text") if is_text else ""
 
 

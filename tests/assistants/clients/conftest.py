@@ -1,0 +1,5 @@
+"""A store that the hook captures into."""
+
+from tests.assistants.claude_sessions import home
+
+__all__ = ["home"]
