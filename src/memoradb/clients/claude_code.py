@@ -110,8 +110,6 @@ class _Reader(Reader):
         r"|(?:permission-)?mode|\w+-title|agent-\w+"
     )
     approves_with_text = True
-    not_said = ("isSidechain", "isCompactSummary", "isApiErrorMessage", "agentId")
-    not_typed = ("isMeta", "planContent", "scheduledTaskId")
     origin = "origin.kind"
 
     def __init__(self) -> None:
@@ -123,11 +121,6 @@ class _Reader(Reader):
         if "attachment" in record or "isSidechain" in record or kind in ("queue-operation", "progress"):
             return True
         return bool(kind) and "message" in record
-
-    def is_said(self, record: Any) -> bool:
-        # A scheduled prompt is marked like a skill's text, but starts a turn.
-        is_skill = record.get("isMeta") and "turnOrigin" not in record
-        return not is_skill and super().is_said(record)
 
     def is_notice(self, record: Any, parts: list[Any]) -> bool:
         return _is_tool_search(parts) or record.get("promptSource") == "system" or record.get("rowSource") == "harness"

@@ -81,14 +81,14 @@ class _Reader(Reader):
 
     contents = ("payload.content",)
     bookkeeping = "session_meta|turn_context|event_msg|compacted"
-    not_said = ("metadata.compaction_output",)
+    not_said = (*Reader.not_said, "metadata.compaction_output")
 
     def recognises(self, record: Any) -> bool:
         return "payload" in record
 
     def role(self, record: Any) -> str:
         kind = text_at(record, "type")
-        return text_at(record, "payload.role") if kind in ("", "response_item") else kind
+        return text_at(record, "payload.role") if kind in ("", "message", "response_item") else kind
 
     def is_bookkeeping(self, record: Any) -> bool:
         is_step = re.search("reasoning|_call|_output|compaction", text_at(record, "payload.type"))

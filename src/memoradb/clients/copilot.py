@@ -74,8 +74,7 @@ class _Reader(Reader):
     contents = ("data.content",)
     bookkeeping = r"(?:session|system|tool|permission|hook|subagent)\..*|assistant\.turn_\w+|abort"
     call_list = "data.toolRequests"
-    not_said = ("agentId",)
-    not_typed = ("data.isAutopilotContinuation",)
+    not_typed = (*Reader.not_typed, "data.isAutopilotContinuation")
     origin = "data.source"
 
     def recognises(self, record: Any) -> bool:

@@ -26,7 +26,7 @@ class UnknownRecords:
     """Follows the kinds of a transcript's records."""
 
     def __init__(self) -> None:
-        self._count = 0
+        self._count = self._damaged = 0
         self._speakers: set[str] = set()
         self._may_be_prompt = False
         """Whether an unknown record since the last message names the user."""
@@ -34,11 +34,14 @@ class UnknownRecords:
     @property
     def hide_all_prompts(self) -> bool:
         """Whether there are enough records for a prompt and a reply, some of them unknown, and no prompt is found."""
-        return "user" not in self._speakers and self._count + len(self._speakers) >= 2
+        if self._speakers:
+            return "user" not in self._speakers and self._count > 0
+        return self._count >= 2 or self._damaged >= 2  # one line may still be being written
 
     def take(self, record: Any, kind: RecordKind, speaker: str | None, is_answered: bool) -> bool:
         """Take the next record. Return whether it is a prompt that cannot be read, or the reply to one."""
-        if kind is RecordKind.IGNORED:
+        self._damaged += not record
+        if kind is RecordKind.IGNORED or not record:
             return False
         if speaker:
             self._speakers.add(speaker)

@@ -18,7 +18,8 @@ EDITOR = CONTEXT + HEADING
 
 
 def read(prompt, client):
-    (turn,) = turns([(0, {"type": "user", "content": prompt})], client)
+    record = {"role": "user", "content": prompt}
+    (turn,) = turns([(0, {"payload": record} if client == "codex" else record)], client)
     return turn
 
 

@@ -46,7 +46,7 @@ class Setting(NamedTuple):
 
 
 class Reader:
-    """Reads one transcript, with records such as ``{type: user | assistant, content}``."""
+    """Reads one transcript, with records such as ``{type: user | assistant, content}``. The marks are Claude Code's."""
 
     speakers: ClassVar[Mapping[str, str]] = {"user": "user", "assistant": "assistant"}
     """The speaker for each ``role``."""
@@ -60,9 +60,9 @@ class Reader:
     """Whether a call is written again as it goes on."""
     approves_with_text: ClassVar[bool] = False
     """Whether a text beside a result was typed on approving the call."""
-    not_said: ClassVar[tuple[str, ...]] = ()
+    not_said: ClassVar[tuple[str, ...]] = ("isSidechain", "isCompactSummary", "isApiErrorMessage", "agentId")
     """Fields of records that are outside the conversation between the user and the assistant."""
-    not_typed: ClassVar[tuple[str, ...]] = ()
+    not_typed: ClassVar[tuple[str, ...]] = ("isMeta", "planContent", "scheduledTaskId")
     """Fields of records that start a turn although the user has typed nothing."""
     origin: ClassVar[str] = ""
     """The path that names the sender of a prompt."""
@@ -95,7 +95,9 @@ class Reader:
 
     def is_said(self, record: Any) -> bool:
         """Return whether a record belongs to the conversation between the user and the assistant."""
-        return not any(value_at(record, path) for path in self.not_said)
+        # A scheduled prompt is marked like a skill's text, but starts a turn.
+        is_skill = record.get("isMeta") and "turnOrigin" not in record
+        return not is_skill and not any(value_at(record, path) for path in self.not_said)
 
     def parts(self, record: Any) -> list[Any]:
         """Return the parts of a record's content."""
