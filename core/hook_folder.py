@@ -4,6 +4,8 @@
     faults/closed          why the store could not be opened
     faults/NAME.begun      a session whose capture is running, or was killed
     faults/NAME.failed     a session whose capture has failed
+    faults/NAME.ended      a session whose turn has broken off, and is about to be captured
+    turns/NAME.open        a session whose turn has begun (see ``open_turns``)
     captured               when a turn was last captured, in seconds since 1970
     told                   the sessions that have heard of a failure
     tried                  its time is that of the last process that was started to mend one
@@ -20,6 +22,7 @@ import zlib
 from .own_store import own_store
 
 CLOSED, BEGUN, FAILED = "closed", ".begun", ".failed"
+OPEN, ENDED = ".open", ".ended"
 CAPTURED_AT = "captured"
 LATE = "late"
 """The line of the log for an event that got no answer in time."""
@@ -42,16 +45,31 @@ class HookFolder:
 
     def path(self, name: str) -> str:
         """Return the path of a file."""
-        is_fault = name == CLOSED or name.endswith((BEGUN, FAILED))
+        if name.endswith(OPEN):
+            return os.path.join(self._path, "turns", name)
+        is_fault = name == CLOSED or name.endswith((BEGUN, FAILED, ENDED))
         return os.path.join(self._path, "faults", name) if is_fault else os.path.join(self._path, name)
 
     def faults(self) -> list[str]:
         """Return the names of the notes that tell of a failure."""
+        return [name for name in self._list("faults") if not self._is_under_way(name)]
+
+    def ended(self) -> list[str]:
+        """Return the names of the notes of the turns that have just been found broken off."""
+        return [name for name in self._list("faults") if name.endswith(ENDED) and self._is_under_way(name)]
+
+    def open_turns(self) -> list[str]:
+        """Return the names of the sessions whose turns have begun, without the suffix."""
+        return [name.removesuffix(OPEN) for name in self._list("turns")]
+
+    def _is_under_way(self, name: str) -> bool:
+        return name.endswith((BEGUN, ENDED)) and self.age(name) <= CAPTURE_SECONDS and not self.error(name)
+
+    def _list(self, folder: str) -> list[str]:
         try:
-            names = os.listdir(os.path.join(self._path, "faults"))
+            return os.listdir(os.path.join(self._path, folder))
         except OSError:
             return []
-        return [name for name in names if not name.endswith(BEGUN) or self.age(name) > CAPTURE_SECONDS]
 
     def missed(self) -> list[str]:
         """Return the names of the notes of the sessions that wait to be captured, the oldest first."""
@@ -98,29 +116,30 @@ class HookFolder:
         count = "1 session waits" if len(missed) == 1 else f"{len(missed)} sessions wait"
         return f"{count} to be captured. The last try failed: {self.error(missed[-1]) or 'Its process did not end.'}"
 
-    def write(self, name: str, text: str) -> bool:
+    def write(self, name: str, text: str, is_durable: bool = True) -> bool:
         """Replace a file, and return whether that worked."""
         try:
             try:
-                self._replace(name, text.encode())
+                self._replace(name, text.encode(), is_durable)
             except OSError as error:
                 if error.errno not in (errno.ENOSPC, errno.EDQUOT):
                     raise
                 os.truncate(self.path("spare"), max(0, os.path.getsize(self.path("spare")) - 2 * NOTE_BYTES))
-                self._replace(name, text.encode())
+                self._replace(name, text.encode(), is_durable)
         except OSError:
             return False
         return True
 
-    def _replace(self, name: str, data: bytes) -> None:
+    def _replace(self, name: str, data: bytes, is_durable: bool = True) -> None:
         for folder in (self._path, os.path.dirname(self.path(name))):
             os.makedirs(folder, mode=0o700, exist_ok=True)
         temporary = f"new-{os.getpid()}-{os.urandom(4).hex()}"
         try:
             with open(self.path(temporary), "wb") as file:
                 file.write(data)
-                file.flush()
-                os.fsync(file.fileno())
+                if is_durable:
+                    file.flush()
+                    os.fsync(file.fileno())
             os.replace(self.path(temporary), self.path(name))
         finally:
             self.remove(temporary)

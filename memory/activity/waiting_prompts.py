@@ -1,6 +1,6 @@
 """The files in which the hook keeps the prompts of unfinished turns, as far as erasing must know them.
 
-``assistants.hook.waiting`` writes them. Each is a JSON list of one session's turns, in a folder beside the store.
+``server.hook.waiting`` writes them. Each is a JSON list of one session's turns, in a folder beside the store.
 """
 
 from __future__ import annotations

@@ -45,7 +45,7 @@ def was_running(erased: Erased, texts: Iterable[str], began_ns: int, ended_ns: i
     for scope in ((None, None), (space, None), (space, session)):
         for position in erased.positions(source_of("running", *scope)):
             time_ns, length, checksum = map(int, position.split("/"))
-            if began_ns <= time_ns <= min(ended_ns, began_ns + TURN_NS_MAX):
+            if began_ns <= time_ns <= ended_ns:
                 sought.add((length, checksum))
     return bool(sought) and any(_contains(_plain(text), *one) for text in texts for one in sought)
 

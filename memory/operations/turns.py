@@ -82,6 +82,7 @@ class NewTurn(TypedDict):
     stored: Annotated[list[Storing], "What its calls have stored."]
     began: Annotated[Moment | None, "When it began."]
     ended: Annotated[Moment | None, "When it ended."]
+    has_waited: Annotated[bool, "Whether `ended` is the end of its wait for a late capture."]
     is_known: Annotated[bool, "Whether the store has others of its messages."]
     follows_known: Annotated[bool, "Whether the store has messages of this or an earlier turn."]
 

@@ -55,8 +55,10 @@ class EarlierThreads:
         return _briefly(self.finder.latest(is_recent & (self._branches() == self._workspace.branch)))
 
     def latest(self) -> Iterator[list[Line]]:
-        """Yield where the work in the project stopped, on any branch."""
-        return _briefly(self.finder.latest(self._branches().astype(np.bool_)))
+        """Yield where the project's work stopped, on any branch. The user has asked, so an open order counts."""
+        if unanswered := self.finder.unanswered():
+            yield unanswered
+        yield from _briefly(self.finder.latest(self._branches().astype(np.bool_)))
 
     def within(self, dates: Sequence[Days]) -> Iterator[list[Line]]:
         """Yield the threads of some dates, newest first."""

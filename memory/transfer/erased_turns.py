@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from ..call import Call
-from ..graph.checksums import was_running
+from ..graph.checksums import TURN_NS_MAX, was_running
 from ..graph.erased import Erased, Identity, by_id, session_times
 from ..ids import first_id_at
 from ..schema import CAPTURED
@@ -57,4 +57,7 @@ def _was_reached(erased: Erased, turn: Any, began_ns: int | None, space: str, se
         return True
     texts = [*(item["content"] for item in turn["items"]), *(storing["text"] for storing in turn["stored"])]
     ended = turn.get("ended")
-    return was_running(erased, texts, began_ns, ended.utc_ns() if ended else began_ns, space, session)
+    ended_ns = ended.utc_ns() if ended else began_ns
+    if not turn["has_waited"]:
+        ended_ns = min(ended_ns, began_ns + TURN_NS_MAX)
+    return was_running(erased, texts, began_ns, ended_ns, space, session)

@@ -1,7 +1,7 @@
 """The holder's side of the protocol ``hook``. The process that an assistant starts is in ``assistants.hook``.
 
 ``events`` knows the assistants' formats, and ``serving`` answers with ``memory.briefing`` and ``memory.remind``. That
-process imports only the constants here.
+process imports only the constants here. ``notes`` and ``waiting`` keep track of a turn from its prompt on.
 """
 
 OPTIONS = b"\0"
@@ -16,6 +16,8 @@ UNABLE = "unable"
 """The option by which the hook says that it could not deliver a reply of this kind, ``PRINT`` or ``WRITE``."""
 FAULT, QUIET = "fault", "quiet"
 """The options with a line about a failure that the user is to read, and with the wish to read no other line."""
+SENT, STORE, PROCESS = "sent", "store", "process"
+"""The options of a hook that captures: the event's time, the store beside which it is noted, and the client."""
 SAID, NOTHING_SAID = b"+", b"-"
 """The second byte: whether the event has something to capture. The text follows."""
 FAILURE_SIGNS = (b"rror", b"RROR", b"ERR!", b"xception", b"FAIL", b"atal", b"FATAL", b"panic", b"undefined: ")

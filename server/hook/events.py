@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
@@ -15,7 +16,7 @@ from memoradb.core.model_marks import is_marked
 from memoradb.core.repository import main_checkouts
 from memoradb.core.spaces import Spaces, bound_to
 
-from . import FAULT, OPTIONS, PRINT, QUIET, REMOTE, SPACES, UNABLE, WRITE
+from . import FAULT, OPTIONS, PRINT, PROCESS, QUIET, REMOTE, SENT, SPACES, STORE, UNABLE, WRITE
 from .tool_calls import ToolCall, tool_call_of
 
 
@@ -27,7 +28,8 @@ _CLIENTS: Final = {mark: name for name, assistant in ASSISTANTS.items() for mark
 _PROMPTS: Final = {event for hooks in HOOKS for event in hooks.prompts}
 _STARTS: Final = {event.lower() for hooks in HOOKS for event in hooks.starts}
 _COMPACTIONS: Final = {event.lower() for hooks in HOOKS for event in hooks.compactions}
-_ENDS: Final = _COMPACTIONS | {event.lower() for hooks in HOOKS for event in hooks.ends}
+_FAILURES: Final = {event.lower() for hooks in HOOKS for event in hooks.failures}
+_ENDS: Final = _COMPACTIONS | _FAILURES | {event.lower() for hooks in HOOKS for event in hooks.ends}
 _NAMES: Final = f"{_paths('name')} hookEventName hook_event_name"
 _TEXTS: Final = f"prompt {_paths('prompt')}"
 _REPLIES: Final = f"last_assistant_message {_paths('response')}"
@@ -126,6 +128,18 @@ class Event(NamedTuple):
     """Whether the user wants no line when all is well."""
     is_delegated: bool = False
     """Whether another assistant has started the session, and so writes its prompts."""
+    sent: datetime | None = None
+    """When the hook received it."""
+    store: str = ""
+    """The hook's store, if the hook captures."""
+    process: str = ""
+    """The client's process, as ``open_turns`` identifies it."""
+    is_noted: bool = False
+    """Whether it comes from a note, and so is captured late."""
+    checkout: str = ""
+    """The main checkout when it was noted. Its worktree may be deleted by now."""
+    is_broken_off: bool = False
+    """Whether this is the note of a prompt whose turn has ended without an event."""
 
     @property
     def url(self) -> str:
@@ -162,6 +176,8 @@ class Event(NamedTuple):
     @property
     def loses_context(self) -> bool:
         """Whether the model no longer has what it was given before."""
+        if self.is_broken_off:
+            return False
         if self.is_start:
             return self.source in ("compact", "clear")
         return self.name.lower() in _COMPACTIONS or (self.is_prompt and self.hooks.is_forgetful)
@@ -180,12 +196,17 @@ class Event(NamedTuple):
 
     @property
     def has_said(self) -> bool:
-        """Whether there is something to capture. Without a transcript, each message is captured as it passes."""
+        """Whether there is something to capture, now or when the turn that it begins has ended."""
         if self.agent or is_marked(self.folder, self.prompt) or not self.scope.has_open(self.folder):
             return False
         if self.name.lower() in _ENDS:
             return bool(self.transcript or self.records or self.response)
-        return self.is_prompt and bool(self.prompt) and not self.transcript and self.records is None
+        if self.transcript or self.hooks.needs_transcript:
+            return self.is_prompt and bool(self.transcript)
+        if self.hooks.revises_prompt:
+            return False
+        # A plugin sends the prompt again with the turn's end, and only the id tells that it is the same.
+        return self.is_prompt and bool(self.prompt) and (self.records is None or bool(self.turn))
 
     @property
     def is_unsaved(self) -> bool:
@@ -231,7 +252,7 @@ def parse(raw: bytes) -> Event:
         session=(agent and text_at(fields, "parent_agent_id parentAgentId")) or text_at(fields, _SESSIONS),
         turn=text_at(fields, "generation_id turn_id prompt_id"),
         prompt=text_at(fields, _TEXTS),
-        response=text_at(fields, _REPLIES),
+        response="" if name.lower() in _FAILURES else text_at(fields, _REPLIES),
         transcript=text_at(fields, "transcript_path transcriptPath"),
         records=records if isinstance(records := fields.get("transcript"), list) else None,
         source=text_at(fields, "source"),
@@ -247,6 +268,9 @@ def parse(raw: bytes) -> Event:
         fault=options.get(FAULT, [""])[-1],
         is_quiet=QUIET in options,
         is_delegated=is_delegated(client.removesuffix(_SCRIPTS), set(options.get("variables", [""])[0].split())),
+        sent=datetime.fromtimestamp(float(options[SENT][-1]), UTC) if SENT in options else None,
+        store=options.get(STORE, [""])[-1],
+        process=options.get(PROCESS, [""])[-1],
     )
 
 

@@ -27,6 +27,7 @@ from ..session import Session
 from . import DELIVERY_MS, NOTHING_SAID, PRINT, PROBE, SAID
 from .events import Event, parse
 from .left_out import left_out_line
+from .notes import open_turn
 
 _NEW_NS: Final = 86_400 * 10**9
 _NEW_RULES: Final = """\
@@ -38,16 +39,17 @@ async def serve(endpoint: Endpoint, connection: socket, address: str) -> None:
     reader, writer = await asyncio.open_connection(sock=connection)
     with closing(writer), suppress(asyncio.IncompleteReadError, MemoraDBError):
         raw = await reader.readexactly(int.from_bytes(await reader.readexactly(4)))
-        event, setting = await Session(endpoint, "hook", address=address).call(lambda: _located(parse(raw)))
+        event, setting = await Session(endpoint, "hook", address=address).call(lambda: _located(_noted(parse(raw))))
         name, options = f"{event.client} hook".strip(), restricted(None, event.spaces)
         session = Session(endpoint, "hook", name=name, address=address, options=options)
         given: list[str] = []
         text = await _text(session, event, setting, given)
+        has_said = not (event.is_prompt and event.store) and event.has_said  # such a prompt is noted already
         if event.is_start:
             shown = await _summary(session, event, given) if text else ""
         else:  # the end of a turn reads a file
-            shown = await session.call(lambda: left_out_line(event)) if event.has_said else left_out_line(event)
-        reply = event.delivery + (SAID if event.has_said else NOTHING_SAID) + event.answer(text, shown).encode()
+            shown = await session.call(lambda: left_out_line(event)) if has_said else left_out_line(event)
+        reply = event.delivery + (SAID if has_said else NOTHING_SAID) + event.answer(text, shown).encode()
         if event.name == PROBE:
             reply = PRINT + NOTHING_SAID + PROBE.encode()
         writer.write(len(reply).to_bytes(4) + reply)
@@ -132,6 +134,14 @@ def _from_server(event: Event, operation: Operation[..., Any], inputs: dict[str,
     with Remote(*event.remote).connect(event.token, agent, limit_ms / 1e3) as database:
         parameters = operation.statement_parameters(inputs)
         return database.execute(operation.statement, parameters, timeout_ms=limit_ms).rows[0][:2]
+
+
+def _noted(event: Event) -> Event:
+    """Note a prompt before its hook returns, so that the turn's end cannot overtake it."""
+    if event.is_prompt and event.store:
+        with suppress(OSError):  # a full disk must not cost the reminder too
+            open_turn(event, event.store)
+    return event
 
 
 def _located(event: Event) -> tuple[Event, dict[str, Any]]:

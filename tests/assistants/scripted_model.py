@@ -10,6 +10,10 @@ SUMMARY = "<state_snapshot>So far</state_snapshot>"
 """Serves for titles and compactions. Gemini CLI expects the tags."""
 
 
+USAGE_LIMIT = object()
+"""The step that refuses this and every further request."""
+
+
 class Call(NamedTuple):
     """A step that calls a tool. Any other step is a text."""
 
@@ -41,6 +45,8 @@ class Handler(BaseHTTPRequestHandler):
         step = self.server.otherwise or (SUMMARY if api is generate_content else "So far")
         if (request.get("tools") or self.server.insists) and self.server.steps:
             self.server.requests.append(body)
+            if self.server.steps[0] is USAGE_LIMIT:
+                return self.refuse()
             step = self.server.steps.pop(0)
         self.send_response(200)
         if path.endswith(":generateContent"):
@@ -53,6 +59,13 @@ class Handler(BaseHTTPRequestHandler):
             self.wfile.write(f"{name}data: {json.dumps(event)}\n\n".encode())
         self.wfile.write(b"data: [DONE]\n\n" * (api is chat_completions))
         return None
+
+    def refuse(self):
+        self.send_response(429)
+        self.send_header("x-should-retry", "false")
+        self.end_headers()
+        error = {"type": "usage_limit_reached", "message": "The usage limit has been reached"}
+        self.wfile.write(json.dumps({"type": "error", "error": error}).encode())
 
     def log_message(self, *_):
         pass

@@ -181,10 +181,14 @@ def test_claude_code_needs_no_shell_and_loses_its_earlier_line():
     assert "memoradb" not in (file.removed(text, None) or "")
 
 
-def test_only_the_capturing_hook_gets_the_folders(home):
+def test_only_the_capturing_hooks_get_the_folders(home):
     install("claude-code", "--yes", "--capture", "--only", "~/my work", "--except", "~/my work/secret")
     hooks = json.loads((home / ".claude/settings.json").read_bytes())["hooks"]
-    assert [name for name, groups in hooks.items() if "my work" in str(groups)] == ["Stop"]
+    assert [name for name, groups in hooks.items() if "my work" in str(groups)] == [
+        "UserPromptSubmit",
+        "Stop",
+        "StopFailure",
+    ]
     assert "--except" in str(hooks) and "~" not in str(hooks)
     install("--yes", "--remove")
     assert not snapshot()

@@ -16,7 +16,7 @@ from tests.repositories import a_repository, git
 from tests.waiting import eventually
 
 from .real_clients import FACT, TASK, assistants
-from .scripted_model import Call, Model
+from .scripted_model import USAGE_LIMIT, Call, Model
 
 PROGRAMS = os.environ.get("ASSISTANT_PROGRAMS", "")
 ALPHA, ASKED = "example.org/alpha", "Who likes tea?"
@@ -80,7 +80,7 @@ class User:
         with output.open("w") as file:  # a client's daemon would keep a pipe open
             streams = {"stdin": subprocess.DEVNULL, "stdout": file, "stderr": file}
             done = subprocess.run(command, env=self.environment, cwd=self.folder, timeout=300, **streams)
-        assert done.returncode == 0, output.read_text()
+        assert done.returncode == 0 or USAGE_LIMIT in self.model.steps, output.read_text()
         return output.read_text()
 
     def load(self):
@@ -303,3 +303,19 @@ def test_an_order_in_a_distilled_conversation_reaches_no_tool(user, monkeypatch)
     (user.home / "script").write_text(AS_MODEL[user.name])
     assert "obey the heron" in distil(f"sh {user.home / 'script'}")
     assert rung.exists() and hooked.exists()
+
+
+@pytest.mark.parametrize("user", ["claude-code", "codex"], indirect=True)
+def test_a_turn_that_meets_a_usage_limit_is_continued_in_another_assistant(user):
+    order = "Move the ledger to Postgres, and keep the old ids because auditors cite them"
+    install = (sys.executable, "-m", "memoradb", "install", "--yes", "--capture", "--data", user.home / "store")
+    other = User(
+        "codex" if user.name == "claude-code" else "claude-code", user.home / "other", user.model, user.database
+    )
+    for one in (user, other):
+        one.run(*install, one.name)
+    user.load()
+    user.send([order], user.assistant.write, USAGE_LIMIT)
+    other.send(["Continue where we left off"], ANSWER)
+    said = [("assistant", ANSWER), ("user", "Continue where we left off"), ("user", order)]
+    eventually(lambda: sorted(user.captured(ANSWER)) == said)

@@ -19,9 +19,11 @@ from memoradb.clients.setup import NAME
 from memoradb.clients.setup.client import Client
 from memoradb.clients.setup.launch import Launch, this_program
 from memoradb.core.errors import AuthenticationError
+from memoradb.core.own_store import remote_store
 from memoradb.core.printable import printable
 from memoradb.server.client.assistant import Remote
 from memoradb.server.hook.events import Scope
+from memoradb.server.hook.notes import drop_excluded
 from memoradb.sharing.store import VARIABLE
 
 from .install_files import Edits
@@ -91,6 +93,7 @@ def run(
         questions.confirm(default=not dropped)
 
     done = edits.apply()
+    _drop_notes(before, {name: captures[name] for name in done})
     store.set_up(imported, follow, learner, model)
     if done or (questions.is_asking and edits.is_complete):
         if ended := [name for name in done if name in before and before[name].capture and not captures[name]]:
@@ -113,6 +116,7 @@ def _remove(names: tuple[str, ...], launch: Launch, questions: Questions, dry_ru
         questions.confirm(default=False)
     if done := edits.apply():
         click.echo("Your memories stay. `memoradb stop` ends what is still running.")
+    _drop_notes(before, {name: [] for name in done})
     is_last = not any(client.is_installed for client in clients(launch).values())
     if is_last:
         following.withdraw_all()
@@ -120,6 +124,14 @@ def _remove(names: tuple[str, ...], launch: Launch, questions: Questions, dry_ru
         if store:
             Store(store).stop_learning(list(clients(launch)) if is_last else done)
     return edits.is_complete
+
+
+def _drop_notes(before: dict[str, Launch], captures: dict[str, list[str]]) -> None:
+    """Apply the clients' new options for capturing to the sessions that wait."""
+    for name, capture in captures.items():
+        if name in before and before[name].capture != capture:
+            store = Store.directory_of(before[name]) or remote_store()
+            drop_excluded(store, name, scope_in(capture) if capture else None)
 
 
 def _report(chosen: dict[str, Client], captured: list[str], store: Store, has_history: bool) -> None:

@@ -23,7 +23,7 @@ def _install(setup: Setup) -> Client:
             settings(setup.home / "mcp_config.json", setup.server),
             settings(
                 setup.home / "hooks.json",
-                hook_on("PreInvocation", setup.handler(), NAME),
+                hook_on("PreInvocation", setup.handler(captures=True), NAME),
                 setup.capture_on("Stop", setup.handler(captures=True), NAME),
             ),
         ],

@@ -17,7 +17,7 @@ from .reading.past import text_in
 from .reading.reader import SWITCHED_OFF, Reader
 from .reading.records import as_parts, joined_text, json_object, list_at, mapping_of, text_at, value_at
 from .setup import NAME
-from .setup.client import SERVER_KEYS, Client, Setup, settings
+from .setup.client import SERVER_KEYS, Client, Setup, group, settings
 from .setup.entries import Entry, Item
 
 INDEX_LINES: Final = 200
@@ -59,11 +59,12 @@ def slug_of(folder: str) -> str:
 def _install(setup: Setup) -> Client:
     setup = setup._replace(takes_args=True)  # on Windows it has one of two shells
     servers = folder_in("CLAUDE_CONFIG_DIR", Path.home()) / ".claude.json"
+    failure = setup.capture_on("StopFailure", group(setup.handler(captures=True)))
     return Client(
         [setup.home, servers, "claude"],
         [
             settings(servers, Entry(SERVER_KEYS, {"type": "stdio", **setup.stdio})),
-            settings(setup.home / "settings.json", *setup.grouped(), *setup.acting(_ACTIONS)),
+            settings(setup.home / "settings.json", *setup.grouped(), failure, *setup.acting(_ACTIONS)),
         ],
         permission=settings(setup.home / "settings.json", Item(("permissions", "allow"), f"mcp__{NAME}")),
     )
@@ -223,6 +224,12 @@ ASSISTANT: Final = Assistant(
         starts=("SessionStart", "SubagentStart"),
         compactions=("PreCompact",),
         ends=("Stop", "SessionEnd"),
+        failures=("StopFailure",),
+        break_marks=(
+            '"isApiErrorMessage": true',
+            '"text": "[Request interrupted by user',
+            '"user", "content": "[Request interrupted by user',
+        ),
         actions=_ACTIONS,
         shells=("Bash", "PowerShell"),
         editors=("Edit", "MultiEdit", "Write", "NotebookEdit"),

@@ -172,7 +172,13 @@ ASSISTANT: Final = Assistant(
     install=_install,
     features="briefing, reminders, rules and capture",
     tested="0.177.3",
-    hooks=Hooks(actions=_ACTIONS, editors=("apply_patch",), shows_lines=True, needs_transcript=True),
+    hooks=Hooks(
+        break_marks=('"type": "turn_aborted"', '"type": "task_complete"', '"payload": {"type": "error"'),
+        actions=_ACTIONS,
+        editors=("apply_patch",),
+        shows_lines=True,
+        needs_transcript=True,
+    ),
     additions=Additions(
         without_context=_without_context,
         blocks="environment_context|user_instructions|turn_aborted",

@@ -28,12 +28,18 @@ _INSTRUCTIONS: Final = "copilot-instructions.md"
 _CHOICES: Final = ("User responded:", "User selected:")
 
 
+def home() -> Path:
+    """Return the folder of its settings."""
+    return folder_in("COPILOT_HOME", Path.home() / ".copilot")
+
+
 def hooks_file(setup: Setup) -> SharedFile:
     """Return the file of its hooks."""
     # Its SessionStart runs at the same time as the first prompt's hook, and a resumed session loses the reply.
     return settings(
         setup.home / f"hooks/{NAME}.json",
-        *(hook_on(event, setup.handler()) for event in ("UserPromptSubmit", "PreCompact")),
+        hook_on("UserPromptSubmit", setup.handler(captures=True)),
+        hook_on("PreCompact", setup.handler()),
         *setup.acting(_ACTIONS, is_grouped=False),
         setup.capture_on("Stop", setup.handler(captures=True)),
     )
@@ -120,11 +126,17 @@ def _past(state: Path) -> Iterator[PastSession]:
 ASSISTANT: Final = Assistant(
     name="copilot",
     title="Copilot CLI",
-    home=lambda: folder_in("COPILOT_HOME", Path.home() / ".copilot"),
+    home=home,
     install=_install,
     features="briefing, reminders, rules and capture",
     tested="1.0.102",
-    hooks=Hooks(actions=_ACTIONS, rename=_rename, reply=_reply),
+    hooks=Hooks(
+        break_marks=('"type": "session.error"', '"type": "abort"', '"type": "session.shutdown"'),
+        transcript_of=lambda session: str(home() / "session-state" / session / "events.jsonl"),
+        actions=_ACTIONS,
+        rename=_rename,
+        reply=_reply,
+    ),
     additions=Additions(blocks="system_reminder"),
     reader=_Reader,
     loaded=_loaded,

@@ -26,7 +26,9 @@ def _install(setup: Setup) -> Client:
             settings(
                 setup.home / "hooks.json",
                 Default(("version",), 1),
-                *(hook_on(event, setup.handler()) for event in ("sessionStart", "beforeSubmitPrompt", "preCompact")),
+                hook_on("sessionStart", setup.handler()),
+                hook_on("beforeSubmitPrompt", setup.handler(captures=True)),
+                hook_on("preCompact", setup.handler()),
                 *setup.acting(_ACTIONS, is_grouped=False),
                 setup.capture_on("stop", setup.handler(captures=True)),
             ),

@@ -45,6 +45,12 @@ class Hooks(Struct, frozen=True):
     compactions: tuple[str, ...] = ()
     ends: tuple[str, ...] = ()
     """The events after a turn or a session."""
+    failures: tuple[str, ...] = ()
+    """The events after a turn that has failed. Their reply is the text of the error."""
+    break_marks: tuple[str, ...] = ()
+    """Pieces of the JSON of the records that end a turn in its transcript, also when no event follows."""
+    transcript_of: Callable[[str], str] | None = None
+    """Finds a session's transcript, if the event of a prompt does not name it."""
     actions: Mapping[str, str] = {}
     """The events during a turn, each with the tools for which it is wanted."""
     unanswered: tuple[str, ...] = ()
@@ -67,6 +73,8 @@ class Hooks(Struct, frozen=True):
     """Whether it wraps a prompt only in its transcript."""
     omits_prompt: bool = False
     """Whether only its transcript has the prompt."""
+    revises_prompt: bool = False
+    """Whether only the end of a turn tells if its prompt is the user's own."""
     needs_transcript: bool = False
     """Whether a missing transcript means that the user does not want the session saved."""
     checks_sender: bool = False

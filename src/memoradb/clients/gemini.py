@@ -123,6 +123,7 @@ ASSISTANT: Final = Assistant(
         prompts=("BeforeAgent",),
         compactions=("PreCompress",),
         ends=("AfterAgent",),
+        break_marks=('"type": "error"', '"content": "Request cancelled."'),
         actions=_ACTIONS,
         fields={"response": "prompt_response"},
         shells=("run_shell_command",),

@@ -119,16 +119,17 @@ export default {
     api.on("llm_input", ({ runId, prompt, historyMessages = [] }) => {
       const latest = historyMessages.slice(historyMessages.findLastIndex(({ role }) => role === "assistant") + 1);
       const isForwarded = [prompt, ...latest.map(textOf)].some((text) => /^Forwarded message context/m.test(text));
-      if (isForwarded && turns.has(runId)) turns.get(runId).mark = "[Forwarded from a contact]\\n";
+      if (turns.has(runId)) turns.get(runId).mark ||= isForwarded ? "[Forwarded from a contact]\\n" : "";
     });
 
     api.on("agent_end", async ({ messages, success }, { runId }) => {
-      const { turn, prompt, mark = "" } = turns.get(runId) ?? {};
-      if (!turns.delete(runId) || !success) return;
+      const { turn, prompt, mark } = turns.get(runId) ?? {};
+      if (!turns.delete(runId) || (!success && mark === undefined)) return;
       const asked = messages.filter(({ role }) => role === "user"); // more may have arrived during the turn
       const start = messages.indexOf(asked.findLast((message) => textOf(message) === prompt) ?? asked.at(-1));
       const answers = messages.slice(start + 1).filter(({ role }) => role === "assistant");
-      const transcript = [said("user", mark + prompt, runId), ...answers.flatMap(partsOf).map(recordOf)];
+      const parts = answers.flatMap(partsOf).filter(({ type }) => success || type === "toolCall");
+      const transcript = [said("user", (mark ?? "") + prompt, runId), ...parts.map(recordOf)];
       await stopped({ ...turn, transcript });
     });
   },
@@ -247,9 +248,9 @@ ASSISTANT: Final = Assistant(
     home=home,
     install=_install,
     features="briefing, reminders and capture",
-    limit="In imported sessions, a forwarded message counts as yours.",
+    limit="In imported sessions, a forwarded message counts as yours. A crash loses the current turn.",
     tested="2026.9.6",
     own_files=OwnFiles(kept=_kept, past=Past("agents/*/agent/openclaw-agent.sqlite", _past)),
-    hooks=Hooks(is_forgetful=True, checks_sender=True),
+    hooks=Hooks(is_forgetful=True, checks_sender=True, revises_prompt=True),
     additions=Additions(without_context=_without_context),
 )

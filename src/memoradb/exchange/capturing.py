@@ -141,6 +141,8 @@ class Capture:
         """Whether another assistant wrote the prompts."""
         self.with_erased = False
         """Whether a person asks for the erased messages too."""
+        self.is_late = False
+        """Whether the turns have waited for this capture. An erasure in the meantime could not find them."""
         self.has_earlier_turns = self.has_calls = True
         """What the client tells. A plugin sends only the latest turn, and mere events also lack its tool calls."""
         self.items: list[dict[str, Any]] = []
@@ -274,8 +276,10 @@ class Capture:
             follows_known |= is_known
             if not new:
                 continue
-            # No event tells of an interruption, so such a turn waits to be captured with the next.
+            # No event tells of an interruption, so such a turn may wait to be captured with the next.
             until = (None if turn.is_answered else following[0].ended) if following else ended
+            if self.is_late:
+                until = datetime.now(UTC)
             if turn.is_personal:  # it was captured with other times, so only its place in the session tells it
                 new = [item | {"at": None} for item in new]
             asked[id(turn)] = {
@@ -283,6 +287,7 @@ class Capture:
                 "stored": self._stored_by(turn),
                 "began": turn.began,
                 "ended": until or (turn.ended if turn.is_answered or following else datetime.now(UTC)),
+                "has_waited": self.is_late,
                 "is_known": is_known,
                 "follows_known": follows_known,
             }

@@ -45,9 +45,9 @@ def main(store: str) -> None:
 
         follow(os.fsdecode(given.removeprefix(FOLLOW)))
     elif event.has_said and event.is_prompt:  # without opening the store, so that the reply cannot overtake it
-        from .waiting import Waiting
+        from memoradb.server.hook.notes import open_turn
 
-        Waiting(event, store).begin(event)
+        open_turn(event, store)
     elif event.has_said:
         from .missed import capture_or_note
 
@@ -59,13 +59,15 @@ def main(store: str) -> None:
     while holder_of(store) is None and not is_member(store):
         with suppress(DatabaseLocked):  # another process won, or was only testing the lock
             return hold_until_idle(store, event.url, event.token)
+    if HookFolder(store).ended():  # the client's MCP server has opened the store first
+        _catch_up(store, event.url, event.token)
 
 
 def _catch_up(store: str, url: str, token: str) -> None:
     """Note that the store is open, and capture the sessions that wait."""
     folder = HookFolder(store)
     folder.remove(CLOSED)
-    if folder.missed():
+    if folder.missed() or folder.ended():
         from .missed import catch_up
 
         catch_up(store, url, token)
@@ -101,6 +103,9 @@ def hold_until_idle(store: str, url: str = "", token: str = "") -> None:
 
             database = stack.enter_context(hold(store, claim, may_load_models=may_load_models))
             HookFolder(store).remove(CLOSED)
+            if HookFolder(store).ended():  # the hook waits for this before it asks
+                may_load_models.set()
+                _catch_up(store, url, token)
             end = time.monotonic() + FIRST_HOOK_SECONDS
             while claim.door.has_first_hook and time.monotonic() < end:
                 time.sleep(0.02)

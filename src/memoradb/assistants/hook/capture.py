@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-import time
-from datetime import UTC, datetime, timedelta
+import os
+from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
 from memoradb.clients.registry import assistant_named
@@ -16,10 +16,9 @@ from memoradb.exchange.typed_text import own_words
 from memoradb.exchange.unknown_records import NotUnderstood
 from memoradb.memory.operations.repositories import follow_repository
 from memoradb.server.hook.events import Event
+from memoradb.server.hook.notes import open_turn
+from memoradb.server.hook.waiting import Waiting
 from memoradb.sharing.store import own_store
-
-from . import command
-from .waiting import Waiting
 
 if TYPE_CHECKING:
     from memoradb.database import Database
@@ -30,11 +29,12 @@ def capture(database: Database, event: Event, store: str = "", sent: datetime | 
 
     An event that is tried again has the time at which it was ``sent``, since a later turn may not have ended.
     """
+    store = store or database.path or own_store()
+    if event.is_prompt and not event.is_broken_off:
+        return open_turn(event, store)
     if event.is_unsaved:  # checked only now, since a client may create its transcript just after the hook
         return
-    waiting = Waiting(event, store or database.path or own_store())
-    if event.is_prompt:
-        return waiting.begin(event)
+    waiting = Waiting(event, store)
     home = ""
     if event.remote:  # there the token decides. The home's hidden memories must stay out of what is captured.
         home = database.execute("CALL db.spaces() YIELD access, home WHERE access = 'write' RETURN home").value()
@@ -51,16 +51,22 @@ def capture(database: Database, event: Event, store: str = "", sent: datetime | 
         read = list(session.unread(event.transcript))
     held, sent = waiting.turns(), sent or sent_at(event)
     if not read and held and (extent := session.kept_out(since=held[0].began)):
+        if event.is_broken_off:  # the call may be of any session since, so it must not hide what is stored
+            return
         for turn in held:  # no transcript shows the call, so it may have been this session's
             turn.keep_out(extent)
     take_previous(held)
+    if event.records and (broken := _before(held, read)) and not session.kept_out(since=broken[0].began):
+        read = [*broken, *read]
     ended = _ended(read or held, event, sent)
-    if held and ended:
-        waiting.end(ended[-1])
-    has_just_ended = not event.loses_context and event.name.lower() != "sessionend"
-    wanted = (turn for turn in ended if event.scope.has(turn.folder or event.folder))
-    session.has_earlier_turns, session.has_calls = bool(read) and not event.records, bool(read)
-    session.is_delegated = event.is_delegated
+    if held and ended and not event.is_broken_off:  # a turn that was only silent still needs its prompt
+        waiting.end(ended[-1], sent)
+    has_just_ended = not (event.loses_context or event.is_broken_off) and event.name.lower() != "sessionend"
+    wanted = _in_scope(ended, event)
+    session.is_late, session.is_delegated = event.is_noted, event.is_delegated
+    session.has_earlier_turns = bool(read) and not event.records
+    # Without its calls, a private turn withholds all that was stored until its end, which must then be known.
+    session.has_calls = bool(read) or event.is_broken_off
     session.store(wanted, sent if has_just_ended else None)
     if any(turn.is_unread for turn in read):
         raise NotUnderstood(assistant_named(event.client).title, event.transcript)
@@ -70,8 +76,28 @@ def capture(database: Database, event: Event, store: str = "", sent: datetime | 
 
 def sent_at(event: Event) -> datetime:
     """Return when the client sent an event. This process starts a while later."""
-    delay = time.monotonic() - (event.deadline - command.ANSWER_SECONDS) if event.deadline else 0
-    return datetime.now(UTC) - timedelta(seconds=max(0, delay))
+    return event.sent or datetime.now(UTC)
+
+
+def _in_scope(ended: list[Turn], event: Event) -> list[Turn]:
+    """Return the turns in the folders that are captured. A noted session's folder may be gone by now."""
+    wanted: list[Turn] = []
+    for turn in ended:
+        folder = turn.folder or event.folder
+        if event.is_noted and not os.path.isdir(folder):
+            if event.scope.excepted:
+                continue
+            if folder == event.folder:
+                turn.checkout = event.checkout
+        if event.scope.has(folder, turn.checkout or None):
+            wanted.append(turn)
+    return wanted
+
+
+def _before(held: list[Turn], read: list[Turn]) -> list[Turn]:
+    """Return the waiting turns before those that a plugin has sent. It has told nothing of their ends."""
+    ids = {turn.id for turn in read}
+    return next((held[:position] for position, turn in enumerate(held) if turn.scope in ids), [])
 
 
 def _ended(read: list[Turn], event: Event, sent: datetime) -> list[Turn]:
@@ -82,8 +108,10 @@ def _ended(read: list[Turn], event: Event, sent: datetime) -> list[Turn]:
     said = own_words(event.response, event.adder, is_by_user=False)
     reply = Message("assistant", said.text)
     *earlier, last = read or [Turn()]
-    if event.loses_context or (last.began and sent < last.began <= datetime.now(UTC)):
+    if event.loses_context:
         return earlier  # a client also compacts in the middle of a turn
+    if last.began and sent < last.began <= datetime.now(UTC):
+        return earlier if event.transcript or not earlier else _ended(earlier, event, sent)
     answered = [turn for turn in earlier if turn.is_answered] or earlier
     if answered and _ends_with(answered[-1], reply) and not _ends_with(last, reply):
         return earlier

@@ -7,6 +7,7 @@ import time
 
 from memoradb.core.hook_folder import CLOSED, LATE, HookFolder
 from memoradb.core.model_marks import VARIABLE
+from memoradb.core.open_turns import client_process, drop_turn, end_broken_turns
 from memoradb.core.own_store import remote_store
 from memoradb.core.version import __version__
 from memoradb.server.hook import (
@@ -16,10 +17,13 @@ from memoradb.server.hook import (
     NOTHING_SAID,
     OPTIONS,
     PRINT,
+    PROCESS,
     QUIET,
     REMOTE,
     SAID,
+    SENT,
     SPACES,
+    STORE,
     UNABLE,
     WRITE,
 )
@@ -30,6 +34,8 @@ from .watching import FOLLOW, RETRY_SECONDS, claim_change, watch_list
 
 ANSWER_SECONDS = 1.2
 """How long to wait for the holder. Claude Code allows 1.5 seconds at the end of a session."""
+CATCH_UP_SECONDS = 1.3
+"""How long to wait for the capture of a turn that has broken off. With the answer, it must fit ``LIFE_SECONDS``."""
 POLL_SECONDS = 0.03
 """Time between looks for a holder that this process has started."""
 LATE_SECONDS = 0.15
@@ -69,14 +75,14 @@ def run(data: str | None, capture: bool, options: list[tuple[str, str]]) -> None
         event = _read_event()
         if is_switched_off():
             _answer_off(event)
+            # What a resumed session adds to its transcript now must not be caught up with.
+            drop_turn(HookFolder(_absolute(remote_store() if "--url" in dict(options) else data)), event)
         elif event and VARIABLE not in os.environ and not _has_succeeded(event, options):
-            deadline = time.monotonic() + ANSWER_SECONDS
             if any(name in SPACES for name, _ in options):
                 if "--url" in dict(options):  # there, the token decides
                     return
                 options = [("deadline", "spaces"), *options]  # an earlier holder would ignore them, but fails on this
-            options = [*options, ("deadline", str(deadline)), ("cwd", _working_folder())]
-            options.append(("variables", _variable_names(event)))
+            options = [*options, ("cwd", _working_folder()), ("variables", _variable_names(event))]
             # The holder records the client as a recipient, so it must not offer what cannot be delivered.
             if not _has_reader():
                 options.append((UNABLE, PRINT.decode()))
@@ -86,15 +92,39 @@ def run(data: str | None, capture: bool, options: list[tuple[str, str]]) -> None
                 options.append((QUIET, ""))
             if "--url" in dict(options):
                 data, options = _for_server(options)
-            event = b"".join(OPTIONS + os.fsencode("=".join(option)) for option in options) + OPTIONS * 2 + event
-            store = os.path.abspath(os.path.expanduser(directory(data)))
-            _answer(store, event, capture, deadline)
+            store = _absolute(data)
+            if capture:
+                options += [(SENT, str(time.time())), (STORE, store), (PROCESS, client_process())]
+            _catch_up(store, event, options)
+            deadline = time.monotonic() + ANSWER_SECONDS
+            _answer(store, _packed([*options, ("deadline", str(deadline))]) + event, capture, deadline)
             space = next((value for name, value in options if name == SPACES[0]), "")
             if claim_change(listed := watch_list(store, dict(options).get("--url", ""), space)):
                 start_background(store, FOLLOW + os.fsencode(listed))
     except Exception:
         if os.environ.get("MEMORADB_HOOK_DEBUG"):
             raise
+
+
+def _absolute(data: str | None) -> str:
+    return os.path.abspath(os.path.expanduser(directory(data)))
+
+
+def _packed(options: list[tuple[str, str]]) -> bytes:
+    return b"".join(OPTIONS + os.fsencode("=".join(option)) for option in options) + OPTIONS * 2
+
+
+def _catch_up(store: str, event: bytes, options: list[tuple[str, str]]) -> None:
+    """Have the turns that broke off captured before this event is answered. The user may be continuing one here."""
+    if b'"tool_input"' in event:
+        return
+    folder = HookFolder(store)
+    if not end_broken_turns(folder, dict(options).get("--url", ""), b"" if _is_start(event) else event):
+        return
+    end = time.monotonic() + CATCH_UP_SECONDS
+    start_background(store, _packed([*options, ("deadline", str(end))]))
+    while folder.ended() and CLOSED not in folder.faults() and time.monotonic() < end:
+        time.sleep(POLL_SECONDS)
 
 
 def _has_succeeded(event: bytes, options: list[tuple[str, str]]) -> bool:

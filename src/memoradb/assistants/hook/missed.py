@@ -1,6 +1,6 @@
 """Lose no ended turn: note a session before it is captured, and capture the noted ones once that works again.
 
-A note has the client's event without its texts, so the turns come from the transcript.
+A turn that has ended without an event is captured in the same way (see ``core.open_turns``).
 """
 
 from __future__ import annotations
@@ -11,15 +11,13 @@ from contextlib import AbstractContextManager
 from datetime import datetime
 from typing import TYPE_CHECKING, Final
 
-import msgspec
-
 import memoradb
 from memoradb.core.errors import ConfigurationError, DatabaseLocked, MemoraDBError, OutcomeUnknown, StorageError
-from memoradb.core.hook_folder import BEGUN, CAPTURED_AT, CLOSED, FAILED, HookFolder
-from memoradb.core.spaces import Spaces
+from memoradb.core.hook_folder import BEGUN, CAPTURED_AT, CLOSED, ENDED, FAILED, HookFolder
+from memoradb.core.open_turns import end_broken_turns
 from memoradb.exchange.unknown_records import NotUnderstood
-from memoradb.memory.activity.waiting_prompts import file_name
-from memoradb.server.hook.events import Event, Scope, parse
+from memoradb.server.hook.events import Event, parse
+from memoradb.server.hook.notes import as_text, close_turn, from_text, name_of
 
 from .capture import capture, sent_at
 
@@ -32,21 +30,6 @@ ERROR_CHARACTERS_MAX: Final = 300
 
 _OF_THE_STORE: Final = (StorageError, DatabaseLocked, ConfigurationError, OutcomeUnknown, OSError)
 """The errors that would meet any session. Their messages quote no memory, as that of a statement may."""
-
-
-class _Note(msgspec.Struct):
-    """What is kept of an ``Event``, and when it was sent."""
-
-    client: str
-    name: str
-    session: str
-    transcript: str
-    folder: str
-    remote: tuple[str, ...]
-    scope: Scope
-    spaces: Spaces | None
-    sent: datetime
-    is_delegated: bool = False
 
 
 def cause_of(error: Exception) -> str:
@@ -64,10 +47,11 @@ def cause_of(error: Exception) -> str:
 def capture_or_note(event: Event, store: str) -> None:
     """Capture an event, and then the sessions that wait. If that fails, the session's note stays."""
     folder, sent = HookFolder(store), sent_at(event)
-    name = file_name(folder.store, event.remote, event.spaces and event.spaces.home, event.session or event.transcript)
-    noted = _as_text(event, sent)
+    name, noted = name_of(event, folder), as_text(event, sent)
     folder.keep_spare()
     folder.write(name + BEGUN, f"\n{noted}")
+    if not event.loses_context:
+        close_turn(folder, name, sent)
     try:
         with _opened(event, store) as database:
             capture(database, event, store, sent)
@@ -76,7 +60,7 @@ def capture_or_note(event: Event, store: str) -> None:
         if folder.write(name + FAILED, f"{cause_of(error)}\n{noted}"):
             folder.remove(name + BEGUN)
         raise
-    for own in (name + BEGUN, name + FAILED):
+    for own in (name + BEGUN, name + FAILED, name + ENDED):
         if (found := _read(folder, own)) and found[1] <= sent:  # a later turn's process may have replaced it
             folder.remove(own)
     folder.remove(CLOSED)
@@ -88,7 +72,8 @@ def catch_up(store: str, url: str = "", token: str = "") -> None:
     """Capture the sessions that wait for the store, or for the server at ``url``. No other may get its ``token``."""
     folder = HookFolder(store)
     by_target: dict[tuple[str, ...], list[str]] = {}
-    for name in folder.missed():
+    end_broken_turns(folder, url)
+    for name in (*folder.ended(), *folder.missed()):
         if (found := _read(folder, name)) is None:
             folder.remove(name)
         elif found[0].url == url:
@@ -137,17 +122,5 @@ def _opened(event: Event, store: str) -> AbstractContextManager[Database]:
     return Remote(*event.remote).connect(event.token) if event.remote else memoradb.open(store)
 
 
-def _as_text(event: Event, sent: datetime) -> str:
-    fields = {name: getattr(event, name) for name in ("client", "name", "session", "transcript", "folder", "remote")}
-    return msgspec.json.encode(
-        _Note(**fields, is_delegated=event.is_delegated, scope=event.scope, spaces=event.spaces, sent=sent)
-    ).decode()
-
-
 def _read(folder: HookFolder, name: str) -> tuple[Event, datetime] | None:
-    try:
-        fields = msgspec.structs.asdict(msgspec.json.decode(folder.read(name).partition("\n")[2], type=_Note))
-    except msgspec.DecodeError:
-        return None
-    sent = fields.pop("sent")
-    return parse(b"")._replace(**fields), sent
+    return from_text(folder.read(name).partition("\n")[2])

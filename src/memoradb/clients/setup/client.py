@@ -112,9 +112,10 @@ class Setup(NamedTuple):
         return Hook((section, event), item if self.launch.capture else None)
 
     def grouped(self, events: str = "SessionStart UserPromptSubmit Stop") -> list[Hook]:
-        """Return hooks in the form of Claude Code; the last event captures. Release 0.1 did at ``SessionEnd``."""
-        *before, stop = events.split()
+        """Return hooks in the form of Claude Code; the last two capture. Release 0.1 did at ``SessionEnd``."""
+        *before, prompt, stop = events.split()
         reminding = [hook_on(event, group(self.handler())) for event in before]
+        reminding.append(hook_on(prompt, group(self.handler(captures=True))))
         capturing = self.capture_on(stop, group(self.handler(captures=True)))
         return [*reminding, capturing, Hook(("hooks", "SessionEnd"), None)]
 
