@@ -49,8 +49,9 @@ class Client(NamedTuple):
 
     @property
     def has_hook(self) -> bool:
-        """Whether the client can run the hook. Any other has only the server's file."""
-        return len(self.files) > 1
+        """Whether the client can run the hook. Any other has only the server's entry."""
+        entries = first.entries if isinstance(first := self.files[0], SharedFile) else []
+        return len(self.files) > 1 or any(isinstance(entry, Hook) for entry in entries)
 
     @property
     def lacks_permission(self) -> bool:
