@@ -12,7 +12,9 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import numpy as np
 
+from memoradb.core.arrays import slots_of
 from memoradb.core.columns import BoolArray, IntArray
+from memoradb.core.errors import EntityNotFound
 from memoradb.core.pieces import checked
 from memoradb.core.temporal import at_instant
 from memoradb.storage.view import Direction, Element, GraphView
@@ -72,7 +74,14 @@ class _Match(NamedTuple):
 
 def slot_of(view: GraphView, id: object) -> int:
     """Return the slot of the memory with an id, or -1."""
-    return next(iter(view.index_find("memory_id", id)), -1) if isinstance(id, str) else -1
+    if not isinstance(id, str):
+        return -1
+    try:
+        return next(iter(view.index_find("memory_id", id)), -1)
+    except EntityNotFound:  # memories that plain MemQL has written have no schema
+        slots = slots_of(view.nodes_with_label("Memory"))
+        ids = view.property(_NODE, slots, "id").values()
+        return slots.item(ids.index(id)) if id in ids else -1
 
 
 def latest(call: Call, slot: int) -> int:
@@ -245,9 +254,12 @@ class Corrector:
             if change.texts == (text,) or not self._is_shown(again):
                 return None
             return Correction(change, again, str(self._item(again, "id")), NOW_TRUE, text, day)
-        is_disputed = text in last.texts and not self._item(slot, "message")  # a removed message is not quoted again
+        is_disputed = text in last.texts and not self._is_message(slot)  # a removed message is not quoted again
         verdict = NOT_TRUE if last.kind == "wrong" else NO_LONGER_TRUE
         return Correction(change, slot, id, verdict, text if is_disputed else "", day)
+
+    def _is_message(self, slot: int) -> bool:
+        return bool(Messages(self._call.unguarded, self._view, np.array([slot])).are().all())
 
     def _is_shown(self, slot: int) -> bool:
         if not is_visible(self._call, self._view.ids(_NODE, np.array([slot])).item()):
@@ -262,7 +274,7 @@ class Corrector:
             slot = self._view.slot_of_id(_NODE, node)
             own = self._claims.by_slot.get(slot)
             is_recorded = any(self._item(slot, key) for key in ("sources", "distilled"))
-            if self._item(slot, "message") or (own and own.kind != "corrected"):
+            if self._is_message(slot) or (own and own.kind != "corrected"):
                 continue
             if is_recorded and (change.kind == "wrong" or not self._item(change.slot, "key")):
                 continue

@@ -51,9 +51,11 @@ def stored(memories: Sequence[Memory], db: Any = None, gone: Collection[int] = (
 def recall(state: Any, question: str, k: int = 10, selection: Any = None, now: Any = None, layer: Any = None):
     """Rank in a database or a view. Each hit has its memory's ``key`` in place of the slot."""
     view = state.storage.snapshot() if isinstance(state, memoradb.Database) else state
-    context = SimpleNamespace(view=view, caller=OWNER)
-    call: Any = SimpleNamespace(context=context, state=layer or MemoryLayer(), now=now or DateTime(30_000, 0, 0))
-    call.shares_nodes = call.is_by_model = False
+    now = now or DateTime(30_000, 0, 0)
+    context = SimpleNamespace(view=view, caller=OWNER, now_ns=now.utc_ns())
+    call: Any = SimpleNamespace(context=context, state=layer or MemoryLayer(), now=now)
+    call.shares_nodes = call.is_by_model = call.is_by_window = False
+    call.guarded = call.unguarded = call
     found = ranking.recall(call, question, k, selection or {})
     hits = [replace(hit, slot=view.item(Element.NODE, hit.slot, "key"), session=0) for hit in found.hits]
     return replace(found, hits=hits)

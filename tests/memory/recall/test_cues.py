@@ -263,7 +263,8 @@ def test_what_is_split_off_has_no_cues_of_another_text(db):
     db.memory.store(SESAME.lower())
     db.memory.update(id, CASHEWS, cues="pesto")
     db.memory.split(id)
-    assert (found(db, "sesame"), found(db, "pesto")) == ([SESAME.lower()], [CASHEWS])
+    assert found(db, "pesto") == [CASHEWS]
+    assert found(db, "sesame") == [CASHEWS, SESAME.lower()]  # a correction comes before another wording of its claim
 
 
 @pytest.mark.parametrize("cues", [None, "pesto"])
