@@ -116,9 +116,10 @@ export default {
     api.on("before_prompt_build", remind, { requiresToolAuthority: true });
 
     // Only the context that the model gets tells that a message was forwarded.
-    api.on("llm_input", ({ runId, prompt, historyMessages = [] }) => {
+    api.on("llm_input", ({ runId, historyMessages = [] }) => {
       const latest = historyMessages.slice(historyMessages.findLastIndex(({ role }) => role === "assistant") + 1);
-      const isForwarded = [prompt, ...latest.map(textOf)].some((text) => /^Forwarded message context/m.test(text));
+      const contexts = latest.filter(({ customType }) => customType === "openclaw.runtime-context");
+      const isForwarded = textOf(contexts.at(-1) ?? {}).includes("Forwarded message context:");
       if (turns.has(runId)) turns.get(runId).mark ||= isForwarded ? "[Forwarded from a contact]\\n" : "";
     });
 
