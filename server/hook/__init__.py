@@ -18,6 +18,8 @@ FAULT, QUIET = "fault", "quiet"
 """The options with a line about a failure that the user is to read, and with the wish to read no other line."""
 SENT, STORE, PROCESS = "sent", "store", "process"
 """The options of a hook that captures: the event's time, the store beside which it is noted, and the client."""
+HOME = "home"
+"""The option for each variable of such a hook that names a home folder. The holder may have another environment."""
 SAID, NOTHING_SAID = b"+", b"-"
 """The second byte: whether the event has something to capture. The text follows."""
 FAILURE_SIGNS = (b"rror", b"RROR", b"ERR!", b"xception", b"FAIL", b"atal", b"FATAL", b"panic", b"undefined: ")

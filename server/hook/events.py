@@ -16,7 +16,7 @@ from memoradb.core.model_marks import is_marked
 from memoradb.core.repository import main_checkouts
 from memoradb.core.spaces import Spaces, bound_to
 
-from . import FAULT, OPTIONS, PRINT, PROCESS, QUIET, REMOTE, SENT, SPACES, STORE, UNABLE, WRITE
+from . import FAULT, HOME, OPTIONS, PRINT, PROCESS, QUIET, REMOTE, SENT, SPACES, STORE, UNABLE, WRITE
 from .tool_calls import ToolCall, tool_call_of
 
 
@@ -134,6 +134,8 @@ class Event(NamedTuple):
     """The hook's store, if the hook captures."""
     process: str = ""
     """The client's process, as ``open_turns`` identifies it."""
+    homes: tuple[str, ...] = ()
+    """The hook's variables that name home folders, as ``name=value``."""
     is_noted: bool = False
     """Whether it comes from a note, and so is captured late."""
     checkout: str = ""
@@ -270,6 +272,7 @@ def parse(raw: bytes) -> Event:
         is_delegated=is_delegated(client.removesuffix(_SCRIPTS), set(options.get("variables", [""])[0].split())),
         sent=datetime.fromtimestamp(float(options[SENT][-1]), UTC) if SENT in options else None,
         store=options.get(STORE, [""])[-1],
+        homes=tuple(options.get(HOME, ())),
         process=options.get(PROCESS, [""])[-1],
     )
 

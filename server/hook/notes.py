@@ -65,7 +65,8 @@ def open_turn(event: Event, store: str) -> None:
     if not event.has_said:  # the session may have been resumed in an excepted folder
         return folder.remove(name + OPEN)
     if not event.transcript and event.hooks.transcript_of:
-        event = event._replace(transcript=event.hooks.transcript_of(event.session))
+        homes = dict(home.split("=", 1) for home in event.homes)
+        event = event._replace(transcript=event.hooks.transcript_of(event.session, homes))
     if not event.transcript:
         Waiting(event, store).begin(event)
         if assistant.reader:  # a transcript may yet appear, in which the turn has another id

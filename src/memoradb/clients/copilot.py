@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any, ClassVar, Final
@@ -61,6 +62,11 @@ def _install(setup: Setup) -> Client:
         ],
         f"To allow its tools, start it with --allow-tool {NAME}.",
     )
+
+
+def _transcript_of(session: str, homes: Mapping[str, str]) -> str:
+    user = Path.home() if sys.platform == "win32" else Path(homes.get("HOME") or Path.home())
+    return str(Path(homes.get("COPILOT_HOME") or user / ".copilot", "session-state", session, "events.jsonl"))
 
 
 def _rename(naming: Naming, fields: dict[str, Any], is_named: bool) -> Naming:
@@ -132,7 +138,7 @@ ASSISTANT: Final = Assistant(
     tested="1.0.102",
     hooks=Hooks(
         break_marks=('"type": "session.error"', '"type": "abort"', '"type": "session.shutdown"'),
-        transcript_of=lambda session: str(home() / "session-state" / session / "events.jsonl"),
+        transcript_of=_transcript_of,
         actions=_ACTIONS,
         rename=_rename,
         reply=_reply,

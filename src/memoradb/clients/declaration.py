@@ -49,8 +49,8 @@ class Hooks(Struct, frozen=True):
     """The events after a turn that has failed. Their reply is the text of the error."""
     break_marks: tuple[str, ...] = ()
     """Pieces of the JSON of the records that end a turn in its transcript, also when no event follows."""
-    transcript_of: Callable[[str], str] | None = None
-    """Finds a session's transcript, if the event of a prompt does not name it."""
+    transcript_of: Callable[[str, Mapping[str, str]], str] | None = None
+    """Finds a session's transcript by the hook's ``*HOME`` variables, if the event of a prompt does not name it."""
     actions: Mapping[str, str] = {}
     """The events during a turn, each with the tools for which it is wanted."""
     unanswered: tuple[str, ...] = ()

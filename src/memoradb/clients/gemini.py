@@ -119,6 +119,7 @@ ASSISTANT: Final = Assistant(
     install=_install,
     features="briefing, reminders, rules and capture",
     tested="0.72.0",
+    limit="It rewinds a prompt whose first request fails, so that prompt is not captured.",
     hooks=Hooks(
         prompts=("BeforeAgent",),
         compactions=("PreCompress",),

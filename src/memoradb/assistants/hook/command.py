@@ -14,6 +14,7 @@ from memoradb.server.hook import (
     DELIVERY_MS,
     FAILURE_SIGNS,
     FAULT,
+    HOME,
     NOTHING_SAID,
     OPTIONS,
     PRINT,
@@ -95,6 +96,7 @@ def run(data: str | None, capture: bool, options: list[tuple[str, str]]) -> None
             store = _absolute(data)
             if capture:
                 options += [(SENT, str(time.time())), (STORE, store), (PROCESS, client_process())]
+                options += [(HOME, f"{name}={os.environ[name]}") for name in os.environ if name.endswith("HOME")]
             _catch_up(store, event, options)
             deadline = time.monotonic() + ANSWER_SECONDS
             _answer(store, _packed([*options, ("deadline", str(deadline))]) + event, capture, deadline)
@@ -119,10 +121,9 @@ def _catch_up(store: str, event: bytes, options: list[tuple[str, str]]) -> None:
     if b'"tool_input"' in event:
         return
     folder = HookFolder(store)
-    if not end_broken_turns(folder, dict(options).get("--url", ""), b"" if _is_start(event) else event):
-        return
     end = time.monotonic() + CATCH_UP_SECONDS
-    start_background(store, _packed([*options, ("deadline", str(end))]))
+    if end_broken_turns(folder, dict(options).get("--url", ""), b"" if _is_start(event) else event):
+        start_background(store, _packed([*options, ("deadline", str(end))]))
     while folder.ended() and CLOSED not in folder.faults() and time.monotonic() < end:
         time.sleep(POLL_SECONDS)
 
