@@ -1,7 +1,8 @@
 """The holder's side of the protocol ``hook``. The process that an assistant starts is in ``assistants.hook``.
 
 ``events`` knows the assistants' formats, and ``serving`` answers with ``memory.briefing`` and ``memory.remind``. That
-process imports only the constants here. ``notes`` and ``waiting`` keep track of a turn from its prompt on.
+process imports only the constants here, and ``open_turns``.
+``notes`` and ``waiting`` keep track of a turn from its prompt on.
 """
 
 OPTIONS = b"\0"

@@ -9,12 +9,12 @@ import msgspec
 
 from memoradb.clients.registry import assistant_named
 from memoradb.core.hook_folder import OPEN, HookFolder
-from memoradb.core.open_turns import OpenTurn, read_turn
 from memoradb.core.repository import place_of
 from memoradb.core.spaces import Spaces
 from memoradb.memory.activity.waiting_prompts import file_name
 
 from .events import Event, Scope, parse
+from .open_turns import OpenTurn, read_turn
 from .waiting import Waiting
 
 

@@ -18,10 +18,9 @@ import memoradb
 from memoradb.assistants.hook import command, missed
 from memoradb.assistants.installed import known_clients
 from memoradb.clients.registry import ASSISTANT_VARIABLES, ASSISTANTS
-from memoradb.core import open_turns
 from memoradb.core.errors import DiskFull
 from memoradb.core.hook_folder import HookFolder
-from memoradb.server.hook import serving
+from memoradb.server.hook import open_turns, serving
 from memoradb.server.hook.events import parse
 from memoradb.server.hook.notes import open_turn
 from tests.cli.command import memoradb as cli

@@ -7,7 +7,6 @@ import time
 
 from memoradb.core.hook_folder import CLOSED, LATE, HookFolder
 from memoradb.core.model_marks import VARIABLE
-from memoradb.core.open_turns import client_process, drop_turn, end_broken_turns
 from memoradb.core.own_store import remote_store
 from memoradb.core.version import __version__
 from memoradb.server.hook import (
@@ -28,6 +27,7 @@ from memoradb.server.hook import (
     UNABLE,
     WRITE,
 )
+from memoradb.server.hook.open_turns import client_process, drop_turn, end_broken_turns
 from memoradb.sharing.knock import has_other_version, knock
 from memoradb.sharing.store import directory, is_switched_off
 

@@ -1,6 +1,6 @@
 """Lose no ended turn: note a session before it is captured, and capture the noted ones once that works again.
 
-A turn that has ended without an event is captured in the same way (see ``core.open_turns``).
+A turn that has ended without an event is captured in the same way (see ``server.hook.open_turns``).
 """
 
 from __future__ import annotations
@@ -14,10 +14,10 @@ from typing import TYPE_CHECKING, Final
 import memoradb
 from memoradb.core.errors import ConfigurationError, DatabaseLocked, MemoraDBError, OutcomeUnknown, StorageError
 from memoradb.core.hook_folder import BEGUN, CAPTURED_AT, CLOSED, ENDED, FAILED, HookFolder
-from memoradb.core.open_turns import end_broken_turns
 from memoradb.exchange.unknown_records import NotUnderstood
 from memoradb.server.hook.events import Event, parse
 from memoradb.server.hook.notes import as_text, close_turn, from_text, name_of
+from memoradb.server.hook.open_turns import end_broken_turns
 
 from .capture import capture, sent_at
 

@@ -8,7 +8,7 @@ so it imports little and parses no JSON.
 import os
 import time
 
-from .hook_folder import ENDED, OPEN, HookFolder
+from memoradb.core.hook_folder import ENDED, OPEN, HookFolder
 
 SILENT_SECONDS = 600
 """Time without a new record after which a turn counts as ended. Claude Code lets no command run longer."""
