@@ -18,7 +18,7 @@ session, history = str(uuid.uuid4()), []
 with memoradb.open("chatbot-memory") as db:
     print(f"Hello, {user}. Type a message, or Ctrl-D to leave.")
     for line in filter(None, map(str.strip, sys.stdin)):
-        system = {"role": "system", "content": f"Be a helpful assistant.\n{db.memory.context(line, space=user).text}"}
+        system = {"role": "system", "content": f"Be helpful.\n{db.memory.context(line, space=user, recent=True).text}"}
         history.append({"role": "user", "content": line})
         body = json.dumps({"model": model, "messages": [system, *history[-19:]]}).encode()
         try:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from contextlib import suppress
+from inspect import iscoroutinefunction
 from typing import Any, Final, Protocol, TypeAlias, runtime_checkable
 
 import numpy as np
@@ -80,6 +81,10 @@ def as_embedder(given: Embedder | EmbeddingFunction) -> Embedder:
     """Convert the ``embedder`` argument of ``memoradb.open``, or raise ``ConfigurationError``."""
     if isinstance(given, Embedder):
         return given
+    if iscoroutinefunction(given):
+        hint = "MemoraDB calls it in a thread of its own, so pass a function that waits for the vectors."
+        raise ConfigurationError("An embedder cannot be an `async` function.", hint=hint)
     if callable(given):
         return FunctionEmbedder(given)
-    raise ConfigurationError(f"An embedder is a function from texts to vectors, not {given!r}.")
+    hint = "To choose a model by its name, run `memoradb memory reembed NAME`."
+    raise ConfigurationError(f"An embedder is a function from texts to vectors, not {given!r}.", hint=hint)

@@ -138,9 +138,11 @@ def context(
     ] = None,
     current_project: Current = None,
     branch: _Branch = None,
+    recent: Annotated[bool, "Fill unused room with the newest turns that `add` stored in one space."] = False,
     **selection: Unpack[Selection],
 ) -> Context:
     """Assemble the memories relevant to a task into one text within a word budget; empty if nothing is known."""
     from ..search.context import context_of  # loads NumPy
 
-    return context_of(call, task, words, min_fit, {**selection, "current_project": current_project, "branch": branch})
+    placed = {**selection, "current_project": current_project, "branch": branch}
+    return context_of(call, task, words, min_fit, placed, recent=recent)

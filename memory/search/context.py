@@ -1,7 +1,7 @@
 """Assemble the memories relevant to a task into one text for a model's prompt.
 
 The words go to the best match, the pinned memories and the next best matches, then to the threads that clearly match,
-and then to the rest. The items of a note come in their sections.
+and then to the rest. The items of a note come in their sections. On request, the newest turns fill what is left.
 """
 
 from __future__ import annotations
@@ -19,7 +19,9 @@ from ..recall.corrections import Corrector
 from ..recall.filters import filters_of
 from ..schema import CLEAR_FIT, CURRENT
 from ..selection import spaces_of
+from ..threads.excerpts import PASSAGE_CHARACTERS, shortened
 from ..threads.finding import UNPREPARED, Finder
+from ..threads.newest import newest_turns
 from ..threads.turns import Turns
 from .branches import Branch
 from .budget import LINE_BYTES_MAX, cut_to_fit, in_turns, lines_of
@@ -31,6 +33,7 @@ from .sections import Budget, Sections
 
 _HEADING: Final = f"{CONTEXT_OPENING} about this{CLOSING}"
 _PERHAPS_HEADING: Final = f"{CONTEXT_OPENING}, perhaps relevant{CLOSING}"
+_RECENT_HEADING: Final = f"{CONTEXT_OPENING} of the newest turns, on any subject{CLOSING}"
 _HEADING_WORDS_MIN: Final = 24
 """A smaller budget gets the ``SHORT_HEADING``."""
 _FIT_MIN: Final = 0.25
@@ -48,7 +51,9 @@ _SECTION_WORDS: Final = 12
 """Words that a section's first line has beyond those of a line with its path."""
 
 
-def context_of(call: Call, task: str, words_max: int, fit_min: float | None, selection: Mapping[str, Any]) -> Context:
+def context_of(
+    call: Call, task: str, words_max: int, fit_min: float | None, selection: Mapping[str, Any], *, recent: bool
+) -> Context:
     """Fill ``words_max`` words with what is known about a task."""
     count = max(1, min(_MEMORIES_MAX, words_max // _WORDS_MIN))
     matches = find(call, task, count, selection, fit_min=fit_min or 0.0, only_current=True)
@@ -66,7 +71,7 @@ def context_of(call: Call, task: str, words_max: int, fit_min: float | None, sel
         for memory in pinned(call, spaces, here)
     ]
     fit = matches[0].fit if matches else 0.0
-    if not (matches or always):
+    if not (matches or always or recent):
         return Context("", [], 0, 0, fit)
 
     heading = _HEADING if fit >= CLEAR_FIT or always else _PERHAPS_HEADING
@@ -76,7 +81,8 @@ def context_of(call: Call, task: str, words_max: int, fit_min: float | None, sel
     record = Record(
         heading, form, Footer(Corrector(call, task, here, metadata=selection.get("metadata")), form), _words
     )
-    filling = _Filling(record, _finder(call, selection, spaces, here), Lists(call), task, words_max)
+    turns = _turns(call, selection, spaces, CURRENT if _takes_threads(selection) else ())
+    filling = _Filling(record, Finder(turns, here or ()), Lists(call), task, words_max)
     lines = lines_of(call, matches[:1], max(LINE_BYTES_MAX, words_max * _WORD_BYTES_MAX // 3))
     lines, pins = lines + lines_of(call, matches[1:]), lines_of(call, always)
     if any(memory.heading for memory in matches):
@@ -84,9 +90,13 @@ def context_of(call: Call, task: str, words_max: int, fit_min: float | None, sel
     else:
         filling.with_lines(lines, pins)
 
-    given = {memory.id: memory for memory in record.memories}
+    newest = Record(_RECENT_HEADING, form, record.footer, _words)
+    if recent:
+        _add_newest(call, newest, record, words_max - record.size, selection)
+
+    given = {memory.id: memory for memory in (*record.memories, *newest.memories)}
     call.giving(list(given.values()))
-    text = "\n".join([*record.lines(), *record.footer.lines()])
+    text = "\n".join([*record.lines(), *newest.lines(), *record.footer.lines()])
     left_out = len({memory.id for memory in (*matches, *always)} - given.keys())
     return Context(text, list(given), len(text.split()), left_out, fit)
 
@@ -169,13 +179,47 @@ def _is_fair(best: Found) -> bool:
     return best.fit >= _FIT_MIN or bool(best.parts.get("speaker") and best.parts.get("text"))
 
 
-def _finder(call: Call, selection: Mapping[str, Any], spaces: list[str], here: list[str] | None) -> Finder:
-    """Return a finder of the threads whose messages are selected."""
-    corpus = Corpus(call, spaces, CURRENT if _takes_threads(selection) else ())
+def _add_newest(call: Call, newest: Record, matches: Record, words_max: int, selection: Mapping[str, Any]) -> None:
+    """Add the newest turns of one space, except for the messages that are among the matches."""
+    if (space := _own_space(call, selection)) is None:
+        return
+    statuses = [status for status in selection.get("statuses") or CURRENT if status in CURRENT]
+    given = {memory.id for memory in matches.memories}
+
+    def fits(lines: Sequence[Line]) -> bool:
+        return newest.size_with(lines) <= words_max
+
+    for messages in newest_turns(_turns(call, selection, [space], statuses), space):
+        part = [_brief(line) for line in lines_of(call, messages) if line.memory.id not in given]
+        if not fits(part):
+            if not newest.size:
+                newest.add(cut_to_fit(part, fits), words_max)
+            return  # an earlier turn must not come without this one, which may overrule it
+        newest.add(part, words_max)
+
+
+def _brief(line: Line) -> Line:
+    """Shorten a message, so that one long reply does not push out what the user said before."""
+    is_reply = line.memory.source == "llm_inference"
+    return replace(line, text=shortened(line.text, PASSAGE_CHARACTERS if is_reply else LINE_BYTES_MAX))
+
+
+def _own_space(call: Call, selection: Mapping[str, Any]) -> str | None:
+    """Return the user's own among the searched spaces: the only one, the one in ``space``, or the caller's home."""
+    spaces, rights = spaces_of(call, selection), call.context.caller.spaces
+    own = selection.get("space")
+    if own is None:
+        own = spaces[0] if len(spaces) == 1 else rights and rights.home
+    return own if own in spaces else None
+
+
+def _turns(call: Call, selection: Mapping[str, Any], spaces: list[str], statuses: Sequence[str]) -> Turns:
+    """Return the turns whose messages are selected."""
+    corpus = Corpus(call, spaces, statuses)
     filters = list(filters_of(corpus, selection))
     if (project := selection.get("project")) is not None:
         filters.append(partial(corpus.in_projects, projects=[present_name(call, project, spaces)]))
-    return Finder(Turns(call, corpus, filters), here or ())
+    return Turns(call, corpus, filters)
 
 
 def _takes_threads(selection: Mapping[str, Any]) -> bool:

@@ -188,7 +188,7 @@ async def _uses_every_memory_tool(client: Any) -> None:
 
     assert [prompt.name for prompt in (await client.list_prompts()).prompts] == ["memory_context", "learn_rules"]
     (message,) = (await client.get_prompt("memory_context", {"topic": "medlars"})).messages
-    assert f'"Bo grows\\nmedlars" [{id}]' in message.content.text
+    assert f'"Bo grows\\nmedlars" [{id} corrected=' in message.content.text
     first, second = [await call(client, "remind", prompt="Who grows medlars?", session="1") for _ in range(2)]
     assert id in first["hookSpecificOutput"]["additionalContext"]
     assert second == await call(client, "remind") == {}
