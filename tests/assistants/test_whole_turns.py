@@ -7,10 +7,9 @@ import pytest
 from memoradb.core.caller import Caller
 from memoradb.core.origin import Origin
 from memoradb.memql.options import Options
-from tests.assistants import test_off_record
-from tests.assistants.test_off_record import FIRST, LAST, MARKER, Session, assistant, by_events, calling, user
+from tests.assistants.private_sessions import FIRST, LAST, MARKER, Session, assistant, by_events, calling, home, user
 
-home = test_off_record.home
+__all__ = ["home"]  # fixtures
 SAID, FACT, BARE = f"We got a {MARKER} last week", "The user has an unusual pet", "Don't remember that."
 HELLO = ["Hello", "Hi."]
 

@@ -1,24 +1,23 @@
 """Importing the sessions and memory files that coding assistants keep in a home folder."""
 
 import json
-import re
 import shutil
 from pathlib import Path
 
 import pytest
 
-from memoradb import open as open_database
 from memoradb.assistants.hook.capture import capture
 from memoradb.exchange import history
 from memoradb.exchange.formats.documents import Reading
 from memoradb.exchange.importing import Import
 from memoradb.server.hook.events import parse
+from tests.cli.histories import ANSWER, LEDGER, SHOP, claude, codex, db, kept_for, projects, write
 from tests.cli.importing import bring
 from tests.repositories import a_repository
 
+__all__ = ["db"]  # fixtures
+
 SESSION = "0a1b2c3d-0000-4000-8000-00000000000a"
-LEDGER, SHOP = "example.org/ledger", "example.org/shop"
-ANSWER = "The totals were off because cents were rounded twice." + " Nothing else had to change for that." * 5
 RULES = """\
 <!-- mine -->
 @other.md
@@ -38,44 +37,6 @@ Never:
 ## Empty
 """
 TOPIC = "---\nname: Tests\nmetadata:\n  type: feedback\n---\nUse a real database.\n\n**Why:** mocks hid a fault.\n"
-
-
-def write(path, *content):
-    path.parent.mkdir(parents=True, exist_ok=True)
-    path.write_text("".join(one if isinstance(one, str) else json.dumps(one) + "\n" for one in content), "utf-8")
-    return path
-
-
-def claude(folder, prompt, **fields):
-    shared = {"sessionId": "parent", "cwd": str(folder), "gitBranch": "main"} | fields
-    yield {"type": "user", "uuid": prompt, "message": {"role": "user", "content": prompt}} | shared
-    yield {"type": "assistant", "message": {"role": "assistant", "content": ANSWER}} | shared
-
-
-def codex(folder, prompt, source="cli"):
-    yield {"type": "session_meta", "payload": {"id": prompt, "cwd": str(folder), "source": source}}
-    content = [{"type": "input_text", "text": prompt}]
-    yield {"type": "response_item", "payload": {"type": "message", "role": "user", "content": content}}
-
-
-def kept_for(folder):
-    return Path.home() / ".claude/projects" / re.sub("[^A-Za-z0-9]", "-", str(folder))
-
-
-def projects(db):
-    return dict(db.execute("MATCH (m:Memory {status: 'active'}) RETURN m.content, m.project").rows)
-
-
-@pytest.fixture
-def db(tmp_path, monkeypatch):
-    monkeypatch.chdir(tmp_path)
-    for name in ("HOME", "USERPROFILE"):
-        monkeypatch.setenv(name, str(tmp_path / "home"))
-    for name in ("CLAUDE_CONFIG_DIR", "GEMINI_CLI_HOME"):
-        monkeypatch.delenv(name, raising=False)
-    monkeypatch.setenv("CODEX_HOME", str(tmp_path / "codex"))
-    with open_database(tmp_path / "data", durability="relaxed") as db:
-        yield db
 
 
 @pytest.fixture

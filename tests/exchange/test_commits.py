@@ -1,11 +1,8 @@
 """A repository's history is a source: what is read of it, and what a model is given."""
 
 import json
-import os
 import shlex
 import shutil
-import subprocess
-from itertools import count
 
 import pytest
 
@@ -18,6 +15,7 @@ from memoradb.memory.operations.remind import briefing, remind
 from memoradb.server import following
 from tests.assistants.claude_sessions import Client, home  # noqa: F401 - a fixture
 from tests.cli.command import memoradb as cli
+from tests.exchange.git_history import Repository
 from tests.waiting import eventually
 
 pytestmark = pytest.mark.skipif(not shutil.which("git"), reason="needs git")
@@ -26,28 +24,6 @@ ROUNDING = "Round half-cents down\n\nThe legacy ledger reconciles only if invoic
 RETRIES = "Retry uploads twice\n\nThe archive drops connections at midnight, and a third attempt trips its quota."
 REPORT = "Invoices do not reconcile with the legacy ledger: half-cents round up. Why?"
 _CURRENT = "MATCH (m:Memory {status: 'active'}) RETURN m.content ORDER BY m.at"
-
-
-class Repository:
-    def __init__(self, path):
-        self.path, self.git, self._seconds = path, path / ".git", count(1_700_000_000, 60)
-        path.mkdir()
-        self.run("init", "-q", "-b", "main")
-        self.commit("Begin")
-
-    def run(self, *words, author="Ada"):
-        who = {f"GIT_{role}_{part}": value for role in ("AUTHOR", "COMMITTER") for part, value in _who(author)}
-        settings = {"GIT_CONFIG_GLOBAL": os.devnull, "GIT_AUTHOR_DATE": f"{next(self._seconds)} +0000"}
-        subprocess.run(["git", *words], cwd=self.path, env=os.environ | who | settings, check=True, capture_output=True)
-
-    def commit(self, message, *options, file="billing.py", author="Ada"):
-        (self.path / file).write_text(str(next(self._seconds)))
-        self.run("add", ".")
-        self.run("commit", "-q", "-m", message, *options, author=author)
-
-
-def _who(author):
-    return ("NAME", author), ("EMAIL", "someone@example.org")
 
 
 @pytest.fixture

@@ -7,7 +7,7 @@ import pytest
 import memoradb
 from tests.cli.command import memoradb as command
 from tests.exchange.source_files import ADA, CHAT
-from tests.memory.model.test_former import taken_back
+from tests.memory.model.changes import taken_back
 from tests.released.running import LAST_RELEASE, release_process
 
 MEMORIES = "MATCH (m:Memory) RETURN m {.id, .content, .status, .cues, .sources, .position} AS m ORDER BY m.id"

@@ -21,7 +21,7 @@ from tests.memory.distilling.sessions import (
     said,
     work,
 )
-from tests.memory.model.test_former import taken_back
+from tests.memory.model.changes import taken_back
 
 __all__ = ["db"]  # fixtures
 

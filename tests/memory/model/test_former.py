@@ -3,12 +3,9 @@
 import pytest
 
 import memoradb
-from memoradb.memory.call import Call
-from memoradb.memory.model.changed import changes
 from memoradb.memory.model.former import HEADER, TEXTS_MAX, Former, has_secret
-from memoradb.memql.options import Options
-from memoradb.memql.procedures.registry import make_procedure
 from tests.cli.command import memoradb as command
+from tests.memory.model.changes import changes_in, taken_back
 from tests.memory.sync.stores import Store, settle
 from tests.server.mcp.talking import call, talk
 from tests.server.served import serve
@@ -20,15 +17,6 @@ OLD, NEW, THIRD = "Ada lives in Paris", "Ada lives in Rome", "Ada lives in Oslo"
 def db():
     with memoradb.open() as database:
         yield database
-
-
-def changes_in(db):
-    with db.query_engine.context_of(make_procedure("test", (), (), list), Options()) as context:
-        return changes(Call(context, db.backend.memory_layer()))
-
-
-def taken_back(db):
-    return [(change.kind, *change.texts) for change in changes_in(db)]
 
 
 @pytest.mark.parametrize(
