@@ -1,4 +1,4 @@
-"""Compares this checkout with another commit on MemoraDB's rows of the engine and storage benchmarks.
+"""Compares this checkout with another commit on MemoraDB's rows of the engine, storage and reading benchmarks.
 
     make bench-against COMMIT=main [ONLY=engine,commit,q9] [ROUNDS=5]
 
@@ -9,6 +9,9 @@ nothing is written to ``bench/results``.
 ``ONLY`` takes ``engine``, ``storage``, their sections (``open`` is in both) and single engine operations. Data and
 databases are cached under ``.cache``; the ``load`` section reloads the engine's. The storage section's databases are
 written by the other commit, so this checkout must be able to read its format.
+
+``ONLY=reading`` compares ``recall``, ``reminder`` and ``briefing`` in one round. It clones two data sets, and so runs
+only when it is named.
 """
 
 from __future__ import annotations
@@ -23,6 +26,7 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
+from bench.against import reading
 from bench.engine import run as engine
 from bench.engine.workload import OPERATIONS
 from bench.parts import CACHE, ROOT, SOURCE, compile_source, home
@@ -122,7 +126,7 @@ def main() -> None:
     options = parser.parse_args()
     only = [name for name in options.only.split(",") if name] or list(SUITES)
     engine_names = [*SUITES["engine"], *(operation.name for operation in OPERATIONS)]
-    if unknown := set(only) - {*SUITES, *engine_names, *SUITES["storage"]}:
+    if unknown := set(only) - {*SUITES, *engine_names, *SUITES["storage"], "reading", *reading.SECTIONS}:
         parser.error(f"unknown section or operation: {', '.join(sorted(unknown))}")
     commit = resolved(options.commit)
     os.environ["PYTHONHASHSEED"] = "0"  # the same hash collisions in both versions
@@ -136,6 +140,9 @@ def main() -> None:
         if section in only or "storage" in only:
             title = f"storage, {section}, at {options.scale:g} times the stated sizes"
             rows += report(title, storage_rows(section, commit, options))
+    for section in reading.SECTIONS:
+        if section in only or "reading" in only:
+            rows += report(section, reading.rows(section, commit, source_of(commit)))
     print(f"\nGeometric mean of {len(rows)} ratios: {statistics.geometric_mean(map(slowdown, rows)):.3f}")
     worse = [row for row in rows if slowdown(row) > RATIO_MAX]
     print(f"Rows over {RATIO_MAX}: {len(worse)}", *map(line, worse), sep="\n")

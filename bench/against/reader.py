@@ -1,0 +1,52 @@
+"""The process in which one version of MemoraDB answers the requests of ``reading``. It must run with release 0.4.0."""
+
+from __future__ import annotations
+
+import json
+import sys
+import time
+from pathlib import Path
+from typing import Any, Final
+
+import memoradb
+from bench.parts import part
+from memoradb.exchange.capturing import Capture
+from memoradb.exchange.transcripts import read_turns
+
+PROJECT: Final = "/project"
+_SETTING: Final = {"current_project": PROJECT, "branch": "main"}
+
+
+class Reader:
+    """Each method is a request."""
+
+    def __init__(self, database: memoradb.Database) -> None:
+        self._database = database
+
+    def store(self, items: list[dict[str, Any]]) -> None:
+        self._database.memory.store_all(items)
+
+    def capture(self, transcript: str, turns: int | None = None) -> None:
+        Capture(self._database, Path(transcript).stem, PROJECT).store(list(read_turns(transcript))[:turns])
+
+    def recall(self, question: str) -> object:
+        return self._database.memory.recall(question)
+
+    def reminder(self, prompt: str) -> object:
+        parameters = {"prompt": prompt, "setting": _SETTING}
+        return self._database.execute("CALL memory.remind($prompt, $setting) YIELD text", parameters).value()
+
+    def briefing(self, session: str) -> object:
+        parameters = {"setting": {**_SETTING, "session": session}}
+        return self._database.execute("CALL memory.briefing($setting) YIELD text", parameters).value()
+
+
+@part
+def answer_requests(folder: str) -> None:
+    """Answer each line of the standard input with the processor time in milliseconds, and the result."""
+    with memoradb.open(folder, durability="relaxed") as database:
+        reader = Reader(database)
+        for name, *arguments in map(json.loads, sys.stdin):
+            began = time.thread_time()
+            result = getattr(reader, name)(*arguments)
+            print(json.dumps([1e3 * (time.thread_time() - began), str(result)]), flush=True)

@@ -1,0 +1,110 @@
+"""Compares the processor time of recall, reminders and the briefing with that of another commit.
+
+Recall searches LoCoMo's 5,882 messages, stored as notes. The others read a real team's sessions and 47 rules. Both
+versions get each request in turn, and no question or prompt comes twice. The first half of them is the warm-up.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import random
+import re
+import shutil
+import statistics
+import subprocess
+from collections.abc import Callable, Generator, Iterator
+from contextlib import contextmanager
+from itertools import islice
+from pathlib import Path
+from typing import Any, Final, TypeAlias
+
+from bench.assistants.mixed import prompts_in
+from bench.assistants.sessions import teams
+from bench.datasets import clone
+from bench.parts import CACHE, SOURCE, command, home, read_from_clone
+from bench.report import Row
+from memoradb.exchange.transcripts import read_turns
+
+from . import reader
+
+SECTIONS: Final = {"recall": "notes", "reminder": "sessions", "briefing": "sessions"}
+"""The store that each kind of request reads."""
+QUESTIONS, PROMPTS, BRIEFINGS, RULES = 600, 160, 40, 47
+CAPTURES: Final = 20
+"""The number of requests that each follow a captured turn."""
+_RULE: Final = re.compile(
+    r"\b(?:[Ww]e|[Ss]hould|[Nn]ever|[Aa]lways|[Dd]on.t|[Uu]se|[Kk]eep) [^\n.:|?]{70,150}(?=[.?\n])"
+)
+
+Ask: TypeAlias = Callable[..., tuple[float, str]]
+
+
+@contextmanager
+def reading(source: Path, store: Path) -> Generator[Ask]:
+    """Open a store with the MemoraDB in ``source``. Yield a function that sends it a request."""
+    line = command(reader.__name__, "answer_requests", str(store))
+    environment = {**os.environ, "PYTHONPATH": str(source)}
+    with subprocess.Popen(line, stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=environment, text=True) as process:
+
+        def ask(*request: object) -> tuple[float, str]:
+            assert process.stdout
+            print(json.dumps(request), file=process.stdin, flush=True)
+            return json.loads(process.stdout.readline())
+
+        yield ask
+        process.communicate()
+
+
+def build(source: Path, root: Path) -> dict[str, list[Any]]:
+    """Write the stores with the MemoraDB in ``source``. Return the arguments for each kind of request."""
+    chance = random.Random(0)
+    samples = json.loads(read_from_clone(clone("locomo"), "data/locomo10.json"))
+    with reading(source, root / "notes") as ask:
+        for sample in samples:
+            for session in sample["conversation"].values():
+                if isinstance(session, list):
+                    ask("store", [{"content": f"{turn['speaker']}: {turn['text']}"} for turn in session])
+    questions = sorted({asked["question"] for sample in samples for asked in sample["qa"]})
+
+    ((_, transcripts),) = teams(clone("entire"), None, root)
+    earlier, later = transcripts[: len(transcripts) * 3 // 4], transcripts[len(transcripts) * 3 // 4 :]
+    rules = sorted({rule for prompt in prompts_in(earlier) for rule in _RULE.findall(prompt)})
+    with reading(source, root / "sessions") as ask:
+        for path in earlier:
+            ask("capture", str(path))
+        for rule in chance.sample(rules, RULES):
+            ask("store", [{"content": rule, "type": "preference", "project": reader.PROJECT}])
+    turns = ((str(path), count) for path in reversed(later) for count, _ in enumerate(read_turns(str(path)), 1))
+    return {
+        "recall": chance.sample(questions, QUESTIONS + CAPTURES),
+        "reminder": list(dict.fromkeys(prompts_in(later)))[: PROMPTS + CAPTURES],
+        "briefing": [f"session-{number}" for number in range(BRIEFINGS + CAPTURES)],
+        "capture": list(islice(turns, CAPTURES)),
+    }
+
+
+def rows(section: str, commit: str, other: Path) -> Iterator[Row]:
+    """Measure one kind of request with this checkout, and with the commit whose source is in ``other``."""
+    root = CACHE / "against" / f"{commit}-reading"
+    if not (saved := root / "requests.json").exists():
+        shutil.rmtree(root, ignore_errors=True)
+        root.mkdir(parents=True)
+        saved.write_text(json.dumps(build(other, root)))
+    requests = json.loads(saved.read_text())
+    stores = [shutil.copytree(root / SECTIONS[section], home(f"reading-{side}")) for side in range(2)]
+    arguments = requests[section]
+    with reading(SOURCE, stores[0]) as ours, reading(other, stores[1]) as theirs:
+
+        def times(*request: object) -> tuple[float, float]:
+            return ours(*request)[0], theirs(*request)[0]
+
+        plain = [times(section, argument) for argument in arguments[:-CAPTURES]]
+        after_capture: list[tuple[float, float]] = []
+        for turn, argument in zip(requests["capture"], arguments[-CAPTURES:], strict=True):
+            times("capture", *turn)
+            after_capture.append(times(section, argument))
+    phases = {"first of a process": plain[:1], "warm": plain[len(plain) // 2 :], "after a captured turn": after_capture}
+    for name, pairs in phases.items():
+        measured, reference = map(statistics.fmean, zip(*pairs, strict=True))
+        yield Row(f"{section}: {name}", measured, reference, commit, "ms")
