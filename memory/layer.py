@@ -23,6 +23,7 @@ from .model.lists import has_lists
 from .model.masking import mask_inputs
 from .operation import OPTIONS, Operation, Parameter
 from .state import State
+from .text.memo import MEMOS, Memos
 
 if TYPE_CHECKING:
     from memoradb.memql.exec.runtime.context import Context
@@ -139,7 +140,11 @@ class MemoryLayer(State):
             if operation.name == "remind" and checked["prompt"] and call.client and not call.is_by_window:
                 turn = context.now_ns // 1_000, checked.get("session"), checked["prompt"], context.caller.spaces
                 call.state.question_log.begin_turn(*turn)
-            answer = operation.function(call, **checked)
+            memos = MEMOS.set(call.state.cache(Memos))
+            try:
+                answer = operation.function(call, **checked)
+            finally:
+                MEMOS.reset(memos)
             results = answer if operation.is_list else [answer]
             if call.withdrawals and not operation.rearranges:
                 from .editing.repeats import follow_withdrawals  # loads NumPy

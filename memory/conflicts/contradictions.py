@@ -15,6 +15,7 @@ from typing import Any, Final
 from memoradb.core.temporal import DateTime
 
 from ..local_time import has_passed
+from ..text.memo import memoized
 from ..text.normalising import fold
 
 _LONG_MIN: Final = 6
@@ -96,8 +97,10 @@ class Wording:
         """Whether the meaning depends on the speaker."""
 
 
-_wording: Final = lru_cache(1_024)(Wording)
-"""Successive reviews compare mostly the same short texts."""
+@memoized
+def _wording(text: str) -> Wording:
+    """Successive reviews compare mostly the same short texts."""
+    return Wording(text)
 
 
 def guess(old: Mapping[str, Any], new: Mapping[str, Any]) -> tuple[str, str | None] | None:

@@ -16,6 +16,7 @@ from msgspec import Struct
 from memoradb.storage.text.analyzer import analyzer
 
 from ..graph.names import USER
+from ..text.memo import memoized
 from .contradictions import NEGATION, PRONOUNS
 from .updates import Statement, kind_of, statement_of
 
@@ -115,7 +116,7 @@ def terms_of(text: str) -> list[str]:
     return [term for word in _WORD.findall(_UNSAID.sub("", text).lower()) if (term := _term(word))]
 
 
-@lru_cache(4_096)
+@memoized
 def glance_at(text: str, speaker: str) -> Glance:
     """Look at a text briefly. ``speaker`` is the name that "I" stands for."""
     lowered, terms = text.lower(), set(terms_of(text))
@@ -126,11 +127,17 @@ def glance_at(text: str, speaker: str) -> Glance:
     return Glance(statement_of(text, speaker), frozenset(terms - _SELF), is_change, is_news, has_number)
 
 
+@memoized
+def is_claim(text: str) -> bool:
+    """Return False for a text that asks, supposes, or adds to something."""
+    return _NO_CLAIM.search(_UNSAID.sub("", text).lower()) is None
+
+
 def _implied(lowered: str) -> frozenset[str]:
     return frozenset(_term(word) for word, signs in _IMPLIED.items() if signs.search(lowered))
 
 
-@lru_cache(4_096)
+@memoized
 def outline_of(text: str, speaker: str) -> Outline:
     """Analyse a text. ``speaker`` is the name that "I" stands for."""
     plain = _UNSAID.sub("", text)
@@ -172,7 +179,7 @@ def outline_of(text: str, speaker: str) -> Outline:
         is_change=change is not None,
         is_news=_NEWS.search(lowered) is not None,
         is_event=bool(_PAST.search(lowered) if verb == 0 else _PAST.fullmatch(" ".join(said[verb : verb + 1]))),
-        is_claim=_NO_CLAIM.search(lowered) is None,
+        is_claim=is_claim(text),
         is_settled=not (is_denied or _NOT_YET.search(lowered) or PRONOUNS.intersection(said[:1])),
     )
 

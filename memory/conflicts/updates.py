@@ -7,12 +7,12 @@ is only one. Statements that can both hold, such as two allergies, do not count.
 from __future__ import annotations
 
 import re
-from functools import lru_cache
 from typing import Final
 
 from msgspec import Struct
 
 from ..graph.names import USER
+from ..text.memo import memoized
 from .contradictions import DAY, NEGATION, NUMBER, PRONOUNS, are_opposite, shared_start, stem
 
 _VALUE_MAX: Final = 4
@@ -64,7 +64,7 @@ class Statement(Struct, frozen=True):
     """Claims that compete share one of these: their first two stems, or all but the second."""
 
 
-@lru_cache(4_096)
+@memoized
 def statement_of(text: str, speaker: str) -> Statement:
     """Analyse a text. ``speaker`` is the name that "I" stands for."""
     text = _CONTRACTED.sub(lambda found: _SPELLED_OUT.get(found[0], ""), text.replace("\u2019", "'"))

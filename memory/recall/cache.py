@@ -1,9 +1,9 @@
-"""Keep arrays that were computed from properties for later statements, until one of the properties is overwritten."""
+"""Keep what was computed from properties for later statements, until one of the properties is overwritten."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any
+from typing import Any, Final
 
 import numpy as np
 from msgspec import Struct
@@ -13,6 +13,9 @@ from memoradb.core.arrays import distinct
 from memoradb.core.columns import IntArray
 from memoradb.storage.store.snapshot import Snapshot
 from memoradb.storage.view import GraphView
+
+ENTRIES_MAX: Final = 8_192
+"""A ``table`` with more entries starts empty again."""
 
 
 class Arrays(dict[str, "Cache"]):
@@ -30,6 +33,16 @@ class Cache(Struct):
     keys: tuple[str, ...]
     """The properties that the computation reads."""
     _last: tuple[object, IntArray, NDArray[Any]] | None = None
+    _table: tuple[object, dict[Any, Any]] | None = None
+
+    def table(self, view: GraphView, *inputs: object) -> dict[Any, Any]:
+        """Return a dictionary for results that are no arrays, which the caller fills. ``inputs`` are as for ``get``."""
+        stamp, last = stamp_of(view, self.keys), self._table
+        if stamp is None:
+            return {}
+        if last is None or last[0] != (stamp, inputs) or len(last[1]) > ENTRIES_MAX:
+            last = self._table = (stamp, inputs), {}
+        return last[1]
 
     def get(
         self, view: GraphView, slots: IntArray, compute: Callable[[IntArray], NDArray[Any]], *inputs: object

@@ -6,8 +6,8 @@ the likeness in meaning that such a name gives to all of them.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence, Sized
-from functools import cached_property, lru_cache, partial, reduce
+from collections.abc import Callable, Collection, Mapping, Sequence, Sized
+from functools import cached_property, partial, reduce
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -21,10 +21,11 @@ from ..conflicts.outlines import terms_of
 from ..embed.choice import questions_of
 from ..embed.index import CURRENT as EMBEDDING
 from ..model.cues import CUES_MAX
+from ..text.memo import memoized
 from .corpus import Corpus
 from .cues import Cues, cues_of
 from .filters import Filter, passing
-from .likeness import alike
+from .likeness import candidates_for
 from .meaning import Meaning
 
 if TYPE_CHECKING:
@@ -56,12 +57,20 @@ class Closeness:
 
     def search(self, texts: Mapping[int, str]) -> None:
         """Find the neighbours by words of some notes, given by slot."""
-        analyze = self._corpus.reader.settings.analyze
-        for batch in slices([slot for slot in texts if slot not in self.neighbours], _TEXTS_A_STEP):
-            terms = [list(dict.fromkeys(analyze(texts[slot]))) for slot in batch]
-            ranked = alike(self._corpus, terms, [CANDIDATES_MAX + 1] * len(batch), takes_any=True)
-            for slot, (passages, _) in zip(batch, ranked, strict=True):
-                self.neighbours[slot] = self._by_slot({row: 0.0 for row, _ in passages})
+        texts = {slot: text for slot, text in texts.items() if slot not in self.neighbours}
+        if not texts:
+            return
+        corpus = self._corpus
+        rows_by_text: dict[str, list[int]] = corpus.table("neighbours")
+        for batch in slices([text for text in texts.values() if text not in rows_by_text], _TEXTS_A_STEP):
+            terms = [_indexed(text, corpus.reader.settings.analyze) for text in batch]
+            for text, found in zip(
+                batch, candidates_for(corpus, terms, [CANDIDATES_MAX + 1] * len(batch)), strict=True
+            ):
+                rows_by_text[text] = sorted(found.rows.tolist())
+        slots = self._passing(set[int]().union(*map(rows_by_text.__getitem__, texts.values())))
+        for slot, text in texts.items():
+            self.neighbours[slot] = {slots[row]: 0.0 for row in rows_by_text[text] if row in slots}
 
     def widen(self, slot: int, terms: frozenset[str]) -> None:
         """Add the neighbours by cues and by meaning of a note with these terms, after ``search``."""
@@ -75,11 +84,14 @@ class Closeness:
         self.neighbours[slot] |= self._by_slot(self._near_in_meaning(slot))
 
     def _by_slot(self, by_row: dict[int, float]) -> dict[int, float]:
-        if not by_row:
+        return {slot: by_row[row] for row, slot in self._passing(by_row).items()}
+
+    def _passing(self, rows: Collection[int]) -> dict[int, int]:
+        """Return the slot of each row that passes the filters, in the order of the rows."""
+        if not rows:
             return {}
-        rows = passing(np.array(sorted(by_row), np.int64), self._filters)
-        slots = self._corpus.version.slots.take(rows).tolist()
-        return dict(zip(slots, map(by_row.__getitem__, rows.tolist()), strict=True))
+        kept = passing(np.array(sorted(rows), np.int64), self._filters)
+        return dict(zip(kept.tolist(), self._corpus.version.slots.take(kept).tolist(), strict=True))
 
     def _near_in_meaning(self, slot: int) -> dict[int, float]:
         """Return the likeness of the nearest rows by a memory's stored vector, so nothing waits for the model."""
@@ -105,6 +117,8 @@ class Closeness:
 
     def tags(self, slot: int) -> frozenset[str]:
         """Return the terms of a memory's cues, and of the names that it is about."""
+        if not (self._has_names or self._cues):
+            return frozenset()
         if slot not in self._tags:
             texts = [self._item(slot, "cues")] if self._cues else []
             if self._has_names:
@@ -119,13 +133,17 @@ class Closeness:
 
     def weight(self, terms: Collection[str]) -> float:
         """Return what it counts to share some terms."""
+        self.weigh(terms)
+        return sum(map(self._weights.__getitem__, sorted(terms)))
+
+    def weigh(self, terms: Collection[str]) -> None:
+        """Look up the weights of some terms. Many at once cost little more than one."""
         if missing := [term for term in terms if term not in self._weights]:
             index = self._corpus.index
             documents = index.documents(missing) + (self._cues.documents(missing) if self._cues else 0)
             size = index.size + _OTHER_NOTES
-            rarities = idf(np.clip(documents, 2, size), size) / idf(2, size)
+            rarities = idf(np.minimum(np.maximum(documents, 2), size), size) / idf(2, size)
             self._weights.update(zip(missing, (rarities**2).tolist(), strict=True))
-        return sum(self._weights[term] for term in sorted(terms))
 
     def count(self, terms: Collection[str]) -> int:
         """Return the number of passages that have all of some terms."""
@@ -138,6 +156,11 @@ class Closeness:
         return cues_of(self._call, self._corpus)
 
 
-@lru_cache(4_096)
+@memoized
+def _indexed(text: str, analyze: Callable[[str], list[str]]) -> list[str]:
+    return list(dict.fromkeys(analyze(text)))
+
+
+@memoized
 def _terms(text: str) -> frozenset[str]:
     return frozenset(terms_of(text[:CUES_MAX]))

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable
 from functools import reduce
 from typing import TYPE_CHECKING, Any, Final
+from weakref import ref
 
 import numpy as np
 from msgspec import Struct
@@ -162,6 +163,10 @@ class Corpus:
             return np.fromiter(self.view.property(Element.NODE, slots, key).values(), np.object_, len(slots))
 
         return self.caches.setdefault(f"all {key}", Cache((key,))).get(self.view, self.version.slots, read)
+
+    def table(self, purpose: str) -> dict[Any, Any]:
+        """Return a dictionary for results that depend only on the index. It is kept until these passages change."""
+        return self.caches.setdefault(purpose, Cache(())).table(self.view, ref(self.index))
 
     def in_projects(self, rows: IntArray, projects: Collection[str | None]) -> BoolArray:
         """Return a mask of the passages in these projects. None stands for those that hold everywhere."""

@@ -5,12 +5,12 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections.abc import Iterator, Sequence
 from itertools import accumulate, pairwise
-from typing import Final
+from typing import Final, NamedTuple
 
 import numpy as np
 
 from memoradb.core.arrays import run_starts
-from memoradb.core.columns import FloatArray
+from memoradb.core.columns import FloatArray, IntArray
 from memoradb.core.pieces import checked
 
 from .corpus import Corpus
@@ -23,13 +23,38 @@ POSTINGS_MAX: Final = 2_000
 """Postings of the rarest terms from which candidates are chosen. The rarest term always counts."""
 
 
-def alike(
-    corpus: Corpus, texts: Sequence[list[str]], counts: Sequence[int], *, takes_any: bool = False
-) -> Iterator[tuple[list[tuple[int, float]], FloatArray]]:
-    """For the distinct terms of each of a few texts, yield the most similar passages, best first, and term weights.
+class Candidates(NamedTuple):
+    """The passages that have the most of a text's rare terms, in no order."""
 
-    With ``takes_any``, they need no minimum of similarity.
-    """
+    rows: IntArray
+    shared: FloatArray
+    """The weight of the rare terms that each has."""
+    both: FloatArray
+    """The estimated weight of its terms and the text's together."""
+    weights: FloatArray
+    """The weight of each term of the text."""
+    common: dict[int, float]
+    """The weights of the terms that are not rare, by token."""
+
+
+def alike(
+    corpus: Corpus, texts: Sequence[list[str]], counts: Sequence[int]
+) -> Iterator[tuple[list[tuple[int, float]], FloatArray]]:
+    """For the distinct terms of each of a few texts, yield the most similar passages, best first, and term weights."""
+    for rows, shared, both, own, rest in candidates_for(corpus, texts, counts):
+        least = LIKENESS_MIN / 2 if len(own) <= SHORT_TERMS else LIKENESS_MIN
+        among, most, found = set(rest).intersection, sum(rest.values()), list[tuple[int, float]]()
+        for row, of_rare, of_both in zip(checked(rows.tolist()), shared.tolist(), both.tolist(), strict=True):
+            if (of_rare + most) * (1 + least) < least * of_both:
+                continue
+            weight = sum(map(rest.__getitem__, among(corpus.version.tokens(row).tolist())), of_rare)
+            if (likeness := weight / (of_both - weight)) >= least:
+                found.append((row, min(1.0, likeness)))
+        yield sorted(found, key=lambda hit: (-hit[1], hit[0])), own
+
+
+def candidates_for(corpus: Corpus, texts: Sequence[list[str]], counts: Sequence[int]) -> Iterator[Candidates]:
+    """For the distinct terms of each of a few texts, yield up to its count of candidates."""
     index, version = corpus.index, corpus.version
     terms, edges = [term for own in texts for term in own], list(accumulate(map(len, texts), initial=0))
     bounds = index.bounds(tokens := index.tokens(terms))
@@ -45,7 +70,7 @@ def alike(
     for text, (_, common) in enumerate(checked(splits)):
         own, pairs = weights[edges[text] : edges[text + 1]], all_pairs[ends[text] : ends[text + 1]]
         if not len(pairs):
-            yield [], own
+            yield Candidates(np.zeros(0, np.int64), own[:0], own[:0], own, {})
             continue
         pairs.sort()
         starts, total = run_starts(rows := pairs >> bits), float(own.sum())
@@ -54,17 +79,7 @@ def alike(
         # Being shorter than the text is no merit.
         both = total + np.maximum(version.lengths[0].take(rows), len(own)) * (total / len(own))
         best = (-shared / both).argpartition(min(counts[text], len(rows)) - 1)[: counts[text]]
-        least = 0.0 if takes_any else LIKENESS_MIN / 2 if len(own) <= SHORT_TERMS else LIKENESS_MIN
-        rest = dict(map(weighted.__getitem__, common))
-        among, most, found = set(rest).intersection, sum(rest.values()), list[tuple[int, float]]()
-        candidates = zip(checked(rows[best].tolist()), shared[best].tolist(), both[best].tolist(), strict=True)
-        for row, of_rare, of_both in candidates:
-            if (of_rare + most) * (1 + least) < least * of_both:
-                continue
-            weight = sum(map(rest.__getitem__, among(version.tokens(row).tolist())), of_rare)
-            if (likeness := weight / (of_both - weight)) >= least:
-                found.append((row, min(1.0, likeness)))
-        yield sorted(found, key=lambda hit: (-hit[1], hit[0])), own
+        yield Candidates(rows[best], shared[best], both[best], own, dict(map(weighted.__getitem__, common)))
 
 
 def _split(terms: range, documents: list[int]) -> tuple[list[int], list[int]]:

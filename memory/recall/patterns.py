@@ -9,6 +9,7 @@ from memoradb.storage.text.analyzer import analyzer
 from memoradb.storage.text.tokens import tokens
 
 from ..text.dates import MONTHS
+from ..text.memo import memoized
 
 _TIMES: Final = frozenset(
     "yesterday today tonight tomorrow ago last next recently just since week weeks weekend month months year years "
@@ -29,6 +30,7 @@ _OBJECTION: Final = re.compile(
 )
 
 
+@memoized
 def names_time(text: str) -> bool:
     """Return whether a passage contains a time expression."""
     lowered = tokens(text.lower())
@@ -37,11 +39,13 @@ def names_time(text: str) -> bool:
     return "this" in lowered and _PART_OF_DAY_OR_YEAR.search(text) is not None
 
 
+@memoized
 def is_standing(text: str) -> bool:
     """Return whether a passage states a lasting habit, preference or instruction."""
     return _STANDING.search(text) is not None
 
 
+@memoized
 def objects(text: str) -> bool:
     """Return whether a user's words may refuse or correct the reply before them."""
     return _OBJECTION.search(text) is not None

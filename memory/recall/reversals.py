@@ -6,12 +6,12 @@ Such a pair only puts the later text after the rule, so this asks less than ``co
 from __future__ import annotations
 
 import re
-from functools import lru_cache
 from itertools import product
 from typing import Final, NamedTuple
 
 from ..conflicts.contradictions import NEGATION
 from ..conflicts.outlines import outline_of
+from ..text.memo import memoized
 from .everyday import COMMON_TERMS, FILLER_TERMS
 
 _CLAUSE_END: Final = re.compile(r"[.;!:,](?:\s+|$)|\n")
@@ -26,10 +26,11 @@ class _Clause(NamedTuple):
     is_denied: bool
 
 
-def may_reverse(later: str, rule: str, *, is_rule: bool) -> bool:
+@memoized
+def may_reverse(later: str, rule: str, is_rule: bool) -> bool:
     """Return whether a text may reverse an earlier rule. ``is_rule`` says whether it is one itself.
 
-    >>> [may_reverse(text, "Never use npm", is_rule=False) for text in ("npm is fine now", "npm 10 is out")]
+    >>> [may_reverse(text, "Never use npm", False) for text in ("npm is fine now", "npm 10 is out")]
     [True, False]
     """
     if _are_swapped(_WORD.findall(later.lower()), _WORD.findall(rule.lower())):
@@ -62,7 +63,7 @@ def _are_swapped(new: list[str], old: list[str]) -> bool:
     return sorted(new) == sorted(old) and sum(ours != theirs for ours, theirs in zip(new, old, strict=True)) == 2
 
 
-@lru_cache(4_096)
+@memoized
 def _clauses(text: str) -> frozenset[_Clause]:
     clauses: list[_Clause] = []
     for clause in _CLAUSE_END.split(text.lower().replace("\u2019", "'").replace("n't", " not")):

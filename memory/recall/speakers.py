@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
-from functools import lru_cache
 from typing import Final
 
 from memoradb.core.pieces import ITEMS
 from memoradb.storage.text.analyzer import analyzer
 from memoradb.storage.text.tokens import fold, tokens
 
+from ..text.memo import memoized
 from .patterns import MONTHS
 
 _ROLES: Final = frozenset(("user", "assistant", "system", "tool", "human", "ai", "me", "you"))
@@ -22,7 +22,7 @@ _AMBIGUOUS: Final = (
 """Names that are also ordinary words. They match a speaker only when capitalised."""
 
 
-@lru_cache(maxsize=4_096)
+@memoized
 def _words(name: str) -> frozenset[str]:
     return frozenset(() if name.casefold() in _ROLES else map(fold, tokens(name)))
 

@@ -10,11 +10,12 @@ Reconsider storing the pairs when this search is a large part of recall's time.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Sequence
-from functools import partial
+from functools import cached_property, partial
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
 from msgspec import Struct
+from msgspec.structs import replace
 
 from memoradb.core.pieces import checked
 from memoradb.core.temporal import DateTime
@@ -22,7 +23,7 @@ from memoradb.storage.text.links import newest_neighbours
 from memoradb.storage.view import Direction, Element
 
 from ..conflicts.changes import FEW, Certainty, answers, certainty, is_answer_first, link_of, may_follow
-from ..conflicts.outlines import Glance, Outline, glance_at, outline_of, terms_of
+from ..conflicts.outlines import Glance, Outline, glance_at, is_claim, outline_of, terms_of
 from ..conflicts.updates import outdates
 from ..graph.facts import KEY_PREFIX
 from ..graph.names import speaker_of
@@ -30,6 +31,7 @@ from ..local_time import is_announced
 from ..model.conversation import role_of
 from ..model.status import would_lapse
 from ..schema import CURRENT, MEDIUM, level_of
+from .cache import Cache
 from .closeness import Closeness
 from .corpus import Corpus
 from .filters import Filter
@@ -58,10 +60,11 @@ _SAME_CHAIN: Final = 0.6
 """Three values of one thing are all close: each pair has at least this share of the closeness of the best."""
 _JUDGED_MAX: Final = 3
 _QUESTION_MAX: Final = 1_000
+_READ: Final = ("content", "speaker", "role", "key", "valid_from", "at")
 _OUTSIDE: Final = ("external_api", "external_tool")
 
 
-class Said(Struct, frozen=True):
+class Said(Struct, dict=True):
     """A memory that is short enough to change another, or to be changed."""
 
     slot: int
@@ -72,7 +75,13 @@ class Said(Struct, frozen=True):
     """Whether it is a line of a conversation or of an imported text. Many of those are close without being changes."""
     is_reply: bool
     """Whether an assistant said it."""
-    glance: Glance
+    is_spoken: bool
+    """Whether it has a speaker or a role."""
+
+    @cached_property
+    def glance(self) -> Glance:
+        """Enough of its wording to rule out most pairs."""
+        return glance_at(self.text, self.speaker)
 
     @property
     def outline(self) -> Outline:
@@ -100,45 +109,55 @@ class Successors:
         self._close, self._count = self._closeness.neighbours, self._closeness.count
         self._asked = None if question is None else frozenset(terms_of(question[:_QUESTION_MAX]))
         self._item = partial(corpus.view.item, Element.NODE)
-        self._keys = corpus.view.property_keys()
         self.sessions: dict[int, int] = {}
         """The slot of the session of each memory, or a negative number. The caller may add those that it knows."""
         self.tied: dict[int, set[int]] = {}
         """For a slot, those that answer the question as well, so that time decides the order. The caller adds them."""
         self.leading: set[int] = set()
         """The slots of the hits that every limit ranks. Only among them do ties count, so that pages agree."""
-        self._said: dict[int, Said | None] = {}
-        self._times: dict[int, int | None] = {}
+        cache = corpus.caches.setdefault("said", Cache(_READ))
+        self._said: dict[int, Said | None] = cache.table(corpus.view)
+        """What the properties tell. Being in a session, which is no property, may still make one a record."""
 
     def read(self, slots: Iterable[int]) -> list[Said]:
         """Return those of some memories that can be in a pair."""
-        slots = list(slots)
-        for slot in checked(slots):
-            if slot not in self._said:
-                self._said[slot] = self._read(slot)
-        return [said for slot in slots if (said := self._said[slot])]
+        return self._placed(self._unplaced(list(slots)))
+
+    def _unplaced(self, slots: Collection[int]) -> list[Said]:
+        for slot in checked([slot for slot in slots if slot not in self._said]):
+            self._said[slot] = self._read(slot)
+        return list(filter(None, map(self._said.__getitem__, slots)))
+
+    def _placed(self, memories: list[Said]) -> list[Said]:
+        """Make records of the memories that somebody said in a session."""
+        self._find_sessions(memories)
+        placed: list[Said] = []
+        for said in memories:
+            if not said.is_spoken or self.sessions[said.slot] < 0:
+                placed.append(said)
+            elif len(said.text) <= LINE_MAX:
+                placed.append(replace(said, is_record=True))
+        return placed
+
+    def _find_sessions(self, memories: list[Said]) -> None:
+        if slots := [said.slot for said in memories if said.is_spoken and said.slot not in self.sessions]:
+            sessions = newest_neighbours(self._corpus.view, np.array(slots), "IN_SESSION", Direction.OUT)
+            self.sessions.update(zip(slots, sessions.tolist(), strict=True))
 
     def _read(self, slot: int) -> Said | None:
         text = self._text(slot, "content")
         if not text or len(text) > TEXT_MAX:
             return None
         speaker, role = self._text(slot, "speaker"), self._text(slot, "role")
-        is_record = bool((speaker or role) and self.session_of(slot) >= 0)
-        is_record = is_record or (self._text(slot, "key") or "").startswith(KEY_PREFIX)
-        time_ns = self._time_ns(slot)
-        if time_ns is None or (is_record and len(text) > LINE_MAX):
+        is_imported = (self._text(slot, "key") or "").startswith(KEY_PREFIX)
+        time = self._item(slot, "valid_from") or self._item(slot, "at")
+        if not isinstance(time, DateTime) or (is_imported and len(text) > LINE_MAX):
             return None
         name, is_reply = speaker_of(speaker, role), role_of(speaker, role) == "assistant"
-        return Said(slot, text, name, time_ns, is_record, is_reply, glance_at(text, name))
-
-    def _time_ns(self, slot: int) -> int | None:
-        if slot not in self._times:
-            time = ("valid_from" in self._keys and self._item(slot, "valid_from")) or self._item(slot, "at")
-            self._times[slot] = time.utc_ns() if isinstance(time, DateTime) else None
-        return self._times[slot]
+        return Said(slot, text, name, time.utc_ns(), is_imported, is_reply, bool(speaker or role))
 
     def _text(self, slot: int, key: str) -> str | None:
-        value = self._item(slot, key) if key in self._keys else None
+        value = self._item(slot, key)
         return value if isinstance(value, str) else None  # plain MemQL may have written anything
 
     def session_of(self, slot: int) -> int:
@@ -185,9 +204,13 @@ class Successors:
     def _successor(self, old: Said, others: Iterable[Said], least: Certainty) -> Successor | None:
         """Return the latest sure successor of a memory, or else the closest."""
         close = self._close.get(old.slot, {})
-        later = [slot for slot in close if slot != old.slot and (self._time_ns(slot) or 0) >= old.time_ns]
-        notes = [said for said in self.read(later) if not said.is_record] if later else []
-        candidates = {new.slot: new for new in (*notes, *others) if _is_later(new, old)}
+        later = (
+            [new for new in self._unplaced(close) if new.time_ns >= old.time_ns and new.slot != old.slot]
+            if close
+            else []
+        )
+        notes = [said for said in self._placed(later) if not said.is_record] if later else []
+        candidates = {new.slot: new for new in (*notes, *others) if new.time_ns >= old.time_ns and _is_later(new, old)}
         sure = [new for new in candidates.values() if _may_replace(new.glance, old.glance) and self.certainty(new, old)]
         if sure:
             latest = max(sure, key=lambda new: (new.time_ns, new.slot))
@@ -195,6 +218,7 @@ class Successors:
         if least == Certainty.SURE or old.is_record:
             return None
         pairs: list[tuple[float, int, int]] = []
+        self._closeness.weigh(self._terms(old) if candidates else ())
         for new in candidates.values():
             if not new.is_record and (new.slot in close or new.slot in self.leading):
                 pairs.append((self._how_close(old, new), new.time_ns, new.slot))
@@ -228,7 +252,7 @@ class Successors:
                 continue
             if self.certainty(new, old):
                 return new
-            if may_reverse(new.text, old.text, is_rule=is_rule(new.text)) and self._has_standing(new, old, ("space",)):
+            if may_reverse(new.text, old.text, is_rule(new.text)) and self._has_standing(new, old, ("space",)):
                 return new
         return None
 
@@ -249,15 +273,15 @@ class Successors:
             return False
         asked = self._terms(old).intersection(self._asked or ())
         missed = asked - self._terms(new)
-        if not may_follow(new.outline, old.outline, missed):
-            return False
         weight = self._closeness.weight
         needed = ONE_SUBJECT * (1 + weight(missed) / (weight(asked) or 1.0))
         if new.glance.is_change:
             needed /= 2
         # The words of the texts were judged above. Two allergies share most of theirs.
         beyond_words = closeness - weight(new.glance.terms & old.glance.terms)
-        return (beyond_words >= needed or self._is_tied(new, old)) and self._has_standing(new, old)
+        if beyond_words < needed and not self._is_tied(new, old):
+            return False
+        return may_follow(new.outline, old.outline, missed) and self._has_standing(new, old)
 
     def _is_tied(self, new: Said, old: Said) -> bool:
         """Return whether a note ranks nearly as high as another, for the same words, which few memories have."""
@@ -273,6 +297,9 @@ class Successors:
         asked = self._asked or frozenset()
         if not (_is_later(new, old) and _may_compete(new.glance, old.glance, least, asked)):
             return Certainty.NONE
+        if not outdates(new.glance.statement, old.glance.statement):
+            if not is_claim(new.text) or (least == Certainty.SURE and not is_claim(old.text)):
+                return Certainty.NONE
         found = certainty(new.outline, old.outline, self._count)
         if found == Certainty.SURE and not self._is_in_force(new):
             found = Certainty.LIKELY
@@ -325,6 +352,7 @@ class Successors:
     def _has_closer(self, note: Said, partner: Said) -> bool:
         """Return whether a note is rather about an earlier one that has another subject than its partner."""
         self.search([note], widely=True)
+        self._closeness.weigh(self._terms(note) | self._terms(partner))
         to_partner = self._how_close(note, partner)
         for other in self.read(self._close[note.slot]):
             if other.is_record or not _is_later(note, other):
@@ -343,8 +371,9 @@ def _is_later(new: Said, old: Said) -> bool:
     """Of two notes of one moment, such as those of one ``store_all``, only the wording can tell which is the later."""
     if new.time_ns != old.time_ns:
         return new.time_ns > old.time_ns
-    is_told = new.glance.is_news and not old.glance.is_change
-    return is_told and new.slot > old.slot and not (new.is_record or old.is_record)
+    if new.slot <= old.slot or new.is_record or old.is_record:
+        return False
+    return new.glance.is_news and not old.glance.is_change
 
 
 def _may_compete(new: Glance, old: Glance, least: Certainty, asked: frozenset[str]) -> bool:

@@ -28,6 +28,7 @@ from ..recall.everyday import COMMON, FILLER
 from ..recall.filters import Filter
 from ..recall.later import overruling
 from ..search.hits import HIT, Found, whole
+from ..text.memo import memoized
 from .offer import Offer, Reason, Workspace
 
 RULES_MAX: Final = 2
@@ -145,11 +146,13 @@ def later_words(call: Call, corpus: Corpus, rules: Sequence[Found], may_stand: F
     return later
 
 
+@memoized
 def is_directive(text: str) -> bool:
     """Return whether an English or German text forbids or demands something."""
     return any(pattern.search(text[:READ_MAX]) for pattern in (_DIRECTIVE, _GERMAN_DIRECTIVE))
 
 
+@memoized
 def is_strict(text: str) -> bool:
     """Return whether an English text forbids something, or says what must be."""
     return _STRICT.search(text[:READ_MAX]) is not None

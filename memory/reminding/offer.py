@@ -39,7 +39,7 @@ from ..search.lines import (
     size_bytes,
 )
 from ..search.lists import Lists
-from ..text.secrets import without_secrets
+from ..text.secrets import safe_to_quote
 
 if TYPE_CHECKING:
     from memoradb.core.columns import BoolArray, IntArray
@@ -342,8 +342,8 @@ def _said(memory: Found) -> str:
 
 
 def _masked(memory: Found) -> Found:
-    heading = memory.heading and without_secrets(memory.heading)[0]
-    return replace(memory, content=without_secrets(memory.content)[0], heading=heading)
+    heading = memory.heading and safe_to_quote(memory.heading)
+    return replace(memory, content=safe_to_quote(memory.content), heading=heading)
 
 
 def _masked_section(section: Excerpt) -> Excerpt:
@@ -352,13 +352,13 @@ def _masked_section(section: Excerpt) -> Excerpt:
         number: replace(_masked(item), outdated_by=item.outdated_by or item.followed_by)
         for number, item in section.items.items()
     }
-    return section._replace(heading=without_secrets(section.heading)[0], items=items)
+    return section._replace(heading=safe_to_quote(section.heading), items=items)
 
 
 def masked(line: Line) -> Line:
     """Return a line without secrets."""
-    heading = line.memory.heading and without_secrets(line.memory.heading)[0]
-    return replace(line, memory=replace(line.memory, heading=heading), text=without_secrets(line.text)[0])
+    heading = line.memory.heading and safe_to_quote(line.memory.heading)
+    return replace(line, memory=replace(line.memory, heading=heading), text=safe_to_quote(line.text))
 
 
 def shown(line: Line) -> Line:

@@ -14,6 +14,7 @@ from memoradb.storage.text.analyzer import analyzer
 
 from ..recall.everyday import COMMON_TERMS
 from ..search.hits import Found
+from ..text.memo import memoized
 
 READ_MAX: Final = 1_200
 """Characters read of a memory; about what its line shows."""
@@ -34,11 +35,8 @@ class _Said(NamedTuple):
     stems: list[str]
     """Those of its telling words, in order; empty if only its wording is compared."""
     is_taste: bool
-
-    @property
-    def head(self) -> tuple[object, ...]:
-        """The speaker, the first stem and whether it denies something. Statements of one thing agree in these."""
-        return self.memory.speaker, self.stems[:1], "not" in self.wording
+    head: tuple[object, ...]
+    """The speaker, the first stem and whether it denies something. Statements of one thing agree in these."""
 
     def is_part_of(self, other: _Said) -> bool:
         return bool(self.stems) and self.head == other.head and set(self.stems) <= set(other.stems)
@@ -56,8 +54,12 @@ def without_repeats(memories: Sequence[Found], loosely: Collection[str] = ()) ->
         said = _said(memory, memory.id in loosely)
         by_wording.setdefault((memory.speaker, said.wording), said)
     fullest: list[_Said] = []
+    heads: set[tuple[object, ...]] = set()
     for said in by_wording.values():
-        if not any(map(said.is_part_of, fullest)):
+        if not said.stems or said.head not in heads:
+            heads.add(said.head)
+            fullest.append(said)
+        elif not any(map(said.is_part_of, fullest)):
             place = next((place for place, kept in enumerate(fullest) if kept.is_part_of(said)), len(fullest))
             fullest[place:] = [said, *(kept for kept in fullest[place:] if not kept.is_part_of(said))]
     return _varied(fullest)
@@ -68,7 +70,9 @@ def _varied(candidates: list[_Said]) -> list[Found]:
     kept: list[_Said] = []
     things = {said.stems[0] for said in candidates if said.is_taste} - COMMON_TERMS
     for said in candidates:
-        named = things.intersection(said.stems) if said.is_taste else set[str]()
+        if not (said.is_taste and (named := things.intersection(said.stems))):
+            kept.append(said)
+            continue
         related = [earlier for earlier in kept if earlier.is_taste and named.intersection(earlier.stems)]
         new = set(said.stems).difference(*(earlier.stems for earlier in related))
         is_crowded = len(related) >= TASTES_MAX and 2 * len(new) <= len(said.stems)
@@ -78,9 +82,15 @@ def _varied(candidates: list[_Said]) -> list[Found]:
 
 
 def _said(memory: Found, is_loose: bool) -> _Said:
-    text = memory.content[:READ_MAX].replace("\u2019", "'")
+    wording, stems, is_taste = _analysed(memory.content[:READ_MAX], is_loose)
+    return _Said(memory, wording, stems, is_taste, (memory.speaker, *stems[:1], "not" in wording))
+
+
+@memoized
+def _analysed(text: str, is_loose: bool) -> tuple[tuple[str, ...], list[str], bool]:
+    text = text.replace("\u2019", "'")
     words = (word.strip(_PUNCTUATION) for word in text.casefold().split())
     wording = tuple("not" if word in _DENIALS else word for word in words if word not in _IDLE)
     every = analyzer("conversation").phrase(text) if is_loose else ()
     stems = [stem for stem in every if stem not in _WISHING and stem not in _PHRASING]
-    return _Said(memory, wording, stems, is_taste=bool(stems) and not _WISHING.isdisjoint(every))
+    return wording, stems, bool(stems) and not _WISHING.isdisjoint(every)

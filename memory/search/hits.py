@@ -101,6 +101,8 @@ class Context(msgspec.Struct):
 
 
 _SHOWN: Final = (*named(Use.RECALL), "status", "refers_to", "valid_from")
+_ONE_BY_ONE_MAX: Final = 4
+"""Reading a column costs about as much as reading this many single values."""
 HIT: Final = "id(m), [(m)-[:IN_SESSION]->(s) | id(s)][-1], m.id, m.content"
 """The columns that ``whole`` expects, for memories bound to ``m``."""
 _PINNED: Final = f"""\
@@ -164,11 +166,19 @@ def _with_properties(call: Call, hits: list[Hit]) -> Iterator[tuple[Hit, dict[st
 
     from memoradb.storage.view import Element
 
+    from ..recall.cache import Arrays, Cache
+
+    view = call.context.view
+    known = call.state.cache(Arrays).setdefault("shown", Cache(_SHOWN)).table(view)
     for batch in slices(hits, CHECKED_ITEMS):
-        slots = np.array([hit.slot for hit in batch])
-        columns = [call.context.view.property(Element.NODE, slots, key).values() for key in _SHOWN]
-        for hit, *values in zip(batch, *columns, strict=True):
-            yield hit, dict(zip(_SHOWN, values, strict=True))
+        slots = [hit.slot for hit in batch if hit.slot not in known]
+        if len(slots) > _ONE_BY_ONE_MAX:
+            columns = [view.property(Element.NODE, np.array(slots), key).values() for key in _SHOWN]
+            known.update(zip(slots, zip(*columns, strict=True), strict=True))
+        else:
+            known.update({slot: [view.item(Element.NODE, slot, key) for key in _SHOWN] for slot in slots})
+        for hit in batch:
+            yield hit, dict(zip(_SHOWN, known[hit.slot], strict=True))
 
 
 def shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:

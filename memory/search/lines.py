@@ -18,6 +18,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from functools import lru_cache
 from itertools import pairwise
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple, TypeAlias
 
@@ -26,12 +27,13 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from memoradb.core.printable import printable
-from memoradb.core.temporal import DateTime
+from memoradb.core.temporal import Date, DateTime
 
 from ..model.conversation import FOREIGN_SOURCES
 from ..model.headings import SEPARATOR, own_text
 from ..model.lists import ListId
 from ..schema import CURRENT, MEDIUM, TRUST
+from ..text.memo import memoized
 from .hits import Found
 
 if TYPE_CHECKING:
@@ -127,7 +129,7 @@ class Line(Struct, frozen=True):
         if memory.heading and own_text(text, memory.heading) == text:  # it was corrected, or is a later passage
             text = f"{memory.heading}\n{text}"
         id = [memory.id] if form.with_ids and self.opened_by is None else []
-        day = [_day(memory.at)] if memory.at and _day(memory.at) != _day(_time_of(self)) else []
+        day = [_day(memory.at)] if self.place and memory.at and _day(memory.at) != _day_of(self) else []
         role = self.place and self.place.role
         marks = [*id, *day, *self.marks, *_marks(memory, form if is_first else Form(), role)]
         return f"{self._speaker(role)}{quoted(text)}{bracketed(marks)}"
@@ -351,7 +353,12 @@ def _order(entry: Entry) -> tuple[float, str]:
 
 
 def _day(time: DateTime | None) -> str:
-    return "" if time is None else str(time)[:10]
+    return "" if time is None else _date(time.days)
+
+
+@lru_cache(4_096)
+def _date(days: int) -> str:
+    return str(Date(days))[:10]
 
 
 def _day_of(entry: Entry) -> str:
@@ -410,6 +417,7 @@ def _bare(text: str) -> str:
     return " ".join(text.removeprefix(CUT).removesuffix(CUT).split())
 
 
+@memoized
 def quoted(text: str) -> str:
     r"""Quote text as a JSON string that cannot open or close a client's tag, or hide or reorder what a person reads.
 

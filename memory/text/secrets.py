@@ -13,6 +13,8 @@ from urllib.parse import quote, unquote
 
 from memoradb.core.cancellation import check_cancelled
 
+from ..text.memo import memoized
+
 MARK: Final = "[secret]"
 Keep = Annotated[bool, "Store what looks like a key or password as it is. Models cannot."]
 Masked = Annotated[int | None, "Number of secrets that were replaced by [secret], if any."]
@@ -190,6 +192,12 @@ def without_secrets(text: str, found: list[str] | None = None) -> tuple[str, int
     if found is not None:
         found += own
     return text, len(own)
+
+
+@memoized
+def safe_to_quote(text: str) -> str:
+    """Return a stored text without secrets. Not for inputs, whose secrets must not stay in a cache."""
+    return _masked_text(text, [])
 
 
 def for_key(text: str) -> str:

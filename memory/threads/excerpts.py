@@ -8,6 +8,7 @@ from typing import Final
 
 from ..model.typed import LIST_ITEM, LIST_MAX, PASTED, READ_MAX, SENTENCE_END, typed
 from ..search.lines import CUT
+from ..text.memo import memoized
 
 PASSAGE_CHARACTERS: Final = 350
 PASSAGE_MIN: Final = 100
@@ -25,6 +26,7 @@ _QUESTION_MARKS: Final = ("?", "\uff1f")
 _COLONS: Final = (":", "\uff1a")
 
 
+@memoized
 def title(prompt: str) -> str:
     r"""Return what a prompt is about: the heading of its plan, or else the user's words.
 
@@ -101,6 +103,7 @@ def last_statements(reply: str) -> str:
     return last if len(last) <= PASSAGE_CHARACTERS else last[-PASSAGE_CHARACTERS:].split(" ", 1)[-1]
 
 
+@memoized
 def passages(reply: str) -> list[str]:
     r"""Split a reply into passages. Commands stay with their sentence; long code, questions and offers are left out.
 
@@ -151,6 +154,7 @@ def asks(reply: str) -> bool:
     return any(mark in reply[-PASSAGE_MIN:] for mark in _QUESTION_MARKS)
 
 
+@memoized
 def _lines(reply: str) -> list[str]:
     """Return a reply's lines without emphasis. A short block of code is one line, and a long one only a mark."""
 

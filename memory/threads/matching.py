@@ -16,12 +16,15 @@ import numpy as np
 from memoradb.core.arrays import run_starts
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
-from memoradb.storage.text.corpus import K1, B
+from memoradb.core.pieces import slices
+from memoradb.storage.text.analysis import Analyzer
+from memoradb.storage.text.corpus import K1, TERMS_A_STEP, B
 from memoradb.storage.text.tokens import tokens
 
 from ..call import Call
 from ..recall.corpus import Corpus
 from ..recall.everyday import COMMON_TERMS, FILLER_TERMS
+from ..text.memo import memoized
 
 PROMPT_PASSAGES: Final = 3
 """The passages of a prompt that count. The rest of a long one was pasted."""
@@ -66,31 +69,25 @@ class Matcher:
 
     def __init__(self, turns: Units) -> None:
         self._turns, self._version = turns, turns.corpus.version
-        self._terms: dict[str, list[str]] = {}
+        self._analyzer = turns.corpus.reader.settings.analyze
         self._weights: dict[str, float] = {}
 
     def terms(self, text: str) -> list[str]:
         """Return a text's distinct terms in order, without filler."""
-        if text not in self._terms:
-            self._terms[text] = self._analyzed(text)
-        return self._terms[text]
+        return _terms(text, self._analyzer)
 
-    def _analyzed(self, text: str) -> list[str]:
-        terms: dict[str, None] = {}
-        for _, own, variants in self._turns.corpus.reader.settings.analyze.searched(tokens(text)):
-            terms.update(dict.fromkeys(own))
-            terms.update(dict.fromkeys(variant for variant in variants if "/" not in variant))  # parts of names
-        return [term for term in terms if term not in FILLER_TERMS and not _PARTICLE.fullmatch(term)]
+    def topic(self, text: str) -> list[str]:
+        """Return those of its terms that are informative."""
+        return _topic(text, self._analyzer)
 
     def weights(self, terms: Iterable[str]) -> dict[str, float]:
         """Return how much each term tells, as a share of what a term in one turn does."""
         terms = list(terms)
-        unknown = [term for term in terms if term not in self._weights]
-        for postings in self._turns.corpus.index.postings(unknown):
-            turns = self._turns.of_row.take(postings.rows)
-            # The rows of a turn are nearly always together.
-            count = len(run_starts(turns.compress(turns >= 0)))
-            self._weights[postings.name] = self._weight(postings.name, count)
+        for some in slices([term for term in terms if term not in self._weights], TERMS_A_STEP):
+            size = self._turns.count + OTHER_TURNS
+            rarities = np.log(size / (np.maximum(1, self._turns_with(some)) + 0.5)) / np.log(size / 1.5)
+            factors = [COMMON_WEIGHT if term in COMMON_TERMS else 1.0 for term in some]
+            self._weights.update(zip(some, (np.maximum(0.0, rarities) * factors).tolist(), strict=True))
         return {term: self._weights[term] for term in terms}
 
     def match(self, text: str) -> Match:
@@ -109,10 +106,13 @@ class Matcher:
         baseline = float(bests[-RUNNER_UP]) if len(bests) >= RUNNER_UP else 0.0
         return Match(scores, covered / total, baseline, weights)
 
-    def _weight(self, term: str, turns_with_term: int) -> float:
-        size = self._turns.count + OTHER_TURNS
-        rarity = float(np.log(size / (max(1, turns_with_term) + 0.5)) / np.log(size / 1.5))
-        return max(0.0, rarity) * (COMMON_WEIGHT if term in COMMON_TERMS else 1.0)
+    def _turns_with(self, terms: list[str]) -> IntArray:
+        """Count the turns that have each term. The rows of a turn are nearly always together."""
+        index = self._turns.corpus.index
+        numbers, rows = index.containing(index.bounds(index.tokens(terms)))
+        turns = self._turns.of_row.take(rows)
+        numbers, turns = numbers.compress(turns >= 0), turns.compress(turns >= 0)
+        return np.bincount(numbers.take(run_starts(numbers * self._turns.count + turns)), minlength=len(terms))
 
     @cached_property
     def _counted(self) -> IntArray:
@@ -125,6 +125,21 @@ class Matcher:
         own = np.bincount(self._counted + 1, self._version.lengths[0][: self._version.count], self._turns.count + 1)
         lengths = own[1:].astype(np.float64)
         return K1 * (1 - B + B * lengths / max(1.0, float(lengths.mean())))
+
+
+@memoized
+def _terms(text: str, analyzer: Analyzer) -> list[str]:
+    terms: list[str] = []
+    for _, own, variants in analyzer.searched(tokens(text)):
+        terms += own
+        if variants:
+            terms += (variant for variant in variants if "/" not in variant)  # parts of names
+    return [term for term in dict.fromkeys(terms) if term not in FILLER_TERMS and not _PARTICLE.fullmatch(term)]
+
+
+@memoized
+def _topic(text: str, analyzer: Analyzer) -> list[str]:
+    return list(filter(is_informative, _terms(text, analyzer)))
 
 
 def is_informative(term: str) -> bool:

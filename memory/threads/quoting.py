@@ -15,7 +15,7 @@ from msgspec.structs import replace
 from ..model.typed import PASTED
 from ..search.hits import Found
 from ..search.lines import CUT, Line, Place
-from ..text.secrets import without_secrets
+from ..text.secrets import safe_to_quote
 from .excerpts import (
     PASSAGE_CHARACTERS,
     around,
@@ -61,7 +61,7 @@ class Quoter:
         """Return the line of a message that is quoted beside a match."""
         if CUT in text:  # the days may be named in what is left out
             message = replace(message, refers_to=[])
-        return self.placed(turn, Line(message, without_secrets(text)[0], is_match=False, opened_by=opened_by))
+        return self.placed(turn, Line(message, safe_to_quote(text), is_match=False, opened_by=opened_by))
 
     def answered(self, turn: Turn, reply: Line, is_needed: bool = False) -> list[Line]:
         """Return a reply's line with the start of the user's answer.
@@ -139,7 +139,7 @@ class Thread:
         if not titles:
             return []
         prompt, text = max(titles, key=lambda pair: weight(pair[1]))
-        text = without_secrets(around(text, START_CHARACTERS, weight))[0]
+        text = safe_to_quote(around(text, START_CHARACTERS, weight))
         return [Line(replace(prompt, refers_to=[]), text, self._changed(), is_topic=True, is_match=False)]
 
     def ending(self, with_end: bool = False) -> list[Line]:

@@ -6,25 +6,29 @@ import re
 from collections import Counter
 from collections.abc import Iterable
 from functools import cached_property
+from itertools import product
 from typing import Any, Final
 
 import numpy as np
 from msgspec import Struct
 
+from memoradb.core.columns import BoolArray, IntArray
 from memoradb.core.temporal import DateTime
-from memoradb.storage.text.links import newest_neighbours
 from memoradb.storage.view import Direction, Element
 
 from ..graph.erased import Erased
 from ..local_time import local
+from ..model.access import Restriction
 from ..model.conversation import Kind, Part
-from ..model.restrictions import are_uncorrected
+from ..model.restrictions import are_uncorrected, may_occur, neighbours
 from ..model.typed import typed, without_context
+from ..recall.cache import Cache
 from ..recall.corpus import Passage
 from ..recall.patterns import objects
 from ..recall.ranking import Hit
 from ..schema import CURRENT
 from ..search.hits import Found, shown
+from ..text.memo import memoized
 from .excerpts import asks
 from .matching import Matcher, is_informative
 from .turns import DAY_NS, Turns
@@ -53,6 +57,8 @@ COMPARED_CHARACTERS: Final = 1_200
 
 _NODE: Final = "MATCH (m:Memory {id: $id}) RETURN id(m), coalesce(m.space, '')"
 _NEXT_TASK: Final = re.compile(r"\W*(?:ok(?:ay)?\W+)?(?:now|next|jetzt)\b", re.IGNORECASE)
+_typed: Final = memoized(typed)
+_without_context: Final = memoized(without_context)
 
 
 class Turn(Struct, eq=False):
@@ -87,8 +93,9 @@ class Reader:
         self.turns, self.matcher = turns, Matcher(turns)
         self._view, self._erased = turns.corpus.view, Erased(turns.call)
         self._read: dict[int, Turn] = {}
+        self._beside: dict[range, dict[int, tuple[int, int]]] = {}
         self._slots: dict[str, int] = {}
-        self._terms: dict[int, tuple[dict[str, float], dict[str, float]]] = {}
+        self._terms: dict[int, tuple[list[str], list[str]]] = {}
 
     def thread(self, number: int, from_start: bool = True) -> list[Turn]:
         """Return the thread of a turn in order, from its start or else from that turn."""
@@ -159,25 +166,25 @@ class Reader:
         """Return whether a turn belongs to a thread with the terms ``topic``. ``is_next`` if none lies between."""
         turn, before = self.turn(number), self.turn(number - 1)
         of_prompt, of_reply = self._topic(number)
-        shares = [_shared(of_prompt, topic), _shared(of_prompt | of_reply, topic)]
+        # To cut a reply off from the user's answer to it is much worse than to join two topics.
+        has_topic = len(of_prompt) >= (1 if _NEXT_TASK.match(turn.words) else TOPIC_TERMS_MIN)
+        if is_next and (objects(turn.words[:OPENING_CHARACTERS]) or not has_topic):
+            return True
+        shares = [_shared(self.matcher.weights(terms), topic) for terms in (of_prompt + of_reply, of_prompt)]
         is_on_other_branch = turn.branch and before.branch and turn.branch != before.branch
         if not is_next:
             return min(shares) >= RESUMED_MIN and not is_on_other_branch
-        # To cut a reply off from the user's answer to it is much worse than to join two topics.
         was_asked = before.reply is not None and asks(before.reply.content)
-        has_topic = len(of_prompt) >= (1 if _NEXT_TASK.match(turn.words) else TOPIC_TERMS_MIN)
-        if objects(turn.words[:OPENING_CHARACTERS]) or not has_topic:
-            return True
         if (was_asked or turn.objects) and max(shares) >= ANSWER_SHARED_MIN:
             return True
         return max(shares) >= SHARED_MIN and not is_on_other_branch
 
-    def _topic(self, number: int) -> tuple[dict[str, float], dict[str, float]]:
-        """Return the weights of the informative terms of a turn's prompt, and of its reply."""
+    def _topic(self, number: int) -> tuple[list[str], list[str]]:
+        """Return the informative terms of a turn's prompt, and of its reply."""
         if number not in self._terms:
             turn, matcher = self.turn(number), self.matcher
             texts = [message.content[:COMPARED_CHARACTERS] if message else "" for message in (turn.prompt, turn.reply)]
-            of_prompt, of_reply = (matcher.weights(filter(is_informative, matcher.terms(text))) for text in texts)
+            of_prompt, of_reply = map(matcher.topic, texts)
             self._terms[number] = of_prompt, of_reply
         return self._terms[number]
 
@@ -186,7 +193,7 @@ class Reader:
         asked, answered = turns.prompts.item(number), turns.replies.item(number)
         prompt = self._message(asked, number)
         reply = self._message(answered, number) if answered >= 0 and not self._is_beside_gap(number) else None
-        words = typed(prompt.content) if prompt else ""
+        words = _typed(prompt.content) if prompt else ""
         branch: Any = item(Element.NODE, answered, "branch") if answered >= 0 else None
         changed: Any = item(Element.NODE, answered, "changed") if reply else None
         is_order = prompt is not None and self.is_order(prompt.content)
@@ -213,7 +220,7 @@ class Reader:
         is_interrupted = turns.corpus.messages_in(turns.replies[turn.number - 1 : turn.number]).are(Part.UNFINISHED)
         if reply is None or is_interrupted.item() or asks(reply.content) or len(own) < TOPIC_TERMS_MIN:
             return True
-        return not own.keys().isdisjoint(self._topic(turn.number - 1)[1])
+        return not set(own).isdisjoint(self._topic(turn.number - 1)[1])
 
     def _message(self, slot: int, number: int) -> Found | None:
         if slot < 0:
@@ -222,7 +229,7 @@ class Reader:
         if not (isinstance(id, str) and isinstance(content, str)):
             return None
         if slot == self.turns.prompts.item(number):
-            content = without_context(content) or content
+            content = _without_context(content) or content
         hit = Hit(slot, self.turns.sessions.item(number), Passage(id, content, []), 0.0, {}, "in the thread")
         return shown(self.turns.call, 1.0, [hit])[0]
 
@@ -233,11 +240,11 @@ class Reader:
         """
         turns, whole = self.turns, self.turns.call.unguarded.context.view
         reply = turns.replies[number : number + 1]
-        for direction in (Direction.IN, Direction.OUT):
-            neighbour = newest_neighbours(whole, reply, "NEXT", direction).item(0)
+        before, after = self._beside_replies(turns.session_of(number))[number]
+        for neighbour in (before, after):
             if neighbour >= 0 and (whole.item(Element.NODE, neighbour, "status") or "active") not in CURRENT:
                 return True
-        if are_uncorrected(whole, newest_neighbours(whole, reply, "NEXT", Direction.OUT)).item():
+        if may_occur(whole, Restriction.UNCORRECTED) and are_uncorrected(whole, np.array([after])).item():
             return True
         at, space = (self._view.item(Element.NODE, reply.item(0), key) for key in ("at", "space"))
         if not self._erased or not isinstance(at, DateTime):
@@ -245,6 +252,16 @@ class Reader:
         is_last = number == turns.session_of(number)[-1]
         end_ns = at.utc_ns() + PAUSE_NS if is_last else round(turns.days[number + 1] * DAY_NS)
         return self._erased.has_said(space if isinstance(space, str) else "", at.utc_ns(), end_ns)
+
+    def _beside_replies(self, session: range) -> dict[int, tuple[int, int]]:
+        """Return the slots of the messages before and after the reply of each turn of a session."""
+        if session not in self._beside:
+            whole, replies = self.turns.call.unguarded.context.view, self.turns.replies[session.start : session.stop]
+            before, after = (
+                neighbours(whole, replies, "NEXT", side).tolist() for side in (Direction.IN, Direction.OUT)
+            )
+            self._beside[session] = dict(zip(session, zip(before, after, strict=True), strict=True))
+        return self._beside[session]
 
     def is_order(self, prompt: str) -> bool:
         """Return whether a prompt is short, and other sessions have it too, or have all its words in such prompts."""
@@ -259,12 +276,25 @@ class Reader:
         turns = self.turns
         latest = turns.days.argsort()[-ORDERS_TURNS:]
         latest = latest.compress(turns.prompts.take(latest) >= 0)
-        texts = self._view.property(Element.NODE, turns.prompts.take(latest), "content").values()
+        slots, sessions = turns.prompts.take(latest), turns.sessions.take(latest)
+        cache = turns.corpus.caches.setdefault("short prompts", Cache(("content",)))
+        is_short = cache.gather(self._view, slots, self._are_short)
+        slots, sessions = slots.compress(is_short), sessions.compress(is_short)
+        known = cache.table(self._view, slots.tobytes(), sessions.tobytes())
+        if "orders" not in known:
+            known["orders"] = self._orders_among(slots, sessions)
+        return known["orders"]
+
+    def _are_short(self, slots: IntArray) -> BoolArray:
+        texts = self._view.property(Element.NODE, slots, "content").values()
+        return np.fromiter(map(len, map(str, texts)), np.int64, len(slots)) < ORDER_CHARACTERS
+
+    def _orders_among(self, slots: IntArray, sessions: IntArray) -> tuple[Counter[str], set[str]]:
+        texts = self._view.property(Element.NODE, slots, "content").values()
         prompts, terms = set[tuple[int, str]](), set[tuple[int, str]]()
-        for session, text in zip(turns.sessions.take(latest).tolist(), map(str, texts), strict=True):
-            if len(text) < ORDER_CHARACTERS:
-                prompts.add((session, _plain(text)))
-                terms.update((session, term) for term in self.matcher.terms(text))
+        for session, text in zip(sessions.tolist(), map(str, texts), strict=True):
+            prompts.add((session, _plain(text)))
+            terms.update(product([session], self.matcher.terms(text)))
         least = max(3, USUAL_SHARE * len({session for session, _ in prompts}))
         usual = {term for term, count in Counter(term for _, term in terms).items() if count >= least}
         return Counter(prompt for _, prompt in prompts), usual
@@ -280,5 +310,6 @@ def _shared(weights: dict[str, float], topic: set[str]) -> float:
     return sum(weight for term, weight in weights.items() if term in topic) / (sum(weights.values()) or np.inf)
 
 
+@memoized
 def _plain(text: str) -> str:
     return " ".join(re.findall(r"\w+", text.lower()))

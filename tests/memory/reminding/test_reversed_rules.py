@@ -34,7 +34,7 @@ BOTH_HOLD = [
 
 def test_a_reversal_has_the_words_of_its_rule_and_the_other_sense():
     pairs = [*REVERSED, *BOTH_HOLD]
-    assert [(old, new) for old, new in pairs if may_reverse(new, old, is_rule=is_directive(new))] == REVERSED
+    assert [(old, new) for old, new in pairs if may_reverse(new, old, is_directive(new))] == REVERSED
 
 
 @pytest.fixture
