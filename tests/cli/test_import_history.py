@@ -11,8 +11,8 @@ from memoradb.exchange import history
 from memoradb.exchange.formats.documents import Reading
 from memoradb.exchange.importing import Import
 from memoradb.server.hook.events import parse
-from tests.cli.histories import ANSWER, LEDGER, SHOP, claude, codex, db, kept_for, projects, write
 from tests.cli.importing import bring
+from tests.cli.past_sessions import ANSWER, LEDGER, SHOP, claude, codex, db, kept_for, projects, write
 from tests.repositories import a_repository
 
 __all__ = ["db"]  # fixtures

@@ -13,8 +13,8 @@ from memoradb.exchange import history
 from memoradb.exchange.importing import import_source
 from memoradb.server.hook.events import Scope
 from tests.cli.command import memoradb as cli
-from tests.cli.histories import SHOP, claude, codex, db, kept_for, projects, write  # noqa: F401
 from tests.cli.importing import bring
+from tests.cli.past_sessions import SHOP, claude, codex, db, kept_for, projects, write  # noqa: F401
 from tests.exchange.git_history import Repository
 
 pytestmark = pytest.mark.skipif(not shutil.which("git"), reason="needs git")

@@ -16,8 +16,8 @@ from memoradb.clients.claude_code import slug_of
 from memoradb.core.codec import zstd
 from memoradb.memory.operations.remind import remind
 from memoradb.server.hook.events import parse
-from tests.cli.histories import SHOP, codex, db, projects, write  # noqa: F401
 from tests.cli.importing import bring
+from tests.cli.past_sessions import SHOP, codex, db, projects, write  # noqa: F401
 from tests.repositories import a_repository
 
 THERAPY = "The user sees a therapist at Larch House"
