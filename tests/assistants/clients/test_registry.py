@@ -84,7 +84,7 @@ def test_the_manuals_table_is_generated_from_the_declarations():
         table += f"| {' | '.join(cells)} |\n"
     page = ROOT / "docs/memory/install.md"
     if os.environ.get("MEMORADB_REWRITE_GOLDEN"):
-        page.write_text(re.sub(r"\| Assistant \|.*\n(\|.*\n)*", table, page.read_text("utf-8"), count=1), "utf-8")
+        page.write_text(re.sub(r"\| Assistant \| Name.*\n(\|.*\n)*", table, page.read_text("utf-8"), count=1), "utf-8")
     assert table in page.read_text("utf-8"), "run pytest --rewrite-golden tests/assistants/clients"
 
 
