@@ -239,7 +239,7 @@ class Choice:
 
 def _is_reply(node: Node) -> bool:
     """Return whether an assistant answered with it. Before the upgrade, only a ``branch`` shows that."""
-    return node.last("message") in REPLIES or "branch" in node.values
+    return node.last("message") in REPLIES or ("branch" in node.values and "message" not in node.values)
 
 
 def _hashed_keys(node: Node) -> Iterator[str]:

@@ -8,6 +8,7 @@
 ``Memory.excluded``         an ``Exclusion``: why a model is not given this message
 ``Memory.follows``          of a message that was stored late: the id after which it stands, or "" for the start
 ``branch``, ``changed``     of a coding assistant's reply: the git branch, and the files that its turn changed
+                            (a prompt that got no reply has its feature branch too)
 ==========================  ============================================================================================
 
 ``storing.conversations`` writes all of it, and ``recall.messages`` reads it. ``typed`` has the typed part of a prompt.

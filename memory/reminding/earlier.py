@@ -47,18 +47,31 @@ class EarlierThreads:
             filters += outside_session(call, corpus, workspace.session, workspace.compacted_ns)
         return Finder(Turns(call, corpus, filters), workspace.projects)
 
+    @property
+    def _is_on_feature_branch(self) -> bool:
+        return self._workspace.is_repository and self._workspace.branch not in (None, *SHARED_BRANCHES)
+
     def on_branch(self) -> Iterator[list[Line]]:
         """Yield where the work on a feature branch stopped, newest first. On a shared branch, all work is mixed."""
-        if not self._workspace.is_repository or self._workspace.branch in (None, *SHARED_BRANCHES):
+        if not self._is_on_feature_branch:
             return iter(())
         is_recent = self.finder.age_days < RECENT_DAYS
-        return _briefly(self.finder.latest(is_recent & (self._branches() == self._workspace.branch)))
+        is_here = self._branches(self.finder.turns.replies) == self._workspace.branch
+        return _briefly(self.finder.latest(is_recent & is_here))
 
     def latest(self) -> Iterator[list[Line]]:
-        """Yield where the project's work stopped, on any branch. The user has asked, so an open order counts."""
-        if unanswered := self.finder.unanswered():
+        """Yield where the work stopped: on this feature branch if it has turns, or else on any.
+
+        The user has asked, so an open order counts.
+        """
+        turns, branch = self.finder.turns, self._workspace.branch
+        of_replies = self._branches(turns.replies)
+        is_here = (of_replies == branch) | (self._branches(turns.prompts) == branch)
+        if not (self._is_on_feature_branch and is_here.any()):
+            is_here = np.ones(turns.count, np.bool_)
+        if unanswered := self.finder.unanswered(is_here):
             yield unanswered
-        yield from _briefly(self.finder.latest(self._branches().astype(np.bool_)))
+        yield from _briefly(self.finder.latest(is_here & of_replies.astype(np.bool_)))
 
     def within(self, dates: Sequence[Days]) -> Iterator[list[Line]]:
         """Yield the threads of some dates, newest first."""
@@ -86,11 +99,10 @@ class EarlierThreads:
             holds[captured] = here(corpus, rows.take(captured), workspace.projects, workspace.branch or "")
         return holds
 
-    def _branches(self) -> NDArray[np.object_]:
-        replies = self.finder.turns.replies
-        branches = np.full(len(replies), None, np.object_)
+    def _branches(self, slots: IntArray) -> NDArray[np.object_]:
+        branches = np.full(len(slots), None, np.object_)
         if "branch" in self._corpus.view.property_keys():
-            branches[replies >= 0] = self._corpus.view.property(Element.NODE, replies[replies >= 0], "branch").values()
+            branches[slots >= 0] = self._corpus.view.property(Element.NODE, slots[slots >= 0], "branch").values()
         return branches
 
 

@@ -162,14 +162,15 @@ class Finder:
         newest = numbers.take(np.lexsort((-numbers, -self.turns.days.take(numbers))))
         return self.threads(newest[: 10 * CANDIDATES_MAX].tolist(), {}, set())
 
-    def unanswered(self) -> list[Line]:
-        """Return the prompt of the latest turn if a coding session ended with it, as at a usage limit."""
-        if not self.turns.count:
+    def unanswered(self, among: BoolArray) -> list[Line]:
+        """Return the prompt of the latest of some turns if a coding session ended with it, as at a usage limit."""
+        if not among.any():
             return []
-        turn = self._reader.turn(int(self.turns.days.argmax()))
+        turn = self._reader.turn(int(np.where(among, self.turns.days, -np.inf).argmax()))
         if not (turn.prompt and turn.is_unanswered):
             return []
-        return [Quoter(self._reader, {}).line(turn, turn.prompt, turn.words, turn.prompt.id)]
+        line = Quoter(self._reader, {}).line(turn, turn.prompt, turn.words, turn.prompt.id)
+        return [replace(line, marks=(f"branch={turn.branch}", *line.marks)) if turn.branch else line]
 
     def threads(
         self, numbers: Iterable[int], weights: Mapping[str, float], taken: set[int], *, for_error: bool = False

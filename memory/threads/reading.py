@@ -194,14 +194,13 @@ class Reader:
         prompt = self._message(asked, number)
         reply = self._message(answered, number) if answered >= 0 and not self._is_beside_gap(number) else None
         words = _typed(prompt.content) if prompt else ""
-        branch: Any = item(Element.NODE, answered, "branch") if answered >= 0 else None
+        branch = self._branch(answered) or self._branch(asked)
         changed: Any = item(Element.NODE, answered, "changed") if reply else None
         is_order = prompt is not None and self.is_order(prompt.content)
         terms = self.matcher.terms(words) if len(words) < ORDER_CHARACTERS else None
         is_bare = terms is not None and not any(is_informative(term) or term.isdigit() for term in terms)
         is_routine = is_order or (prompt is not None and prompt.content.strip() == words and is_bare)
         files = list(map(str, changed)) if isinstance(changed, list) else []
-        branch = branch if isinstance(branch, str) else None
         turn = Turn(number, prompt, reply, words, branch, files, is_routine, is_order)
         self._read[number] = turn
         if prompt and answered < 0 and number == turns.session_of(number)[-1] and not turns.was_answered(number):
@@ -210,6 +209,10 @@ class Reader:
             is_other = is_order or bool(_NEXT_TASK.match(words)) or (turn.is_unanswered and not self._is_answer(turn))
             turn.is_open_order = is_other and not turn.objects
         return turn
+
+    def _branch(self, slot: int) -> str | None:
+        branch = self._view.item(Element.NODE, slot, "branch") if slot >= 0 else None
+        return branch if isinstance(branch, str) else None
 
     def _is_answer(self, turn: Turn) -> bool:
         """Return whether the user's words interrupt the reply before them, answer its question or have its terms."""

@@ -94,7 +94,7 @@ def _details(health: Health) -> str:
         capture = "on" if health.captures else "off"
         lines.append(f"  hook    answers, capture is {capture}{when('gave a memory', health.hook_called)}")
         if health.captures and "://" not in health.store:
-            lines.append(f"  capture no session waits{when('captured a turn', health.last_captured)}")
+            lines.append(f"  capture no session waits{when('captured a turn of any assistant', health.last_captured)}")
         if health.late:
             lines.append(f"  Warning: reminders that came an event late in the last week: {health.late}.")
     if health.warning:

@@ -17,7 +17,7 @@ from itertools import pairwise, zip_longest
 from pathlib import PureWindowsPath
 from typing import Any, Final, NamedTuple, TypeAlias
 
-from memoradb.core.repository import Place, name_of_remote, place_of, place_without_git
+from memoradb.core.repository import SHARED_BRANCHES, Place, name_of_remote, place_of, place_without_git
 from memoradb.memory.attribute import HasMemory
 from memoradb.memory.model.conversation import Part, Storing, as_item
 from memoradb.memory.operations.capture import capture
@@ -338,6 +338,8 @@ class Capture:
             item |= {"source": "user_input" if is_persons else "llm_inference", "project": place.project}
             if message.speaker == "user":
                 item["message"] = Part.PROMPT
+                if not turn.replies and place.is_repository and place.branch not in SHARED_BRANCHES:
+                    item["branch"] = place.branch  # no reply tells in which worktree this work is to go on
             elif number in turn.replies:
                 inside = os.path.join(turn.folder or self._folder, "")
                 paths = turn.changed if number == turn.replies[-1] else []
