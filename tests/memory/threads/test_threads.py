@@ -5,15 +5,11 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 import memoradb
-from memoradb.core.repository import place_of
-from memoradb.exchange.capturing import Capture
-from memoradb.exchange.transcripts import Message, Turn
 from memoradb.memory.embed.embedder import FunctionEmbedder
 from memoradb.memory.embed.scale import _ANSWERS
 from memoradb.memory.embed.upkeep import VectorUpkeep
 from memoradb.memory.operations.remind import remind
 from tests.memory.threads.conversations import PROPOSAL, REPORT, ROUNDING, added, captured, id_of
-from tests.repositories import a_repository
 
 
 @pytest.fixture
@@ -300,19 +296,11 @@ def test_an_id_opens_the_messages_around_it_in_any_chat(db, voices):
     assert all(abs(place - 30) <= 5 for place in around)
 
 
-def test_work_that_broke_off_goes_on_in_its_own_worktree(db, tmp_path):
+def test_work_that_broke_off_goes_on_in_its_own_worktree(db):
     orders = {"ledger": "Move the ledger to Postgres", "mail": "Send receipts through Postmark"}
-    folder = a_repository(tmp_path / "shop", "https://example.org/shop")
-    for branch, order in orders.items():
-        turn = Turn(branch, folder=str(folder), branch=branch)
-        turn.add(Message("user", order, datetime.now(UTC)))
-        Capture(db, branch, is_here=False).store([turn])
+    captured(db, [orders["ledger"]], days_ago=2, branch="ledger")
+    captured(db, [orders["mail"]], days_ago=1, branch="mail")
     for branch, expected in (("ledger", "ledger"), ("mail", "mail"), ("main", "mail")):
-        asked = {
-            "prompt": "Continue where we left off",
-            "current_project": place_of(str(folder)).project,
-            "branch": branch,
-        }
-        told = db.memory.run(remind, asked).text
+        told = by_hook(db, "Continue where we left off", branch)
         assert [name for name, order in orders.items() if order in told] == [expected]
         assert f"branch={expected}" in told
