@@ -22,7 +22,9 @@ if TYPE_CHECKING:
     from ..reminding.offer import Offer, Workspace
 
 BRIEFING_BYTES: Final = 6_000
-"""Holds 40 rules of 80 characters, with their days and ids, beside where the work stopped."""
+"""Holds 40 rules of 80 characters beside where the work stopped."""
+REQUEST_BYTES: Final = 300
+"""Room for ``AT_START``, which follows a hook's briefing outside of its budget."""
 CORRECTIONS_BYTES: Final = 3_000
 """What corrections may take of a reminder. The rest comes with the next one."""
 BEFORE_BRIEFING_BYTES: Final = 1_500
@@ -105,10 +107,11 @@ def remind(
     output: Annotated[str | None, "Instead of a prompt: what a failed command printed."] = None,
     late: Annotated[bool | None, "Return nothing now, and add the memories to the session's next reminder."] = None,
     worktree: Annotated[str | None, "The session's folder, if its HEAD is detached."] = None,
+    budget: Annotated[int | None, "Maximum length of a briefing in it, in bytes.", Range(1)] = None,
     **setting: Unpack[Setting],
 ) -> Reminder:
     """Return the memories that fit a user's prompt, or nothing."""
-    from ..reminding.reminders import add_reminders  # loads NumPy
+    from ..reminding.reminders import STORED_BYTES, TEXT_BYTES_MAX, add_reminders  # loads NumPy
 
     prompt, conversation = without_private(prompt), _conversation(call, setting)
     trigger = Trigger(prompt, command or "", files or [], output or "")
@@ -130,12 +133,17 @@ def remind(
     offer = _offer(call, conversation, workspace, prompt)
     if brief and not conversation.is_briefed:
         _correct(call, corpus, workspace, offer, conversation, BEFORE_BRIEFING_BYTES)
-        _brief(call, corpus, workspace, offer, BRIEFING_BYTES, setting)
+        _brief(call, corpus, workspace, offer, budget or BRIEFING_BYTES, setting)
     else:
         _correct(call, corpus, workspace, offer, conversation)
     _brief_on_entering(call, corpus, workspace, offer, conversation, setting)
-    fit = add_reminders(call, corpus, workspace, offer, prompt, min_fit, is_first=not conversation.prompts)
-    _add_missed(call, corpus, workspace, offer, conversation, trigger)
+    fit, room_bytes = 0.0, TEXT_BYTES_MAX - offer.size_bytes
+    if room_bytes > 0:
+        fit = add_reminders(call, corpus, workspace, offer, prompt, min_fit, is_first=not conversation.prompts)
+    if room_bytes >= STORED_BYTES:
+        _add_missed(call, corpus, workspace, offer, conversation, trigger)
+    else:  # a long briefing has taken the room, so the reminder follows with the next event
+        conversation.miss(trigger)
     handed = _handed_over(call, offer, conversation, setting, is_briefed=brief)
     conversation.prompts += 1
     return Reminder(*handed, round(fit, 3))

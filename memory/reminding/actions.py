@@ -110,7 +110,7 @@ def add_named_rules(
         if rule and not (learned_id and own_cues):  # a model has named what a learned rule is about
             its_commands = [named for words in commands if (named := _named_command(rule, words, is_literal))]
             its_files = [path for path in files if _names_file(rule, path)]
-        for cue in each_cue(own_cues) if rule or is_decision else ():
+        for cue in _bare_cues(own_cues) if rule or is_decision else ():
             its_commands += filter(None, (_cued_command(cue, words) for words in commands))
             its_files += (path for path in files if _is_path(cue) and _names_file(cue, path))
         if its_commands or its_files:
@@ -175,6 +175,12 @@ def _simple_commands(line: str) -> Iterator[list[str]]:
             continue
         if program := words[0].rpartition("/")[2]:
             yield [program, *words[1:]]
+
+
+def _bare_cues(cues: object) -> Iterator[str]:
+    """Yield cues without the backticks or quotes in which models write commands."""
+    for cue in each_cue(cues):
+        yield from re.findall(r"`([^`]+)`", cue) or [cue.strip("`'\"")]
 
 
 def _cued_command(cue: str, words: list[str]) -> str:

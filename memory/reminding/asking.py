@@ -48,7 +48,18 @@ _LINE: Final = (
     " based_on {id}, with `permits`. A habit never permits pushing, deploying, deleting, sending or paying unasked."
 )
 _PLAIN_QUESTION: Final = re.compile(
-    r"(?:what|which|who|when|where|how)\b(?! about\b)(?!.*\b(?:you|please)\b)[^,]*\?", re.IGNORECASE
+    r"""(?:(?:and|so|ok|okay|hey|hi|btw|also|sorry|remind\ me|quick\ question)\W+)*
+    (?: (?:do\ you\ (?:know|remember)|(?:can|could)\ you\ (?:tell|remind)\ me)\b
+        (?!.*\b(?:always|before|whenever)\b).*\?
+      | (?!.*\b(?:you|please)\b)
+        (?: when\ (?:is|are|was|were|do|does|did|will|should|can)\b.*\?
+          | (?:(?:at|by|for|from|in|on|to|with)\ )?(?:what|which|who|whose|where|how|why)\b
+            (?!\ (?:about|not|don|if)\b).*\?
+          | (?:is|are|was|were|does|did|has|have|will|am|do\ (?:we|i|the)|(?:can|should)\ i|when's)\b.*\?
+          | (?:was|welche\w*|wer|wann|wo|wie)\b(?!.*\b(?:du|bitte)\b).*\?
+          | (?:which|who|(?:what|where|how)(?:'s|\ (?:is|are|do|does|did|many|much)))\b[^,.!]*
+    ))""",
+    re.IGNORECASE | re.VERBOSE,
 )
 """It asks for a fact. "Can you ...?", "Why not ...?" and "When it is done, ...?" may state a preference."""
 
@@ -68,7 +79,8 @@ def ask_for_rule(call: Call, corpus: Corpus, workspace: Workspace, finder: Finde
     for is_outside in outside_session(call, corpus, workspace.session, None) if workspace.session else ():
         rows = (turns.of_row >= 0).nonzero()[0]
         among[turns.of_row.take(rows.compress(~is_outside(rows)))] = False
-    if (said := Recurrences(turns).of(prompt, among)) is None or _PLAIN_QUESTION.fullmatch(said.sentence):
+    said = Recurrences(turns).of(prompt, among, ignored=_PLAIN_QUESTION)
+    if said is None or _PLAIN_QUESTION.fullmatch(said.sentence):
         return
     slots = turns.prompts[said.turns]
     ids = set(map(str, corpus.view.property(Element.NODE, slots, "id").values()))

@@ -222,13 +222,19 @@ class Offer:
         list(islice(added, max(0, count_max)))
 
     def add_rule(
-        self, reason: Reason, rule: Found, later: Mapping[str, Sequence[Found]], until_bytes: float, list_bytes: int = 0
+        self,
+        reason: Reason,
+        rule: Found,
+        later: Mapping[str, Sequence[Found]],
+        until_bytes: float,
+        list_bytes: int = 0,
+        is_compact: bool = False,
     ) -> bool:
         """Add a memory, but only together with the ``later`` ones that may overrule it. Return whether it was added.
 
         One that comes with its list may fill the text up to ``list_bytes``, if that is more.
         """
-        lines = [Line(rule, rule.content), *_overruling(rule, later)]
+        lines = [Line(rule, rule.content, is_compact=is_compact), *_overruling(rule, later)]
         while lines and self.has_given(lines[0].memory):  # the latest word is repeated rather than left out
             del lines[0]
         if lines and self._lists.least_bytes(lines[0].memory.id) > max(until_bytes, list_bytes) - self.size_bytes:

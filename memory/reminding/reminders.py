@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from functools import partial
+from itertools import islice
 from typing import Final
 
 from ..call import Call
@@ -11,7 +12,9 @@ from ..recall.corpus import Corpus
 from ..schema import CLEAR_FIT
 from ..search.budget import LINE_BYTES_MAX
 from ..search.sections import Budget, Sections, line_bytes
+from ..text.links import LINK, is_word
 from ..threads.finding import UNDER_WAY, UNPREPARED
+from ..threads.matching import is_informative
 from ..threads.quoting import SHORT_CHARACTERS
 from .asking import ask_for_rule
 from .briefing import STOPPED
@@ -40,7 +43,7 @@ TEXT_BYTES_MAX: Final = 8_000
 _SECTIONS_BYTES: Final = 6_500
 """The length of all sections of notes."""
 _HEADING_BYTES: Final = 200
-_STORED_BYTES: Final = 1_500
+STORED_BYTES: Final = 1_500
 """What threads leave for the stored memories that fit."""
 _STORED: Final = Reason("the following, which may be relevant", "fits the prompt")
 _STORED_PERHAPS: Final = Reason(
@@ -74,6 +77,8 @@ def add_reminders(
     texts, pasted = searches(prompt), errors(prompt)
     each = (stored.fitting(text, MEMORIES_MAX) for text in texts)
     fits = max(each, key=lambda found: max((fit for _, fit in found), default=0))
+    if (links := _bare_links(corpus, prompt)) is not None:
+        fits = [(one, own) for one, own in fits if _has_link(links, one.content)]
     best, fit = max(fits, key=lambda pair: pair[1], default=(None, 0.0))
     fit_min = stored.fit_min if fit_min is None else fit_min
     # Weaker memories come along with the best one, but not after it.
@@ -86,10 +91,13 @@ def add_reminders(
     searched = texts[0] if pasted else prompt[:SEARCHED_MAX]
     searched = "\n".join(line for line in searched.splitlines() if not errors(line))
     thresholds = UNPREPARED if is_first else UNDER_WAY
-    clear, weak = earlier.finder.matching(searched, thresholds)
+    if links is None:
+        clear, weak = earlier.finder.matching(searched, thresholds)
+    else:
+        clear, weak = list(islice(earlier.finder.saying(searched, partial(_has_link, links)), len(links))), ()
 
     # The best stored memories get their room first, but leave the threads theirs.
-    until_bytes = max(TEXT_BYTES_MAX - THREADS_BYTES, offer.size_bytes + _STORED_BYTES) if clear else TEXT_BYTES_MAX
+    until_bytes = max(TEXT_BYTES_MAX - THREADS_BYTES, offer.size_bytes + STORED_BYTES) if clear else TEXT_BYTES_MAX
     until_bytes = min(until_bytes, TEXT_BYTES_MAX)
     part_for = partial(earlier.finder.part_for, text=searched)
     offer.keep_places([_STORED, _STORED_PERHAPS, _THREAD])
@@ -113,7 +121,7 @@ def add_reminders(
     count = offer.add_threads(_THREAD, threads, min(TEXT_BYTES_MAX, offer.size_bytes + THREADS_BYTES))
     count += _add_solved(earlier, offer, pasted)
     # A whole plan has its own context. For a team that pastes plans, commits would more than double the text.
-    if len(stored.commit_rows) and (pasted or len(prompt) <= SEARCHED_MAX):
+    if len(stored.commit_rows) and links is None and (pasted or len(prompt) <= SEARCHED_MAX):
         commits = current_commits(call, corpus, workspace, stored.commit_rows, searched, thresholds)
         for reason, lines in zip((_COMMIT, _COMMIT_PERHAPS), commits, strict=True):
             offer.add_each(reason, ([masked(line)] for line in lines), COMMITS_MAX, TEXT_BYTES_MAX)
@@ -125,6 +133,19 @@ def add_reminders(
     elif len(prompt) <= SEARCHED_MAX:  # a whole plan has its own context: of 15 such hints, none helped
         offer.add_each(_PERHAPS, (thread.topic() for thread in weak), 1 if clear else LINES_MAX - count, TEXT_BYTES_MAX)
     return fit
+
+
+def _bare_links(corpus: Corpus, prompt: str) -> set[str] | None:
+    """Return the links of a prompt that has links or emoji, but no word that names a topic. Otherwise return None."""
+    if len(prompt) > SEARCHED_MAX or (prompt.isascii() and not LINK.search(prompt)):
+        return None
+    links = set(LINK.findall(prompt))
+    terms = list(filter(is_informative, corpus.reader.settings.analyze(LINK.sub(" ", prompt))))
+    return links if (links or terms) and not any(map(is_word, terms)) else None
+
+
+def _has_link(links: set[str], text: str) -> bool:
+    return not links.isdisjoint(LINK.findall(text))
 
 
 def add_fixes(call: Call, corpus: Corpus, workspace: Workspace, offer: Offer, failures: list[str]) -> None:

@@ -29,6 +29,7 @@ from ..recall.later import outdated
 from ..recall.times import Calendar
 from ..schema import IS_MEMORY, MEDIUM
 from ..search.hits import HIT, Found, whole
+from ..search.lines import COMPACT_BYTES
 from ..text.dates import date_of
 from .actions import is_directive, is_strict, later_words
 from .offer import Workspace
@@ -40,7 +41,7 @@ OPEN_DAYS: Final = 30
 JUDGED_MAX: Final = 300
 """The most texts that are read to find a part's rules, and the most for each word that may tell who the user is."""
 COMPARED_MAX, PINNED_MAX = 60, 100
-"""The most memories of a part, and the most pinned ones, that are read and compared. The rest are only counted."""
+"""The most memories of a part, and the most pinned ones, that are read. Further rules are, if they may fit."""
 RULES_MAX: Final = 300
 """The most rules that are listed."""
 DOUBLING_DAYS: Final = 30
@@ -77,6 +78,8 @@ class Part(NamedTuple):
     """The ids of those from an assistant's own files."""
     rules: Collection[str] = ()
     """The ids of the project's preferences and decisions. They get room before all other further lines."""
+    learned: Collection[str] = ()
+    """The ids of the rules that a model has learned."""
 
 
 class Standing:
@@ -106,6 +109,8 @@ class Standing:
         self._is_imported = self._have("source", "memory_transfer")
         self._is_distilled = self._have("distilled")
         self._is_learned = self._have("learned")
+        # What the learning model calls important ranks first among its own rules, but not before the person's.
+        self._importance = np.where(self._is_learned & (self._importance == MEDIUM + 1), int(MEDIUM), self._importance)
         self._is_pinned = self._have("pinned", True)
         self._is_rule = self._are("Preference", "Decision")
         self._days[self._is_rule] = self._said_days(self._is_rule.nonzero()[0])
@@ -117,13 +122,13 @@ class Standing:
             self._is_free &= corpus.admits(Audience.REPOSITORY_BRIEFING, rows)
         self._standing_slots = self._slots.compress(self._is_free | self._is_pinned)
 
-    def rules(self) -> list[Found]:
+    def rules(self, count_max: int | None = RULES_MAX) -> list[Found]:
         """Return the rules in force, in the order in which they get room. None is personal, since others read them."""
         is_shared = Gate(self._call, Audience.THIRD_PARTY).admits(self._slots)
         may_stand = (self._is_free | self._is_pinned) & is_shared & ~self._are("Intention")
         is_chosen = may_stand & self._is_rule
         is_chosen[self._judged(may_stand & ~self._is_rule, lambda text, _: is_strict(text))] = True
-        places = self._rules_first(is_chosen)[:RULES_MAX]
+        places = self._rules_first(is_chosen)[:count_max]
         self._is_free = may_stand
         return without_repeats(list(self._current(self._read(places)).values()))
 
@@ -152,7 +157,7 @@ class Standing:
         rare = dict(self._calendar.falling_on((today, today + SOON_DAYS), with_weekly=False))
         passed = dict(self._calendar.falling_on((today - OPEN_DAYS, today - 1)))
         is_rule = self._are("Preference") | (self._are("Decision") & ~self._is_general)  # even if it names a day
-        dated = self._best(self._is_free & self._among(coming) & ~is_rule)
+        dated = self._best(self._is_free & self._among(coming) & ~is_rule & ~self._is_learned)
         days = np.array([coming[node] for node in self._nodes.take(dated).tolist()], np.int64)
         dated = dated.take(np.lexsort((days, -self._importance.take(dated))))
         is_open = ~self._have("refers_to") & (self._is_important | (self._days >= today - OPEN_DAYS))
@@ -165,7 +170,7 @@ class Standing:
 
     def person(self, with_profile: bool) -> Part:
         """Return what is important everywhere, and ``with_profile`` who the user is."""
-        is_candidate = self._is_free & self._is_general & ~self._are("Preference", "Intention")
+        is_candidate = self._is_free & self._is_general & ~self._are("Preference", "Intention") & ~self._is_learned
         important = self._best(is_candidate & self._is_important)
         if not with_profile:
             return self._part([important])
@@ -195,7 +200,7 @@ class Standing:
     def preferences(self) -> Part:
         """Return the preferences, and the orders that hold everywhere."""
         is_candidate = self._is_free & self._is_general & ~self._are("Intention")
-        is_chosen = self._is_free & self._are("Preference")
+        is_chosen = self._is_free & (self._are("Preference") | (self._is_learned & self._is_general))
         is_chosen[self._judged(is_candidate & self._say(" ".join(_ORDER_WORDS)), _is_order)] = True
         return self._part([self._rules_first(is_chosen, ~self._say(_NEED_WORDS))])
 
@@ -223,7 +228,9 @@ class Standing:
         places = np.concatenate(groups)
         places = places.take(np.sort(np.unique(places, return_index=True)[1]))
         is_read = np.arange(len(places)) < COMPARED_MAX
+        is_read[(self._is_learned & self._is_important).take(places).nonzero()[0][:COMPARED_MAX]] = True
         if not is_read.all():
+            is_read[self._fitting_rules(places)] = True
             of_files = self._is_imported.take(places).nonzero()[0]
             candidates = self._lists.candidates(self._ids(places.take(of_files)), self._budget_bytes)
             is_read[of_files.take(np.fromiter(candidates, np.int64))] = True
@@ -244,7 +251,15 @@ class Standing:
         learned = {memory.id for place, memory in current.items() if self._is_learned[place]}
         ordinary = {memory.id for memory in current.values() if not is_strict(memory.content)}
         ordinary -= important | learned | imported
-        return Part(without_repeats(list(current.values()), ordinary), important, further, spare, imported, rules)
+        memories = without_repeats(list(current.values()), ordinary)
+        return Part(memories, important, further, spare, imported, rules, learned)
+
+    def _fitting_rules(self, places: IntArray) -> IntArray:
+        """Return the indexes into some places of the first rules, as many as the budget could hold."""
+        rules = (self._is_rule & ~self._is_imported).take(places).nonzero()[0][: self._budget_bytes // COMPACT_BYTES]
+        texts = self._corpus.property(self._rows.take(places.take(rules)), "content").values()
+        sizes = np.fromiter(map(len, map(str, texts)), np.int64, len(rules)) + COMPACT_BYTES
+        return rules.compress(sizes.cumsum() <= self._budget_bytes)
 
     def _current(self, memories: dict[int, Found]) -> dict[int, Found]:
         """Put the later word in the place of each outdated memory, or nothing if that may not be in this part."""
@@ -263,10 +278,11 @@ class Standing:
         is_rule = np.zeros(len(self._rows), np.bool_)
         for is_read in (is_chosen, is_chosen & self._say(_STRICT_WORDS)):  # the index has no "do not"
             is_rule[self._judged(is_read, lambda text, _: is_strict(text))] = True
-        # Learned rules follow the person's own, and among them only how often and how lately they were said counts.
+        # Learned rules follow the person's own. Among them, importance counts first, and then ``_said_days``.
         masks = (*comes_later, ~self._are("Decision"), ~is_rule)
         is_other = ~(is_rule | self._is_rule)
-        return self._best(is_chosen, *(mask & ~self._is_learned for mask in masks), self._is_learned, is_other)
+        of_own = (mask & ~self._is_learned for mask in masks)
+        return self._best(is_chosen, *of_own, ~self._is_important, self._is_learned, is_other)
 
     def _said_days(self, places: IntArray) -> FloatArray:
         """Return the day by which each rule ranks: when it was last said, and later the more often it was."""

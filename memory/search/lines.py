@@ -11,7 +11,7 @@
       user: "No. The ledger rounds half down."
 
 Entries are in the order of time, under their day. A dash begins a memory or a conversation. Text is quoted as a JSON
-string, so it cannot forge a line of its own.
+string, so it cannot forge a line of its own. Compact lines have no day, and come first.
 """
 
 from __future__ import annotations
@@ -52,6 +52,8 @@ CUT: Final = "..."
 """Stands for text, or for messages, that are left out."""
 PARTIAL: Final = "partial"
 LIST_LEFT_OUT: Final = "is too long to give whole; recall this id"
+COMPACT_BYTES: Final = 24
+"""What a compact line adds to its text: the dash, the quotes and the id."""
 
 _TOPIC: Final = "about"
 _INDENT: Final = "  "
@@ -118,6 +120,8 @@ class Line(Struct, frozen=True):
     opened_by: str | None = None
     """The id of a message near it, which is shown in the place of its own."""
     place: Place | None = None
+    is_compact: bool = False
+    """Whether it is shown without its day, under a heading that tells if a model has inferred it."""
 
     @property
     def memories(self) -> list[Found]:
@@ -132,6 +136,8 @@ class Line(Struct, frozen=True):
         day = [_day(memory.at)] if self.place and memory.at and _day(memory.at) != _day_of(self) else []
         role = self.place and self.place.role
         marks = [*id, *day, *self.marks, *_marks(memory, form if is_first else Form(), role)]
+        if self.is_compact and "llm_inference" in marks:
+            marks.remove("llm_inference")
         return f"{self._speaker(role)}{quoted(text)}{bracketed(marks)}"
 
     def _speaker(self, role: str | None) -> str:
@@ -362,7 +368,7 @@ def _date(days: int) -> str:
 
 
 def _day_of(entry: Entry) -> str:
-    return _day(_time_of(entry))
+    return "" if isinstance(entry, Line) and entry.is_compact else _day(_time_of(entry))
 
 
 def _speaker(memory: Found) -> str:

@@ -20,6 +20,7 @@ from memoradb.storage.view import Element
 from ..model.conversation import Author, Kind
 from ..model.typed import PASTED, typed
 from ..recall.everyday import FILLER_TERMS
+from ..text.links import LINK, is_word
 from .matching import PROMPT_PASSAGES
 from .turns import Turns
 
@@ -73,10 +74,12 @@ class Recurrences:
         """The turns whose prompts have each term."""
         self._sentences: dict[int, list[_Sentence]] = {}
 
-    def of(self, prompt: str, among: BoolArray) -> Recurrence | None:
-        """Return what the prompts of some turns have in common with a new one."""
+    def of(self, prompt: str, among: BoolArray, ignored: re.Pattern[str] | None = None) -> Recurrence | None:
+        """Return what the prompts of some turns have in common with a new one, apart from its ``ignored`` sentences."""
         found: list[_Alike] = []
         for sentence in self._split(prompt) if self._count else ():
+            if ignored and ignored.fullmatch(sentence.text):
+                continue
             for turn in self._candidates(sentence, among):
                 found += self._compared(sentence, turn)
         if not found:
@@ -113,8 +116,8 @@ class Recurrences:
     def _split(self, prompt: str) -> list[_Sentence]:
         sentences: list[_Sentence] = []
         for text in _BREAK.split(typed(prompt).replace(PASTED, ". ")):
-            every = self._corpus.reader.settings.analyze.phrase(text)
-            if terms := [term for term in every if term not in FILLER_TERMS and not term.isdigit()]:
+            every = self._corpus.reader.settings.analyze.phrase(LINK.sub(" ", text))
+            if terms := [term for term in every if term not in FILLER_TERMS and is_word(term)]:
                 sentences.append(_Sentence(text.strip(), frozenset(terms), frozenset(pairwise(terms))))
             if len(sentences) == SENTENCES_MAX:
                 break

@@ -9,13 +9,13 @@ from socket import socket
 from time import monotonic, time_ns
 from typing import Any, Final
 
-from memoradb.core.errors import DeadlineExceeded, MemoraDBError
+from memoradb.core.errors import ArgumentError, DeadlineExceeded, MemoraDBError
 from memoradb.core.repository import Place, place_of
 from memoradb.exchange.transcripts import read_turns
 from memoradb.exchange.typed_text import prompt_words
 from memoradb.memory.ids import first_id_at
 from memoradb.memory.operation import Operation
-from memoradb.memory.operations.remind import REMINDER_MS, briefing, remind
+from memoradb.memory.operations.remind import REMINDER_MS, REQUEST_BYTES, briefing, remind
 from memoradb.memory.reminding.prompts import failures
 from memoradb.memory.text.off_record import PRIVATE_MARK
 
@@ -94,12 +94,12 @@ async def _text(session: Session, event: Event, setting: dict[str, Any], given: 
         return text or ""
 
     if event.is_start and is_awaited:
-        text = await ask(briefing, setting | {"compacted": event.loses_context}, left_ms)
+        text = await ask(briefing, setting | _room(event, hint) | {"compacted": event.loses_context}, left_ms)
         return "\n".join(filter(None, (text, hint)))
     if event.loses_context:
         await ask(briefing, setting | {"compacted": True, "budget": 0}, REMINDER_MS)
     if event.is_prompt and event.reaches_model:
-        asked = {"prompt": event.prompt, "turn": event.turn, "brief": True}
+        asked = {"prompt": event.prompt, "turn": event.turn, "brief": True} | _room(event, hint)
         return "\n".join(filter(None, (await remind_now_or_next(setting | asked), hint)))
     if event.tool_call and event.reaches_model:
         command, paths, output = event.tool_call
@@ -110,6 +110,12 @@ async def _text(session: Session, event: Event, setting: dict[str, Any], given: 
         acted = {"prompt": "", "command": command, "files": files, "output": "\n".join(failures(output))}
         return await remind_now_or_next(setting | acted)
     return ""
+
+
+def _room(event: Event, hint: str) -> dict[str, Any]:
+    """Return the input that asks for as long a briefing as the client passes on."""
+    room_bytes = event.hooks.briefing_bytes
+    return {"budget": room_bytes - REQUEST_BYTES - len(hint.encode())} if room_bytes else {}
 
 
 async def _summary(session: Session, event: Event, given: list[str]) -> str:
@@ -132,8 +138,16 @@ def _from_server(event: Event, operation: Operation[..., Any], inputs: dict[str,
 
     agent = f"{event.client} hook".strip()
     with Remote(*event.remote).connect(event.token, agent, limit_ms / 1e3) as database:
-        parameters = operation.statement_parameters(inputs)
-        return database.execute(operation.statement, parameters, timeout_ms=limit_ms).rows[0][:2]
+
+        def run(inputs: dict[str, Any]) -> Any:
+            parameters = operation.statement_parameters(inputs)
+            return database.execute(operation.statement, parameters, timeout_ms=limit_ms).rows[0][:2]
+
+        if operation is remind and "budget" in inputs:
+            with suppress(ArgumentError):  # a server of release 0.4.0 refuses this input
+                return run(inputs)
+            inputs = {name: value for name, value in inputs.items() if name != "budget"}
+        return run(inputs)
 
 
 def _noted(event: Event) -> Event:

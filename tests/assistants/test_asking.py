@@ -8,6 +8,7 @@ from memoradb.assistants.hook import command
 from memoradb.exchange.typed_text import own_words
 from memoradb.memory.reminding.asking import AT_START, IN_VAIN_MAX
 from tests.cli.command import memoradb as cli
+from tests.memory.distilling.sessions import many_learned, texts
 from tests.repositories import git
 
 from .claude_sessions import Client, home
@@ -68,7 +69,13 @@ def test_it_does_not_ask_where_a_rule_covers_it(home, way):
 
 
 @pytest.mark.parametrize(
-    ("prompt", "count"), [("Which provider sends our transactional mail?", 0), (f"Can you {DRAFT}?", 1)]
+    ("prompt", "count"),
+    [
+        ("Which provider sends our transactional mail?", 0),
+        ("Does the ledger export round totals?", 0),
+        ("which provider sends transactional mail", 0),
+        (f"Can you {DRAFT}?", 1),
+    ],
 )
 def test_it_asks_for_no_rule_at_a_plain_question(home, prompt, count):
     folder = home.repository("alpha")
@@ -190,3 +197,14 @@ def test_another_repository_in_the_same_folder_gets_nothing_and_an_unknown_one_a
     for folder, names in ((unknown, '"example.org/beta" "example.com/two"'), (unseen, '"example.org/gamma"')):
         told = Client(home, folder).start()
         assert f"rename-project {names}" in told and "cents" not in told and not own_words(told, "").text
+
+
+def test_sixty_rules_fit_in_claude_code_also_if_the_start_was_missed(home):
+    folder = home.repository("alpha")
+    many_learned(home.db, 60, project=ALPHA)
+    home.db.memory.store("Invoices go out through Postmark", project=ALPHA, importance="low")
+    early, late = Client(home, folder), Client(home, folder)
+    early.start()
+    for told in (early.told, late.ask("Do invoices go out through Postmark?")):
+        assert len(told) <= 9_000 and all(text in told for text in texts(60))
+    assert "Postmark" in late.ask("go on")

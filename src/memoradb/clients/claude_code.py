@@ -220,6 +220,7 @@ ASSISTANT: Final = Assistant(
     features="briefing, reminders, rules and capture",
     tested="2.1.358",
     hooks=Hooks(
+        briefing_bytes=9_000,  # it moves a text of over 10,000 characters to a file
         prompts=("UserPromptSubmit",),
         starts=("SessionStart", "SubagentStart"),
         compactions=("PreCompact",),

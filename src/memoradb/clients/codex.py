@@ -173,6 +173,7 @@ ASSISTANT: Final = Assistant(
     features="briefing, reminders, rules and capture",
     tested="0.177.3",
     hooks=Hooks(
+        briefing_bytes=9_000,  # it moves a text of over 2,500 tokens, of four bytes each, to a file
         break_marks=('"type": "turn_aborted"', '"type": "task_complete"', '"payload": {"type": "error"'),
         actions=_ACTIONS,
         editors=("apply_patch",),

@@ -137,6 +137,7 @@ ASSISTANT: Final = Assistant(
     features="briefing, reminders, rules and capture",
     tested="1.0.102",
     hooks=Hooks(
+        briefing_bytes=8_000,
         break_marks=('"type": "session.error"', '"type": "abort"', '"type": "session.shutdown"'),
         transcript_of=_transcript_of,
         actions=_ACTIONS,

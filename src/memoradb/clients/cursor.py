@@ -66,6 +66,7 @@ ASSISTANT: Final = Assistant(
     install=_install,
     features="briefing, reminders, rules and capture",
     hooks=Hooks(
+        briefing_bytes=8_000,
         marks=("cursor_version",),
         prompts=("beforeSubmitPrompt",),
         ends=("afterAgentResponse",),

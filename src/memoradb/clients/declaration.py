@@ -63,6 +63,8 @@ class Hooks(Struct, frozen=True):
     """Corrects the naming of any client's event, given its fields and whether the hook has ``--client``."""
     reply: Callable[[str, str, bool], dict[str, Any]] | None = context_reply
     """None if it ignores what a hook prints."""
+    briefing_bytes: int | None = None
+    """The room for a briefing, if it passes on more than the default and is briefed before the first prompt."""
     reads_file: bool = False
     """Whether it takes a reminder from a file."""
     shows_lines: bool = False

@@ -121,6 +121,7 @@ ASSISTANT: Final = Assistant(
     tested="0.72.0",
     limit="It rewinds a prompt whose first request fails, so that prompt is not captured.",
     hooks=Hooks(
+        briefing_bytes=9_000,
         prompts=("BeforeAgent",),
         compactions=("PreCompress",),
         ends=("AfterAgent",),

@@ -49,6 +49,7 @@ ASSISTANT: Final = Assistant(
     install=_install,
     features="briefing, reminders, rules and capture",
     hooks=Hooks(
+        briefing_bytes=8_000,
         shells=("run_in_terminal",),
         editors=("create_file", "replace_string_in_file", "multi_replace_string_in_file", "insert_edit_into_file"),
     ),

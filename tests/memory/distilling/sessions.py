@@ -2,6 +2,7 @@
 
 from datetime import UTC, datetime, timedelta
 from itertools import count
+from random import Random
 
 import pytest
 
@@ -52,3 +53,22 @@ def typed(db, *prompts, reply="Done.", folder="/shop", space=None):
     Capture(db, f"s{number}", space=space, is_here=False).store(turns)
     found = "MATCH (m:Memory {message: 'prompt'})-[:IN_SESSION]->(s) WHERE s.id CONTAINS $s RETURN m.id ORDER BY m.id"
     return db.execute(found, {"s": f"captured:s{number}"}).column("m.id")
+
+
+def texts(total, seed=0):
+    """Return unrelated rules of 110 characters."""
+    random = Random(seed)
+    return [
+        "Keep " + " ".join("".join(random.choices("bdgklmaiou", k=6)) for _ in range(15)) + "." for _ in range(total)
+    ]
+
+
+def many_learned(db, total, **options):
+    items = [{"content": text, "at": f"2026-02-{1 + day % 28:02}"} for day, text in enumerate(texts(total))]
+    stored = db.memory.store_all(items, **{"type": "decision", "project": "/shop", "source": "llm_inference"} | options)
+    ids = [one.id for one in stored]
+    db.execute(
+        "MATCH (m:Memory) WHERE m.id IN $ids SET m.learned = true, m.distilled = 'run', m.was_typed = true",
+        {"ids": ids},
+    )
+    return ids
