@@ -64,21 +64,33 @@ def object_with(answer: str, name: str, kind: type) -> dict[str, Any]:
     return found
 
 
-def proposals(answer: str, messages: Mapping[int, str]) -> tuple[list[Proposal], int]:
-    """Return the backed proposals of an answer, and the number of the others. ``messages`` has the texts by number."""
+def proposals(answer: str, messages: Mapping[int, str], rules: Collection[str] = ()) -> tuple[list[Proposal], int]:
+    """Return the backed proposals of an answer, and the number of the others. ``messages`` has the texts by number.
+
+    One that confirms or merges ``rules``, which are ids, is backed by those.
+    """
     given = object_with(answer, "memories", list)["memories"]
     words = {number: _words(text) for number, text in messages.items()}
-    kept = list(_backed(given[:PROPOSALS_MAX], words))
+    kept = list(_backed(given[:PROPOSALS_MAX], words, rules))
     return kept, len(given) - len(kept)
 
 
-def _backed(given: list[Any], words: Mapping[int, str]) -> Iterator[Proposal]:
+def _backed(given: list[Any], words: Mapping[int, str], rules: Collection[str]) -> Iterator[Proposal]:
     for one in given:
-        match one:
-            case {"text": str(text), "quote": str(quote), "messages": [*cited]} if 0 < len(text.strip()) <= TEXT_MAX:
-                numbers = [int(n) if re.fullmatch(r"[0-9]{1,9}", str(n)) else 0 for n in cited]
-                if words.keys() >= {*numbers} and (quoted := [n for n in numbers if _quotes(_words(quote), words[n])]):
-                    yield Proposal(cleaned(text), sorted({*numbers}), quoted, one)
+        text = one.get("text") if isinstance(one, dict) else None
+        if not (isinstance(text, str) and 0 < len(text.strip()) <= TEXT_MAX):
+            continue
+        quote, cited = one.get("quote"), one.get("messages")
+        cited = cited if isinstance(cited, list) else []
+        numbers = [int(n) if re.fullmatch(r"[0-9]{1,9}", str(n)) else 0 for n in cited]
+        if not words.keys() >= {*numbers}:
+            continue
+        quoted = [n for n in numbers if isinstance(quote, str) and _quotes(_words(quote), words[n])]
+        proposal = Proposal(cleaned(text), sorted({*numbers}), quoted, one)
+        if quoted or text in rules:
+            yield proposal
+        elif len(set(proposal.texts("supersedes")).intersection(rules)) > 1:
+            yield proposal._replace(cited=[])
 
 
 def cues_in(entry: Mapping[str, Any]) -> str | None:

@@ -1,6 +1,7 @@
 """The one path on which a model's rule is stored, whether the assistant or the distilling model wrote it.
 
 A rule is a preference or a decision that cites prompts which the user typed, and it holds in their project.
+Without a project, it inherits from its prompts that it stays out of repositories.
 """
 
 from __future__ import annotations
@@ -11,26 +12,28 @@ from typing import Any, Final
 from memoradb.core.calendar import SECOND_NS
 from memoradb.core.errors import ArgumentError
 from memoradb.core.temporal import DateTime
-from memoradb.storage.text.analyzer import analyzer
 
 from ..call import Call
-from ..ids import first_id_at
+from ..editing.stored_memory import StoredMemory
+from ..ids import first_id_at, time_of_id
 from ..inputs import Item
 from ..model.access import Audience
+from ..model.changing import Edit
 from ..model.conversation import Author, Kind, Part
 from ..model.typed import PASTED, typed
 from ..model.visibility import no_memory
 from ..operation import joined_notes
 from ..provenance.derivation import slots_of
-from ..recall.everyday import FILLER_TERMS
 from ..recall.gate import Gate
 from ..recall.messages import Messages
+from ..schema import MEDIUM, level_of
 from ..storing.items import Stored, store_items
 from ..text.normalising import is_same
 from .jobs import LABEL
+from .merging import inherited, terms_of, why_merge_waits
 from .permissions import WAITS, is_derived_rule, rewrites_rule, why_it_waits
 from .prompts import PROPOSALS_MAX
-from .sessions import given, set_outdated
+from .sessions import given, is_inferred, set_outdated
 
 ASSISTANT: Final = "the assistant"
 """The ``model`` of the runs whose batches were given to an assistant."""
@@ -38,27 +41,28 @@ OPEN_NS: Final = 6 * 3_600 * SECOND_NS
 """How long an assistant's memories that cite a batch count as its answer."""
 SAME_SHARE: Final = 0.6
 """The share of their terms from which a new rule is another wording of a removed one."""
+IMPORTANT: Final = int(MEDIUM) + 1
+"""The importance of a rule that matters in every session. Only a person gives more."""
 
 _OPEN: Final = f"""\
-MATCH (r:{LABEL}) WHERE r.id >= $since AND r.model = $model AND any(id IN $ids WHERE id IN r.prompts)
+MATCH (r:{LABEL}) WHERE r.id >= $since AND r.model = $model
+  AND (any(id IN $prompts WHERE id IN r.prompts) OR any(id IN $rules WHERE id IN r.rules))
 RETURN r.id ORDER BY r.id DESC LIMIT 1"""
 _RULES: Final = """\
 MATCH (m:Memory) WHERE m:Preference|Decision AND coalesce(m.space, '') = coalesce($space, '')
   AND (m.project IS NULL OR m.project = $project) AND m.status IN $statuses AND m.ended_by IS NULL
-RETURN m.id, m.content, m.key, m.project"""
+RETURN m.id, m.content"""
 _MARK: Final = "MATCH (m:Memory {id: $id}) SET m.distilled = $run, m.learned = true, m.was_typed = true"
-_COUNT: Final = f"MATCH (r:{LABEL} {{id: $run}}) SET r.stored = coalesce(r.stored, 0) + 1 RETURN r.stored"
+_COUNT: Final = f"""\
+MATCH (r:{LABEL} {{id: $run}}) SET r.stored = coalesce(r.stored, 0) + 1, r.rules = coalesce(r.rules, []) + [$id]
+RETURN r.stored"""
 
 
 def store_declared(call: Call, item: Item) -> Stored | None:
     """Store an item that answers a batch, or that must wait for what it may permit. Return None for any other."""
-    cited, run = list(item.get("based_on") or ()), None
-    if call.is_by_model and cited and LABEL in call.context.view.labels():
-        since = first_id_at(max(0, call.context.now_ns - OPEN_NS))
-        run = next((str(id) for (id,) in call.rows(_OPEN, since=since, model=ASSISTANT, ids=cited)), None)
-    if run is not None:
+    if run := _answered_run(call, item):
         stored = store_rule(call, item, run)
-        rows: list[Any] = call.rows(_COUNT, run=run) if stored.status in ("created", "pending") else []
+        rows: list[Any] = call.rows(_COUNT, run=run, id=stored.id) if stored.status in ("created", "pending") else []
         if rows and rows[0][0] > PROPOSALS_MAX:
             raise ArgumentError(
                 f"A batch gives at most {PROPOSALS_MAX} new rules.", hint="Keep those that matter most."
@@ -73,43 +77,120 @@ def store_declared(call: Call, item: Item) -> Stored | None:
     return _explained(stored, note)
 
 
+def _answered_run(call: Call, item: Item) -> str | None:
+    """Return the open run whose prompts a model's item cites, or whose rules it confirms or merges."""
+    if not call.is_by_model or LABEL not in call.context.view.labels():
+        return None
+    cited, outdated = list(item.get("based_on") or ()), set(item.get("supersedes") or ())
+    rules = sorted(outdated) if len(outdated) > 1 and outdated.issuperset(cited) else []
+    since = first_id_at(max(0, call.context.now_ns - OPEN_NS))
+    found = call.rows(_OPEN, since=since, model=ASSISTANT, prompts=cited, rules=[item["content"], *rules])
+    if not found and cited and time_of_id(item["content"]):
+        raise ArgumentError("An id confirms a rule only in answer to a batch.", hint="Call learn_rules with `again`.")
+    return str(found[0][0]) if found else None
+
+
 def store_rule(call: Call, item: Item, run: str) -> Stored:
     """Store a rule of a run. The model decides neither its source and trust, nor where it holds.
+
+    The id or the text of a rule in force confirms that rule. Superseding several rules merges them.
 
     Raises:
         ArgumentError: it cites something other than typed prompts of one project, or the user has removed it before.
     """
-    prompts, content = _prompts(call, item), item["content"]
+    content = item["content"]
+    confirmed = _current(call, [content]) if time_of_id(content) else given(call, [content])
+    rivals = _current(call, list(item.get("supersedes") or ()))
+    named = confirmed | rivals
+    prompts = _prompts(call, [id for id in item.get("based_on") or () if id not in named], item.get("space"))
     rule: Any = {
-        "content": content,
+        "content": confirmed[content]["content"] if confirmed else content,
         "type": "preference" if item.get("type") == "preference" else "decision",
         "cues": item.get("cues"),
         "source": "llm_inference",
-        "at": max((prompt["at"] for prompt in prompts), key=DateTime.utc_ns),
+        "at": max((prompt["at"] for prompt in prompts), key=DateTime.utc_ns, default=None),
         "space": item.get("space"),
-        "project": prompts[0]["project"],
+        "project": next((one["project"] for one in prompts or named.values() if one["project"]), None),
         "based_on": [prompt["id"] for prompt in prompts],
         "personal": item.get("personal"),
+        "importance": IMPORTANT if int(item.get("importance") or MEDIUM) > MEDIUM else int(MEDIUM),
         "metadata": None,
         "valid_to": None,
     }
-    same = [(key, project) for _, text, key, project in _rules(call, rule, "active") if is_same(str(text), content)]
-    if not same:
+    same = _same(call, rule) or next((one for one in confirmed.values() if _holds_for(call, one, rule)), None)
+    if same and rivals.keys() <= {same["id"]}:
+        return _confirm(call, rule, same)
+    if same:
+        rivals[same["id"]] = same
+    elif confirmed:
+        raise ArgumentError(f"`{content}` is no rule in force here.", hint="Give the text of the rule.")
+    else:
         _check_not_removed(call, rule)
-    for key, project in same:
-        if key:  # it was said again, which permits nothing new
-            return store_items(call, [rule | {"key": key, "project": project}], with_similar=False)[0]
-    outdated = list(item.get("supersedes") or ())
-    rivals = given(call, outdated)
-    for id in outdated:
-        if id not in rivals:
-            raise no_memory(call, id)
-    replaces_own = set_outdated(rule, list(rivals.values()))
-    note = why_it_waits(item.get("permits"), must_declare=True)
-    (stored,) = store_items(call, [rule], with_similar=False, withhold=replaces_own or bool(note))
+    return _store_new(call, rule, list(rivals.values()), item.get("permits"), run)
+
+
+def _store_new(call: Call, rule: Any, rivals: list[Any], permits: object, run: str) -> Stored:
+    note = why_it_waits(permits, must_declare=True)
+    if len(rivals) > 1:
+        rule = rule | inherited(call, rule, rivals)
+        note = note or why_merge_waits(rule["content"], rivals)
+    elif not rule["based_on"]:
+        raise ArgumentError("A new rule cites prompts of the batch.")
+    if any(level_of(rival["importance"]) > MEDIUM for rival in rivals):
+        rule["importance"] = IMPORTANT
+    is_of_chat = rule["project"] is None and not _reach_repositories(call, rule["based_on"])
+    if set_outdated(rule, rivals):
+        note = note or f"{WAITS}, as the user stored the old one."
+    if is_of_chat and any(_reach_repositories(call, [id]) for id in rule.get("supersedes", ())):
+        note = note or f"{WAITS}, as the old one also applies in repositories."
+    (stored,) = store_items(call, [rule], with_similar=False, withhold=bool(note))
     if stored.status in ("created", "pending"):
         call.rows(_MARK, id=stored.id, run=run)
-    return _explained(stored, note or f"{WAITS}, as the user stored the old one.")
+    if is_of_chat:
+        stored.holds = "outside repositories"
+    return _explained(stored, note or f"{WAITS}.")
+
+
+def _current(call: Call, ids: list[str]) -> dict[str, Any]:
+    """Like ``given``, but raise an error for a memory that the model may not see."""
+    found = given(call, ids)
+    for id in ids:
+        if id not in found:
+            raise no_memory(call, id)
+    return found
+
+
+def _same(call: Call, rule: Any) -> Any:
+    """Return the properties of the rule in force that has the text of a new one, or None."""
+    ids = [id for id, text in _rules(call, rule, "active") if is_same(str(text), rule["content"])]
+    return next((one for one in given(call, ids).values() if _holds_for(call, one, rule)), None)
+
+
+def _holds_for(call: Call, old: Any, rule: Any) -> bool:
+    """Return whether a stored memory is in force wherever a new rule would be."""
+    if not old["key"] or (old["space"] or None) != (rule["space"] or None):
+        return False
+    if not Gate(call, Audience.BRIEFING).admits(slots_of(call, [old["id"]])).all():
+        return False
+    return old["project"] == rule["project"] or (old["project"] is None and _reach_repositories(call, [old["id"]]))
+
+
+def _reach_repositories(call: Call, ids: list[str]) -> bool:
+    return bool(Gate(call, Audience.REPOSITORY_REMINDER, is_match=True).admits(slots_of(call, ids)).all())
+
+
+def _confirm(call: Call, rule: Any, old: Any) -> Stored:
+    """Add prompts to a rule that was said again, which permits nothing new. A learned one may become important."""
+    is_models = old["learned"] and is_inferred(old) and not old["locked"]
+    if is_models and rule["importance"] == IMPORTANT and level_of(old["importance"]) == MEDIUM:
+        with Edit(call) as edit:
+            edit.set({StoredMemory(call, old["id"]).node: {"importance": IMPORTANT}}, keeps_version=True)
+    if not rule["based_on"]:
+        return Stored(old["id"], "reinforced")
+    again = rule | {"key": old["key"], "project": old["project"]}
+    if rule["project"] is None and _reach_repositories(call, [old["id"]]):
+        again["based_on"] = []  # citing a chat would take the rule out of repositories
+    return store_items(call, [again], with_similar=False)[0]
 
 
 def _explained(stored: Stored, note: str) -> Stored:
@@ -118,9 +199,8 @@ def _explained(stored: Stored, note: str) -> Stored:
     return stored
 
 
-def _prompts(call: Call, item: Item) -> list[Any]:
+def _prompts(call: Call, ids: list[str], space: str | None) -> list[Any]:
     """Return the properties of the prompts that an item cites."""
-    ids = list(dict.fromkeys(item.get("based_on") or ()))
     found = given(call, ids)
     for id in ids:
         message = Messages(call, call.context.view, slots_of(call, [id]))
@@ -130,7 +210,7 @@ def _prompts(call: Call, item: Item) -> list[Any]:
             problem = f"`{id}` is no prompt that the user typed, or it was taken back."
             raise ArgumentError(problem, hint="Cite only the prompts of the batch.")
     places = {(prompt["space"] or None, prompt["project"]) for prompt in found.values()}
-    if len(places) != 1 or places.pop()[0] != (item.get("space") or None):
+    if len(places) > 1 or any(own != (space or None) for own, _ in places):
         raise ArgumentError("A rule cites prompts of one project, in its own space.")
     return list(found.values())
 
@@ -140,12 +220,8 @@ def _rules(call: Call, rule: Any, *statuses: str) -> Sequence[Any]:
 
 
 def _check_not_removed(call: Call, rule: Any) -> None:
-    terms = _terms(rule["content"])
-    for _, text, _, _ in _rules(call, rule, "retracted", "archived"):
-        removed = _terms(str(text))
+    terms = terms_of(rule["content"])
+    for _, text in _rules(call, rule, "retracted", "archived"):
+        removed = terms_of(str(text))
         if len(terms & removed) >= SAME_SHARE * max(1, len(terms), len(removed)):
             raise ArgumentError("The user has removed such a rule, so it is not learned again.")
-
-
-def _terms(text: str) -> set[str]:
-    return set(analyzer("conversation").phrase(text)) - FILLER_TERMS

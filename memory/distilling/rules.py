@@ -13,6 +13,7 @@ from typing import Any, Final, NamedTuple
 from memoradb.core.errors import ArgumentError
 
 from ..call import Call
+from ..local_time import local
 from ..model.cues import make_cue_index
 from ..model.typed import PASTED, typed
 from ..model.visibility import IS_ADMITTED
@@ -20,16 +21,16 @@ from ..provenance.derivation import slots_of
 from ..recall.corpus import Corpus
 from ..recall.everyday import FILLER_TERMS
 from ..reminding.offer import Workspace
-from ..reminding.standing import Standing
 from ..schema import CURRENT
-from ..search.lists import Lists
+from ..text.links import LINK, is_word
 from ..threads.excerpts import shortened
 from ..threads.recurring import Recurrences
 from ..threads.turns import Turns
 from . import prompts
 from .answers import cues_in, proposals
+from .in_force import RulesInForce
 from .jobs import LABEL, Job, Request, key_of
-from .learning import store_rule
+from .learning import IMPORTANT, store_rule
 from .sessions import ALWAYS, Shown, given, given_rows, redacted, unchanged
 from .settings import Settings
 
@@ -38,19 +39,26 @@ DUE_PROMPTS: Final = 30
 """The new prompts of a project after which the distilling model reads them."""
 PROMPTS_MAX: Final = 60
 """The prompts of one batch. A later one can cite what an earlier one made a rule."""
-PROMPT_CHARACTERS, EARLIER_CHARACTERS, RULE_CHARACTERS = 300, 120, 300
+READ_MAX: Final = 4 * PROMPTS_MAX
+"""The most prompts that it covers, with those that get no line."""
+PROMPT_CHARACTERS, EARLIER_CHARACTERS = 300, 120
+BARE_BYTES: Final = 20
+"""A prompt up to this length, such as "commit and push", gets one line in a batch, whichever sessions have it."""
 RULES_SHARE: Final = 0.5
-"""The most of a batch that its rules take."""
+"""The part of a batch that is kept for rules. Those that bear on its prompts may take more."""
 REMOVED_MAX: Final = 10
 
+_HEADINGS_BYTES: Final = 100
 _PROMPTS: Final = """\
 MATCH (m:Memory {message: 'prompt'})-[:IN_SESSION]->(:Session {kind: 'coding'})
-WHERE m.project >= '' AND ($project IS NULL OR m.project = $project) AND m.received_from IS NULL
+WHERE coalesce(m.project, '') >= '' AND ($project IS NULL OR coalesce(m.project, '') = $project)
+  AND m.received_from IS NULL
   AND m.at >= datetime($since) AND coalesce(m.source, '') <> 'llm_inference' AND $given
-WITH m ORDER BY m.at, m.id RETURN coalesce(m.space, ''), m.project, collect(m.id)"""
+WITH m ORDER BY m.at, m.id RETURN coalesce(m.space, ''), coalesce(m.project, ''), collect(m.id)"""
 _READ: Final = f"MATCH (r:{LABEL} {{job: $job}}) WHERE r.prompts IS NOT NULL RETURN r.prompts ORDER BY r.id"
+_SESSIONS: Final = "UNWIND $ids AS id MATCH (:Memory {id: id})-[:IN_SESSION]->(s) RETURN id, s.id"
 _REMOVED: Final = f"""\
-MATCH (m:Memory) WHERE m.learned AND m.project = $project AND coalesce(m.space, '') = coalesce($space, '')
+MATCH (m:Memory) WHERE m.learned AND coalesce(m.project, '') = $project AND coalesce(m.space, '') = coalesce($space, '')
   AND m.status IN ['retracted', 'archived'] AND m.ended_by IS NULL AND {IS_ADMITTED}
 RETURN m.content ORDER BY m.id DESC LIMIT {REMOVED_MAX}"""
 
@@ -65,6 +73,7 @@ class Batch(NamedTuple):
     rules: dict[str, Shown]
     """By their ids."""
     lines: list[str]
+    asks_to_merge: bool
 
 
 class Project(NamedTuple):
@@ -72,6 +81,7 @@ class Project(NamedTuple):
 
     space: str | None
     name: str
+    """Empty for the sessions without a project, such as those of a personal assistant."""
 
     @property
     def key(self) -> str:
@@ -84,10 +94,11 @@ class Project(NamedTuple):
 
     def unread(self, call: Call, since: str) -> list[str]:
         """Return the ids of the prompts that no run has had, oldest first."""
-        return next((ids for project, ids in _unread(call, since, self.name) if project == self), [])
+        return next((ids for project, ids in unread_by_project(call, since, self.name) if project == self), [])
 
 
-def _unread(call: Call, since: str, name: str | None) -> Iterator[tuple[Project, list[str]]]:
+def unread_by_project(call: Call, since: str, name: str | None = None) -> Iterator[tuple[Project, list[str]]]:
+    """Yield each project, or those of one name, with the ids of the prompts that no run has had."""
     for space, own_name, ids in given_rows(call, _PROMPTS, since=since, project=name):
         project = Project(space or None, own_name)
         read = {id for batch in project.batches_read(call) for id in batch}
@@ -98,46 +109,60 @@ def batch_of(call: Call, project: Project, ids: list[str], size_bytes: int) -> B
     """Return a batch of about ``size_bytes`` at most, with the first of some prompts."""
     call = call.guarded
     corpus = Corpus(call, project.space, CURRENT)
-    rules, lines = _rules(call, corpus, project, int(size_bytes * RULES_SHARE))
-    lines += ["", "Prompts:"]
-    size_bytes -= sum(len(line.encode()) + 1 for line in lines)
-    turns = Turns(call, corpus, [partial(corpus.in_projects, projects=[project.name])])
-    recurrences, analyze = Recurrences(turns), corpus.reader.settings.analyze
-    read: list[str] = []
+    # Any project counts as a repository here, so that its batches have no rules of personal chats.
+    place = ([project.name], "HEAD") if project.name else ([], None)
+    rules = RulesInForce(call, corpus, Workspace(corpus.names, *place, None), project.space)
+    removed = _removed(call, project, int(size_bytes * RULES_SHARE / 2))
+    size_bytes -= sum(map(prompts.sent_bytes, removed)) + _HEADINGS_BYTES
+    kept_bytes = min(rules.total_bytes, int(size_bytes * RULES_SHARE))
+    read = ids[:READ_MAX]
     shown: dict[int, Shown] = {}
-    for memory, text in redacted(call, project.space, given(call, ids[:PROMPTS_MAX]).values()):
-        words = shortened(typed(text), PROMPT_CHARACTERS)
-        if not FILLER_TERMS.issuperset(analyze(words.replace(PASTED, ""))):
-            fields = {"number": len(shown) + 1, "id": memory["id"], "text": words}
-            line = prompts.line(fields | _earlier(call, recurrences, turns, memory, text))
-            size_bytes -= len(line.encode()) + 1
-            if size_bytes < 0 and shown:
-                return Batch(read, shown, rules, lines)
-            shown[len(shown) + 1] = Shown(memory, words.replace(PASTED, " "))
-            lines.append(line)
-        read.append(memory["id"])
-    return Batch(ids[:PROMPTS_MAX], shown, rules, lines)
+    lines: list[str] = []
+    for prompt, line in _prompt_lines(call, corpus, project, read):
+        left_bytes = size_bytes - prompts.sent_bytes(line)
+        fits = len(shown) < PROMPTS_MAX and left_bytes >= max(kept_bytes, rules.taken_bytes)
+        if not (fits and rules.take_for(prompt.text, left_bytes)) and shown:
+            read = read[: read.index(prompt.memory["id"])]
+            break
+        shown[len(shown) + 1], size_bytes = prompt, left_bytes
+        lines.append(line)
+    rules.fill(size_bytes)
+    return Batch(read, shown, rules.taken, [*rules.lines(), *removed, "", "Prompts:", *lines], rules.overflow)
 
 
-def _rules(call: Call, corpus: Corpus, project: Project, size_bytes: int) -> tuple[dict[str, Shown], list[str]]:
-    """Return the rules in force, as far as they fit, and the lines of these and of the removed ones."""
-    workspace = Workspace(corpus.names, [project.name], None, None)
-    ids = [rule.id for rule in Standing(call, corpus, workspace, approved_only=False).rules()]
-    removed = [str(text) for (text,) in call.rows(_REMOVED, project=project.name, space=project.space)]
-    rules: dict[str, Shown] = {}
-    lines = ["Rules in force:"]
-    lists, stored = Lists(call.guarded, is_discreet=True), given(call, ids)
-    introduced = [rule | {"content": lists.introduced(id, rule["content"])} for id, rule in stored.items()]
-    for rule in redacted(call, project.space, introduced):
-        line = prompts.line({"id": rule.memory["id"], "text": shortened(rule.text, RULE_CHARACTERS)})
-        if rule.text and (size_bytes := size_bytes - len(line.encode()) - 1) >= 0:
-            rules[rule.memory["id"]] = Shown(stored[rule.memory["id"]], rule.text)
+def _prompt_lines(call: Call, corpus: Corpus, project: Project, ids: list[str]) -> Iterator[tuple[Shown, str]]:
+    """Yield the typed words and the line of each prompt that says something, and is not merely sent again."""
+    turns = Turns(call, corpus, [partial(corpus.in_projects, projects=[project.name or None])])
+    recurrences, analyze = Recurrences(turns), corpus.reader.settings.analyze
+    session_of = {row[0]: row[1] for row in call.rows(_SESSIONS, ids=ids)}
+    numbers: dict[object, int] = {}
+    seen: set[tuple[object, str]] = set()
+    for memory, text in redacted(call, project.space, given(call, ids).values()):
+        words, session = shortened(typed(text), PROMPT_CHARACTERS), session_of.get(memory["id"])
+        said = session if len(words.encode()) > BARE_BYTES else None, words.casefold().rstrip(".! ")
+        terms = filter(is_word, analyze(LINK.sub(" ", words.replace(PASTED, ""))))
+        if said in seen or FILLER_TERMS.issuperset(terms):
+            continue
+        seen.add(said)
+        fields = {
+            "number": len(seen),
+            "id": memory["id"],
+            "session": numbers.setdefault(session, len(numbers) + 1),
+            "at": str(local(memory["at"], call.zone))[:16],
+            "text": words,
+        }
+        line = prompts.line(fields | _earlier(call, recurrences, turns, memory, text))
+        yield Shown(memory, words.replace(PASTED, " ")), line
+
+
+def _removed(call: Call, project: Project, size_bytes: int) -> list[str]:
+    """Return the lines of the latest rules that the user has removed, as far as they fit."""
+    lines: list[str] = []
+    for (text,) in call.rows(_REMOVED, project=project.name, space=project.space):
+        line = prompts.line({"text": str(text)})
+        if (size_bytes := size_bytes - prompts.sent_bytes(line)) >= 0:
             lines.append(line)
-    if not rules:
-        lines.append("none")
-    if removed and size_bytes > sum(len(text.encode()) for text in removed):
-        lines += ["", "Rules that the user has removed:", *(prompts.line({"text": text}) for text in removed)]
-    return rules, lines
+    return ["", "Rules that the user has removed:", *lines] if lines else []
 
 
 def _earlier(call: Call, recurrences: Recurrences, turns: Turns, prompt: Any, text: str) -> dict[str, Any]:
@@ -155,7 +180,7 @@ def _earlier(call: Call, recurrences: Recurrences, turns: Turns, prompt: Any, te
 def waiting(call: Call, settings: Settings) -> Iterator[Job]:
     """Yield a job for each project with enough new prompts."""
     since = settings.since or ALWAYS
-    for project, ids in _unread(call, since, None) if "project" in call.context.view.property_keys() else ():
+    for project, ids in unread_by_project(call, since) if "message" in call.context.view.property_keys() else ():
         if len(ids) >= DUE_PROMPTS:
             yield Job(project.key, TASK, project.space, partial(_request, project, since))
 
@@ -164,14 +189,21 @@ def _request(project: Project, since: str, call: Call, size_bytes: int) -> Reque
     if len(ids := project.unread(call, since)) < DUE_PROMPTS:
         return None
     batch = batch_of(call, project, ids, size_bytes)
-    return Request(prompts.for_rules(batch.lines) if batch.prompts else None, partial(_store, project, batch))
+    prompt = prompts.for_rules(batch.lines, batch.asks_to_merge) if batch.prompts else None
+    return Request(prompt, partial(_store, project, batch))
 
 
 def _store(project: Project, batch: Batch, call: Call, answer: str, run: str) -> dict[str, Any]:
     shown = unchanged(call, batch.prompts)
-    backed, dropped = proposals(answer, {number: prompt.text for number, prompt in shown.items()}) if shown else ([], 0)
     rules, stored = unchanged(call, batch.rules), 0
+    texts = {number: prompt.text for number, prompt in shown.items()}
+    backed, dropped = proposals(answer, texts, rules) if shown else ([], 0)
     for proposal in backed:
+        outdated = {id for id in proposal.texts("supersedes") if id in batch.rules}
+        if len(outdated) > 1 and not outdated <= rules.keys():  # the merge may have words that were erased since
+            dropped += 1
+            continue
+        is_important = str(proposal.fields.get("importance")).lower() in ("high", "very_high", "4", "5")
         permits = proposal.fields.get("permits")
         item: Any = {
             "content": proposal.text,
@@ -179,7 +211,8 @@ def _store(project: Project, batch: Batch, call: Call, answer: str, run: str) ->
             "cues": cues_in(proposal.fields),
             "space": project.space,
             "based_on": [shown[number].memory["id"] for number in proposal.cited],
-            "supersedes": [id for id in proposal.texts("supersedes") if id in rules],
+            "supersedes": sorted(outdated & rules.keys()),
+            "importance": IMPORTANT if is_important else None,
             "permits": permits if isinstance(permits, bool) else None,
         }
         try:

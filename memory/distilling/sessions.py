@@ -44,7 +44,8 @@ _KNOWN_CHARACTERS_MAX: Final = 400
 _IS_MESSAGE: Final = f"{IS_SPOKEN} AND m.at >= datetime($since)"
 _FIELDS: Final = """\
 m {.id, .content, .speaker, .role, .at, .project, .source, .trust, .metadata, .pinned, .locked, .held, .reviewed,
-  .received_from, .distilled, .space}"""
+  .received_from, .distilled, .space,
+  .cues, .importance, .personal, .learned, .key}"""
 _SESSIONS: Final = f"""\
 MATCH (m:Memory)-[:IN_SESSION]->(s:Session) WHERE {_IS_MESSAGE} AND $given
 RETURN s.id, m.space, m.received_from, max(m.id), max(m.at) AS last ORDER BY last, s.id"""
@@ -346,10 +347,11 @@ def set_outdated(item: dict[str, Any], rivals: Sequence[Any]) -> bool:
     item["supersedes"] = [one["id"] for one in earlier]
     if earlier and item["source"] == "external_tool" and any(one["source"] != item["source"] for one in earlier):
         return True  # pasted text must not end what the user said
-    return not all(_is_inferred(one) and _scope(one) == _scope(item) for one in earlier)
+    return not all(is_inferred(one) and _scope(one) == _scope(item) for one in earlier)
 
 
-def _is_inferred(memory: Any) -> bool:
+def is_inferred(memory: Any) -> bool:
+    """Return whether a model wrote a memory, and no person has kept it."""
     is_weak = level_of(memory["trust"]) <= TRUST["llm_inference"]
     is_distilled = memory["distilled"] is not None and memory["source"] == "external_tool"
     return (

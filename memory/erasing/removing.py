@@ -39,6 +39,13 @@ MATCH (s:Session) WHERE s.last IN $ids
 SET s.last = COLLECT { MATCH (s)<-[:IN_SESSION]-(m:Memory) RETURN max(m.id) }[0]"""
 _FIX_ENDS: Final = "MATCH (old:Memory) WHERE old.ended_by IN $ids SET old.ended_by = null, old.own_valid_to = null"
 """What an erased memory had ended stays ended, as if that end had been given."""
+_MERGES: Final = """\
+UNWIND $nodes AS node MATCH (n)<-[:BASED_ON]-(m:Memory {learned: true, status: 'active'})
+WHERE id(n) = node AND COUNT { (m)-[:SUPERSEDES]->() } > 1 RETURN DISTINCT m.id"""
+_UNMERGE: Final = """\
+MATCH (old:Memory {status: 'ended'}) WHERE old.ended_by IN $ids
+SET old.status = 'active', old.valid_to = old.own_valid_to"""
+"""A merged rule goes with any of its prompts. Its parts that rest on other prompts then apply again."""
 _CAPPED: Final = f"""\
 UNWIND $nodes AS node MATCH (n)<-[:{"|".join(RESTS_ON)}]-(m:Memory) WHERE id(n) = node AND m.own_trust > n.trust
 RETURN DISTINCT m.id"""
@@ -56,6 +63,7 @@ def remove(call: Call, choice: Choice, reason: str | None, erased: Erased | None
     old: list[Any] = call.rows(_READ, nodes=list(renewed))
     following: dict[Any, Any] = {row[0]: row[1] for row in call.rows(_NEXT, nodes=[node.id for node in memories])}
     capped = [id for (id,) in call.rows(_CAPPED, nodes=[node.id for node in memories])]
+    merges = {id for (id,) in call.rows(_MERGES, nodes=[node.id for node in memories])}
 
     touched = {node.space for node in (*choice.going, *changes)}
     number = _erase(call, choice, going | renewed.keys(), touched, reason)
@@ -70,6 +78,8 @@ def remove(call: Call, choice: Choice, reason: str | None, erased: Erased | None
 
     ids = [node.last("id") for node in memories]
     call.rows(_LAST, ids=ids)
+    if merges:
+        call.rows(_UNMERGE, ids=[id for id in ids if id in merges])
     call.rows(_FIX_ENDS, ids=ids)
     call.rows(_FIX_TRUST, ids=capped)  # erasing a doubtful source must not raise the trust of what came of it
     facts = (node for node in memories if node.last("predicate") and not node.is_deleted)

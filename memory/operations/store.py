@@ -11,6 +11,7 @@ from ..editing.excerpts import check_superseding
 from ..editing.repeating import give_to_repeated
 from ..graph.projects import placed
 from ..graph.spaces import written
+from ..ids import time_of_id
 from ..inputs import Item, Options
 from ..operation import joined_notes, operation
 from ..storing.items import Stored, store_items
@@ -71,7 +72,7 @@ def _stored(call: Call, items: list[Item], *, with_similar: bool) -> list[Stored
     # A rule that is said again gains its prompts, but no flag.
     give_to_repeated(call, [Item(content="") if at in declared else item for at, item in enumerate(items)], all_stored)
     for stored in all_stored if call.is_by_model else ():
-        if stored.status != "rejected":
+        if stored.status != "rejected" and not stored.holds:
             stored.holds = "in this project" if any(call.rows(_PROJECT, id=stored.id)[0]) else "everywhere"
     if call.is_by_model and items:
         from ..reminding.corrections import note_stored  # loads NumPy
@@ -84,7 +85,11 @@ def _stored(call: Call, items: list[Item], *, with_similar: bool) -> list[Stored
 def _declared(call: Call, items: list[Item]) -> dict[int, Stored]:
     """Store the rules of a batch, and those that may permit something. Return them by their places."""
     telling = ("permits", "based_on", "supersedes") if call.is_by_model else ("permits",)
-    places = [at for at, item in enumerate(items) if any(map(item.get, telling))]
+    places = [
+        at
+        for at, item in enumerate(items)
+        if any(map(item.get, telling)) or (call.is_by_model and time_of_id(item["content"]))  # an id confirms a rule
+    ]
     if not places:
         return {}
     from ..distilling.learning import store_declared  # loads NumPy

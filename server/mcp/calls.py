@@ -30,7 +30,7 @@ from ..formats.summary import note_of
 from ..options import DEFAULT_OPTIONS
 from ..request import Request
 from ..session import Session, at_owner
-from .catalogue import LEARNING_PROMPT, QUERY, REMIND, SKIP, Tool
+from .catalogue import LEARN, LEARNING_PROMPT, QUERY, REMIND, SKIP, Tool
 from .core_tools import brief, outside_sections
 from .replies import ROOM, first_part, model_value, shortened
 
@@ -59,7 +59,7 @@ async def call(
     origin: Origin,
     is_retry: bool = False,
     conversation: str = "",
-) -> dict[str, Any]:
+) -> dict[str, Any] | str:
     """Run a tool and return its reply. ``conversation`` is the client's id of it, if the client tells.
 
     A retried write that an earlier holder has committed gets its first answer.
@@ -72,6 +72,8 @@ async def call(
             arguments = {**arguments, "prompt": await session.call(lambda: prompt_words(prompt, "claude-code"))}
         text = await reminder(session, remind, {**arguments, **_here(remind, place), "brief": True}, REMINDER_MS)
         return {"hookSpecificOutput": {"hookEventName": "UserPromptSubmit", "additionalContext": text}} if text else {}
+    if tool is LEARN:
+        return await _batch(session, arguments, place, origin, is_retry)
     if tool is QUERY:
         await guard(session)
     work = _operation(tool, arguments, place, conversation) if tool.operation else _query(arguments)
@@ -209,12 +211,21 @@ async def prompt_text(session: Session, name: str, arguments: Mapping[str, str],
     """Return the text of a prompt."""
     if name != LEARNING_PROMPT["name"]:
         return await _context_text(session, arguments, place)
-    operation = OPERATIONS["learn"]
-    again = arguments.get("again", "").lower() in ("yes", "true")
-    parameters = operation.statement_parameters({"current_project": list(place.projects), "again": again})
-    return await session.run(
-        Request(operation.statement, parameters), lambda result: result.values[result.columns.index("text")][0]
-    )
+    given = {"again": arguments.get("again", "").lower() in ("yes", "true"), "project": arguments.get("project")}
+    return await _batch(session, given, place, Origin(), is_retry=False)
+
+
+async def _batch(session: Session, arguments: Mapping[str, Any], place: Place, origin: Origin, is_retry: bool) -> str:
+    """Return the next batch of prompts, for the tool and the prompt ``learn_rules``."""
+    operation = OPERATIONS[LEARN.operation]
+    operation.check_names(arguments, LEARN.input_schema["properties"])
+    given = {**arguments, "project": arguments.get("project") or None, "current_project": list(place.projects)}
+
+    def present(result: StatementResult) -> dict[str, Any]:
+        return {"text": result.values[result.columns.index("text")][0]}
+
+    work = Work(operation.statement, operation.statement_parameters(given), present)
+    return (await perform(session, work, LEARN.writes, origin, is_retry))["text"]
 
 
 async def _context_text(session: Session, arguments: Mapping[str, str], place: Place) -> str:

@@ -130,6 +130,26 @@ REMIND: Final = Tool(
     {"type": "object", "properties": {"hookSpecificOutput": {"type": "object", "description": "The hook's reply."}}},
 )
 
+LEARN: Final = Tool(
+    "learn_rules",
+    "Learn the user's rules",
+    "Get the next batch of the user's earlier prompts, with instructions. Call this only when the user asks you to "
+    "learn their rules.",
+    {
+        "type": "object",
+        "properties": {
+            "again": {"type": "boolean", "description": "Repeat the last batch."},
+            "batches": {"type": "integer", "description": "In the first call, if the user sets a budget."},
+            "project": {"type": "string", "description": "Only for another project than this."},
+            "since": {"type": "string", "description": "Skip prompts before this date."},
+        },
+    },
+    None,
+    "learn",
+    writes=True,
+)
+"""Its reply is plain text, since a batch would not fit a reply twice."""
+
 
 class _Named(NamedTuple):
     """The tool name, title and usage advice that supplement an operation's declaration."""
@@ -208,7 +228,7 @@ def tools_of(client: Client) -> list[Tool]:
         found = TOOLS if client.tools == "core" else TEAM_TOOLS
     else:
         names = _STANDARD if client.tools == "standard" else {**_STANDARD, **_MORE}
-        found = [QUERY, *(_tool(name, names[name]) for name in names), REMIND]
+        found = [QUERY, *(_tool(name, names[name]) for name in names), LEARN, REMIND]
     return [tool for tool in found if not (client.read_only and tool.writes)]
 
 
@@ -238,8 +258,11 @@ PROMPT: Final[dict[str, Any]] = {
 LEARNING_PROMPT: Final[dict[str, Any]] = {
     "name": "learn_rules",
     "title": "Learn my rules",
-    "description": "Read my next prompts of earlier sessions in this project, and store how I want work done.",
-    "arguments": [{"name": "again", "description": "yes, to repeat the last batch.", "required": False}],
+    "description": "Read my prompts of earlier sessions in this project, and store how I want work done.",
+    "arguments": [
+        {"name": "again", "description": "yes, to repeat the last batch.", "required": False},
+        {"name": "project", "description": "The project, if not that of this folder.", "required": False},
+    ],
 }
 PROMPTS: Final = (PROMPT, LEARNING_PROMPT)
 

@@ -1,4 +1,4 @@
-"""The five tools of ``--tools core``: a few inputs of each operation, and replies with only what a model can use.
+"""The six tools of ``--tools core``: a few inputs of each operation, and replies with only what a model can use.
 
 Every conversation pays for these texts, so keep them short.
 """
@@ -13,7 +13,7 @@ from memoradb.memory.model.headings import own_text
 from memoradb.memory.recall.why import LISTED
 from memoradb.memory.search.opening import EARLIER, LATER
 
-from .catalogue import Tool
+from .catalogue import LEARN, Tool
 
 INSTRUCTIONS: Final = (
     "Your long-term memory: it outlives this conversation, and other assistants share it. If this conversation has no "
@@ -113,6 +113,7 @@ TOOLS: Final = (
         "Get the pinned memories, the user's preferences, this project's conventions, and where the work stopped. "
         "Call this once at the start, unless you were already given a text that begins 'MemoraDB remembers'.",
     ),
+    LEARN,
 )
 
 

@@ -45,8 +45,10 @@ def json_text(value: Any) -> str:
     return one_line(json_bytes(value).decode())
 
 
-def both_forms(answer: dict[str, Any]) -> tuple[str, dict[str, Any]]:
+def both_forms(answer: dict[str, Any] | str) -> tuple[str, dict[str, Any] | None]:
     """Return a reply as text and as structured content, identical even if invalid Unicode had to be replaced."""
+    if isinstance(answer, str):
+        return answer.encode(errors="replace").decode(), None
     text = json_text(answer)
     return text, msgspec.json.decode(text)
 

@@ -135,7 +135,7 @@ def _connect(holder: Holder, seconds: float) -> Connection | None:
         except OSError as error:
             raise Unreachable(
                 f"it cannot be reached at port {holder.port} of this machine ({error.strerror or error})",
-                "A firewall, or a container of its own, may be between the two.",
+                "A firewall, or a container of its own, may be between the two. In a sandbox, use the MCP tools.",
             ) from error
         stack.pop_all()
     return connection

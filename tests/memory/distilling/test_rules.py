@@ -9,7 +9,7 @@ from memoradb.core.origin import MODEL_TOOL
 from memoradb.exchange.typed_text import own_words
 from memoradb.memory.operations.remind import remind
 from tests.memory.distilling.scripted import lines_of
-from tests.memory.distilling.sessions import NUMBERS, db, typed, work
+from tests.memory.distilling.sessions import NUMBERS, db, many_learned, texts, typed, work
 from tests.memory.operations.clients import client
 
 __all__ = ["db"]  # fixtures
@@ -55,8 +55,8 @@ def test_the_model_reads_after_thirty_prompts_and_its_rule_holds_in_their_projec
     typed(learning, f"Good. Now {DRAFT}")
     work(learning), work(learning)
     (request,) = model.requests
-    assert lines_of(request)[-1] | {"id": ""} == {
-        **{"number": 30, "id": "", "text": f"Good. Now {DRAFT}"},
+    assert lines_of(request)[-1] | {"id": "", "at": ""} == {
+        **{"number": 30, "id": "", "session": 3, "at": "", "text": f"Good. Now {DRAFT}"},
         **{"earlier_sessions": 1, "earlier": DRAFT},
     }
     assert RULE in learning.memory.briefing(**HERE).text
@@ -198,3 +198,122 @@ def test_a_learned_rule_comes_at_its_command_unless_the_briefing_had_it(db, assi
     for session in ("briefed", "other"):
         told = db.memory.run(remind, {"prompt": "", "command": "gh pr create", "session": session, **HERE})
         assert (RULE in told.text) == (session == "other")
+
+
+def evidence(db, id):
+    return set(db.execute("MATCH (:Memory {id: $id})-[:BASED_ON]->(p) RETURN p.id", {"id": id}).column("p.id"))
+
+
+def test_a_dry_run_uses_nothing_up_and_a_request_ends_with_its_budget(db, assistant):
+    chores(db, 125)
+    preview, prompts = batch(assistant, dry_run=True)
+    assert preview.run is None and not db.memory.distilling().runs and not own_words(preview.text, "").text
+    first, same = batch(assistant, batches=2)
+    assert same == prompts and "call the tool learn_rules" in first.text and "Merge" not in first.text
+    assert "used up" in batch(assistant)[0].text
+    assert batch(assistant)[0].prompts == 5
+
+
+def test_a_batch_marks_sessions_and_ignores_repeats_links_and_emoji(db, assistant):
+    link = "https://example.org/acme/shop/pull/"
+    typed(db, DRAFT, DRAFT, "commit", f"flaky login {link}1 🎉🚀", reply="The login test races with the cache.")
+    typed(db, "Commit.", f"{link}2", f"wrong totals {link}3 🎉🚀")
+    prompts = batch(assistant)[1]
+    assert [one["session"] for one in prompts] == [1, 1, 1, 2] and not any("earlier" in one for one in prompts)
+    for prompt, is_known in ((f"{link}1", True), (f"{link}14", False), ("🎉🚀", False)):
+        assert bool(db.memory.run(remind, {"prompt": prompt, **HERE}).text) == is_known
+
+
+def test_an_id_confirms_a_rule_and_cues_may_have_backticks(db, assistant):
+    first, second = typed(db, DRAFT, "as a draft, I said")
+    batch(assistant)
+    id = assistant.store(RULE, based_on=[first], cues="`gh pr create`", permits=False).id
+    assert assistant.store(id, based_on=[second]).id == assistant.store(id, importance="very_high").id == id
+    assert evidence(db, id) == {first, second} and db.memory.get(id).importance == 4
+    assert RULE in db.memory.run(remind, {"prompt": "", "command": "gh pr create -f", **HERE}).text
+    with pytest.raises(ArgumentError):
+        assistant.store(first, based_on=[second], permits=False)
+
+
+def test_rules_without_a_project_stay_out_of_repositories(db, assistant):
+    db.memory.store("Answer briefly", type="preference")
+    prompts, text = typed(db, "be brief, and give temperatures in Celsius", folder=""), "Give temperatures in Celsius"
+    assert assistant.learn().prompts == 1
+    assert assistant.store(text, based_on=prompts, permits=False).holds == "outside repositories"
+    assistant.store("Answer briefly", based_on=prompts, permits=False)
+    assert text in db.memory.briefing().text
+    assert db.memory.briefing(**HERE, rules=True).text == "- Answer briefly"
+    assert text not in db.memory.run(remind, {"prompt": text, "brief": True, **HERE}).text
+    prompts = typed(db, "use metric units")
+    assert '"/shop"' in assistant.learn().text and text not in batch(assistant)[0].text
+    assistant.store(text, based_on=prompts, permits=False)
+    assert text in db.memory.briefing(**HERE).text
+
+
+def test_an_old_important_rule_stays_and_a_batch_shows_the_rules_that_bear_on_it(db, assistant):
+    prompts = typed(db, DRAFT)
+    batch(assistant)
+    assistant.store(RULE, based_on=prompts, importance="high", permits=False)
+    assistant.store("Sort imports", based_on=prompts, cues="isort", permits=False)
+    many_learned(db, 300)
+    text = db.memory.briefing(**HERE).text
+    assert RULE in text and "Sort imports" not in text and not own_words(text, "").text
+    typed(db, "stop running isort")
+    text = batch(assistant)[0].text
+    assert "Sort imports" in text and "Merge those" in text and "are not shown" in text
+    assert len(db.memory.briefing(**HERE, budget=20_000).ids) > 140
+
+
+def test_the_persons_rules_come_before_any_number_of_important_ones(db):
+    own = [db.memory.store(text, type="decision", project="/shop").id for text in texts(15, seed=1)]
+    own += [db.memory.store(text, type="preference").id for text in texts(15, seed=2)]
+    many_learned(db, 100, importance="high", type="preference")
+    assert set(own) < set(db.memory.briefing(**HERE).ids)
+
+
+PARTS, MERGED = ["Run ruff before a commit", "Check types with mypy"], "Run ruff and mypy before a commit"
+
+
+@pytest.fixture
+def parts(db, assistant):
+    prompts = typed(db, "you forgot ruff", "you forgot mypy")
+    batch(assistant)
+    first = assistant.store(PARTS[0], based_on=prompts[:1], importance="high", cues="git commit", permits=False)
+    return [first.id, assistant.store(PARTS[1], based_on=prompts[1:], permits=False).id]
+
+
+def test_a_merge_keeps_the_evidence_and_is_undone(db, assistant, parts):
+    chores(db, 1)
+    run = batch(assistant)[0].run
+    id = assistant.store(MERGED, supersedes=parts, permits=False).id
+    assert db.memory.briefing(**HERE).ids == [id] and len(evidence(db, id)) == 2
+    assert (db.memory.get(id).importance, db.memory.get(id).cues) == (4, "git commit")
+    db.memory.undo_run(run)
+    assert learned(db) == PARTS and "not true" not in db.memory.briefing(**HERE).text
+
+
+def test_erasing_a_prompt_of_a_merge_leaves_the_other_rule(db, assistant, parts):
+    assistant.store(MERGED, supersedes=parts, permits=False)
+    db.memory.erase(list(evidence(db, parts[0])))
+    assert learned(db) == PARTS[1:]
+
+
+def test_the_distilling_model_merges_without_a_quote(learning, model, parts):
+    chores(learning)
+    model.answers = [[{"messages": [], "quote": "", "text": MERGED, "supersedes": parts, "permits": False}]]
+    work(learning)
+    assert learned(learning) == [MERGED]
+
+
+def test_a_doubtful_merge_waits(db, assistant, parts):
+    own, many = db.memory.store("Pin ruff", type="decision", project="/shop").id, many_learned(db, 6)
+    for text, ids, permits in (
+        (MERGED, parts, None),
+        ("Follow the conventions", parts, False),
+        (f"{MERGED}, and keep all", parts + many, False),
+        ("Run a pinned ruff before a commit", [parts[0], own], False),
+    ):
+        stored = assistant.store(text, supersedes=ids, permits=permits)
+        assert stored.status == "pending" and len(db.memory.briefing(**HERE).ids) == 9
+    db.memory.approve(stored.id)
+    assert len(db.memory.briefing(**HERE).ids) == 8

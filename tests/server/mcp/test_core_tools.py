@@ -17,6 +17,7 @@ from memoradb.server.mcp.app import _tool
 from memoradb.server.mcp.catalogue import tools_of
 from memoradb.server.mcp.core_tools import INSTRUCTIONS
 from memoradb.server.mcp.relay import Client
+from tests.memory.distilling.sessions import texts, typed
 from tests.ports import free_port
 from tests.repositories import a_repository, git
 from tests.server.mcp.talking import call, refused, talk
@@ -25,9 +26,9 @@ from tests.server.served import Served, serve
 LEDGER, SHOP = "example.org/ledger", "example.org/shop"
 
 
-def test_five_tools_fit_in_7_800_characters_and_the_instructions_name_only_them():
+def test_five_tools_fit_in_8_500_characters_and_the_instructions_name_only_them():
     tools = tools_of(Client("core"))
-    assert len(tools) == 5
+    assert len(tools) == 6
     assert len(json.dumps([_tool(tool).model_dump(by_alias=True, exclude_none=True) for tool in tools])) < 7_800
     assert {word for word in INSTRUCTIONS.split() if "_" in word} <= {tool.name for tool in tools}
     assert len(INSTRUCTIONS) < 512
@@ -36,7 +37,8 @@ def test_five_tools_fit_in_7_800_characters_and_the_instructions_name_only_them(
 @pytest.mark.parametrize("tools", ["core", "all"])
 def test_no_tool_shows_an_internal_input(tools):
     for tool in tools_of(Client(tools)):
-        internal = ("current_project", "current_session", "branch", "brief", "keep_secrets", *["project"] * tool.writes)
+        is_placed = tool.writes and tool.name != "learn_rules"
+        internal = ("current_project", "current_session", "branch", "brief", "keep_secrets", *["project"] * is_placed)
         assert not [name for name in internal if f'"{name}":' in json.dumps(tool.input_schema)]
 
 
@@ -196,3 +198,17 @@ def test_a_team_shares_and_sees_the_space_of_each_result():
     with serve(mcp=True, mcp_tools="team") as served:
         talk(served.mcp_url, work)
         assert [one.space for one in served.database.memory.recall("standups", space="team")] == ["team"] * 2
+
+
+def test_an_assistant_fetches_whole_batches_of_a_named_project():
+    async def work(client):
+        assert '"/shop"' in (await client.get_prompt("learn_rules")).messages[0].content.text
+        first = (await client.get_prompt("learn_rules", {"project": "shop"})).messages[0].content.text
+        assert 'learn_rules with {"project": "shop"}' in first
+        again = (await client.call_tool("learn_rules", {"project": "shop", "again": True})).content[0].text
+        assert again == first and 20_000 < len(json.dumps(again)) < 30_000
+        assert "prompts wait" not in (await client.call_tool("learn_rules", {"project": "shop"})).content[0].text
+
+    with serve(mcp=True, mcp_tools="core") as served, memoradb.connect(served.url) as db:
+        typed(db, *(f"{text} {text}" for text in texts(70)))
+        talk(served.mcp_url, work)

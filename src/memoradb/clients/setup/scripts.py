@@ -43,11 +43,13 @@ description: Learn the user's rules from earlier sessions in this project. Use i
 
 <!-- {mark} -->
 
-Run this in the project's folder, and do what it prints:
+Call MemoraDB's MCP tool `learn_rules`, and do what its text says. Call it again for as long as that text tells you to.
+
+Only if you lack that tool, run this in the project's folder instead:
 
     {line}
 
-Run it again while it says that more prompts wait, unless the user wants to stop.
+A sandbox may keep this command from reaching the store. The tool works there too.
 """
 
 
