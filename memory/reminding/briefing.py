@@ -206,7 +206,7 @@ def _crowded(lines: Iterator[_Line], part: Part, has_learned: bool) -> Iterator[
             continue
         if memory.source == "llm_inference":
             reason = Reason(_INFERRED, reason.why)
-            if memory.id in part.learned:
+            if memory.id in part.learned or (memory.id in part.rules and memory.id in part.important):
                 round = _Round.IMPORTANT_RULES if memory.id in part.important else _Round.RULES
         elif round is _Round.RULES:
             round = _Round.OWN_RULES

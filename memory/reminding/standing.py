@@ -228,8 +228,10 @@ class Standing:
         places = np.concatenate(groups)
         places = places.take(np.sort(np.unique(places, return_index=True)[1]))
         is_read = np.arange(len(places)) < COMPARED_MAX
-        is_read[(self._is_learned & self._is_important).take(places).nonzero()[0][:COMPARED_MAX]] = True
         if not is_read.all():
+            is_own = self._is_rule & ~self._is_imported & ~self._have("source", "llm_inference")
+            for is_preferred in (is_own, self._is_learned & self._is_important):
+                is_read[is_preferred.take(places).nonzero()[0][:COMPARED_MAX]] = True
             is_read[self._fitting_rules(places)] = True
             of_files = self._is_imported.take(places).nonzero()[0]
             candidates = self._lists.candidates(self._ids(places.take(of_files)), self._budget_bytes)

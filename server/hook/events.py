@@ -220,6 +220,11 @@ class Event(NamedTuple):
         """Whether the client can show a line to its user."""
         return assistant_named(self.adder).hooks.shows_lines
 
+    @property
+    def briefing_bytes(self) -> int | None:
+        """The room that the client has for a briefing, if more than the default."""
+        return assistant_named(self.client or self.adder).hooks.briefing_bytes
+
     def answer(self, text: str, shown: str = "") -> str:
         """Like ``reply``, with a line ``shown`` to the user. A ``fault`` replaces that, or goes by the model."""
         if not self.shows_lines:

@@ -114,7 +114,7 @@ async def _text(session: Session, event: Event, setting: dict[str, Any], given: 
 
 def _room(event: Event, hint: str) -> dict[str, Any]:
     """Return the input that asks for as long a briefing as the client passes on."""
-    room_bytes = event.hooks.briefing_bytes
+    room_bytes = event.briefing_bytes
     return {"budget": room_bytes - REQUEST_BYTES - len(hint.encode())} if room_bytes else {}
 
 

@@ -198,7 +198,7 @@ async def _uses_every_memory_tool(client: Any) -> None:
 
 
 async def _uses_the_other_operations(client: Any) -> None:
-    assert len((await client.list_tools()).tools) == 20  # none of the operations for people
+    assert len((await client.list_tools()).tools) == 21  # none of the operations for people
     items = [{"content": "The ferry leaves at noon"}, {"content": "The bakery is closed"}]
     ferry, _ = (await call(client, "store_memories", items=items))["memories"]
     assert (await call(client, "build_context", task="ferry"))["ids"] == [ferry["id"]]

@@ -26,10 +26,10 @@ from tests.server.served import Served, serve
 LEDGER, SHOP = "example.org/ledger", "example.org/shop"
 
 
-def test_five_tools_fit_in_8_500_characters_and_the_instructions_name_only_them():
+def test_six_tools_fit_in_8_500_characters_and_the_instructions_name_only_them():
     tools = tools_of(Client("core"))
     assert len(tools) == 6
-    assert len(json.dumps([_tool(tool).model_dump(by_alias=True, exclude_none=True) for tool in tools])) < 7_800
+    assert len(json.dumps([_tool(tool).model_dump(by_alias=True, exclude_none=True) for tool in tools])) < 8_500
     assert {word for word in INSTRUCTIONS.split() if "_" in word} <= {tool.name for tool in tools}
     assert len(INSTRUCTIONS) < 512
 
@@ -209,6 +209,6 @@ def test_an_assistant_fetches_whole_batches_of_a_named_project():
         assert again == first and 20_000 < len(json.dumps(again)) < 30_000
         assert "prompts wait" not in (await client.call_tool("learn_rules", {"project": "shop"})).content[0].text
 
-    with serve(mcp=True, mcp_tools="core") as served, memoradb.connect(served.url) as db:
+    with serve(mcp=True, mcp_tools="core") as served, memoradb.connect(served.http_url) as db:
         typed(db, *(f"{text} {text}" for text in texts(70)))
         talk(served.mcp_url, work)
