@@ -7,7 +7,6 @@ it, on a machine of an earlier release either. That is no encryption: ``server.m
 from __future__ import annotations
 
 import re
-import zlib
 from collections.abc import Collection, Mapping
 from hashlib import shake_128
 from typing import Any, Final, NamedTuple
@@ -99,18 +98,16 @@ def _likely_passwords(old_text: str, new_text: str) -> list[str]:
 
 def has_secret(text: str, secrets: Collection[Secret]) -> bool:
     """Return whether a text contains one of some secrets."""
-    data = text.encode(errors="replace")
-    for length in {secret.length for secret in secrets}:
-        windows = map(data.__getitem__, map(slice, range(len(data)), range(length, len(data) + 1)))
-        checksums = {secret.checksum for secret in secrets if secret.length == length}
-        if not checksums.isdisjoint(map(zlib.crc32, windows)):
-            return True
-    return False
+    from .checksums import contains  # loads NumPy
+
+    return contains(text.encode(errors="replace"), secrets)
 
 
 def _secret(text: str) -> Secret:
+    from .checksums import checksum  # loads NumPy
+
     data = text.encode(errors="replace")
-    return Secret(len(data), zlib.crc32(data))
+    return Secret(len(data), checksum(data))
 
 
 def _scrambled(data: bytes) -> bytes:

@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Final
 
+import numpy as np
 from msgspec import Struct, field
 from pyroaring import BitMap
 
 from memoradb.core.arrays import slots_of
-from memoradb.core.pieces import checked
+from memoradb.core.pieces import slices
 from memoradb.core.spaces import SPACE, SpaceSet
 from memoradb.core.values import Value
 from memoradb.storage.graph.bitmaps import bitmap_of
@@ -22,6 +23,7 @@ if TYPE_CHECKING:
     from memoradb.storage.store.snapshot import Snapshot
 
 _NODE: Final = Element.NODE
+_TEXTS_A_STEP: Final = 128
 
 
 class RemovedSecrets(Struct, frozen=True):
@@ -94,18 +96,13 @@ def _holding(view: Snapshot, nodes: Iterable[int], by_space: dict[str, frozenset
 
 
 def _repeating(view: Snapshot, memories: BitMap, by_space: dict[str, frozenset[Secret]]) -> BitMap:
-    """Return the memories with a secret in one of their words. Testing is slow, so each word is tested only once."""
+    """Return the memories with a secret in their text. Few have one, so many texts are tested together."""
     if not (by_space and memories):
         return BitMap()
     secrets = frozenset[Secret]().union(*by_space.values())
-    length_min = min(secret.length for secret in secrets)
-    harmless: set[bytes] = set()
     candidates: list[int] = []
-    texts = view.property(_NODE, slots_of(memories), "content").values()
-    for slot, text in zip(memories, checked(texts), strict=True):
-        words = set(str(text).encode(errors="replace").split()) - harmless
-        if words and has_secret(b" ".join(word for word in words if len(word) >= length_min).decode(), secrets):
-            candidates.append(slot)
-        else:
-            harmless |= words
+    for slots in slices(list(memories), _TEXTS_A_STEP):
+        texts = view.property(_NODE, np.array(slots), "content").values()
+        if has_secret(_text_of(texts), secrets):
+            candidates += (slot for slot, text in zip(slots, texts, strict=True) if has_secret(str(text), secrets))
     return _holding(view, candidates, by_space)
