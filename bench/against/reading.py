@@ -30,8 +30,8 @@ from . import reader
 
 SECTIONS: Final = {"recall": "notes", "reminder": "sessions", "briefing": "sessions"}
 """The store that each kind of request reads."""
-QUESTIONS, PROMPTS, BRIEFINGS, RULES = 600, 160, 40, 47
-CAPTURES: Final = 20
+QUESTIONS, PROMPTS, BRIEFINGS, RULES = 560, 120, 30, 47
+CAPTURES: Final = 60
 """The number of requests that each follow a captured turn."""
 _RULE: Final = re.compile(
     r"\b(?:[Ww]e|[Ss]hould|[Nn]ever|[Aa]lways|[Dd]on.t|[Uu]se|[Kk]eep) [^\n.:|?]{70,150}(?=[.?\n])"

@@ -44,7 +44,7 @@ _PAST: Final = re.compile(
     r"|felt|found|\w{2,}[^e\W]ed)\b"
 )
 _WORD: Final = re.compile(r"\w+(?:[.:,/-]\w+)*|[.;:!,]")
-_UNSAID: Final = re.compile(r"['\u2019]s\b|(?<=\b[DM]r)\.|(?<=\bMrs)\.")
+_UNSAID: Final = re.compile(r"'s\b|\u2019s\b|\.(?<=\b[DM]r\.)|\.(?<=\bMrs\.)")
 """The ending of a possessive, and the full stop of a title."""
 _CLOCK: Final = re.compile(r"\d\d?(?::\d\d(?:[ap]m)?|[ap]m)")
 _BEFORE_NOUN: Final = frozenset("the a an my our his her their in old use uses using".split())
@@ -113,7 +113,7 @@ def _term(word: str) -> str:
 
 def terms_of(text: str) -> list[str]:
     """Return the terms of a text, as an ``Outline`` has them."""
-    return [term for word in _WORD.findall(_UNSAID.sub("", text).lower()) if (term := _term(word))]
+    return list(filter(None, map(_term, _WORD.findall(_UNSAID.sub("", text).lower()))))
 
 
 @memoized
@@ -145,7 +145,8 @@ def outline_of(text: str, speaker: str) -> Outline:
     voice = "user" if speaker.lower() in USER else _term(speaker.lower()) or speaker
     written = _WORD.findall(plain)
     said = [word.lower() for word in written]
-    kept = set(_WORD.findall(_NEWS.sub(" ", _CHANGE.sub(" ", lowered))))
+    change = _CHANGE.search(lowered)
+    kept = set(_WORD.findall(_NEWS.sub(" ", _CHANGE.sub(" ", lowered) if change else lowered)))
     each = [voice if word in _SELF else _term(word) if word in kept else "" for word in said]
     subject, verb = _subject(written, each)
     common, values = set[str](), dict[str, set[str]]()
@@ -160,7 +161,7 @@ def outline_of(text: str, speaker: str) -> Outline:
             values.setdefault("name", set()).add(term)
     terms = list(filter(None, each))
     after_verb = list(dropwhile(not_, each[verb:]))[1:]
-    change, denial = _CHANGE.search(lowered), NEGATION.search(lowered.replace("n't", " not"))
+    denial = change and NEGATION.search(lowered.replace("n't", " not"))
     is_denied = bool(change and denial and denial.end() < change.start())
     former, lead = _former(lowered)
     return Outline(

@@ -76,13 +76,15 @@ def statement_of(text: str, speaker: str) -> Statement:
     )
     claims: list[Claim] = []
     for clause in _CLAUSE_END.split(text):
-        written = _WORD.findall(clause)
-        said = [word.lower() for word in written]
+        if "?" in clause or len(written := _WORD.findall(clause)) < 2:
+            continue
+        said = list(map(str.lower, written))
         words = [forms.get(word) or word for word in said if word not in _DROPPED]
-        if len(words) < 2 or "?" in clause or words[0] in _NO_STATEMENT:
+        if len(words) < 2 or words[0] in _NO_STATEMENT:
             continue
         plain, denials = NEGATION.subn("", " ".join(words))
-        plain, moves = _MOVE.subn(_after_move, _NEW_JOB.sub(" works ", plain))
+        plain = _NEW_JOB.sub(" works ", plain) if " job " in plain else plain
+        plain, moves = _MOVE.subn(_after_move, plain) if " to " in plain else (plain, 0)
         if len(words := plain.split()) > 1 and (moves or _UNSURE.isdisjoint(said)):
             value = _ONE_VALUE.match(plain)
             names = frozenset(word.lower() for word in written if not word.islower())
@@ -145,6 +147,7 @@ def _is_verb(word: str, claim: Claim) -> bool:
     return word in _VERBS or (word[-1] == "s" and word not in claim.names)
 
 
+@memoized
 def kind_of(word: str) -> str | None:
     """Return "number" or "day" for a word that is one."""
     return "number" if NUMBER.fullmatch(word) else "day" if DAY.fullmatch(word) else None

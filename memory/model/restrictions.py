@@ -61,7 +61,7 @@ def have_value(view: GraphView, slots: IntArray, key: str, value: object) -> Boo
 def neighbours(view: GraphView, slots: IntArray, type: str, direction: Direction) -> IntArray:
     """Return the other end of each node's newest relationship of a type, or -1."""
     found, exists = np.full(len(slots), -1), slots >= 0
-    if type in view.relationship_types():
+    if type in view.relationship_types() and np.count_nonzero(exists):
         found[exists] = newest_neighbours(view, slots.compress(exists), type, direction)
     return found
 

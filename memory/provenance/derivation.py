@@ -18,19 +18,30 @@ from memoradb.core.pieces import spend
 from memoradb.storage.view import Direction, Element
 
 from ..call import Call
+from ..recall.cache import Arrays, Cache
 from ..schema import RESTS_ON, level_of
 
 SOURCES: Final = Direction.OUT
 DEPENDANTS: Final = Direction.IN
 
-_NODES: Final = "UNWIND $ids AS id MATCH (m:Memory {id: id}) RETURN id(m)"
+_NODES: Final = "UNWIND $ids AS id MATCH (m:Memory {id: id}) RETURN id(m), id"
 _TRUST: Final = "UNWIND $rows AS row MATCH (m:Memory {id: row.id}) SET m.trust = row.trust, m.own_trust = row.own"
 
 
 def slots_of(call: Call, ids: Iterable[str]) -> IntArray:
     """Return the slots of the memories with these ids."""
-    nodes = np.array([node for (node,) in call.rows(_NODES, ids=list(dict.fromkeys(ids)))], np.int64)
-    return call.context.view.slots_of_ids(Element.NODE, nodes)
+    view, wanted = call.context.view, list(dict.fromkeys(ids))
+    if not wanted:
+        return np.zeros(0, np.int64)
+    known: dict[str, int] = call.state.cache(Arrays).setdefault("slots", Cache(("id",))).table(view)
+    if known.keys() >= set(wanted):
+        slots = list(map(known.__getitem__, wanted))
+        if all(map(view.nodes_with_label("Memory").__contains__, slots)):
+            return np.array(slots, np.int64)
+    rows: list[Any] = call.rows(_NODES, ids=wanted)
+    found = view.slots_of_ids(Element.NODE, np.array([node for node, _ in rows], np.int64))
+    known.update(zip((id for _, id in rows), found.tolist(), strict=True))
+    return found
 
 
 def read(call: Call, slots: IntArray, *keys: str) -> Iterator[tuple[Any, ...]]:

@@ -7,7 +7,7 @@ the likeness in meaning that such a name gives to all of them.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping, Sequence, Sized
-from functools import cached_property, partial, reduce
+from functools import cached_property, partial
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -53,7 +53,6 @@ class Closeness:
         """For each slot that was searched from: the slots found, with their likeness in meaning or 0."""
         self._widened: set[int] = set()
         self._tags: dict[int, frozenset[str]] = {}
-        self._weights: dict[str, float] = {}
 
     def search(self, texts: Mapping[int, str]) -> None:
         """Find the neighbours by words of some notes, given by slot."""
@@ -147,9 +146,19 @@ class Closeness:
 
     def count(self, terms: Collection[str]) -> int:
         """Return the number of passages that have all of some terms."""
-        index = self._corpus.index
-        having = [index.containing(index.bounds(index.tokens([term])))[1] for term in " ".join(terms).split()]
-        return len(reduce(partial(np.intersect1d, assume_unique=True), having)) if having else index.size
+        index, words = self._corpus.index, frozenset(" ".join(terms).split())
+        if not words:
+            return index.size
+        counts: dict[frozenset[str], int] = self._corpus.table("counts")
+        if words not in counts:
+            rows = np.sort(index.containing(index.bounds(index.tokens(list(words))))[1])
+            last = rows[len(words) - 1 :]  # a row with all the words fills a run of their number
+            counts[words] = int(np.count_nonzero(last == rows[: len(last)]))
+        return counts[words]
+
+    @cached_property
+    def _weights(self) -> dict[str, float]:
+        return {} if self._cues else self._corpus.table("weights")
 
     @cached_property
     def _cues(self) -> Cues | None:

@@ -84,6 +84,8 @@ class Corpus:
             if (status or "active") in statuses:
                 self.voices[group] = speaker, role
         self.index = self.reader.corpus(tuple(self.voices))
+        cache = self.caches.setdefault("passages", Cache(("id", "content")))
+        self._passages: dict[int, Passage | None] = cache.table(self.view, ref(self.index))
 
     def groups(self, test: Callable[[str | None, str | None], bool]) -> BoolArray:
         """Return a mask of the groups whose speaker and role pass a test."""
@@ -188,6 +190,11 @@ class Corpus:
 
     def passage(self, row: int) -> Passage | None:
         """Read a passage. Return None if its node has the label ``Memory`` but is not a memory."""
+        if row not in self._passages:
+            self._passages[row] = self._read_passage(row)
+        return self._passages[row]
+
+    def _read_passage(self, row: int) -> Passage | None:
         slot, columns, node = self.version.slots.item(row), self.version.columns, Element.NODE
         id, content = self.view.item(node, slot, "id"), self.view.item(node, slot, "content")
         if type(id) is not str or type(content) is not str:

@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from memoradb.core.arrays import run_starts
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import FloatArray, IntArray
 from memoradb.core.pieces import checked
 
@@ -67,19 +67,29 @@ def candidates_for(corpus: Corpus, texts: Sequence[list[str]], counts: Sequence[
     rare_weights, bits = weights[rare], len(rare).bit_length()
     width = np.int32 if version.count << bits < 1 << 31 else np.int64  # narrow numbers sort twice as fast
     all_pairs = rows.astype(width, copy=False) << bits | numbers.astype(width, copy=False)
-    for text, (_, common) in enumerate(checked(splits)):
-        own, pairs = weights[edges[text] : edges[text + 1]], all_pairs[ends[text] : ends[text + 1]]
-        if not len(pairs):
-            yield Candidates(np.zeros(0, np.int64), own[:0], own[:0], own, {})
+    for start, stop in pairwise(ends):
+        check_cancelled()
+        all_pairs[start:stop].sort()
+    rows = all_pairs >> bits
+    is_first = np.ones(len(rows) + 1, np.bool_)
+    is_first[1:-1] = rows[1:] != rows[:-1]
+    is_first[ends] = True
+    starts = is_first[:-1].nonzero()[0]
+    rows, all_shared = rows.take(starts), np.add.reduceat(rare_weights.take(all_pairs & (1 << bits) - 1), starts)
+    lengths = version.lengths[0].take(rows)
+    for text, (start, stop) in enumerate(pairwise(starts.searchsorted(ends).tolist())):
+        check_cancelled()
+        own, shared = weights[edges[text] : edges[text + 1]], all_shared[start:stop]
+        if start == stop:
+            yield Candidates(rows[:0], shared, shared, own, {})
             continue
-        pairs.sort()
-        starts, total = run_starts(rows := pairs >> bits), float(own.sum())
-        rows, shared = rows[starts], np.add.reduceat(rare_weights.take(pairs & (1 << bits) - 1), starts)
         # Estimate a passage's total weight from its length. The exact weight finds no more contradicted memories.
         # Being shorter than the text is no merit.
-        both = total + np.maximum(version.lengths[0].take(rows), len(own)) * (total / len(own))
-        best = (-shared / both).argpartition(min(counts[text], len(rows)) - 1)[: counts[text]]
-        yield Candidates(rows[best], shared[best], both[best], own, dict(map(weighted.__getitem__, common)))
+        total = float(own.sum())
+        both = total + np.maximum(lengths[start:stop], len(own)) * (total / len(own))
+        best = (-shared / both).argpartition(min(counts[text], len(shared)) - 1)[: counts[text]]
+        common = dict(map(weighted.__getitem__, splits[text][1]))
+        yield Candidates(rows[start:stop][best], shared[best], both[best], own, common)
 
 
 def _split(terms: range, documents: list[int]) -> tuple[list[int], list[int]]:

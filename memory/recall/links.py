@@ -11,7 +11,7 @@ A way is a relation between two memories, an entity that the second is about, or
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from math import log
 from typing import Final
 
@@ -25,6 +25,7 @@ from memoradb.storage.view import Direction, Element
 
 from ..call import Call
 from ..schema import Relation
+from ..text.memo import memoized
 from .corpus import Corpus, among
 from .corrections import Corrector
 from .everyday import COMMON, FILLER
@@ -99,12 +100,17 @@ class _Way(Struct, gc=False):
     """What a reached passage must contain."""
 
 
+@memoized
+def _analysed(text: str, analyze: Callable[[str], list[str]]) -> list[str]:
+    return analyze(text)
+
+
 class Links:
     """Follows the graph for one question. ``terms`` are the postings of its words."""
 
     def __init__(self, corpus: Corpus, asked: Question, terms: Sequence[Postings]) -> None:
         self._corpus, self._terms = corpus, terms
-        self._analyze = corpus.reader.settings.analyze.phrase
+        self._phrase = corpus.reader.settings.analyze.phrase
         self._entities = corpus.entities()
         self._rarity = dict(
             zip(asked.words, corpus.rarity(np.array([t.documents for t in terms])).tolist(), strict=True)
@@ -119,9 +125,12 @@ class Links:
         self.subjects: dict[int, Terms] = {}
         """The entities that the question names, with its terms for them."""
         if self._entities.terms:
-            for own, name in self._entities.among(self._analyze(asked.text)):
+            for own, name in self._entities.among(self._phrase(asked.text)):
                 if searched := tuple(term for term in own if term in asked.words):
                     self.subjects |= dict.fromkeys(name.entities, searched)
+
+    def _analyze(self, text: str) -> list[str]:
+        return _analysed(text, self._phrase)
 
     # --- subjects
 
@@ -233,7 +242,7 @@ class Links:
             return
         if len(text) > READ_MAX:
             text = text[corpus.version.columns["start"].item(row) : corpus.version.columns["stop"].item(row)]
-        terms = corpus.reader.settings.analyze(text)
+        terms = _analysed(text, corpus.reader.settings.analyze)
         held = set(terms)
         # The question may have the stems of other languages for a word that is here as it was asked.
         rest -= {term for term in rest if term in held or held.issuperset(self._analyze(self._words[term]) or [term])}

@@ -58,7 +58,7 @@ class Messages:
         self._old: dict[int, Inferred] = {}
         """By their place among ``slots``."""
         unmarked = ((self._parts == 0) & (self.sessions >= 0)).nonzero()[0]
-        if len(old := unmarked.compress(are_spoken(view, slots.take(unmarked)))):
+        if len(unmarked) and len(old := unmarked.compress(are_spoken(view, slots.take(unmarked)))):
             self._read_old(old)
 
     def _read_old(self, places: IntArray) -> None:

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Sequence
 from functools import cached_property, partial
+from operator import attrgetter
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -130,6 +131,8 @@ class Successors:
 
     def _placed(self, memories: list[Said]) -> list[Said]:
         """Make records of the memories that somebody said in a session."""
+        if not any(map(attrgetter("is_spoken"), memories)):
+            return memories
         self._find_sessions(memories)
         placed: list[Said] = []
         for said in memories:
@@ -217,11 +220,11 @@ class Successors:
             return Successor(latest, self._item(latest.slot, "id"), True)
         if least == Certainty.SURE or old.is_record:
             return None
-        pairs: list[tuple[float, int, int]] = []
-        self._closeness.weigh(self._terms(old) if candidates else ())
-        for new in candidates.values():
-            if not new.is_record and (new.slot in close or new.slot in self.leading):
-                pairs.append((self._how_close(old, new), new.time_ns, new.slot))
+        rivals = [
+            new for slot, new in candidates.items() if not new.is_record and (slot in close or slot in self.leading)
+        ]
+        self._weigh(old, rivals)
+        pairs = [(self._how_close(old, new), new.time_ns, new.slot) for new in rivals]
         for closeness, _, slot in sorted(pairs, reverse=True)[:_JUDGED_MAX]:
             new = candidates[slot]
             is_likely = self._is_likely(new, old, closeness, least)
@@ -257,7 +260,11 @@ class Successors:
         return None
 
     def _terms(self, said: Said) -> frozenset[str]:
-        return said.glance.terms | self._closeness.tags(said.slot)
+        tags = self._closeness.tags(said.slot)
+        return said.glance.terms | tags if tags else said.glance.terms
+
+    def _weigh(self, said: Said, others: Iterable[Said]) -> None:
+        self._closeness.weigh(self._terms(said) & frozenset[str]().union(*map(self._terms, others)))
 
     def _how_close(self, said: Said, other: Said) -> float:
         return self._closeness.of(said.slot, other.slot, self._terms(said) & self._terms(other))
@@ -297,9 +304,8 @@ class Successors:
         asked = self._asked or frozenset()
         if not (_is_later(new, old) and _may_compete(new.glance, old.glance, least, asked)):
             return Certainty.NONE
-        if not outdates(new.glance.statement, old.glance.statement):
-            if not is_claim(new.text) or (least == Certainty.SURE and not is_claim(old.text)):
-                return Certainty.NONE
+        if not (_may_change(new, old, least) or outdates(new.glance.statement, old.glance.statement)):
+            return Certainty.NONE
         found = certainty(new.outline, old.outline, self._count)
         if found == Certainty.SURE and not self._is_in_force(new):
             found = Certainty.LIKELY
@@ -352,11 +358,12 @@ class Successors:
     def _has_closer(self, note: Said, partner: Said) -> bool:
         """Return whether a note is rather about an earlier one that has another subject than its partner."""
         self.search([note], widely=True)
-        self._closeness.weigh(self._terms(note) | self._terms(partner))
+        earlier = [
+            other for other in self.read(self._close[note.slot]) if not other.is_record and _is_later(note, other)
+        ]
+        self._weigh(note, [partner, *earlier])
         to_partner = self._how_close(note, partner)
-        for other in self.read(self._close[note.slot]):
-            if other.is_record or not _is_later(note, other):
-                continue
+        for other in earlier:
             to_other = self._how_close(note, other)
             if to_other > RIVAL * to_partner and self._how_close(partner, other) < _SAME_CHAIN * to_other:
                 return True
@@ -385,6 +392,11 @@ def _may_compete(new: Glance, old: Glance, least: Certainty, asked: frozenset[st
     if new.is_news:
         return not new.terms.isdisjoint(old.terms)
     return answers(old.terms, asked) and not asked.isdisjoint(new.terms)
+
+
+def _may_change(new: Said, old: Said, least: Certainty) -> bool:
+    """Return False if only ``outdates`` could make a pair of two memories, so that no outlines are needed."""
+    return is_claim(new.text) and (least != Certainty.SURE or is_claim(old.text))
 
 
 def _may_replace(new: Glance, old: Glance) -> bool:

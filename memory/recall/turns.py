@@ -20,6 +20,7 @@ from memoradb.core.pieces import checked
 from memoradb.storage.text.corpus import Postings
 
 from ..model.conversation import DIALOGUES, Kind, Part, role_of
+from ..model.restrictions import have
 from .cache import Cache
 from .corpus import Corpus, Passage, among
 from .everyday import FILLER_TERMS
@@ -37,6 +38,7 @@ STANDS_FOR: Final = "answers a prompt that matches"
 
 _SENTENCE: Final = re.compile(r"(?:[^\n.!?\u3002\uff1f]|[.!?](?=\w))+[.!?\u3002\uff1f]*")
 _OTHER, _PROMPT, _REPLY, _NOT_FINAL = range(4)
+_COMPONENTS: Final = np.array([0.0, PROMPT, ANSWER, NARRATION])
 
 
 def coding_turns(corpus: Corpus) -> CodingTurns | None:
@@ -74,8 +76,7 @@ class CodingTurns:
 
     def component(self, rows: IntArray) -> FloatArray:
         """Return the ``captured`` component."""
-        parts = self._parts.take(rows)
-        return np.select([parts == _OTHER, parts == _PROMPT, parts == _NOT_FINAL], [0.0, PROMPT, NARRATION], ANSWER)
+        return _COMPONENTS.take(self._parts.take(rows))
 
     def may_borrow(self, around: IntArray) -> BoolArray:
         """Return which neighbours' words count for the passages ``around[0]``; see ``Scorer.around``.
@@ -161,8 +162,15 @@ class _Texts:
 
     def __init__(self, corpus: Corpus, hits: Sequence[Hit], terms: Sequence[Postings], quotable: list[Filter]) -> None:
         self._corpus = corpus
-        self._rarity = {term.name: float(corpus.rarity(term.documents)) for term in terms}
-        messages = corpus.messages_in(np.array([hit.slot for hit in hits], np.int64))
+        rarities = corpus.rarity(np.array([term.documents for term in terms])).tolist()
+        self._rarity: dict[str, float] = dict(zip((term.name for term in terms), rarities, strict=True))
+        self.turns: list[_Turn | None] = [None] * len(hits)
+        self._passages: dict[int, dict[int, float]] = {}
+        """By slot, how much of the question each row covers."""
+        slots = np.array([hit.slot for hit in hits], np.int64)
+        if all(hit.session < 0 for hit in hits) and not have(corpus.view, slots, "message").any():
+            return
+        messages = corpus.messages_in(slots)
         is_prompt = messages.are(Part.PROMPT)
         in_turn = messages.are_in(*DIALOGUES) & messages.are() & ~messages.are(Part.COMMENT)
         prompts = np.where(is_prompt, messages.slots, messages.prompts())
@@ -174,8 +182,6 @@ class _Texts:
         covered = np.zeros(len(rows))
         for term in checked(terms):
             covered += self._rarity[term.name] * among(rows, term.rows)
-        self._passages: dict[int, dict[int, float]] = {}
-        """By slot, how much of the question each row covers."""
         for slot, row, share in zip(corpus.version.slots.take(rows).tolist(), rows.tolist(), covered, strict=True):
             self._passages.setdefault(slot, {})[row] = share
 

@@ -30,6 +30,8 @@ _Item = TypeVar("_Item")
 
 def lines_of(call: Call, memories: Sequence[Found], whole_bytes_max: int = LINE_BYTES_MAX) -> list[Line]:
     """Return a line for each memory. A record comes whole up to ``whole_bytes_max``, though only a passage matched."""
+    if not memories:
+        return []
     view = call.context.view
     slots = slots_of(call, (memory.id for memory in memories))
     messages = Messages(call, view, slots)

@@ -185,6 +185,8 @@ def shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
     """Read the properties of the hits."""
     from memoradb.storage.view import Element
 
+    if not hits:
+        return []
     view = call.context.view
     slots = {hit.session for hit in hits if hit.session >= 0}
     sessions = {slot: view.item(Element.NODE, slot, "id") for slot in checked(slots)}
@@ -212,7 +214,7 @@ def shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
                 parts={name: round(part, 3) for name, part in hit.parts.items()},
                 type=types[0].lower() if types else "observation",
                 session=session,
-                passage=hit.passage.offsets,
+                passage=list(hit.passage.offsets),
                 outdated_by=hit.outdated_by,
                 followed_by=hit.followed_by,
                 match=round(hit.match, 3),
@@ -226,4 +228,4 @@ def shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
 
 
 def _quote(passage: Passage | None) -> Quote | None:
-    return passage and Quote(passage.id, passage.text, passage.offsets)
+    return passage and Quote(passage.id, passage.text, list(passage.offsets))

@@ -18,6 +18,7 @@ TEXT_MAX: Final = CHARACTERS_MAX // 32
 """The result for a longer text is not kept."""
 _ENTRY_CHARACTERS: Final = 32
 """What each text counts beside its length."""
+_UNKNOWN: Final = object()
 
 F = TypeVar("F", bound=Callable[..., Any])
 
@@ -56,7 +57,7 @@ def memoized(function: F) -> F:
         if (memos := MEMOS.get()) is None:
             return function(*arguments)
         results = memos[function]
-        if (result := results.get(arguments)) is None:
+        if (result := results.get(arguments, _UNKNOWN)) is _UNKNOWN:
             result = function(*arguments)
             results.keep(arguments, result)
         return result
