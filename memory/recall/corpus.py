@@ -84,6 +84,8 @@ class Corpus:
             if (status or "active") in statuses:
                 self.voices[group] = speaker, role
         self.index = self.reader.corpus(tuple(self.voices))
+        self._first_messages: tuple[IntArray, Messages] | None = None
+        """A reminder asks about all rows of its project first, and then about parts of them."""
         cache = self.caches.setdefault("passages", Cache(("id", "content")))
         self._passages: dict[int, Passage | None] = cache.table(self.view, ref(self.index))
 
@@ -148,7 +150,15 @@ class Corpus:
 
     def messages(self, rows: IntArray) -> Messages:
         """Read the place of each passage's memory in its conversation."""
-        return self.messages_in(self.version.slots.take(rows))
+        if self._first_messages is not None:
+            known, messages = self._first_messages
+            places = known.searchsorted(rows)
+            if np.array_equal(known.take(places, mode="clip"), rows):
+                return messages.take(places)
+        messages = self.messages_in(self.version.slots.take(rows))
+        if self._first_messages is None and len(rows) and isinstance(self.view, Snapshot):
+            self._first_messages = rows, messages
+        return messages
 
     def messages_in(self, slots: IntArray) -> Messages:
         """Read the place of some memories in their conversations."""

@@ -49,8 +49,9 @@ class Gate:
     def admits(self, slots: IntArray) -> BoolArray:
         """Return a mask of the memories that the audience may read."""
         slots, admitted = slots.astype(np.int64), np.ones(len(slots), np.bool_)
-        for restriction, access in self._rules.items():
-            denied = self._have(restriction, slots).nonzero()[0]
+        for restriction, access in reversed(self._rules.items()):  # the last ones deny the most
+            left = admitted.nonzero()[0]
+            denied = left.compress(self._have(restriction, slots.take(left))) if len(left) else left
             if len(denied):
                 admitted[denied] &= are_lifted(self._view, slots.take(denied), access)
         return admitted

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import accumulate, pairwise
 from typing import Final, NamedTuple
 
@@ -33,15 +33,16 @@ class Candidates(NamedTuple):
     """The estimated weight of its terms and the text's together."""
     weights: FloatArray
     """The weight of each term of the text."""
-    common: dict[int, float]
-    """The weights of the terms that are not rare, by token."""
+    common: Iterable[tuple[int, float]]
+    """The token and the weight of each term that is not rare."""
 
 
 def alike(
     corpus: Corpus, texts: Sequence[list[str]], counts: Sequence[int]
 ) -> Iterator[tuple[list[tuple[int, float]], FloatArray]]:
     """For the distinct terms of each of a few texts, yield the most similar passages, best first, and term weights."""
-    for rows, shared, both, own, rest in candidates_for(corpus, texts, counts):
+    for rows, shared, both, own, common in candidates_for(corpus, texts, counts):
+        rest = dict(common)
         least = LIKENESS_MIN / 2 if len(own) <= SHORT_TERMS else LIKENESS_MIN
         among, most, found = set(rest).intersection, sum(rest.values()), list[tuple[int, float]]()
         for row, of_rare, of_both in zip(checked(rows.tolist()), shared.tolist(), both.tolist(), strict=True):
@@ -81,14 +82,14 @@ def candidates_for(corpus: Corpus, texts: Sequence[list[str]], counts: Sequence[
         check_cancelled()
         own, shared = weights[edges[text] : edges[text + 1]], all_shared[start:stop]
         if start == stop:
-            yield Candidates(rows[:0], shared, shared, own, {})
+            yield Candidates(rows[:0], shared, shared, own, ())
             continue
         # Estimate a passage's total weight from its length. The exact weight finds no more contradicted memories.
         # Being shorter than the text is no merit.
         total = float(own.sum())
         both = total + np.maximum(lengths[start:stop], len(own)) * (total / len(own))
         best = (-shared / both).argpartition(min(counts[text], len(shared)) - 1)[: counts[text]]
-        common = dict(map(weighted.__getitem__, splits[text][1]))
+        common = map(weighted.__getitem__, splits[text][1])
         yield Candidates(rows[start:stop][best], shared[best], both[best], own, common)
 
 

@@ -7,6 +7,7 @@ part was stored by an earlier release, and is read as its upgrade will leave it.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from copy import copy
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
@@ -70,6 +71,15 @@ class Messages:
     def of(self, slots: IntArray) -> Messages:
         """Read other memories of the same view."""
         return Messages(self._call, self._view, slots)
+
+    def take(self, places: IntArray) -> Messages:
+        """Return those at some places."""
+        if self._old:
+            return self.of(self.slots.take(places))
+        taken = copy(self)
+        taken.slots, taken.sessions = self.slots.take(places), self.sessions.take(places)
+        taken._parts, taken._kinds = self._parts.take(places), self._kinds.take(places)
+        return taken
 
     def are(self, *parts: Part) -> BoolArray:
         """Return a mask of the messages with one of these parts, or with any if none is given."""

@@ -84,7 +84,7 @@ def add_reminders(
     # Weaker memories come along with the best one, but not after it.
     least = 0.0 if best and fit >= fit_min and not offer.has_given(best) else fit_min
     fixes = [one for error in pasted for one, _ in stored.fitting(error, MEMORIES_MAX) if mentions(one.content, error)]
-    fitting = [one for one, own in fits if own >= least]
+    fixes, fitting = stored.marked(fixes), stored.marked([one for one, own in fits if own >= least])
     is_clear = any(own >= CLEAR_FIT and not offer.has_given(one) for one, own in fits)
 
     # A pasted error is matched strictly, below: one that differs in a name has most words in common.
@@ -153,7 +153,7 @@ def add_fixes(call: Call, corpus: Corpus, workspace: Workspace, offer: Offer, fa
     stored, earlier = Stored(call, corpus, workspace), EarlierThreads(call, corpus, workspace)
     for error in failures:
         fixes = [memory for memory, _ in stored.fitting(error, MEMORIES_MAX) if mentions(memory.content, error)]
-        offer.add(_FIX, fixes, FIXES_MAX, TEXT_BYTES_MAX, partial(earlier.finder.part_for, text=error))
+        offer.add(_FIX, stored.marked(fixes), FIXES_MAX, TEXT_BYTES_MAX, partial(earlier.finder.part_for, text=error))
     _add_solved(earlier, offer, failures)
 
 

@@ -172,7 +172,7 @@ class Standing:
         """Return what is important everywhere, and ``with_profile`` who the user is."""
         is_candidate = self._is_free & self._is_general & ~self._are("Preference", "Intention") & ~self._is_learned
         important = self._best(is_candidate & self._is_important)
-        if not with_profile:
+        if not (with_profile and is_candidate.any()):
             return self._part([important])
         vital = important.compress(self._importance.take(important) > MEDIUM + 1)
         naming, names = self._naming()
@@ -226,6 +226,8 @@ class Standing:
     ) -> Part:
         """Read the best of some places, without what is outdated or repeated. ``days`` are due days, by node."""
         places = np.concatenate(groups)
+        if not len(places):
+            return Part([], set(), ())
         places = places.take(np.sort(np.unique(places, return_index=True)[1]))
         is_read = np.arange(len(places)) < COMPARED_MAX
         if not is_read.all():
@@ -311,6 +313,8 @@ class Standing:
 
     def _judged(self, is_chosen: BoolArray, test: Callable[[str, str], bool]) -> IntArray:
         """Return those of the best places of a mask whose text and speaker pass a test."""
+        if not is_chosen.any():
+            return np.zeros(0, np.int64)
         corpus, places = self._corpus, self._best(is_chosen)[:JUDGED_MAX]
         rows = self._rows.take(places)
         texts, groups = corpus.property(rows, "content").values(), corpus.group_of(rows).tolist()

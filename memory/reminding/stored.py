@@ -21,7 +21,7 @@ from ..recall.filters import Filter
 from ..recall.gate import Gate
 from ..recall.later import BEYOND, later_first, outdated
 from ..recall.question import Question, understand
-from ..recall.ranking import WEIGHTS, Hit, Ranking
+from ..recall.ranking import WEIGHTS, Ranking
 from ..recall.times import WITHIN, Calendar
 from ..schema import CLEAR_FIT, KNOWN_FIT
 from ..search.hits import Found, shown
@@ -66,7 +66,7 @@ class Stored:
                 # For a day to come, the later word matters even if it names another day or none.
                 dated = [replace(hit, parts={}) for hit in dated]
             dated = later_first(self._call, self._corpus, dated, k + BEYOND, prompt, filters)
-            return [(memory, 1.0) for memory in self._shown(1.0, dated)]
+            return [(memory, 1.0) for memory in shown(self._call, 1.0, dated)]
         hits = ranking.best(k + BEYOND, filters).hits if _has_topic(ranking.asked) else []
         hits = later_first(self._call, self._corpus, hits, k, prompt, filters)
         if self._is_repository and hits:
@@ -80,14 +80,13 @@ class Stored:
             self.fit_min = KNOWN_FIT
         best = max(hit.match for hit in hits)
         hits = [hit for hit in hits if hit.match > SHARE_OF_BEST * best]
-        return [(memory, hit.match) for memory, hit in zip(self._shown(best, hits), hits, strict=True)]
+        return [(memory, hit.match) for memory, hit in zip(shown(self._call, best, hits), hits, strict=True)]
 
-    def _shown(self, fit: float, hits: list[Hit]) -> list[Found]:
-        """Read the hits, and mark all that are outdated. ``later_first`` searches only from the best few."""
-        unmarked = [hit.passage.id for hit in hits if not hit.outdated_by]
+    def marked(self, memories: list[Found]) -> list[Found]:
+        """Mark all that are outdated, before they are given. ``fitting`` searches only from the best few."""
+        unmarked = [memory.id for memory in memories if not memory.outdated_by]
         later = outdated(self._call, self._corpus, unmarked) if unmarked else {}
-        marked = [replace(hit, outdated_by=later.get(hit.passage.id, hit.outdated_by)) for hit in hits]
-        return shown(self._call, fit, marked)
+        return [replace(memory, outdated_by=later.get(memory.id, memory.outdated_by)) for memory in memories]
 
     def _note_dates(self, asked: Question) -> bool:
         """Set ``dates`` for "What did we do today?", but not for "Can you do it today?". Return whether it did."""
