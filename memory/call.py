@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any, Final, Protocol, TypeVar
 
@@ -14,7 +14,7 @@ from memoradb.core.temporal import DateTime, at_instant
 from memoradb.core.values import Value
 
 from .activity.conversations import Conversation, Conversations, Knowledge
-from .activity.question_log import Known
+from .activity.question_log import Asked, Known
 from .local_time import zone_of
 from .model.visibility import has_denied
 from .model.withdrawals import Withdrawal
@@ -50,6 +50,8 @@ class Call:
         """The length of the answer, if it is not that of their texts."""
         self.withdrawals: list[Withdrawal] = []
         """What it has taken back so far. The messages that repeat those claims follow when the operation ends."""
+        self.inputs: Mapping[str, Any] = {}
+        """The inputs as they came."""
         self.named: Collection[str] = ()
         """The inputs that the caller has not left to their defaults."""
         self.session: str | None = None
@@ -85,6 +87,21 @@ class Call:
         self.given = [(memory.id, memory.content) for memory in memories]
         self.why = {memory.id: getattr(memory, "why", "") for memory in memories}
         return memories
+
+    def fresh(self) -> Call:
+        """Return a call on the same view, for an answer that is recorded by itself."""
+        call = Call(self.context, self.state, is_repeat=self._is_repeat)
+        call._unguarded, call.session = self._unguarded, self.session
+        return call
+
+    def as_asked(self, operation: str, inputs: Mapping[str, Any], time_ns: int) -> Asked | None:
+        """Return the entry for the query log, if this call is to have one."""
+        if self.given is None or not self.client or self.is_by_window:
+            return None
+        asked = Asked(time_ns // 1_000, self.client, operation, {**inputs, **self.recorded}, self.given)
+        asked.why, asked.size_bytes = self.why, self.given_bytes
+        asked.session, asked.known = self.session, self.known
+        return asked
 
     def conversation(self, session: str | None) -> Conversation:
         """Return what a client's session was given. A recorded question is asked again as if nothing was."""

@@ -14,7 +14,7 @@ from memoradb.memql.options import Options
 from memoradb.memql.past import CatchUp
 from memoradb.memql.procedures.registry import Procedure, make_procedure
 
-from .activity.question_log import Asked, QuestionLog
+from .activity.question_log import QuestionLog
 from .call import Call
 from .embed.choice import Chosen, Embedders
 from .fields import READING, memql_type, to_map
@@ -74,7 +74,7 @@ class MemoryLayer(State):
         from .operations.entities import changeEntities, readEntities
         from .operations.health import health
         from .operations.off_record import kept_out, leave_out
-        from .operations.remind import remind
+        from .operations.remind import deliver, remind
         from .operations.repositories import follow_repository
         from .operations.transfer import (
             adopt,
@@ -94,6 +94,7 @@ class MemoryLayer(State):
             (
                 *OPERATIONS.values(),
                 remind,
+                deliver,
                 follow_repository,
                 health,
                 embedder,
@@ -127,6 +128,7 @@ class MemoryLayer(State):
             options = given.pop(OPTIONS, None)
             inputs = _joined(given, options)
             call = Call(context, self) if operation.writes else Call(context, self).guarded
+            call.inputs = inputs
             call.named = [name for name, value in inputs.items() if value is not None]
             secrets: list[int] = []
             reading = READING.set(call)
@@ -161,10 +163,7 @@ class MemoryLayer(State):
                 Lists(call.guarded).introduce_all(results)
             if operation.writes:
                 make_cue_index(call)
-            if call.given is not None and (client := call.client) and not call.is_by_window:
-                asked = Asked(context.now_ns // 1_000, client, operation.name, {**inputs, **call.recorded}, call.given)
-                asked.why, asked.size_bytes = call.why, call.given_bytes
-                asked.session, asked.known = call.session, call.known
+            if asked := call.as_asked(operation.name, inputs, context.now_ns):
                 call.state.question_log.add(asked)
             if call.given is not None and not operation.postpones:  # a briefing says it in its text
                 self._tell_if_outdated(context)

@@ -6,12 +6,13 @@ This is kept in memory, so that a prompt writes nothing. A new holder reads it b
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable, Hashable, Iterable, Sequence
-from typing import Final, NamedTuple
+from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
+from copy import copy
+from typing import Any, Final, NamedTuple
 
 from msgspec import Struct, field
 
-from .question_log import Asked, Known
+from .question_log import COMPACTED, Asked, Known
 
 REPEAT_NS: Final = 10 * 10**9
 """Nanoseconds within which the same text in the same session is the same prompt."""
@@ -42,6 +43,58 @@ class Trigger(NamedTuple):
         return bool(self.command or self.files or self.output)
 
 
+class Job(NamedTuple):
+    """A request for a briefing or a reminder, which can be answered later or again."""
+
+    trigger: Trigger | None
+    """None for a briefing."""
+    compose: Callable[..., tuple[str, list[str], float]]
+    """Takes a call, the conversation and this job. Returns the text, its ids, and how well they fit."""
+    setting: Mapping[str, Any]
+    inputs: Mapping[str, Any]
+    """As they are to be recorded."""
+    time_ns: int
+
+    @property
+    def operation(self) -> str:
+        """Its name in the query log."""
+        return "remind" if self.trigger else "briefing"
+
+    @property
+    def kind(self) -> str:
+        """Whether it is for a start, a prompt or a tool call."""
+        return "start" if self.trigger is None else "tool call" if self.trigger.is_tool_call else "prompt"
+
+
+class Progress(NamedTuple):
+    """The fields of a ``Conversation`` that computing an answer changes."""
+
+    given: set[str]
+    given_at_calls: set[str]
+    is_briefed: bool
+    briefed_in: set[str]
+    asked_about: set[str]
+    prompts: int
+
+
+class Answer(Struct):
+    """A text that is computed, but not yet delivered. See ``reminding.outbox``."""
+
+    job: Job
+    text: str
+    ids: list[str]
+    known: dict[str, Known]
+    asked: Asked | None
+    before: Progress
+    basis: object
+    computed_ns: int
+    event: str | None
+    """The id of the hook's event that asked for it."""
+    taken_by: str | None = None
+    """The id of the last event that was to write it."""
+    has_briefing: bool = False
+
+
 class Conversation(Struct):
     """The state of one session."""
 
@@ -65,8 +118,10 @@ class Conversation(Struct):
     prompted: Prompted | None = None
     compacted_ns: int | None = None
     """The time of the last compaction, if that is known."""
-    missed: list[Trigger] = field(default_factory=list)
-    """The triggers whose reminders came too late. No texts are kept, since memories may be retracted meanwhile."""
+    missed: list[Job] = field(default_factory=list)
+    """What is to be computed with the next event."""
+    outbox: dict[int, Answer] = field(default_factory=dict)
+    """The undelivered answers by their ``id()``, oldest first. All fields but ``known`` count them as given."""
     _last: tuple[int, str | None, int] | None = None
 
     def is_new(self, prompt: int, turn: str | None, now_ns: int) -> bool:
@@ -78,12 +133,40 @@ class Conversation(Struct):
         self._last = prompt, turn, now_ns
         return True
 
-    def miss(self, trigger: Trigger) -> None:
-        """Note that a reminder came too late. The latest prompt and the latest tool call are kept."""
-        self.missed = [*(other for other in self.missed if other.is_tool_call != trigger.is_tool_call), trigger]
+    def miss(self, job: Job) -> None:
+        """Leave a job to the next event. The latest of each kind is kept."""
+        self.missed = [*(other for other in self.missed if other.kind != job.kind), job]
+
+    def progress(self) -> Progress:
+        """Return a copy of what ``roll_back`` restores."""
+        return Progress(*(copy(getattr(self, name)) for name in Progress._fields))
+
+    def roll_back(self, answers: Sequence[Answer]) -> None:
+        """Drop the newest answers of the outbox, and leave their jobs to be done again."""
+        if not answers:
+            return
+        for name, value in answers[0].before._asdict().items():
+            setattr(self, name, value)
+        self.compared_at = self.claims_compared = None
+        later, self.missed = self.missed, []
+        for answer in answers:
+            self.outbox.pop(id(answer), None)
+            self.miss(answer.job)
+        for job in later:
+            self.miss(job)
+
+    def known_after_delivery(self) -> dict[str, Known]:
+        """Return ``known`` as it will be once the outbox is empty."""
+        waiting = list(self.outbox.values())
+        return self.known | {id: state for answer in waiting for id, state in answer.known.items()}
 
     def compact(self) -> None:
         """Note that the model has lost what it was given. ``known`` stays, since the summary may repeat any of it."""
+        waiting = list(self.outbox.values())
+        if any(answer.has_briefing and not answer.before.given for answer in waiting):
+            self.given_at_calls = set()
+            return  # it had nothing else to lose. Some clients forget at every prompt, and would never be briefed.
+        self.roll_back(waiting)
         self.given, self.given_at_calls, self.is_briefed = set(), set(), False
         self.briefed_in, self.prompts = set(), 0
 
@@ -150,7 +233,9 @@ def _restored(recorded: Iterable[Asked]) -> Conversation:
             found.known.setdefault(id, state)
         if found.compacted_ns is not None:
             continue
-        if asked.operation == "remind" and any(map(asked.inputs.get, ("command", "files", "output"))):
+        if asked.operation == COMPACTED:
+            found.compacted_ns = asked.time_us * 1_000
+        elif asked.operation == "remind" and any(map(asked.inputs.get, ("command", "files", "output"))):
             found.given_at_calls.update(id for id, _ in asked.given)
         elif asked.operation in ("remind", "briefing"):
             found.given.update(id for id, _ in asked.given)

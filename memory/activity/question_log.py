@@ -46,6 +46,8 @@ PROMPTS_MAX: Final = 1_000
 """The number of prompts whose times are kept, and of periods that may still get questions."""
 STORED: Final = "store"
 """The ``operation`` of an entry that is no question. It tells a later holder which memories a session has stored."""
+COMPACTED: Final = "compact"
+"""The same for a compaction, whose briefing may never be delivered."""
 
 _ID: Final = re.compile(r'"(0[0-9a-z]{15})"')
 _CLIENT: Final = re.compile(rb'\n{"time_us":\d+,"client":("(?:[^"\\\n]|\\.)*")')
@@ -99,6 +101,8 @@ class Asked(msgspec.Struct, omit_defaults=True):
     """The client's id of the session that heard the answer, if that is known."""
     known: Mapping[str, Known] = {}
     """What that session knows since of each memory that the answer gave or withdrew, by its id."""
+    is_late: bool = False
+    """Whether the answer was delivered with a later event of the session."""
 
     def reach(self) -> SpaceSet:
         """Return the spaces that it may be about: the only one that it searched, or else all that it could read."""
@@ -274,7 +278,7 @@ class QuestionLog:
             files = {first: content for first, content in self._files.items() if upto is None or first <= upto}
         needle = memory or client
         for asked in _newest(files, _encode(needle) if needle else b""):
-            if asked.operation == STORED:
+            if asked.operation in (STORED, COMPACTED):
                 continue
             if (upto is None or asked.number <= upto) and client in (None, asked.client):
                 if memory is None or memory in dict(asked.given):

@@ -65,6 +65,7 @@ class Question(Struct):
     reply: Annotated[str | None, "The start of the answer to a query or resource."] = None
     place: Annotated[int | None, "The place of `memory` in the answer, from 1."] = None
     size_bytes: Annotated[int, "The length of the texts that were given; 0 if that is unknown."] = 0
+    late: Annotated[bool | None, "Whether the answer reached the assistant only with a later event."] = None
 
 
 @operation(rows="questions")
@@ -146,6 +147,7 @@ def question_of(call: Call, asked: Asked, memory: str | None = None) -> Question
         asked.reply,
         next((place for place, (id, _) in enumerate(asked.given, 1) if id == memory), None),
         asked.size_bytes,
+        asked.is_late or None,
     )
 
 

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import TYPE_CHECKING, Annotated, Any, Final, TypedDict, Unpack
 
 import msgspec
 from msgspec.structs import replace
 
-from ..activity.conversations import Conversation, Prompted, Trigger
+from ..activity.conversations import Answer, Conversation, Job, Prompted, Trigger
+from ..activity.question_log import COMPACTED
 from ..call import Call
 from ..graph.projects import present_names
 from ..graph.spaces import Further, Searched
@@ -31,6 +33,9 @@ BEFORE_BRIEFING_BYTES: Final = 1_500
 """What they may take from the rules after a compaction: room for the longest line, with its heading and notice."""
 REMINDER_MS: Final = 3_000
 """The time limit of a reminder, for which the user's prompt waits."""
+
+HookEvent = Annotated[str | None, "For the hook: an id of its event. The text then waits for `deliver`."]
+_Composed = tuple[str, list[str], float]
 
 
 class Setting(TypedDict, total=False):
@@ -58,6 +63,7 @@ def briefing(
     budget: Annotated[int, "Maximum length in bytes. With 0, the next prompt gets it.", Range(0)] = BRIEFING_BYTES,
     compacted: Annotated[bool, "Whether the model has lost what the session was given so far."] = False,
     rules: Annotated[bool, "Give only the rules, all of them, as a Markdown list for an AGENTS.md."] = False,
+    event: HookEvent = None,
     **setting: Unpack[Setting],
 ) -> Briefing:
     """Show what a model is told when a session starts.
@@ -74,18 +80,17 @@ def briefing(
         conversation.compact()
         conversation.compacted_ns = call.context.now_ns
         call.given = []  # a later holder reads the compaction from the record
-    if not budget or (conversation.is_briefed and _is_up_to_date(call, conversation)):
+        call.recorded["event"] = None
+    is_settled = conversation.is_briefed and not conversation.outbox and _is_up_to_date(call, conversation)
+    if not budget or is_settled:
         return Briefing("", [])
     if notice := _postponed(call):
         return Briefing(notice, [])
-    corpus, workspace = _located(call, setting, conversation)
-    offer = _offer(call, conversation, workspace)
-    if conversation.is_briefed:
-        _correct(call, corpus, workspace, offer, conversation, budget)
-    else:
-        _correct(call, corpus, workspace, offer, conversation, min(budget, BEFORE_BRIEFING_BYTES))
-        _brief(call, corpus, workspace, offer, budget, setting)
-    return Briefing(*_handed_over(call, offer, conversation, setting, is_briefed=True))
+    job = _job(call, None, partial(_for_start, budget=budget), setting)
+    text, ids, _ = _answer(call, conversation, job, event)
+    if compacted and event and conversation.outbox:  # the briefing gets an entry of its own when it is delivered
+        _note_compaction(call, job)
+    return Briefing(text, ids)
 
 
 class Reminder(Briefing):
@@ -108,45 +113,78 @@ def remind(
     late: Annotated[bool | None, "Return nothing now, and add the memories to the session's next reminder."] = None,
     worktree: Annotated[str | None, "The session's folder, if its HEAD is detached."] = None,
     budget: Annotated[int | None, "Maximum length of a briefing in it, in bytes.", Range(1)] = None,
+    event: HookEvent = None,
     **setting: Unpack[Setting],
 ) -> Reminder:
     """Return the memories that fit a user's prompt, or nothing."""
-    from ..reminding.reminders import STORED_BYTES, TEXT_BYTES_MAX, add_reminders  # loads NumPy
-
     prompt, conversation = without_private(prompt), _conversation(call, setting)
     trigger = Trigger(prompt, command or "", files or [], output or "")
-    if not trigger.is_tool_call:
+    if trigger.is_tool_call:
+        compose = partial(_for_action, trigger=trigger, worktree=worktree)
+    else:
         conversation.prompted = Prompted(call.context.now_ns, call.client or "", setting.get("current_project") or ())
+        briefing_bytes = (budget or BRIEFING_BYTES) if brief else 0
+        compose = partial(_for_prompt, prompt=prompt, min_fit=min_fit, briefing_bytes=briefing_bytes, worktree=worktree)
+    job = _job(call, trigger, compose, setting)
     if late:
         if setting.get("session"):
-            conversation.miss(trigger)
+            conversation.miss(job)
         return Reminder("", [], 0.0)
-    if trigger.is_tool_call:
-        return (
-            Reminder("", [], 0.0) if _postponed(call) else _for_action(call, setting, conversation, trigger, worktree)
-        )
-    if not conversation.is_new(hash((setting.get("space"), prompt)), turn, call.context.now_ns):
-        return Reminder("", [], 0.0)
+    is_new = trigger.is_tool_call or conversation.is_new(hash((setting.get("space"), prompt)), turn, job.time_ns)
     if notice := _postponed(call):
-        return Reminder(notice, [], 0.0)
-    corpus, workspace = _located(call, setting, conversation, worktree)
-    offer = _offer(call, conversation, workspace, prompt)
-    if brief and not conversation.is_briefed:
-        _correct(call, corpus, workspace, offer, conversation, BEFORE_BRIEFING_BYTES)
-        _brief(call, corpus, workspace, offer, budget or BRIEFING_BYTES, setting)
-    else:
-        _correct(call, corpus, workspace, offer, conversation)
-    _brief_on_entering(call, corpus, workspace, offer, conversation, setting)
-    fit, room_bytes = 0.0, TEXT_BYTES_MAX - offer.size_bytes
-    if room_bytes > 0:
-        fit = add_reminders(call, corpus, workspace, offer, prompt, min_fit, is_first=not conversation.prompts)
-    if room_bytes >= STORED_BYTES:
-        _add_missed(call, corpus, workspace, offer, conversation, trigger)
-    else:  # a long briefing has taken the room, so the reminder follows with the next event
-        conversation.miss(trigger)
-    handed = _handed_over(call, offer, conversation, setting, is_briefed=brief)
-    conversation.prompts += 1
-    return Reminder(*handed, round(fit, 3))
+        return Reminder(notice if is_new and not trigger.is_tool_call else "", [], 0.0)
+    if not (is_new or conversation.outbox):
+        return Reminder("", [], 0.0)
+    return Reminder(*_answer(call, conversation, job if is_new else None, event))
+
+
+@operation(postpones=True)
+def deliver(
+    call: Call,
+    event: Annotated[str, "An id of the hook's event."],
+    *,
+    written: Annotated[bool, "Whether the hook has written what this event was handed."] = False,
+    **setting: Unpack[Setting],
+) -> Briefing:
+    """Hand the hook the texts that wait for its session, or count them as delivered."""
+    from ..reminding.outbox import Outbox  # loads NumPy
+
+    outbox = Outbox(call, _conversation(call, setting))
+    if written:
+        outbox.confirm(event)
+    return Briefing(*_joined([] if written or _postponed(call) else outbox.take(event)))
+
+
+def _note_compaction(call: Call, job: Job) -> None:
+    if note := call.as_asked(COMPACTED, {"session": call.session}, job.time_ns):
+        call.state.question_log.add(note)
+    call.given = None
+
+
+def _job(call: Call, trigger: Trigger | None, compose: partial[_Composed], setting: Any) -> Job:
+    call.recorded |= {"event": None, "late": None}
+    return Job(trigger, compose, setting, {**call.inputs, **call.recorded}, call.context.now_ns)
+
+
+def _answer(call: Call, conversation: Conversation, job: Job | None, event: str | None) -> _Composed:
+    """Do a job after those that were missed. Without a hook's ``event``, returning a text counts as delivering it."""
+    from ..reminding.outbox import Outbox  # loads NumPy
+
+    outbox = Outbox(call, conversation)
+    outbox.catch_up(job)
+    if event:
+        if job:
+            outbox.prepare(job, event)
+        return "", [], 0.0
+    text, ids, fit = job.compose(call, conversation, job) if job else ("", [], 0.0)
+    late_text, late_ids = _joined(outbox.take("", len(text.encode())))
+    outbox.confirm("")
+    conversation.known.update(call.known)
+    return "\n".join(filter(None, (late_text, text))), late_ids + ids, fit
+
+
+def _joined(answers: list[Answer]) -> tuple[str, list[str]]:
+    return "\n".join(answer.text for answer in answers), [id for answer in answers for id in answer.ids]
 
 
 def _postponed(call: Call) -> str:
@@ -155,21 +193,59 @@ def _postponed(call: Call) -> str:
     return remark_line(POSTPONED) if arrivals is not None and arrivals.is_behind else ""
 
 
-def _for_action(
-    call: Call, setting: Any, conversation: Conversation, trigger: Trigger, worktree: str | None
-) -> Reminder:
+def _for_start(call: Call, conversation: Conversation, job: Job, budget: int) -> _Composed:
+    """Return the briefing, or only the corrections if the session has had it."""
+    corpus, workspace = _located(call, job.setting, conversation)
+    offer = _offer(call, conversation, workspace)
+    if conversation.is_briefed:
+        _correct(call, corpus, workspace, offer, conversation, budget)
+    else:
+        _correct(call, corpus, workspace, offer, conversation, min(budget, BEFORE_BRIEFING_BYTES))
+        _brief(call, corpus, workspace, offer, budget, job.setting)
+    return *_handed_over(call, offer, conversation, job.setting, is_briefed=True), 0.0
+
+
+def _for_prompt(
+    call: Call,
+    conversation: Conversation,
+    job: Job,
+    prompt: str,
+    min_fit: float | None,
+    briefing_bytes: int,
+    worktree: str | None,
+) -> _Composed:
+    """Return the memories that fit a prompt, after the briefing if that is wanted and the session has not had it."""
+    from ..reminding.reminders import STORED_BYTES, TEXT_BYTES_MAX, add_reminders  # loads NumPy
+
+    corpus, workspace = _located(call, job.setting, conversation, worktree)
+    offer = _offer(call, conversation, workspace, prompt)
+    if briefing_bytes and not conversation.is_briefed:
+        _correct(call, corpus, workspace, offer, conversation, BEFORE_BRIEFING_BYTES)
+        _brief(call, corpus, workspace, offer, briefing_bytes, job.setting)
+    else:
+        _correct(call, corpus, workspace, offer, conversation)
+    _brief_on_entering(call, corpus, workspace, offer, conversation, job.setting)
+    fit, room_bytes = 0.0, TEXT_BYTES_MAX - offer.size_bytes
+    if room_bytes > 0:
+        fit = add_reminders(call, corpus, workspace, offer, prompt, min_fit, is_first=not conversation.prompts)
+    if room_bytes < STORED_BYTES and call.session:  # a long briefing has taken the room
+        conversation.miss(job)
+    handed = _handed_over(call, offer, conversation, job.setting, is_briefed=bool(briefing_bytes))
+    conversation.prompts += 1
+    return *handed, round(fit, 3)
+
+
+def _for_action(call: Call, conversation: Conversation, job: Job, trigger: Trigger, worktree: str | None) -> _Composed:
     """Return the rules and fixes for a tool call, each once, even if a briefing or a prompt had it long ago."""
-    corpus, workspace = _located(call, setting, conversation, worktree)
+    corpus, workspace = _located(call, job.setting, conversation, worktree)
     offer = _offer(call, Conversation(given=conversation.given_at_calls), workspace)
     _correct(call, corpus, workspace, offer, conversation)
     corrected = list(offer.told)
     call.recorded |= _add_for_action(call, corpus, workspace, offer, trigger, conversation.given)
-    _brief_on_entering(call, corpus, workspace, offer, conversation, setting)
-    has_prompt = _add_missed(call, corpus, workspace, offer, conversation, trigger)
-    handed = _handed_over(call, offer, conversation, setting, is_briefed=False)
+    _brief_on_entering(call, corpus, workspace, offer, conversation, job.setting)
+    handed = _handed_over(call, offer, conversation, job.setting, is_briefed=False)
     conversation.given.update(corrected)
-    conversation.prompts += has_prompt
-    return Reminder(*handed, 0.0)
+    return *handed, 0.0
 
 
 def _add_for_action(
@@ -185,24 +261,6 @@ def _add_for_action(
     if errors:
         add_fixes(call, corpus, workspace, offer, errors)
     return {"command": command or None, "files": files or None, "output": "\n".join(errors) or None}
-
-
-def _add_missed(
-    call: Call, corpus: Corpus, workspace: Workspace, offer: Offer, conversation: Conversation, present: Trigger
-) -> bool:
-    """Fill the room that is left with the reminders that came too late. Return whether one was for a prompt."""
-    from ..reminding.reminders import add_reminders  # loads NumPy
-
-    # Each gets one more try, or a prompt that is always too slow would silence its session.
-    missed, conversation.missed = [trigger for trigger in conversation.missed if trigger != present], []
-    for trigger in missed:
-        if trigger.is_tool_call:
-            offer.turn_to(Conversation(given=conversation.given_at_calls))
-            _add_for_action(call, corpus, workspace, offer, trigger, conversation.given)
-        else:
-            offer.turn_to(conversation)
-            add_reminders(call, corpus, workspace, offer, trigger.prompt, None, is_first=not conversation.prompts)
-    return not all(trigger.is_tool_call for trigger in missed)
 
 
 def _conversation(call: Call, setting: Any) -> Conversation:
@@ -234,7 +292,7 @@ def _correct(
     if _is_up_to_date(call, conversation):
         conversation.claims_compared = stamp
         return
-    corrections = Corrections(call, corpus, workspace, conversation.known)
+    corrections = Corrections(call, corpus, workspace, conversation.known_after_delivery())
     is_complete = corrections.add_to(offer, budget_bytes)
     if conversation.claims_compared != stamp:
         is_complete &= corrections.add_repeated(offer, budget_bytes)
@@ -301,7 +359,6 @@ def _handed_over(
     if call.session:
         call.known = {id: replace(state, thread=offer.told[id]) for id, state in states_of(call, offer.told).items()}
     handed = offer.hand_over()
-    conversation.known.update(call.known)
     conversation.is_briefed |= is_briefed
     if conversation.is_briefed:
         conversation.briefed_in.add(_project_of(setting))

@@ -1,7 +1,7 @@
 """The holder's side of the protocol ``hook``. The process that an assistant starts is in ``assistants.hook``.
 
-``events`` knows the assistants' formats, and ``serving`` answers with ``memory.briefing`` and ``memory.remind``. That
-process imports only the constants here, and ``open_turns``.
+``events`` knows the assistants' formats, ``serving`` answers them, and ``delivery`` gets the text from
+``memory.briefing`` and ``memory.remind``. That process imports only the constants here, and ``open_turns``.
 ``notes`` and ``waiting`` keep track of a turn from its prompt on.
 """
 
@@ -29,4 +29,6 @@ FAILURE_SIGNS += (b"ECONN", b"ENOENT", b"EACCES", b"EADDR", b"EPERM", b"Segmenta
 PROBE = "MemoraDBDoctor"
 """The name of the event of ``memoradb doctor``, and the holder's whole reply to it."""
 DELIVERY_MS = 50
-"""Time kept for the reply to reach the hook. What is ready later does not count as given."""
+"""Time kept for the reply to reach the hook. What is ready later goes with the next event."""
+SENDS_RECEIPT, RECEIPT = "receipt", b"!"
+"""The option by which the hook promises a receipt, and the byte that it sends once it has written the text."""

@@ -20,7 +20,9 @@ from memoradb.assistants.installed import known_clients
 from memoradb.clients.registry import ASSISTANT_VARIABLES, ASSISTANTS
 from memoradb.core.errors import DiskFull
 from memoradb.core.hook_folder import HookFolder
-from memoradb.server.hook import open_turns, serving
+from memoradb.memory.operations.remind import Briefing
+from memoradb.server.hook import open_turns
+from memoradb.server.hook.delivery import Delivery
 from memoradb.server.hook.events import parse
 from memoradb.server.hook.notes import open_turn
 from tests.cli.command import memoradb as cli
@@ -32,7 +34,7 @@ from .installing import install
 PROJECT = "example.org/shop"
 ORDER = "Move the ledger to Postgres, and keep the old ids because auditors cite them"
 NUMBERS = count()
-REMINDING = serving._text
+REMINDING = Delivery.text
 _SAID = """MATCH (m:Memory)-[:IN_SESSION]->(s:Session) WHERE s.id ENDS WITH $id
     RETURN m.speaker, m.content, m.project ORDER BY m.id"""
 
@@ -114,7 +116,7 @@ def shared(tmp_path_factory):
 @pytest.fixture
 def machine(shared, home, monkeypatch):
     async def no_reminder(*_):
-        return ""
+        return Briefing("", [])
 
     for name in ASSISTANT_VARIABLES:
         monkeypatch.delenv(name, raising=False)
@@ -122,7 +124,7 @@ def machine(shared, home, monkeypatch):
     monkeypatch.setattr(command, "ANSWER_SECONDS", 60)
     monkeypatch.setattr(command, "start_background", shared.background)
     monkeypatch.setattr(missed, "_opened", lambda *_: nullcontext(shared.db))
-    monkeypatch.setattr(serving, "_text", no_reminder)  # reminders would take most of the time
+    monkeypatch.setattr(Delivery, "text", no_reminder)  # reminders would take most of the time
     yield shared
     faults = shared.notes.faults()
     for folder in ("turns", "faults"):
@@ -188,7 +190,7 @@ def test_after_a_limit_the_first_prompt_in_another_assistant_can_continue(machin
     first = Session(machine, "codex")
     first.ask(ORDER)
     first.write(first.dialect.limit)
-    monkeypatch.setattr(serving, "_text", REMINDING)
+    monkeypatch.setattr(Delivery, "text", REMINDING)
     told = Session(machine).ask("Continue where we left off")
     assert told.count("auditors cite them") == 1 and "got no reply" in told
 

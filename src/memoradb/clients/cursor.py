@@ -11,7 +11,7 @@ from .declaration import Additions, Assistant, Hooks, Naming, OwnFiles
 from .reading.past import Past, PastSession, text_in
 from .reading.reader import Reader
 from .reading.records import json_object, text_at
-from .setup.client import Client, Setup, hook_on, settings
+from .setup.client import START_SECONDS, Client, Setup, hook_on, settings
 from .setup.entries import Default
 
 _ACTIONS: Final = {"postToolUse": "Shell|Write"}
@@ -26,7 +26,7 @@ def _install(setup: Setup) -> Client:
             settings(
                 setup.home / "hooks.json",
                 Default(("version",), 1),
-                hook_on("sessionStart", setup.handler()),
+                hook_on("sessionStart", setup.handler(seconds=START_SECONDS)),
                 hook_on("beforeSubmitPrompt", setup.handler(captures=True)),
                 hook_on("preCompact", setup.handler()),
                 *setup.acting(_ACTIONS, is_grouped=False),

@@ -15,7 +15,31 @@ except ImportError:  # some distributions build only OpenSSL's
     from hashlib import sha256 as _sha256
 
 
-def knock(directory: str, protocol: str, request: bytes, seconds: float) -> bytes | None:
+class Receipt:
+    """Keeps the connection of a ``knock`` open, so that the holder can be told that its reply was used."""
+
+    connection: _socket.socket | None = None
+
+    def send(self, message: bytes, seconds: float) -> None:
+        """Send a last message, and wait up to ``seconds`` for the holder to act on it."""
+        try:
+            if self.connection:
+                self.connection.settimeout(seconds)
+                self.connection.sendall(message)
+                self.connection.shutdown(_socket.SHUT_WR)
+                self.connection.recv(1)
+        except OSError:
+            return
+
+    def close(self) -> None:
+        """Close the connection, if there is one."""
+        if self.connection:
+            self.connection.close()
+
+
+def knock(
+    directory: str, protocol: str, request: bytes, seconds: float, receipt: Receipt | None = None
+) -> bytes | None:
     """Send ``request`` and return the reply, or None if there is no holder. Each is sent after its length in 4 bytes.
 
     Raises:
@@ -50,9 +74,13 @@ def knock(directory: str, protocol: str, request: bytes, seconds: float) -> byte
         proof = _hmac(holder["secret"], b"joiner" + nonces)
         connection.sendall(proof + len(wanted).to_bytes(2) + wanted + len(request).to_bytes(4) + request)
         receive(int.from_bytes(receive(2)))
-        return receive(int.from_bytes(receive(4)))
+        reply = receive(int.from_bytes(receive(4)))
+        if receipt:
+            receipt.connection = connection
+        return reply
     finally:
-        connection.close()
+        if not (receipt and receipt.connection is connection):
+            connection.close()
 
 
 def has_other_version(directory: str, version: str) -> bool:

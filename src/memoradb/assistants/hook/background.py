@@ -31,7 +31,7 @@ from .watching import FOLLOW
 
 IDLE_SECONDS: Final = 1_800
 """Time without a statement after which the holder ends."""
-FIRST_HOOK_SECONDS: Final = 3.0
+FIRST_HOOK_SECONDS: Final = 10.0
 """How long other work waits at most for the answer to the first hook."""
 
 

@@ -19,8 +19,10 @@ from memoradb.server.hook import (
     PRINT,
     PROCESS,
     QUIET,
+    RECEIPT,
     REMOTE,
     SAID,
+    SENDS_RECEIPT,
     SENT,
     SPACES,
     STORE,
@@ -28,13 +30,21 @@ from memoradb.server.hook import (
     WRITE,
 )
 from memoradb.server.hook.open_turns import client_process, drop_turn, end_broken_turns
-from memoradb.sharing.knock import has_other_version, knock
+from memoradb.sharing.knock import Receipt, has_other_version, knock
 from memoradb.sharing.store import directory, is_switched_off
 
 from .watching import FOLLOW, RETRY_SECONDS, claim_change, watch_list
 
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from subprocess import Popen
+
 ANSWER_SECONDS = 1.2
 """How long to wait for the holder. Claude Code allows 1.5 seconds at the end of a session."""
+START_FACTOR = 7.5
+"""How many times as long a session's start waits: nine of the ten seconds that ``install`` has its client allow."""
+RECEIPT_FACTOR = 0.05
+"""The same for the holder to record a receipt, which it also does after the hook has ended."""
 CATCH_UP_SECONDS = 1.3
 """How long to wait for the capture of a turn that has broken off. With the answer, it must fit ``LIFE_SECONDS``."""
 POLL_SECONDS = 0.03
@@ -42,7 +52,9 @@ POLL_SECONDS = 0.03
 LATE_SECONDS = 0.15
 """Time without an answer after which the hook prepares a notice of its own."""
 LIFE_SECONDS = 3.0
-"""Time after which the process ends, even if its input is incomplete."""
+"""Time after which the process ends, even if its input is incomplete. A session's start extends it."""
+WRITING_SECONDS = 0.5
+"""Time that the process has left after the deadline of a session's start."""
 EVENT_BYTES_MAX = 32 << 20
 OFF_REPLY = (
     b'{"hookSpecificOutput": {"hookEventName": "SessionStart", '
@@ -50,10 +62,19 @@ OFF_REPLY = (
 )
 """Clients write this sentence into the transcript, where it keeps a later import from storing the session."""
 
+_extensions: list[float] = []
+"""Seconds that are added to ``LIFE_SECONDS``."""
+
+
+def _end_in_time() -> None:
+    time.sleep(LIFE_SECONDS)
+    time.sleep(sum(_extensions))
+    os._exit(0)
+
 
 def main() -> None:
     """Run with the process's arguments and exit with status 0, also for bad ones: status 2 would block the prompt."""
-    _thread.start_new_thread(lambda: time.sleep(LIFE_SECONDS) or os._exit(0), ())
+    _thread.start_new_thread(_end_in_time, ())
     capture, options, arguments = False, list[tuple[str, str]](), iter(sys.argv[3:])
     for argument in arguments:
         name, _, value = argument.partition("=")
@@ -73,7 +94,7 @@ def main() -> None:
 def run(data: str | None, capture: bool, options: list[tuple[str, str]]) -> None:
     """Answer the event on standard input. Report no error, since clients would show it at every prompt."""
     try:
-        event = _read_event()
+        parent, event = os.getppid(), _read_event()
         if is_switched_off():
             _answer_off(event)
             # What a resumed session adds to its transcript now must not be caught up with.
@@ -97,9 +118,20 @@ def run(data: str | None, capture: bool, options: list[tuple[str, str]]) -> None
             if capture:
                 options += [(SENT, str(time.time())), (STORE, store), (PROCESS, client_process())]
                 options += [(HOME, f"{name}={os.environ[name]}") for name in os.environ if name.endswith("HOME")]
+            deadline = 0.0
+            # An earlier holder takes no receipt, so its text would be lost if the client ended the longer wait.
+            if _is_start(event) and not has_other_version(store, __version__):
+                deadline = time.monotonic() + ANSWER_SECONDS * START_FACTOR
+                _extensions.append(max(0, ANSWER_SECONDS * START_FACTOR + WRITING_SECONDS - LIFE_SECONDS))
             _catch_up(store, event, options)
-            deadline = time.monotonic() + ANSWER_SECONDS
-            _answer(store, _packed([*options, ("deadline", str(deadline))]) + event, capture, deadline)
+            deadline = deadline or time.monotonic() + ANSWER_SECONDS
+            request, receipt = _packed([*options, (SENDS_RECEIPT, ""), ("deadline", str(deadline))]) + event, Receipt()
+            try:
+                # A client that gives up may kill only the shell around this process, and ignore what follows.
+                if _answer(store, request, capture, deadline, receipt) and os.getppid() == parent:
+                    receipt.send(RECEIPT, ANSWER_SECONDS * RECEIPT_FACTOR)
+            finally:
+                receipt.close()
             space = next((value for name, value in options if name == SPACES[0]), "")
             if claim_change(listed := watch_list(store, dict(options).get("--url", ""), space)):
                 start_background(store, FOLLOW + os.fsencode(listed))
@@ -161,10 +193,10 @@ def _working_folder() -> str:
         return ""
 
 
-def _ask(store: str, event: bytes, deadline: float) -> bytes | None:
+def _ask(store: str, event: bytes, deadline: float, receipt: Receipt) -> bytes | None:
     """Return the holder's reply, which is empty if it gives none in time, or None if there is no holder."""
     try:
-        return knock(store, "hook", event, max(0.001, deadline - time.monotonic()))
+        return knock(store, "hook", event, max(0.001, deadline - time.monotonic()), receipt)
     except OSError:
         return b""
 
@@ -204,7 +236,8 @@ class _Notice:
         return self._reply
 
 
-def _answer(store: str, event: bytes, capture: bool, deadline: float) -> None:
+def _answer(store: str, event: bytes, capture: bool, deadline: float, receipt: Receipt) -> bool:
+    """Write the reply to an event. Return whether that was a text from the holder."""
     folder = HookFolder(store)
     if faults := folder.faults():
         from .late import noted_fault
@@ -212,17 +245,22 @@ def _answer(store: str, event: bytes, capture: bool, deadline: float) -> None:
         event = OPTIONS + os.fsencode(f"{FAULT}={noted_fault(store, event)}") + event
     notice, is_tried = _Notice(store, event), False
     if _is_start(event) and has_other_version(store, __version__) and (warning := notice.find(deadline)):
-        return _deliver(warning)  # such a holder cannot add the line itself. The first prompt gets the briefing.
+        _deliver(warning)  # such a holder cannot add the line itself. The first prompt gets the briefing.
+        return False
     is_closed = CLOSED in faults and not folder.has_store_changed()
-    if (reply := _ask(store, event, deadline)) is None and not (is_closed or folder.is_store_read_only()):
+    if (reply := _ask(store, event, deadline, receipt)) is None and not (is_closed or folder.is_store_read_only()):
         folder.remove(CLOSED)
-        start_background(store, event if capture else _without_event(event))
+        started = start_background(store, event if capture else _without_event(event))
         capture, is_tried = False, True
         while not reply and time.monotonic() < deadline - POLL_SECONDS and not os.path.exists(folder.path(CLOSED)):
             time.sleep(POLL_SECONDS)
-            reply = _ask(store, event, deadline)
+            has_ended = started and started.poll() is not None
+            reply = _ask(store, event, deadline, receipt)
+            if has_ended:  # on a full disk, it cannot even note why
+                break
+    has_text = bool(reply and reply[2:])
     # A holder that runs out of time replies without a text, just before the deadline.
-    is_late = not (reply and reply[2:]) and time.monotonic() >= deadline - DELIVERY_MS / 1e3 - POLL_SECONDS
+    is_late = not has_text and time.monotonic() >= deadline - DELIVERY_MS / 1e3 - POLL_SECONDS
     own_reply = notice.take()
     if is_late:
         folder.log(LATE)
@@ -235,7 +273,7 @@ def _answer(store: str, event: bytes, capture: bool, deadline: float) -> None:
         start_background(store, event)
     elif faults and not is_tried and _claim_retry(folder, event):
         start_background(store, _without_event(event))
-    _deliver(answer)
+    return _deliver(answer) and has_text
 
 
 def _without_event(event: bytes) -> bytes:
@@ -249,7 +287,8 @@ def _claim_retry(folder: HookFolder, event: bytes) -> bool:
 
 
 def _is_start(event: bytes) -> bool:
-    return b'"sessionstart"' in event.lower()
+    lowered = event.lower()  # a prompt or a tool's input may be this word too
+    return b'"sessionstart"' in lowered and b'name":"sessionstart"' in b"".join(lowered.split())
 
 
 def _answer_off(event: bytes) -> None:
@@ -258,13 +297,17 @@ def _answer_off(event: bytes) -> None:
     _deliver(PRINT + NOTHING_SAID + OFF_REPLY if is_start else WRITE + NOTHING_SAID)
 
 
-def _deliver(answer: bytes) -> None:
+def _deliver(answer: bytes) -> bool:
+    """Write a reply, and return whether there was a place for it."""
     if answer[:1] == PRINT:
         sys.stdout.buffer.write(answer[2:])
         sys.stdout.buffer.flush()
     elif path := _reminder_file():
         with open(path, "wb", opener=lambda name, flags: os.open(name, flags, 0o600)) as file:
             file.write(answer[2:])
+    else:
+        return False
+    return True
 
 
 def _read_event() -> bytes:
@@ -308,7 +351,7 @@ def _reminder_file() -> str | None:
     return None if without_own_text(text).strip() else path
 
 
-def start_background(store: str, event: bytes) -> None:
+def start_background(store: str, event: bytes) -> "Popen[bytes]":
     """Start ``background``, detached from the client's pipes and process group."""
     import subprocess
     import tempfile
@@ -323,8 +366,7 @@ def start_background(store: str, event: bytes) -> None:
         if sys.platform == "win32":
             flags = subprocess.CREATE_NO_WINDOW | subprocess.CREATE_NEW_PROCESS_GROUP
             try:
-                start(creationflags=flags | subprocess.CREATE_BREAKAWAY_FROM_JOB)
+                return start(creationflags=flags | subprocess.CREATE_BREAKAWAY_FROM_JOB)
             except PermissionError:  # the client's job does not let processes leave
-                start(creationflags=flags)
-        else:
-            start(start_new_session=True)
+                return start(creationflags=flags)
+        return start(start_new_session=True)

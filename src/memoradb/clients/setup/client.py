@@ -19,6 +19,8 @@ from .scripts import json_file
 
 HOOK_SECONDS: Final = 3
 """A hook's timeout. The hook ends by itself by then."""
+START_SECONDS: Final = 10
+"""The timeout at a session's start, where the briefing is worth a longer wait."""
 SKILL_PATH: Final = f"skills/{NAME}-learn/SKILL.md"
 SERVER_KEYS: Final = ("mcpServers", NAME)
 
@@ -98,7 +100,7 @@ class Setup(NamedTuple):
         """The server's usual entry."""
         return Entry(SERVER_KEYS, self.stdio)
 
-    def handler(self, captures: bool = False) -> dict[str, Any]:
+    def handler(self, captures: bool = False, seconds: int = HOOK_SECONDS) -> dict[str, Any]:
         """Return the fields that run the hook."""
         words = self.launch.hook(self.client, captures)
         command: dict[str, Any] = {"command": shell_line(words, self.windows_shell)}
@@ -106,7 +108,7 @@ class Setup(NamedTuple):
         breaks_sh = sys.platform != "win32" and re.search("['\"`()]", words[0])
         if self.takes_args and not breaks_sh:
             command = {"command": words[0], "args": words[1:]}
-        return {"type": "command", **command, "timeout": HOOK_SECONDS * self.units_per_second}
+        return {"type": "command", **command, "timeout": seconds * self.units_per_second}
 
     def capture_on(self, event: str, item: dict[str, Any], section: str = "hooks") -> Hook:
         """Return a hook that is there only while capture is on."""
@@ -114,8 +116,8 @@ class Setup(NamedTuple):
 
     def grouped(self, events: str = "SessionStart UserPromptSubmit Stop") -> list[Hook]:
         """Return hooks in the form of Claude Code; the last two capture. Release 0.1 did at ``SessionEnd``."""
-        *before, prompt, stop = events.split()
-        reminding = [hook_on(event, group(self.handler())) for event in before]
+        *starts, prompt, stop = events.split()
+        reminding = [hook_on(event, group(self.handler(seconds=START_SECONDS))) for event in starts]
         reminding.append(hook_on(prompt, group(self.handler(captures=True))))
         capturing = self.capture_on(stop, group(self.handler(captures=True)))
         return [*reminding, capturing, Hook(("hooks", "SessionEnd"), None)]
