@@ -40,7 +40,7 @@ from bench.small.run import cell_name
 from bench.small.sizes import MEASURES
 from bench.small.table import CONDITIONS, STATEMENTS
 
-from . import corrected, corrections, pages
+from . import busy, corrected, corrections, pages
 from .contexts import coverage
 from .decisions import load_tasks, outcomes
 from .everyday import ENGLISH, load_users, percentages
@@ -252,6 +252,7 @@ def main() -> None:
     options = parser.parse_args()
     measures = {
         "starts": lambda: starts(options.stores),
+        "busy": busy.table,
         "years": lambda: years(options.stores),
         "public": public,
         "queries": queries,
