@@ -11,11 +11,11 @@ from __future__ import annotations
 import re
 import threading
 from collections import deque
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import closing, suppress
 from functools import cached_property
 from itertools import takewhile
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import msgspec
 
@@ -104,6 +104,11 @@ class Asked(msgspec.Struct, omit_defaults=True):
     is_late: bool = False
     """Whether the answer was delivered with a later event of the session."""
 
+    @property
+    def is_from_terminal(self) -> bool:
+        """Whether one of MemoraDB's own commands asked, and printed the answer."""
+        return self.client.startswith("memoradb ")
+
     def reach(self) -> SpaceSet:
         """Return the spaces that it may be about: the only one that it searched, or else all that it could read."""
         space = self.inputs.get("space")
@@ -113,6 +118,31 @@ class Asked(msgspec.Struct, omit_defaults=True):
         if is_search and isinstance(space, str) and re.fullmatch(r"[\w@.:/ -]+", space):
             return self.spaces if self.inputs.get("spaces") else SpaceSet.of(space)
         return self.spaces
+
+
+class Given(NamedTuple):
+    """The ids of the memories in some answers."""
+
+    to_anyone: set[str]
+    to_assistants: set[str]
+
+
+def _given_in(questions: Iterable[Asked]) -> Given:
+    found = Given(set(), set())
+    for asked in questions:
+        ids = dict(asked.given)
+        found.to_anyone.update(ids)
+        if not asked.is_from_terminal:
+            found.to_assistants.update(ids)
+    return found
+
+
+def _united(parts: Iterable[Given]) -> Given:
+    found = Given(set(), set())
+    for part in parts:
+        found.to_anyone.update(part.to_anyone)
+        found.to_assistants.update(part.to_assistants)
+    return found
 
 
 class Period(msgspec.Struct):
@@ -154,7 +184,7 @@ class QuestionLog:
         """The time of the latest question since the database was opened."""
         self._clients: dict[bytes, set[bytes]] = {}
         """The encoded names of the clients in each file, by its content."""
-        self._given: dict[bytes, set[str]] = {}
+        self._given: dict[bytes, Given] = {}
         """The ids of the memories in the answers of each file, by its content."""
         self._prompts: deque[tuple[int, str | None]] = deque(maxlen=PROMPTS_MAX)
         """The time and session of the latest prompts, recorded or not."""
@@ -304,15 +334,13 @@ class QuestionLog:
             first = next(filter(None, self._files.values()), b"")
         return min(_newest({0: first}), key=lambda asked: asked.number, default=None)
 
-    def given(self) -> set[str]:
+    def given(self) -> Given:
         """Return the ids of the memories in the recorded answers."""
         self.flush()
         with self._lock:
             known, files = self._given, list(self._files.values())
-        self._given = found = {
-            file: known.get(file) or {id for asked in _newest({0: file}) for id, _ in asked.given} for file in files
-        }
-        return set[str]().union(*found.values())
+        self._given = found = {file: known.get(file) or _given_in(_newest({0: file})) for file in files}
+        return _united(found.values())
 
     def clients(self) -> set[str]:
         """Return the names of the clients in the record."""
@@ -367,7 +395,7 @@ class VisibleQuestions:
         self._log, self._spaces = log, spaces
         self.begin_turn, self.turn_start, self.withhold = log.begin_turn, log.turn_start, log.withhold
         self.turn_starts = log.turn_starts
-        self._given: tuple[int, set[str]] = 0, set()
+        self._given: tuple[int, Given] = 0, _given_in(())
         """The number of the newest question that ``given`` has read, and its result."""
 
     @property
@@ -399,11 +427,11 @@ class VisibleQuestions:
         """Return the first question that is still recorded."""
         return min(self.newest(), key=lambda asked: asked.number, default=None)
 
-    def given(self) -> set[str]:
+    def given(self) -> Given:
         """Return the ids of the memories in the recorded answers."""
         read, known = self._given
         if new := list(takewhile(lambda asked: asked.number > read, self._log.newest())):
-            self._given = new[0].number, known | {id for asked in self._visible(iter(new)) for id, _ in asked.given}
+            self._given = new[0].number, _united((known, _given_in(self._visible(iter(new)))))
         return self._given[1]
 
     def clients(self) -> set[str]:

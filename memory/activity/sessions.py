@@ -16,8 +16,6 @@ from .question_log import Asked
 
 PAUSE_US: Final = 1_800 * 10**6
 """Microseconds without a question after which a session gets no more of those that name none."""
-_OWN_COMMANDS: Final = "memoradb "
-"""How the clients begin that are a person in the terminal."""
 
 
 class RecordedSession(Struct):
@@ -36,7 +34,7 @@ def sessions_of(newest_first: Iterable[Asked]) -> list[RecordedSession]:
     by_name: dict[str, RecordedSession] = {}
     under_way: dict[tuple[str | None, str | None], list[RecordedSession]] = {}
     for asked in reversed(list(newest_first)):
-        if asked.client.startswith(_OWN_COMMANDS):
+        if asked.is_from_terminal:
             continue
         name, project, space = _name(asked), _first(asked, "current_project"), _first(asked, "space")
         here = under_way.setdefault((project, space), [])

@@ -41,7 +41,7 @@ _DISPUTED: Final = "MATCH (m:Memory)-[:CONTRADICTS]-(:Memory) RETURN collect(DIS
 _USED: Final = "UNWIND $ids AS id MATCH (m:Memory {id: id}) RETURN collect(id(m))"
 _FATES: Final = """\
 count(*) AS learned, id(m) IN $used AS used, m.revision IS NOT NULL AS corrected,
-  id(m) IN $disputed AS disputed, m.status AS status"""
+  id(m) IN $disputed AS disputed, m.status AS status, id(m) IN $printed AS printed"""
 
 
 class Grouping(Choice):
@@ -71,6 +71,7 @@ class Group(msgspec.Struct):
     contradicted: int = 0
     replaced: int = 0
     retracted: int = 0
+    terminal_only: int = 0
 
 
 class Statistics(msgspec.Struct):
@@ -139,7 +140,9 @@ def _groups(call: Call, by: str | None, zone: str, scope: dict[str, Any]) -> tup
     """Return the total, and the groups: periods newest first, others largest first."""
     check_period(scope)
     parameters = {name: bound(one) if isinstance(one, DateTime) else to_value(one) for name, one in scope.items()}
-    parameters["used"] = call.rows(_USED, ids=sorted(call.state.question_log.given()))[0][0]
+    given = call.state.question_log.given()
+    parameters["used"] = call.rows(_USED, ids=sorted(given.to_anyone))[0][0]
+    parameters["printed"] = call.rows(_USED, ids=sorted(given.to_anyone - given.to_assistants))[0][0]
     where = ["m.status IS NOT NULL", IS_ADMITTED, *map(_CONDITIONS.__getitem__, scope)]
     key = _QUARTER_HOUR if by in _PERIODS else _GROUPS.get(by or "", "null")
     ((now,),) = call.rows("RETURN datetime({timezone: $zone})", zone=zone)
@@ -150,13 +153,14 @@ def _groups(call: Call, by: str | None, zone: str, scope: dict[str, Any]) -> tup
     ]
     total, groups = Group(None), dict[Any, Group]()
     rows = call.rows("\n".join(lines), **parameters, disputed=call.rows(_DISPUTED)[0][0])
-    for value, count, is_used, is_corrected, is_disputed, status in paced(rows):
+    for value, count, is_used, is_corrected, is_disputed, status, is_printed in paced(rows):
         name = None if value is None else str(value)
         if value is not None and by in _PERIODS:
             name = _first_day(by, at_instant(int(value) * 900 * 10**9, now.zone or now.offset))
         for group in (total, groups.setdefault(name, Group(name))):
             group.learned += count
             group.used += count * is_used
+            group.terminal_only += count * is_printed
             group.never_recalled += count * (not is_used)
             group.corrected += count * is_corrected
             group.contradicted += count * (is_disputed or status == "conflict")

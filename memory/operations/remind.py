@@ -8,6 +8,8 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, TypedDict, Unpack
 import msgspec
 from msgspec.structs import replace
 
+from memoradb.core.errors import ArgumentError
+
 from ..activity.conversations import Answer, Conversation, Job, Prompted, Trigger
 from ..activity.question_log import COMPACTED
 from ..call import Call
@@ -63,6 +65,7 @@ def briefing(
     budget: Annotated[int, "Maximum length in bytes. With 0, the next prompt gets it.", Range(0)] = BRIEFING_BYTES,
     compacted: Annotated[bool, "Whether the model has lost what the session was given so far."] = False,
     rules: Annotated[bool, "Give only the rules, all of them, as a Markdown list for an AGENTS.md."] = False,
+    assistant: Annotated[str | None, "Show what this assistant gets, by its name in `memoradb install`."] = None,
     event: HookEvent = None,
     **setting: Unpack[Setting],
 ) -> Briefing:
@@ -75,6 +78,8 @@ def briefing(
         from ..reminding.briefing import rules_as_markdown  # loads NumPy
 
         return Briefing(*rules_as_markdown(call, *_located(call, setting, Conversation())))
+    if assistant:
+        return _preview(call, assistant, budget, setting)
     conversation = _conversation(call, setting)
     if compacted:
         conversation.compact()
@@ -91,6 +96,23 @@ def briefing(
     if compacted and event and conversation.outbox:  # the briefing gets an entry of its own when it is delivered
         _note_compaction(call, job)
     return Briefing(text, ids)
+
+
+def _preview(call: Call, assistant: str, budget: int, setting: Any) -> Briefing:
+    """Return the briefing of a new session of an assistant, as its hook would ask for it."""
+    from memoradb.clients.registry import ASSISTANTS  # declarations must load without them
+
+    if assistant not in ASSISTANTS:
+        raise ArgumentError(f"There is no assistant {assistant!r}.", hint=f"Choose from {', '.join(ASSISTANTS)}.")
+    if notice := _postponed(call):
+        return Briefing(notice, [])
+    if "budget" not in call.named and (room_bytes := ASSISTANTS[assistant].hooks.briefing_bytes):
+        budget = room_bytes - REQUEST_BYTES
+    corpus, workspace = _located(call, setting, Conversation(), assistant=assistant)
+    workspace = workspace._replace(asks=not setting.get("agent"))
+    offer = _offer(call, Conversation(), workspace)
+    _brief(call, corpus, workspace, offer, budget, setting)
+    return Briefing(*offer.hand_over())
 
 
 class Reminder(Briefing):
@@ -328,7 +350,7 @@ def _project_of(setting: Any) -> str:
 
 
 def _located(
-    call: Call, setting: Any, conversation: Conversation, worktree: str | None = None
+    call: Call, setting: Any, conversation: Conversation, worktree: str | None = None, assistant: str | None = None
 ) -> tuple[Corpus, Workspace]:
     from ..recall.corpus import Corpus  # loads NumPy
     from ..reminding.asking import may_ask
@@ -337,7 +359,7 @@ def _located(
 
     spaces = spaces_of(call, setting)
     projects, session = present_names(call, setting["current_project"], spaces), setting["session"]
-    stale, loaded = not_to_offer(call, setting["current_project"], is_subagent=bool(setting.get("agent")))
+    stale, loaded = not_to_offer(call, setting["current_project"], bool(setting.get("agent")), assistant)
     asks = bool(session) and may_ask(call, is_subagent=bool(setting.get("agent")))
     workspace = Workspace(
         spaces, projects, setting["branch"], session, stale + loaded, conversation.compacted_ns, asks, stale, worktree

@@ -70,7 +70,7 @@ def unused(call: Call) -> Iterator[str]:
     ((nodes,),) = call.rows(_PASSING, stored_before=before)
     if not nodes or not call.state.question_log.is_on:
         return
-    slots, given = view.slots_of_ids(_NODE, np.array(nodes, np.int64)), call.state.question_log.given()
+    slots, given = view.slots_of_ids(_NODE, np.array(nodes, np.int64)), call.state.question_log.given().to_anyone
     strength = strengths(view, slots, call.now.days)
     is_idle = (strength < FADED) & (view.degrees(slots, RESTS_ON, Direction.IN) == 0)
     for slot in slots[is_idle].take(strength[is_idle].argsort(kind="stable")):

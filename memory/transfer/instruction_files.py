@@ -18,6 +18,7 @@ from unicodedata import normalize
 from urllib.parse import unquote
 
 from memoradb.core.own_store import own_store
+from memoradb.core.repository import place_of
 
 from ..call import Call
 from ..graph.membership import IS_UNTOUCHED
@@ -197,12 +198,18 @@ class LeftOut(NamedTuple):
     """Those that the client loads itself."""
 
 
-def not_to_offer(call: Call, projects: Sequence[str] | str | None, is_subagent: bool) -> LeftOut:
-    """Compare the imported lines with their files, and with those that the client loads."""
+def not_to_offer(
+    call: Call, projects: Sequence[str] | str | None, is_subagent: bool, assistant: str | None = None
+) -> LeftOut:
+    """Compare the imported lines with their files, and with those that the client loads, or a named assistant."""
     known, left_out = call.state.cache(_Known), LeftOut([], [])
     if not (call.context.caller.may_see_files and (lines := known.lines(call))):
         return left_out
-    loaded = _loaded(call, known, [projects] if isinstance(projects, str) else projects or (), is_subagent)
+    names = [projects] if isinstance(projects, str) else projects or ()
+    root = next((Path(name) for name in names if os.path.isabs(name)), None)
+    if assistant and names and root is None:
+        root = _root_of(names, lines)
+    loaded = _loaded(assistant or call.client or "", known, root, is_subagent)
     texts = {path: list(map(known.text, known.with_included(path))) for path in _paths_of(lines)}
     for line in lines:
         # What a person has corrected or confirmed no longer depends on its file.
@@ -226,10 +233,17 @@ def _paths_of(lines: Iterable[_Line]) -> set[str]:
     return {path for line in lines for path in line.paths}
 
 
-def _loaded(call: Call, known: _Known, projects: Iterable[str], is_subagent: bool) -> _Text:
-    """Return all that the calling client loads itself."""
-    client = call.client or ""
-    root = next((Path(name) for name in projects if os.path.isabs(name)), None)
+def _root_of(names: Sequence[str], lines: Iterable[_Line]) -> Path | None:
+    """Find a project's folder by its imported files. The web UI knows only its name."""
+    for path in sorted(_paths_of(lines)):
+        projects = place_of(os.path.dirname(path)).projects
+        if not set(names).isdisjoint(projects):
+            return Path(projects[-1])
+    return None
+
+
+def _loaded(client: str, known: _Known, root: Path | None, is_subagent: bool) -> _Text:
+    """Return all that a client loads itself."""
     raw = "\n".join(loaded_texts(client, root, known.raw, is_subagent))
     text = known.loaded.get(client)
     if text is None or text.raw != raw:

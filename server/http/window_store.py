@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import re
+from contextlib import suppress
 from datetime import UTC, datetime
 from functools import partial
 from hashlib import blake2b
@@ -63,7 +64,23 @@ def _about(access: Access) -> dict[str, Any]:
         "has_facts": bool(access.execute(_ANY_FACT).rows),
         "has_graph": bool(access.execute("MATCH (n) RETURN 1 LIMIT 1").rows),
         "machines": _machines(access),
+        "assistants": _assistants(access),
     }
+
+
+def _assistants(access: Access) -> list[tuple[str, str]]:
+    """Return those that get a briefing. First come those whose hooks have asked, then those on this machine."""
+    from memoradb.clients.registry import ASSISTANTS, DEFAULT  # other requests need not load them
+
+    session = access.session
+    asking, present = set[str](), set[str]()
+    if session.caller.may_see_files and session.has_engine:
+        asking = session.database.question_log.clients()
+        with suppress(OSError, RuntimeError):  # a server's user may have no home directory
+            present = {name for name, assistant in ASSISTANTS.items() if assistant.home().exists()}
+    names = [name for name, assistant in ASSISTANTS.items() if "briefing" in assistant.features]
+    names.sort(key=lambda name: (f"{name} hook" not in asking, name not in present, name != DEFAULT))
+    return [(name, ASSISTANTS[name].title) for name in names]
 
 
 def _is_own_store(path: Path) -> bool:

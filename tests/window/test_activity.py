@@ -8,6 +8,7 @@ import mcp.server  # noqa: F401 - or the client and the server would import its 
 import pytest
 from playwright.sync_api import expect
 
+from memoradb.exchange.importing import import_source
 from memoradb.memory.operations.remind import remind
 from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
@@ -59,6 +60,26 @@ def test_a_person_finds_out_why_an_answer_was_wrong_and_mends_it(db, context, ax
         page.evaluate("""fetch('api/memory/recall', {method: 'POST', body: '{"question": "ferry"}'})""")
         assert [q.operation for q in db.memory.questions(memory=id)] == ["resource", "query", "recall", "recall"]
         axe(page)
+
+
+def test_the_pages_tell_what_each_assistant_got_and_when(db, window, tmp_path, monkeypatch) -> None:
+    monkeypatch.setenv("CLAUDE_CONFIG_DIR", str(tmp_path))
+    (tmp_path / "CLAUDE.md").write_text("- Always answer in short sentences\n")
+    import_source(db, tmp_path / "CLAUDE.md")
+    db.memory.store(WRONG)
+    hook = client(db, "claude-code hook")
+    hook.run(remind, {"prompt": QUESTION, "session": "s", "late": True})
+    hook.run(remind, {"prompt": "ok thanks", "session": "s"})
+    client(db, "memoradb memory").recent()
+
+    page = window("activity")
+    expect(page.get_by_role("article")).to_contain_text(f"You wrote {QUESTION} Late:")
+    page.get_by_role("link", name="Statistics").click()
+    expect(page.locator(".lead")).to_contain_text("Assistants were given 1 of them. 1 was only printed in a terminal.")
+    page.get_by_role("link", name="Briefing").click()
+    expect(page.get_by_text("that Claude Code loads itself")).to_be_visible()
+    page.get_by_label("Assistant", exact=True).select_option("codex")
+    expect(page.locator("pre")).to_contain_text("short sentences")
 
 
 def test_a_session_shows_what_it_was_given_and_why_and_one_key_corrects_it(db, window, axe) -> None:

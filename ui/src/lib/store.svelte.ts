@@ -18,6 +18,8 @@ export interface About {
   has_graph: boolean;
   /** The other machines that the store syncs with, each with the time at which it was last heard. */
   machines: [string, string][];
+  /** The name and title of each assistant that gets a briefing. Those in use come first. */
+  assistants: [string, string][];
 }
 
 /** Stands for a missing value, because the address drops empty ones. */

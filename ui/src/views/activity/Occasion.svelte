@@ -18,6 +18,7 @@
     <small><time title={exact(question.at)}>{clock(question.at)}</time> {occasionOf(question)}</small>
     {#if question.question}<Stored text={question.question} limit={300} verbatim />{/if}
   </h3>
+  {#if question.late}<p class="note">Late: the assistant got this with a later prompt or tool call.</p>{/if}
   <ol>
     {#each expanded ? memories : memories.slice(0, shown) as memory, place}
       <GivenMemory {memory} reason={reasonOf(memory) === reasonOf(memories[place - 1]) ? '' : reasonOf(memory)} />

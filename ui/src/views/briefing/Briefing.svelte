@@ -8,13 +8,28 @@
   import Line from './Line.svelte';
 
   const known = load(() => call('browse', { limit: 0 }));
-  const briefing = load(() => call('briefing', { space: chosen('space'), current_project: chosen('project') }));
+  const assistants = $derived(store.about?.assistants ?? []);
+  const selected = $derived(assistants.find(([name]) => name === route.params.assistant) ?? assistants.at(0));
+  const assistant = $derived(selected?.[0]);
+  const title = $derived(selected?.[1] ?? 'the assistant');
+  const briefing = load(() =>
+    call('briefing', { assistant, space: chosen('space'), current_project: chosen('project') }),
+  );
 </script>
 
 <header class="top">
   <h1>What every session starts with</h1>
   <p class="lead">Pinned memories, your preferences, the project’s conventions, and where the work stopped.</p>
   <div class="filters">
+    <span class="choice on">
+      <select
+        aria-label="Assistant"
+        value={assistant}
+        onchange={(event) => go('briefing', '', { ...route.params, assistant: event.currentTarget.value })}
+      >
+        {#each assistants as [value, label]}<option {value}>{label}</option>{/each}
+      </select>
+    </span>
     {#each [['space', 'Space', 'Default space'], ['project', 'Project', 'No project']] as [name, label, unset]}
       <span class={['choice', { on: route.params[name] }]}>
         <select
@@ -32,13 +47,13 @@
   {#if briefing.error?.status}<p class="error" role="alert">{briefing.error.message}</p>{/if}
 </header>
 
-{#if briefing.value?.text}
+{#if briefing.value?.ids?.length}
   <div class="briefing">
     <ul aria-label="The briefing’s memories">
       {#each briefing.value.ids ?? [] as id (id)}<Line {id} />{/each}
     </ul>
     <section>
-      <h2>As the assistant reads it</h2>
+      <h2>As {title} reads it</h2>
       <pre class="note">{briefing.value.text}</pre>
     </section>
   </div>
@@ -46,6 +61,7 @@
   <div class="empty">
     <h2>The briefing is empty</h2>
     <p>Write a line, or pin a memory, and assistants are told it before you say anything.</p>
+    <p>Instruction files that {title} loads itself are not sent again.</p>
   </div>
 {:else if !briefing.error}<Loading />{/if}
 

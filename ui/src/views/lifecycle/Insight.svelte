@@ -12,13 +12,15 @@
   const COLUMNS = {
     learned: 'Learned',
     used: 'Given',
-
+    terminal_only: 'Terminal only',
     corrected: 'Corrected',
     contradicted: 'Contradicted',
     retracted: 'Wrong',
   };
   type Column = keyof typeof COLUMNS;
   type Group = Item<Answer<'statistics'>['groups']>;
+  /** Here, `used` counts only what assistants were given. */
+  const withoutTerminal = (group: Group): Group => ({ ...group, used: group.used - group.terminal_only });
   const GROUPINGS = [
     { by: 'day', label: 'Day', words: date },
     { by: 'week', label: 'Week', words: (name?: string) => name && `From ${date(name)}` },
@@ -31,10 +33,11 @@
 
   const chosen = $derived(GROUPINGS.find(({ by }) => by === route.params.by) ?? GROUPINGS[1]);
   let limit = $state(15);
-  const answer = load(async () => ({
-    ...chosen,
-    ...(await call('statistics', { by: chosen.by, zone, limit: limit + 1 })),
-  }));
+  const answer = load(async () => {
+    const grouping = chosen;
+    const { total, groups, ...rest } = await call('statistics', { by: grouping.by, zone, limit: limit + 1 });
+    return { ...grouping, ...rest, total: total && withoutTerminal(total), groups: groups?.map(withoutTerminal) };
+  });
   const total = $derived(answer.value?.total);
   const columns = $derived((Object.keys(COLUMNS) as Column[]).filter((column) => total?.[column]));
 </script>
@@ -50,6 +53,7 @@
       {count(total.learned, 'memory was', 'memories were')} learned.
       {#if total.used}Assistants were given {figure(total.used)} of them.
       {:else}The query log shows none sent to an assistant yet.{/if}
+      {#if total.terminal_only}{count(total.terminal_only, 'was', 'were')} only printed in a terminal.{/if}
     {/if}
   </p>
   <div class="filters" hidden={!total?.learned}>
