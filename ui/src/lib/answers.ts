@@ -25,6 +25,7 @@ export interface Answers {
         reply?: string;
         place?: number;
         size_bytes: number;
+        late?: boolean;
       };
       change?: {
         transaction: number;
@@ -495,6 +496,7 @@ export interface Answers {
       reply?: string;
       place?: number;
       size_bytes: number;
+      late?: boolean;
     }[];
   };
   readSource: {
@@ -752,6 +754,7 @@ export interface Answers {
       contradicted: number;
       replaced: number;
       retracted: number;
+      terminal_only: number;
     };
     groups?: {
       name?: string;
@@ -762,6 +765,7 @@ export interface Answers {
       contradicted: number;
       replaced: number;
       retracted: number;
+      terminal_only: number;
     }[];
     recorded_since?: string;
   };
