@@ -106,6 +106,8 @@ class Status(Choice):
     NAMES = ("active", "proposed", "conflict", "ended", "archived", "retracted", "pending")
 
 
+BRIEFING_BYTES: Final = 6_000
+"""The default length of a briefing. It holds 40 rules of 80 characters beside where the work stopped."""
 CURRENT: Final = ("active", "proposed", "conflict")
 FORGOTTEN: Final = ("retracted", "archived")
 

@@ -7,12 +7,11 @@ from typing import Final
 
 from ..call import Call
 from ..model.cues import with_cues
-from ..operations.remind import BRIEFING_BYTES
 from ..recall.corpus import Corpus
 from ..recall.everyday import COMMON_TERMS
 from ..reminding.offer import Workspace
 from ..reminding.standing import Standing
-from ..schema import MEDIUM, level_of
+from ..schema import BRIEFING_BYTES, MEDIUM, level_of
 from ..search.lines import COMPACT_BYTES
 from ..search.lists import Lists
 from ..threads.excerpts import shortened

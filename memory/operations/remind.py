@@ -16,7 +16,7 @@ from ..call import Call
 from ..graph.projects import present_names
 from ..graph.spaces import Further, Searched
 from ..operation import Range, operation
-from ..schema import CURRENT
+from ..schema import BRIEFING_BYTES, CURRENT
 from ..search.lines import POSTPONED, remark_line
 from ..selection import spaces_of
 from ..text.redacting import without_private
@@ -25,8 +25,6 @@ if TYPE_CHECKING:
     from ..recall.corpus import Corpus
     from ..reminding.offer import Offer, Workspace
 
-BRIEFING_BYTES: Final = 6_000
-"""Holds 40 rules of 80 characters beside where the work stopped."""
 REQUEST_BYTES: Final = 300
 """Room for ``AT_START``, which follows a hook's briefing outside of its budget."""
 CORRECTIONS_BYTES: Final = 3_000
