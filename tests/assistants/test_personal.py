@@ -112,4 +112,4 @@ def test_openclaw_offers_the_tools_only_where_the_owner_is_alone(home):
         const contexts = {json.dumps([direct, *(direct | change for change in refused)])};
         const registerTool = (offer) => console.log(JSON.stringify(contexts.map((one) => offer(one)?.length ?? 0)));
         plugin.register({{ registerTool, on() {{}} }});"""
-    assert json.loads(subprocess.check_output([NODE, put(home / "run.mjs", script)])) == [5] + [0] * len(refused)
+    assert json.loads(subprocess.check_output([NODE, put(home / "run.mjs", script)])) == [6] + [0] * len(refused)
