@@ -131,7 +131,7 @@ def _row(loops: int) -> list[object]:
         subprocess.run(["git", "init", "-q", "-b", "main", f"{home}/shop"], check=True)
         subprocess.run(["git", "-C", f"{home}/shop", "remote", "add", "origin", f"https://{_PROJECT}.git"], check=True)
         _fill(f"{home}/store", rules, rng)
-        _command(home, "query", "RETURN 1")  # builds the parser's cache, as storing in this home would have done
+        _command(home, "query", "RETURN 1")  # a checkout may lack the parser's tables, which a wheel includes
         try:
             with _load(loops):
                 sessions = [_session(home, number, rules, rng) for number in range(SESSIONS)]

@@ -24,6 +24,7 @@ from ..text.redacting import without_private
 if TYPE_CHECKING:
     from ..recall.corpus import Corpus
     from ..reminding.offer import Offer, Workspace
+    from ..reminding.outbox import Outbox
 
 REQUEST_BYTES: Final = 300
 """Room for ``AT_START``, which follows a hook's briefing outside of its budget."""
@@ -167,12 +168,17 @@ def deliver(
     **setting: Unpack[Setting],
 ) -> Briefing:
     """Hand the hook the texts that wait for its session, or count them as delivered."""
-    from ..reminding.outbox import Outbox  # loads NumPy
-
-    outbox = Outbox(call, _conversation(call, setting))
+    outbox = _outbox(call, _conversation(call, setting))
     if written:
         outbox.confirm(event)
     return Briefing(*_joined([] if written or _postponed(call) else outbox.take(event)))
+
+
+def _outbox(call: Call, conversation: Conversation) -> Outbox:
+    from ..reminding.outbox import Outbox  # loads NumPy
+    from ..transfer.instruction_files import stale_lines
+
+    return Outbox(call, conversation, partial(stale_lines, call))
 
 
 def _note_compaction(call: Call, job: Job) -> None:
@@ -188,9 +194,7 @@ def _job(call: Call, trigger: Trigger | None, compose: partial[_Composed], setti
 
 def _answer(call: Call, conversation: Conversation, job: Job | None, event: str | None) -> _Composed:
     """Do a job after those that were missed. Without a hook's ``event``, returning a text counts as delivering it."""
-    from ..reminding.outbox import Outbox  # loads NumPy
-
-    outbox = Outbox(call, conversation)
+    outbox = _outbox(call, conversation)
     outbox.catch_up(job)
     if event:
         if job:

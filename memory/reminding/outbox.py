@@ -6,7 +6,7 @@ If what it says changes before that, the session's state is rolled back, and the
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Callable, Collection
 from itertools import takewhile
 from typing import Final
 
@@ -15,7 +15,6 @@ from ..call import Call
 from ..provenance.derivation import read, slots_of
 from ..recall.corrections import Corrector
 from ..search.lines import size_bytes
-from ..transfer.instruction_files import not_to_offer
 from .corrections import states_of
 from .reminders import TEXT_BYTES_MAX
 
@@ -28,8 +27,9 @@ _PLACING: Final = ("id", "project", "space", "personal", "pinned", "importance")
 class Outbox:
     """The undelivered answers of one session. ``take`` and ``confirm`` may run while another call computes one."""
 
-    def __init__(self, call: Call, conversation: Conversation) -> None:
-        self._call, self._conversation = call, conversation
+    def __init__(self, call: Call, conversation: Conversation, stale: Callable[[], object]) -> None:
+        """``stale`` returns the imported lines that their files have lost."""
+        self._call, self._conversation, self._stale = call, conversation, stale
 
     def prepare(self, job: Job, event: str | None = None) -> None:
         """Compute an answer, and keep it. ``event`` is the one with which it would be on time."""
@@ -37,7 +37,7 @@ class Outbox:
         text, ids, _ = job.compose(call, self._conversation, job)
         asked = call.as_asked(job.operation, job.inputs, job.time_ns)
         if text:
-            basis = self._basis(job, call.known)
+            basis = self._basis(call.known)
             answer = Answer(job, text, ids, call.known, asked, before, basis, call.context.now_ns, event)
             answer.has_briefing = self._conversation.is_briefed and not before.is_briefed
             self._conversation.outbox[id(answer)] = answer
@@ -80,11 +80,10 @@ class Outbox:
 
     def _is_valid(self, answer: Answer) -> bool:
         is_recent = abs(self._call.context.now_ns - answer.computed_ns) < TURN_NS_MAX  # it may say what is due
-        return is_recent and answer.basis == self._basis(answer.job, answer.known)
+        return is_recent and answer.basis == self._basis(answer.known)
 
-    def _basis(self, job: Job, ids: Collection[str]) -> object:
+    def _basis(self, ids: Collection[str]) -> object:
         """Return a value that changes with what a text about some memories may say. Unrelated commits leave it."""
         call = self._call
         places = {tuple(map(str, values)) for _, *values in read(call, slots_of(call, ids), *_PLACING)} if ids else ()
-        lost = not_to_offer(call, job.setting["current_project"], bool(job.setting.get("agent"))).stale
-        return states_of(call, ids), places, lost, Corrector(call).stamp
+        return states_of(call, ids), places, self._stale(), Corrector(call).stamp

@@ -210,14 +210,23 @@ def not_to_offer(
     if assistant and names and root is None:
         root = _root_of(names, lines)
     loaded = _loaded(assistant or call.client or "", known, root, is_subagent)
-    texts = {path: list(map(known.text, known.with_included(path))) for path in _paths_of(lines)}
+    stale = set(stale_lines(call))
     for line in lines:
-        # What a person has corrected or confirmed no longer depends on its file.
-        if line.is_untouched and not any(_may_have(texts[path], line.content) for path in line.paths):
+        if line.node in stale:
             left_out.stale.append(line.node)
         elif loaded.has(line.content):
             left_out.loaded.append(line.node)
     return left_out
+
+
+def stale_lines(call: Call) -> list[int]:
+    """Return the nodes of the imported lines that their files have lost."""
+    known = call.state.cache(_Known)
+    lines = known.lines(call) if call.context.caller.may_see_files else ()
+    texts = {path: list(map(known.text, known.with_included(path))) for path in _paths_of(lines)}
+    # What a person has corrected or confirmed no longer depends on its file.
+    untouched = (line for line in lines if line.is_untouched)
+    return [line.node for line in untouched if not any(_may_have(texts[path], line.content) for path in line.paths)]
 
 
 def files_read_with(path: str) -> list[str]:
