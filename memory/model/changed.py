@@ -13,8 +13,8 @@ from memoradb.core.columns import BoolArray, IntArray
 from memoradb.core.temporal import DateTime
 from memoradb.storage.view import Element, GraphView
 
+from ..cache import Cache, stamp_of
 from ..call import Call
-from ..recall.cache import Cache, stamp_of
 from ..schema import CURRENT, FORGOTTEN
 from .conversation import Kind
 from .former import FORMER, Secret, former_in

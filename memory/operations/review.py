@@ -196,7 +196,7 @@ def _first_node_since(call: Call, time_ns: int) -> int:
 
     from memoradb.storage.view import Element
 
-    from ..recall.cache import Arrays, Cache
+    from ..cache import Arrays, Cache
 
     view, first = call.context.view, first_id_at(time_ns).encode()
 

@@ -17,8 +17,8 @@ from memoradb.core.columns import IntArray
 from memoradb.core.pieces import spend
 from memoradb.storage.view import Direction, Element
 
+from ..cache import Arrays, Cache
 from ..call import Call
-from ..recall.cache import Arrays, Cache
 from ..schema import RESTS_ON, level_of
 
 SOURCES: Final = Direction.OUT

@@ -13,7 +13,6 @@
 - ``later`` puts the later of two statements first; ``successors`` finds such pairs, by their ``closeness``.
   ``reversals`` tells whether a text may reverse a rule.
 - ``listing`` orders memories when there is no question.
-- ``cache`` saves ``times`` and ``meaning`` from reading the same properties for every question.
 - ``likeness`` is the simpler ranking of ``similar``.
 - ``everyday`` lists the words that say little about a topic.
 """

@@ -10,9 +10,9 @@ import numpy as np
 from memoradb.core.arrays import distinct
 from memoradb.core.columns import BoolArray, FloatArray, IntArray, ragged_positions
 
+from ..cache import stamp_of
 from ..embed.index import CURRENT, NEXT
 from ..embed.scale import Scale
-from .cache import stamp_of
 from .corpus import Corpus
 from .meaning import Meaning
 

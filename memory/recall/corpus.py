@@ -21,10 +21,10 @@ from memoradb.storage.text.corpus import idf
 from memoradb.storage.text.reader import TextReader
 from memoradb.storage.view import Element, GraphView, IndexDefinition, IndexKind
 
+from ..cache import Arrays, Cache
 from ..graph.spaces import searched
 from ..model.access import Audience
 from ..schema import TEXT_INDEX, TEXT_OPTIONS
-from .cache import Arrays, Cache
 from .gate import Gate
 from .mentions import Entities
 from .messages import Messages

@@ -14,13 +14,13 @@ from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import BoolArray, Column, IntArray, Kind, TypedColumn
 from memoradb.storage.view import Element
 
+from ..cache import Cache
 from ..call import Call
 from ..graph.metadata import wanted
 from ..model.status import would_lapse
 from ..provenance.staleness import on_side
 from ..schema import CURRENT, MEDIUM
 from ..selection import session_in
-from .cache import Cache
 from .corpus import Corpus
 from .sessions import sessions_of
 

@@ -13,7 +13,7 @@ from memoradb.core.temporal import DateTime
 from memoradb.storage.text.analyzer import analyzer
 from memoradb.storage.view import Element
 
-from .cache import Cache
+from ..cache import Cache
 from .corpus import Corpus
 from .filters import Filter, passing
 from .sessions import sessions_of

@@ -22,11 +22,11 @@ from memoradb.memql.notifications import NotificationKind
 from memoradb.storage.graph.bitmaps import bitmap_of
 from memoradb.storage.view import Element, GraphView, IndexDefinition
 
+from ..cache import Cache
 from ..embed.choice import WANTED, Embedders, questions_of
 from ..embed.index import CURRENT, NEXT, vector_index
 from ..embed.scale import Scale
 from ..model.cues import has_cues
-from .cache import Cache
 from .corpus import Corpus, among
 from .filters import Filter, passing
 

@@ -23,6 +23,7 @@ from memoradb.core.temporal import DateTime
 from memoradb.storage.text.links import newest_neighbours
 from memoradb.storage.view import Direction, Element
 
+from ..cache import Cache
 from ..conflicts.changes import FEW, Certainty, answers, certainty, is_answer_first, link_of, may_follow
 from ..conflicts.outlines import Glance, Outline, glance_at, is_claim, outline_of, terms_of
 from ..conflicts.updates import outdates
@@ -32,7 +33,6 @@ from ..local_time import is_announced
 from ..model.conversation import role_of
 from ..model.status import would_lapse
 from ..schema import CURRENT, MEDIUM, level_of
-from .cache import Cache
 from .closeness import Closeness
 from .corpus import Corpus
 from .filters import Filter

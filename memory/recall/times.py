@@ -24,10 +24,10 @@ from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
 from memoradb.core.zones import offsets_at_instants
 from memoradb.storage.view import Element
 
+from ..cache import Cache
 from ..local_time import local, zone_of
 from ..text.date_recurrence import SIGNS, Weekly, Yearly, recurrences
 from ..text.dates import REFERRED_MAX, Days, day_of
-from .cache import Cache
 from .corpus import Corpus, among
 
 WITHIN: Final = 0.9

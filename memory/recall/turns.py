@@ -19,9 +19,9 @@ from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.core.pieces import checked
 from memoradb.storage.text.corpus import Postings
 
+from ..cache import Cache
 from ..model.conversation import DIALOGUES, Kind, Part, role_of
 from ..model.restrictions import have
-from .cache import Cache
 from .corpus import Corpus, Passage, among
 from .everyday import FILLER_TERMS
 from .filters import Filter, passing

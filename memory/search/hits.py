@@ -166,7 +166,7 @@ def _with_properties(call: Call, hits: list[Hit]) -> Iterator[tuple[Hit, dict[st
 
     from memoradb.storage.view import Element
 
-    from ..recall.cache import Arrays, Cache
+    from ..cache import Arrays, Cache
 
     view = call.context.view
     known = call.state.cache(Arrays).setdefault("shown", Cache(_SHOWN)).table(view)

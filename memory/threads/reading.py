@@ -16,13 +16,13 @@ from memoradb.core.columns import BoolArray, IntArray
 from memoradb.core.temporal import DateTime
 from memoradb.storage.view import Direction, Element
 
+from ..cache import Cache
 from ..graph.erased import Erased
 from ..local_time import local
 from ..model.access import Restriction
 from ..model.conversation import Kind, Part
 from ..model.restrictions import are_uncorrected, may_occur, neighbours
 from ..model.typed import typed, without_context
-from ..recall.cache import Cache
 from ..recall.corpus import Passage
 from ..recall.patterns import objects
 from ..recall.ranking import Hit

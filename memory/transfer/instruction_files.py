@@ -20,10 +20,10 @@ from urllib.parse import unquote
 from memoradb.core.own_store import own_store
 from memoradb.core.repository import place_of
 
+from ..cache import stamp_of
 from ..call import Call
 from ..graph.membership import IS_UNTOUCHED
 from ..model.headings import SEPARATOR
-from ..recall.cache import stamp_of
 from ..text.redacting import without_private
 from .assistant_homes import Homes
 from .includes import with_included

@@ -23,11 +23,11 @@ from memoradb.storage.store.snapshot import Snapshot
 from memoradb.storage.text.links import newest_neighbours
 from memoradb.storage.view import Direction, Element, GraphView
 
+from ..cache import Cache, stamp_of
 from ..call import Call
 from ..graph.said import inferred_in, with_inferred
 from ..model.conversation import REPLIES, Dialogue, Exclusion, Kind, Part, part_of
 from ..model.restrictions import are_spoken
-from ..recall.cache import Cache, stamp_of
 from ..recall.messages import Inferred
 from ..recall.turns import ACKNOWLEDGEMENT_MAX
 from ..schema import CAPTURED

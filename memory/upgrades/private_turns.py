@@ -24,10 +24,10 @@ from memoradb.core.errors import HistoryUnavailable
 from memoradb.core.temporal import DateTime
 from memoradb.storage.view import Element, GraphView
 
+from ..cache import Arrays, Cache
 from ..call import Call
 from ..model.conversation import REPLIES, Kind, Part
 from ..model.restrictions import have_value
-from ..recall.cache import Arrays, Cache
 from ..text.off_record import is_off_record
 
 FORGOTTEN_MAX: Final = 200

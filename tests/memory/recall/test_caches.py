@@ -6,8 +6,8 @@ from typing import Any
 
 import numpy as np
 
+from memoradb.memory.cache import Arrays, Cache
 from memoradb.memory.layer import MemoryLayer
-from memoradb.memory.recall.cache import Arrays, Cache
 from memoradb.memory.schema import TEXT_INDEX
 from tests.memory.recall.stores import Memory, recall, stored
 

@@ -10,12 +10,12 @@ import pytest
 
 import memoradb
 from memoradb.core.caller import OWNER
+from memoradb.memory.cache import Arrays
 from memoradb.memory.call import Call
 from memoradb.memory.embed import questions
 from memoradb.memory.embed.embedder import FunctionEmbedder
 from memoradb.memory.embed.upkeep import VectorUpkeep
 from memoradb.memory.layer import MemoryLayer
-from memoradb.memory.recall.cache import Arrays
 from memoradb.memory.recall.corpus import Corpus
 from memoradb.memory.recall.meaning import Meaning
 from memoradb.memory.schema import CURRENT
