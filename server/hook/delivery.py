@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 import os
 from collections.abc import Callable, Hashable
+from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import suppress
 from time import monotonic
 from typing import TYPE_CHECKING, Any, Final, Self
@@ -71,7 +72,7 @@ class Delivery:
         self._id = {"event": os.urandom(8).hex()}
         self._uses_outbox = bool(event.session)
         self._work: asyncio.Task[Briefing] | None = None
-        self._server: asyncio.Task[Database] | None = None
+        self._server = _Server(event) if event.remote else None
         self._has_taken = self._has_hint = False
 
     async def __aenter__(self) -> Self:
@@ -85,8 +86,7 @@ class Delivery:
                 await self._work
         finally:
             if self._server:
-                with suppress(MemoraDBError):
-                    await asyncio.to_thread((await self._server).close)
+                self._server.close()
 
     @property
     def is_awaited(self) -> bool:
@@ -176,13 +176,32 @@ class Delivery:
     async def _run(self, operation: Operation[..., Any], inputs: dict[str, Any], limit_ms: int) -> Briefing:
         """Run an operation here, or on the hook's server."""
         parameters = operation.statement_parameters(self._setting | inputs)
-        if not self._event.remote:
+        if self._server is None:
             request = Request(operation.statement, parameters, None, limit_ms, read_only=True)
             return await self._session.run(request, lambda found: Briefing(found.values[0][0], found.values[1][0]))
-        self._server = self._server or asyncio.create_task(asyncio.to_thread(self._connect))
-        server = await asyncio.shield(self._server)
-        result = await asyncio.to_thread(server.execute, operation.statement, parameters, timeout_ms=limit_ms)
+        return await self._server.execute(operation.statement, parameters, limit_ms)
+
+
+class _Server:
+    """One event's connection to the hook's server. A single thread uses it, so it is closed after its last request."""
+
+    def __init__(self, event: Event) -> None:
+        self._event = event
+        self._thread = ThreadPoolExecutor(1, thread_name_prefix="memoradb-hook")
+        self._database: Future[Database] | None = None
+
+    async def execute(self, statement: str, parameters: dict[str, Any], limit_ms: int) -> Briefing:
+        """Run a statement, and connect first if it is the first."""
+        database = self._database = self._database or self._thread.submit(self._connect)
+        running = self._thread.submit(lambda: database.result().execute(statement, parameters, timeout_ms=limit_ms))
+        result = await asyncio.wrap_future(running)
         return Briefing(*result.rows[0][:2])
+
+    def close(self) -> None:
+        """Close the connection without waiting, so that a holder which stops cannot cancel that."""
+        if database := self._database:
+            self._thread.submit(lambda: database.result().close())
+        self._thread.shutdown(wait=False)
 
     def _connect(self) -> Database:
         from ..client.assistant import Remote
