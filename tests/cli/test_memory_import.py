@@ -33,6 +33,7 @@ def graph(db, of_source=None):
         labels, values = sorted(getattr(element, "labels", None) or [element.type]), dict(element.properties)
         if of_source and "Memory" in labels:
             values["sources"] = [of_source]
+            values.pop("former", None)  # like other history, it is not exported
         return labels, sorted(values.items())
 
     nodes = "a:!MemorySource" if of_source else "a"
