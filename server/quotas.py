@@ -23,7 +23,7 @@ from .authority import Authority
 
 T = TypeVar("T")
 
-FORGETTING_KEYS: Final = frozenset(("status", "retracted_text", "withheld", "hidden"))
+FORGETTING_KEYS: Final = frozenset(("status", "retracted_text", "withheld", "hidden", "former"))
 """The properties that `forget` sets. A person can have something forgotten even in a database over its size."""
 
 REFUSAL_NS: Final = 10_000_000

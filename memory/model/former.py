@@ -18,6 +18,7 @@ from ..text.secrets import masked, without_repeats
 
 FORMER: Final = "former"
 HEADER: Final = b"\xffformer\x01"
+_TIME_BYTES: Final = 8
 TEXTS_MAX: Final = 32
 """The first text and the latest ones are kept, since every correction writes all of them to the log again."""
 _CREDENTIAL: Final = re.compile(r"\b(?:pass(?:wor[dt]|phrase|code)|(?:api|access|secret) key)\b(?! hash)", re.I)
@@ -45,6 +46,8 @@ class Former(msgspec.Struct, frozen=True, array_like=True):
     """The memory's ``revision`` when this was written. They differ after a correction by an earlier release."""
     is_disputed: bool = True
     """Whether its removal says anything about its text. Undoing a whole run of distilling does not."""
+    padding: bytes = b""
+    """Room for ``removed_ns``, so that removing a memory does not grow a database that is over its quota."""
 
     def corrected(self, old: Mapping[str, Any], text: str, time_ns: int) -> Former:
         """Add what a memory with the properties ``old`` said, before it got another text."""
@@ -60,7 +63,9 @@ class Former(msgspec.Struct, frozen=True, array_like=True):
 
     def stored(self, **changes: Any) -> bytes:
         """Return the value of the property, with some fields changed."""
-        return HEADER + _scrambled(msgspec.msgpack.encode(replace(self, **changes)))
+        new = replace(self, **changes)
+        padded = replace(new, padding=bytes(_TIME_BYTES if new.removed_ns is None else 0))
+        return HEADER + _scrambled(msgspec.msgpack.encode(padded))
 
 
 def former_in(value: object) -> Former:

@@ -89,6 +89,7 @@ def test_a_users_statements_count_in_all_databases_until_they_end(tmp_path):
 def test_a_database_over_its_size_is_read_exported_forgotten_from_and_erased_from(tmp_path):
     with several(tmp_path, "ada", "bo") as served, memoradb.connect(served.http_url, database="ada") as ada:
         tea, long = ada.memory.store("Ada likes tea.", key="drink"), ada.memory.store("An essay. " * 2_000)
+        ada.memory.update(long.id, "A story. " * 2_000)
         ada.execute("ALTER DATABASE ada SET QUOTA SIZE '10kB'")
         with pytest.raises(errors.LimitError, match="QUOTA SIZE of 10,000 bytes") as refused:
             ada.memory.store("Ada likes cake.")
@@ -98,7 +99,7 @@ def test_a_database_over_its_size_is_read_exported_forgotten_from_and_erased_fro
         cli("memory", "export", str(tmp_path / "export.jsonl"), "--url", f"{served.http_url}/db/ada")
         assert "Ada likes tea." in (tmp_path / "export.jsonl").read_text("utf-8")
         for mode in ("archive", "retract", "hide"):
-            ada.memory.forget(tea.id, mode)
+            ada.memory.forget([tea.id, long.id], mode)
         with pytest.raises(errors.LimitError, match=r"It has \d\d,\d{3}"):
             ada.execute("MATCH (m:Memory) SET m.status = $text", {"text": "x" * 100})
         ada.memory.erase(tea.id)
