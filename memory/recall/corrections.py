@@ -24,6 +24,8 @@ from ..local_time import local
 from ..model.access import Audience
 from ..model.changed import Change, changes
 from ..model.former import Secret, has_secret, secrets_taken_out
+from ..model.headings import listed_heading
+from ..model.restrictions import neighbours
 from ..model.status import status_at
 from ..model.visibility import is_visible
 from ..model.withdrawals import REPEATS, STATED
@@ -230,8 +232,17 @@ class Corrector:
                     if change.slot == slot or (answer and claim.is_put_right(said | answer)):
                         explained |= shared
                     elif not shared <= explained and claim.is_in(said, around, rarity, is_spoken=is_spoken):
+                        if shared <= self._heading_terms(change):
+                            continue  # every other item of that section has these words too
                         explained |= shared
                         yield _Match(change, claim, claim.is_stated(said, around))
+
+    def _heading_terms(self, change: Change) -> Terms:
+        """Return the terms of the heading path of an imported item."""
+        session = neighbours(self._view, np.array([change.slot]), "IN_SESSION", Direction.OUT).item()
+        name = self._item(session, "id") if session >= 0 else None
+        content, *further = (self._item(change.slot, key) for key in ("content", "key", "heading", "sources"))
+        return terms_in(listed_heading(content, name, *further) or "")
 
     def _is_selected(self, claims: list[tuple[Change, Claim]], number: int) -> bool:
         return self._selected is None or claims[number][0].id in self._selected
