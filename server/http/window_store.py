@@ -73,9 +73,8 @@ def _assistants(access: Access) -> list[tuple[str, str]]:
     from memoradb.clients.registry import ASSISTANTS, DEFAULT  # other requests need not load them
 
     session = access.session
-    asking, present = set[str](), set[str]()
+    asking, present = session.asking_clients(), set[str]()
     if session.caller.may_see_files and session.has_engine:
-        asking = session.database.question_log.clients()
         with suppress(OSError, RuntimeError):  # a server's user may have no home directory
             present = {name for name, assistant in ASSISTANTS.items() if assistant.home().exists()}
     names = [name for name, assistant in ASSISTANTS.items() if "briefing" in assistant.features]
