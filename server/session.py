@@ -656,10 +656,6 @@ class _Here:
         session._record(request.text, started, rows, task.was_on_loop)
         return shown
 
-    def asking_clients(self) -> set[str]:
-        """Return the clients in the log of questions. It covers all spaces, so only who may see the files is told."""
-        return self.database.question_log.clients() if self.caller.may_see_files and self.has_engine else set()
-
     async def record_question(self, session: Session, operation: str, inputs: Mapping[str, Any], reply: str) -> None:
         asked = Asked(session._engine.clock.now_ns() // 1_000, session.caller.name, operation, inputs, reply=reply)
         asked.spaces = (session.spaces or Spaces()).read
@@ -703,10 +699,6 @@ class _Elsewhere:
     async def run(self, session: Session, request: Request, present: Callable[[StatementResult], T], task: Task) -> T:
         work = session._route.run(session._within(request.options), request, task, present)
         return await session._awaited(task, work)
-
-    def asking_clients(self) -> set[str]:
-        """Return the clients in the log of questions. It covers all spaces, so only who may see the files is told."""
-        return self.database.question_log.clients() if self.caller.may_see_files and self.has_engine else set()
 
     async def record_question(self, session: Session, operation: str, inputs: Mapping[str, Any], reply: str) -> None:
         with suppress(MemoraDBError):  # the read has succeeded
