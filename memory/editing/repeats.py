@@ -88,8 +88,9 @@ def _hide(call: Call, id: str, followed: Followed) -> None:
     nodes = sorted({*repetitions(call, id, by_number=True), *(node for (node,) in marked)})
     rows: list[Any] = call.rows(_UNLINKED, id=id, nodes=nodes) if nodes else []
     new = {node: message for node, message, is_protected in rows if not is_protected}
-    followed.hidden += new.values()
-    followed.protected += len(rows) - len(new)
+    # Counting a message that the caller may not read would tell what it says.
+    followed.hidden += (message for node, message in new.items() if is_visible(call, node))
+    followed.protected += sum(is_visible(call, node) for node, _, is_protected in rows if is_protected)
     if new:
         call.rows(f"{_EACH} CREATE {_LINK}", id=id, nodes=list(new))
         with Edit(call) as edit:
