@@ -177,6 +177,11 @@ class Corrector:
         out = [passage and self.stays_out(passage.id, passage.text, only_current=only_current) for passage in passages]
         return ~np.array(out, np.bool_)
 
+    def asks_beside(self, correction: Correction, text: str) -> bool:
+        """Return whether the question has more in common with the rest of a text than with what was corrected."""
+        corrected = frozenset[str]().union(*map(terms_in, (correction.text, *correction.changed.texts)))
+        return len((self._asked & terms_in(text)) - corrected) > len(self._asked & corrected)
+
     def corrected_on(self, id: str) -> str:
         """Return the day on which a current memory was last corrected, or an empty text."""
         change = self._claims.by_slot.get(slot_of(self._view, id))
