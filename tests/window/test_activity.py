@@ -52,7 +52,7 @@ def test_a_person_finds_out_why_an_answer_was_wrong_and_mends_it(db, context, ax
         expect(page.locator(".entry").first).to_contain_text("You corrected")
         expect(asked).to_contain_text(f"{WRONG} now says {RIGHT}")
         asked.get_by_role("button", name="Ask again").click()
-        expect(asked).to_contain_text(f"Now it would be given: {RIGHT}")
+        expect(asked.locator(".note", has_text="Now it would be given:")).to_contain_text(RIGHT)
         assert answer() == RIGHT
 
         assistant(lambda tools: tools.call_tool("query", {"query": "MATCH (m:Memory) RETURN m"}))
