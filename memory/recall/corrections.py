@@ -177,10 +177,19 @@ class Corrector:
         out = [passage and self.stays_out(passage.id, passage.text, only_current=only_current) for passage in passages]
         return ~np.array(out, np.bool_)
 
-    def asks_beside(self, correction: Correction, text: str) -> bool:
-        """Return whether the question has more in common with the rest of a text than with what was corrected."""
+    @property
+    def has_marks(self) -> bool:
+        """Whether some messages were marked as repetitions when a memory was changed."""
+        return REPEATS in self._marks
+
+    def are_unmarked(self, corpus: Corpus, rows: IntArray) -> BoolArray:
+        """Return a mask of the passages without that mark. A program's search gives only these, as in 0.4.0."""
+        return neighbours(self._view, corpus.version.slots.take(rows), REPEATS, Direction.OUT) < 0
+
+    def asks_about(self, correction: Correction) -> bool:
+        """Return whether the question has a word of a corrected memory, as it is or as it was."""
         corrected = frozenset[str]().union(*map(terms_in, (correction.text, *correction.changed.texts)))
-        return len((self._asked & terms_in(text)) - corrected) > len(self._asked & corrected)
+        return not self._asked.isdisjoint(corrected)
 
     def corrected_on(self, id: str) -> str:
         """Return the day on which a current memory was last corrected, or an empty text."""

@@ -86,8 +86,8 @@ def corrected_first(corrector: Corrector, corpus: Corpus, hits: list[Hit], filte
         for correction in corrector.check(hit.passage.id, hit.passage.text).repeated:
             if correction.verdict != NOW_TRUE or correction.slot in ordered:
                 continue
-            if corrector.asks_beside(correction, hit.passage.text):  # a guess must not push the answer out
-                continue
+            if correction.slot not in by_slot and not corrector.asks_about(correction):
+                continue  # a guess must not push the answer out
             rows = passing(corpus.rows_of(np.array([correction.slot]))[1][:1], filters)
             if len(rows) and (passage := corpus.passage(rows.item())):
                 unranked = type(hit)(correction.slot, sessions_of(corpus, rows).item(), passage, 0.0, {}, "")

@@ -195,6 +195,8 @@ def recall(
     audience = _audience(call, only_current, is_lookup)
     filters += Gate(call, audience).filters(corpus.version.slots)
     corrector = Corrector(call, question, metadata=selection.get("metadata"))
+    if audience is Audience.PROGRAM and corrector.has_marks:
+        filters.append(partial(corrector.are_unmarked, corpus))
     leaves_out = corrector.has_changes and audience is not Audience.PERSON
     stays_out = partial(corrector.stays_out, only_current=only_current)
 
