@@ -248,7 +248,7 @@ class Corrector:
                     elif not shared <= explained and claim.is_in(said, around, rarity, is_spoken=is_spoken):
                         if shared <= self._heading_terms(change):
                             continue  # every other item of that section has these words too
-                        if change.kind != "withheld" and not Gate(self._call, Audience.SEARCH).admits_one(change.slot):
+                        if change.content and not Gate(self._call, Audience.SEARCH).admits_one(change.slot):
                             continue  # a line would tell which words a private text has
                         explained |= shared
                         yield _Match(change, claim, claim.is_stated(said, around))
