@@ -21,6 +21,7 @@ Each line below imports only from those after it; ``pyproject.toml`` has the exa
   is the context that an operation runs in. ``state`` has what calls share, and ``ids`` makes their ids.
 - ``activity/`` records what clients asked, and ``local_time`` has the store's time zone.
 - ``text/`` normalises texts, finds dates and masks secrets. ``model_server`` reaches language models and embedders.
+- ``cache`` keeps what was computed from properties until one of them is overwritten.
 
 ``model/`` holds the rules that cut across all of them: a memory's fields, its status, who sees it and how it changes.
 """
