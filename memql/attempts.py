@@ -198,14 +198,14 @@ def _retry(statement: Statement) -> bool:
 
 
 def forbid_restart(statement: Statement) -> None:
-    """Make a statement keep the writer lock from now on, because it is about to commit something by itself.
+    """Make a statement keep the writer lock from now on, because it is about to do what cannot be taken back.
 
     Raises:
         WriteConflict: it has already lost the lock. Its next attempt will hold it throughout.
     """
     own, statement.restart = statement.own, Restart.NEVER
     if own is not None and own.is_open and not own.keep_lock():
-        raise WriteConflict("Another writer took the lock before the import began.")
+        raise WriteConflict("Another writer took the lock before a step that cannot be repeated.")
 
 
 def check_may_commit(options: Options) -> None:

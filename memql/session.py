@@ -18,6 +18,7 @@ import time
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import closing, contextmanager
 from dataclasses import dataclass, field
+from functools import wraps
 from typing import TYPE_CHECKING, Final
 
 from msgspec import structs
@@ -177,6 +178,17 @@ class QueryEngine:
             statement.sources = KeptSources(self.temporary_files)
         return statement.sources.open(url, statement.attempt, open_anew)
 
+    def without_restart(self, function: Callable[..., object]) -> Callable[..., object]:
+        """Wrap a function with an outside effect, so that a statement that has called it does not run again."""
+
+        @wraps(function)
+        def called_once(*arguments: object) -> object:
+            if (statement := self.activity.current()) is not None:
+                attempts.forbid_restart(statement)
+            return function(*arguments)
+
+        return called_once
+
     def ask_for_turn(self, number: int) -> None:
         """Let the calling thread's statement end with a wait in this queue, if it is the first of a transaction."""
         if (statement := self.activity.current()) is not None:
@@ -317,11 +329,11 @@ class QueryEngine:
                 prepared = self.plan(execution, snapshot)
             execution.compiled_ns = self.clock.monotonic_ns()
         if prepared.plan.tier.is_brief:
-            execution.engines = _COMPILED
             try:
                 if prepared.plan.logical.read_only:  # it meets no other writer, and needs none of ``attempts``
                     given, options = execution.given, execution.options
                     return self.run(execution.text, prepared, given, snapshot, options, None, None, _COMPILED)
+                execution.engines = _COMPILED
                 return attempts.auto_commit(self, execution, prepared, snapshot)
             except GiveUp:
                 execution.engines = Engines.BATCH
@@ -371,7 +383,7 @@ class QueryEngine:
                 prepared = structs.replace(prepared, has_stack_room=True)
                 return self.run(text, prepared, given, view, options, overlay, caller, engines)
         parameters = {**given, **prepared.literals} if prepared.literals else given
-        physical = prepared.plan.for_view(view, overlay, parameters)
+        physical = prepared.plan.for_view(view, overlay, parameters) if prepared.plan.facts else prepared.plan
         if overlay is not None and physical.logical.may_write and not options.read_only:
             physical = physical.for_writer(overlay)
         logical = physical.logical
@@ -390,7 +402,8 @@ class QueryEngine:
             run = Run(self, view, parameters, options, overlay, caller, logical.read_only)
             if (outcome := self.compiler.run(physical, function, run, engines is not _COMPILED)) is not None:
                 columns, count, counters = outcome
-                summary = Summary(text, logical.statement_type, counters, None, None, prepared.current(overlay or view))
+                notifications = prepared.current(overlay or view) if prepared.notifications else ()
+                summary = Summary(text, logical.statement_type, counters, None, None, notifications)
                 result = StatementResult(logical.columns, columns, count, summary)
                 result.is_small = True
                 return result

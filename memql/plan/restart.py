@@ -7,7 +7,7 @@ class Restart(IntEnum):
     """The occasions on which a statement may be taken back and run again. Each level includes the lower ones."""
 
     NEVER = 0
-    """It commits while it runs: in batches, or by a bulk import. From then on it keeps the writer lock."""
+    """It commits while it runs, or calls a procedure that is not repeatable. From then on it keeps the writer lock."""
     AFTER_CONFLICT = 1
     """It acts outside the database, so it records its reads, and runs again only if another writer changes those.
 

@@ -392,6 +392,7 @@ class Database(Imports, Exports, HasMemory):
         *,
         description: str = "",
         mode: ProcedureMode = "DEFAULT",
+        repeatable: bool = True,
     ) -> None:
         """Register a Python function as the procedure ``CALL name(...)``.
 
@@ -405,6 +406,8 @@ class Database(Imports, Exports, HasMemory):
             description: the text that ``dbms.procedures`` shows.
             mode: ``READ`` never writes and sees the caller's view. ``WRITE`` makes every calling statement a write.
                 ``DEFAULT`` may write unless the caller is restricted to reading.
+            repeatable: whether a statement may call it again after a conflict. Pass False if it has an effect outside
+                the database. From its first call, other writers then wait until a writing statement has ended.
 
         Raises:
             ConfigurationError: a type or the mode is unknown.
@@ -420,7 +423,8 @@ class Database(Imports, Exports, HasMemory):
         self._check_open()
 
         def register(engine: QueryEngine) -> None:
-            engine.procedures.register(name, inputs, outputs, function, mode=mode, description=description)
+            called = function if repeatable else engine.without_restart(function)
+            engine.procedures.register(name, inputs, outputs, called, mode=mode, description=description)
             engine.forget_plans()
 
         register(self.query_engine)

@@ -4,6 +4,7 @@ import asyncio
 import io
 from collections import Counter
 from contextlib import suppress
+from threading import Thread
 
 import pytest
 
@@ -110,6 +111,26 @@ def test_a_writer_that_takes_the_lock_and_changes_the_same_data(scene, tmp_path)
     scene.db.execute(WRITES[scene.kind])
     # What a procedure read is out of date, so it is called again, as the manual warns.
     assert scene.outcome() == (2, {"plain": 0, "procedure": 2}.get(scene.kind, 1))
+    assert scene.db.execute("MATCH (c:Counter) RETURN c.n").value() == 11
+
+
+@pytest.mark.parametrize("scene", ["plain"], indirect=True)
+@pytest.mark.parametrize("call", ["CALL test.mail()", "CALL apoc.cypher.doIt('CALL test.mail()', {}) YIELD value"])
+@pytest.mark.parametrize("is_overtaken_first", [False, True])
+def test_a_procedure_that_is_not_repeatable_is_called_once_despite_a_rival(scene, call, is_overtaken_first):
+    rival = Thread(target=scene.db.execute, args=[ADD])
+
+    def mail():
+        scene.count_effect()
+        rival.start()
+        rival.join(0.05)  # fifty slices of the lock, which it would otherwise take
+
+    scene.db.register_procedure("test.mail", [], [], mail, mode="READ", repeatable=False)
+    if is_overtaken_first:
+        scene.meanwhile = lambda: elsewhere(scene.db.execute, "CREATE (:Other)")
+    scene.db.execute(f"{WRITE} WITH c {call} RETURN 1")
+    rival.join()
+    assert scene.outcome() == (1 + is_overtaken_first, 1)
     assert scene.db.execute("MATCH (c:Counter) RETURN c.n").value() == 11
 
 
