@@ -156,6 +156,23 @@ class Preparation(Struct):
             self._renewed_at = turn
         if prepared is None:
             prepared = self._by_fingerprint(text, view, past, version, given)
+        if prepared.plan.pinned:
+            prepared = self._for_pinned(text, prepared, view, past, version, given)
+        if prepared.plan.logical.mode is not _EXECUTE:
+            return self._as_it_would_run(text, prepared, view, past, given)
+        return _for_values(prepared, view, given) if prepared.choice.depends_on_values else prepared
+
+    def _for_pinned(
+        self,
+        text: str,
+        prepared: Prepared,
+        view: GraphView,
+        past: bool,
+        version: tuple[int, int],
+        given: Mapping[str, Value],
+    ) -> Prepared:
+        """Return the variant of a plan that is correct for the given values of its pinned parameters."""
+        plans = self._plans(view, past)
         variant, unpinned = "", ()
         while pinned := prepared.plan.pinned:  # a variant may pin further parameters
             values = {**given, **prepared.literals}
@@ -172,9 +189,7 @@ class Preparation(Struct):
             prepared = plans.by_text.get(text + variant, version)
             if prepared is None:
                 prepared = self._by_fingerprint(text, view, past, version, given, variant, unpinned)
-        if prepared.plan.logical.mode is not _EXECUTE:
-            return self._as_it_would_run(text, prepared, view, past, given)
-        return _for_values(prepared, view, given) if prepared.choice.depends_on_values else prepared
+        return prepared
 
     def _as_it_would_run(
         self, text: str, fresh: Prepared, view: GraphView, past: bool, given: Mapping[str, Value]

@@ -98,9 +98,9 @@ class StatementResult:
 
     def rows(self) -> Iterator[tuple[Value, ...]]:
         """Iterate over the rows, converting one batch at a time to limit memory use."""
-        if self._pieces is None:
-            return zip(*self.values, strict=True)
-        return chain.from_iterable(map(_rows, self._pieces))
+        if self._values is not None:
+            return zip(*self._values)  # noqa: B905 - a keyword doubles the cost of a result with one row
+        return chain.from_iterable(map(_rows, self.pieces()))
 
 
 def values_of(part: Shown) -> list[Value]:

@@ -37,16 +37,19 @@ def _reader(source: Source, types: tuple[str, ...], direction: Direction) -> str
     return source.hoisted("follow", "view.hop_reader({types}, {direction})", types=types or None, direction=direction)
 
 
-def _each_hop(
-    source: Source, node: str, types: tuple[str, ...], direction: Direction, scope: Scope
-) -> tuple[str, Local]:
-    """Loop over the relationships of a node. Return the slot of the neighbour, and the relationship."""
+def _hops(source: Source, node: str, types: tuple[str, ...], direction: Direction, scope: Scope) -> str:
+    """Return the name of two lists: the neighbours of a node, and its relationships to them."""
     hops = source.let("hops", f"{_reader(source, types, direction)}({node}, fuel)")
     if scope.may_stop:
         way = f"{source.constant('types', types or None)}, {source.constant('direction', direction)}"
         source.line(f"if {hops} is None: {hops} = searches.first_hops(view, {node}, {way}, fuel + 1)")
     else:
         source.give_up_if(f"{hops} is None")
+    return hops
+
+
+def _each_hop(source: Source, hops: str, scope: Scope) -> tuple[str, Local]:
+    """Loop over the result of ``_hops``. Return the slot of the neighbour, and the relationship."""
     neighbour, relationship = source.name("node"), new_local(source, Element.RELATIONSHIP)
     loop(source, f"{neighbour}, {relationship.code}", f"zip(*{hops})", scope, count=f"len({hops}[0])")
     return neighbour, relationship
@@ -67,7 +70,11 @@ def _unless_used(source: Source, relationship: Local, earlier: Iterable[Local]) 
 @piece("Expand", "MergedExpand")
 def _expand(source: Source, hop: Expand, scope: Scope) -> Row:
     row = produce(source, hop.input, scope)
-    neighbour, relationship = _each_hop(source, node_slot(source, row[hop.source]), hop.types, hop.direction, scope)
+    hops = _hops(source, node_slot(source, row[hop.source]), hop.types, hop.direction, scope)
+    if hop.relationship is None and not hop.unique:
+        loop(source, neighbour := source.name("node"), f"{hops}[0]", scope)
+        return bound(row, (hop.target, with_labels(source, neighbour, hop.target_labels)))
+    neighbour, relationship = _each_hop(source, hops, scope)
     target = with_labels(source, neighbour, hop.target_labels)
     _unless_used(source, relationship, (row[name] for name in hop.unique))
     return bound(row, (hop.relationship, relationship), (hop.target, target))
@@ -99,7 +106,7 @@ def _fold(source: Source, tree: Fold, scope: Scope) -> Row:
         for position, edge in enumerate(node.edges):
             if (edge.low, edge.high, edge.back) != (1, 1, None):
                 raise Unsupported("its plan folds a repeated relationship")
-            neighbour, relationship = _each_hop(source, slot, edge.types, edge.direction, scope)
+            neighbour, relationship = _each_hop(source, _hops(source, slot, edge.types, edge.direction, scope), scope)
             child = with_labels(source, neighbour, edge.labels)
             siblings = {node.edges[first].name for first, second in node.pairs if second == position}
             rivals = (local for other, local in taken if other.name in siblings or edge.name in other.rivals)

@@ -191,7 +191,7 @@ def loop(source: Source, targets: str, items: str, scope: Scope, count: str | No
     if count is None:
         items = source.let("found", items)
     source.spend(count or f"len({items})")
-    source.enter(f"for {targets} in {items}")
+    source.enter_loop(targets, items)
 
 
 def new_local(source: Source, element: Element | None) -> Local:

@@ -119,7 +119,8 @@ class Compiler:
             if run.made_context is not None:
                 run.made_context.close()
         self.runs += 1
-        tier.credit += tier.credit < CREDIT_MAX
+        if tier.credit < CREDIT_MAX:
+            tier.credit += 1
         return columns, count, _NOTHING_CHANGED if writer is None else writer.statement_counters(before)
 
     def report(self, plan: PhysicalPlan) -> Mapping[str, Value]:

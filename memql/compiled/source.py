@@ -57,6 +57,7 @@ class Source:
         self._hoisted: dict[Hashable, str] = {}
         self._head = ["fuel = support.ROWS_MAX"]
         self._lines: list[str] = []
+        self._latest_loop = 0, "", ""
         self._depth = 0
         self._names = 0
 
@@ -100,6 +101,22 @@ class Source:
         """Open a loop or a condition, and stay inside it until the enclosing ``block`` ends."""
         self.line(f"{header}:")
         self._depth += 1
+
+    def enter_loop(self, targets: str, items: str) -> None:
+        """Open a loop, like ``enter``."""
+        self.enter(f"for {targets} in {items}")
+        self._latest_loop = len(self._lines), targets, items
+
+    def collect(self, lists: Mapping[str, str]) -> None:
+        """End a block by appending a value to each named list. A loop that would only copy its items is left out."""
+        lines, targets, items = self._latest_loop
+        if lines == len(self._lines) and list(lists.values()) == [targets]:
+            self._lines.pop()
+            self._depth -= 1
+            self.line(f"{next(iter(lists))}.extend({items})")
+            return
+        for name, code in lists.items():
+            self.line(f"{name}.append({code})")
 
     def give_up_if(self, condition: str) -> None:
         """Leave the run to the batch engine if ``condition`` holds."""

@@ -41,17 +41,20 @@ def _results(source: Source, root: ProduceResults) -> None:
     """Properties that are only returned are read last, and a column at a time: the quickest way for many rows."""
     last = root.input if isinstance(root.input, Project) and not root.input.keep else None
     items = dict(last.items) if last else {name: Variable(name) for _, name in root.columns}
-    lists = [source.let("column", "[]") for _ in root.columns]
+    lists: dict[str, str] = {}
     shown: list[str] = []
     with source.block():
         row = produce(source, last.input if last else root.input, Scope({}))
         late = {name: found for _, name in root.columns if (found := _stored_property(items[name], row))}
         columns = evaluated(source, ((name, expr) for name, expr in items.items() if name not in late), row)
-        for values, (_, name) in zip(lists, root.columns, strict=True):
+        for _, name in root.columns:
             column, key = late.get(name) or (columns[name], None)
-            source.line(f"{values}.append({column.code})")
+            if column.element is None or column.code not in lists.values():  # properties share their element's slots
+                lists[source.at_start("column", "[]")] = column.code
+            values = next(values for values, code in reversed(lists.items()) if code == column.code)
             shown.append(_shown(source, values, column, key))
-    source.line(f"return [{', '.join(shown)}], len({lists[0]})")
+        source.collect(lists)
+    source.line(f"return [{', '.join(shown)}], len({next(iter(lists))})")
 
 
 def _stored_property(expr: Expr, row: Row) -> tuple[Local, str] | None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from itertools import pairwise
+from itertools import pairwise, repeat
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Final
 
@@ -12,7 +12,7 @@ from msgspec import Struct
 
 from memoradb.core import semantics
 from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import node_column, relationship_column
+from memoradb.core.columns import StringColumn, TypedColumn, node_column, relationship_column
 from memoradb.core.values import INTEGER_MAX, NodeRef, RelationshipRef, Value
 from memoradb.storage.view import Element, GraphView, GraphWriter, RangeBound, reads_of
 
@@ -42,6 +42,7 @@ GATHERED_MIN: Final = 8
 """From this many rows, a returned property is read by one gather."""
 
 _PLAIN: Final = frozenset((type(None), bool, int, float, str))
+_SCALAR_COLUMNS: Final = (TypedColumn, StringColumn)
 
 
 class Run(Struct):
@@ -88,8 +89,9 @@ class Run(Struct):
             value = view.item(element, slots[0], key)
             return [value] if type(value) in _PLAIN else self.values([value])
         if len(slots) >= GATHERED_MIN:
-            return materialise(view.property(element, np.array(slots, np.int64), key), view, _limited_meter())
-        return self.values([view.item(element, slot, key) for slot in slots])
+            column = view.property(element, np.fromiter(slots, np.int64, len(slots)), key)
+            return column.values() if type(column) in _SCALAR_COLUMNS else materialise(column, view, _limited_meter())
+        return self.values(list(map(view.item, repeat(element), slots, repeat(key))))
 
 
 def _limited_meter() -> Meter:

@@ -287,7 +287,7 @@ class RangeIndex(RebuiltIndex):
         found = [] if held is None else [held] if isinstance(held, int) else listed(held)
         if self._frozen.runs and (frozen := self._frozen.find(value)):
             found = sorted({*found, *frozen}) if found else frozen
-        if self.last_change > position and self._removed:
+        if self._removed and self.last_change > position:
             gone = [r.slot for r in self._removed_since(position) if r.key == key]
             if gone:
                 return sorted({*found, *gone})

@@ -173,21 +173,20 @@ class RelationshipReads(Pinned):
         return _expanded(self._states(types, len(sources)), sources, direction, self._follow)
 
     def hop_reader(self, types: Sequence[str] | None, direction: Direction) -> HopReader:
-        sides = (True, False) if direction is Direction.BOTH else (direction is Direction.OUT,)
-        if types is not None and len(sides) == 1 and len(states := self._states(types)) == 1:
-            return partial(self._hops_in, states[0], sides[0])
+        sides = (True,) if direction is Direction.OUT else (False,) if direction is Direction.IN else (True, False)
+        if types is not None and len(types) == len(sides) == 1 and types[0] in self._adjacency:
+            return partial(self._hops_in, self._adjacency[types[0]], sides[0])
+        return partial(self._merged_hops, types, sides)
 
-        def merged(node: int, most: int) -> Hops | None:
-            ends: dict[int, int] = {}  # by relationship, so that a self-loop counts once
-            for state in self._states(types):
-                for outgoing in sides:
-                    if (hops := self._hops_in(state, outgoing, node, most - len(ends))) is None:
-                        return None
-                    ends.update(zip(hops[1], hops[0], strict=True))
-            relationships = sorted(ends)
-            return [ends[relationship] for relationship in relationships], relationships
-
-        return merged
+    def _merged_hops(self, types: Sequence[str] | None, sides: Sequence[bool], node: int, most: int) -> Hops | None:
+        ends: dict[int, int] = {}  # by relationship, so that a self-loop counts once
+        for state in self._states(types):
+            for outgoing in sides:
+                if (hops := self._hops_in(state, outgoing, node, most - len(ends))) is None:
+                    return None
+                ends.update(zip(hops[1], hops[0], strict=True))
+        relationships = sorted(ends)
+        return [ends[relationship] for relationship in relationships], relationships
 
     def _hops_in(self, state: AdjacencyState, outgoing: bool, node: int, most: int) -> Hops | None:
         found = state.follow_one(node, outgoing, most)

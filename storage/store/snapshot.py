@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import weakref
+from bisect import bisect_left
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, overload
 
@@ -104,8 +105,9 @@ class Snapshot(Elements, TextSearches):
         return found.awaited(self.position) if isinstance(found, PopulatingIndex) and found.is_resumed else found
 
     def _range_index(self, name: str) -> RangeIndex:
-        found = self._index(name)
+        found = self._indexes.get(name)
         if not isinstance(found, RangeIndex):
+            self._index(name)  # raises if there is none at all
             raise EntityNotFound(f"`{name}` is no range index.", detail="IndexNotFound")
         return found
 
@@ -133,7 +135,7 @@ class Snapshot(Elements, TextSearches):
         if index.last_change > position:
             return self._seek_all(name, (value,))[1].tolist()
         top = self.nodes_top if index.definition.element is Element.NODE else self.relationships_top
-        return [slot for slot in found if slot < top] if found and found[-1] >= top else found
+        return found[: bisect_left(found, top)] if found and found[-1] >= top else found
 
     def index_range(self, name: str, low: RangeBound | None, high: RangeBound | None) -> IntArray:
         index = self._range_index(name)
