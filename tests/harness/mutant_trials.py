@@ -3,6 +3,9 @@
 A test file first runs with all mutants off, which shows the tests that each mutant would affect. Only those run again
 with the mutant on, up to the first failure. Every run is a fork, so that it starts with the modules imported and the
 tests collected, and leaves no state behind.
+
+Without a time limit, all tests after the first affected one run again too. They may check what the mutated code has
+left in a cache or a shared fixture, without running that code themselves.
 """
 
 from __future__ import annotations
@@ -11,6 +14,7 @@ import faulthandler
 import gc
 import inspect
 import json
+import math
 import mmap
 import os
 import re
@@ -22,7 +26,7 @@ from collections import Counter
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass
-from itertools import zip_longest
+from itertools import dropwhile, zip_longest
 from pathlib import Path
 from tempfile import TemporaryFile
 from typing import Any, Final
@@ -54,6 +58,11 @@ def _mutant_note(number, value=True, replacement=False):
 """The code that each mutated file starts with."""
 HANG_SECONDS: Final = 5
 """Time after which tests count as hanging, in addition to a multiple of their time without the mutant."""
+TEST_SECONDS_MAX: Final = 600
+"""Time after which a test counts as hanging when no mutant is on and the run has no time limit."""
+
+Outcome = tuple[pytest.Item, dict[str, Any]]
+"""A test and its result."""
 
 
 @dataclass
@@ -67,6 +76,8 @@ class Trial:
     """The source just before the mutant."""
     files: list[str]
     """The likeliest test files, best first."""
+    files_finished: int = 0
+    """The number of those files that ran to their end."""
     tests_run: int = 0
     seconds_used: float = 0
     caught_by: str | None = None
@@ -97,8 +108,12 @@ def pytest_runtestloop(session: pytest.Session) -> None:
     left = [trial for trial in trials.values() if not trial.caught_by]
     for trial in left:
         outcome = f"survived {trial.tests_run} tests that it affects" if trial.tests_run else "affects no test that ran"
+        if unfinished := len(trial.files) - trial.files_finished:
+            outcome = f"undecided, since {unfinished} of its {len(trial.files)} test files did not finish; {outcome}"
         print(f"\n{trial.number}. {trial.place}: {outcome}\n{trial.change}", file=sys.stderr)
     print(f"\n{len(trials) - len(left)} of {len(trials)} caught; {len(done)} test files ran", file=sys.stderr)
+    if left and math.isfinite(plan["seconds"]):
+        print("To run whole test files on a mutant, add --numbers NUMBER --tests FILE.", file=sys.stderr)
     pytest.exit("All mutants were tried.", returncode=int(bool(left)))
 
 
@@ -139,23 +154,34 @@ class Runner:
         items = _likeliest_first([item for item in functions if not item.get_closest_marker("soak")], owner)
         if self._session.testsfailed:
             print(f"{file} cannot be collected", file=sys.stderr)
-        plain = _in_fork(self._run(items, None, stop_seconds=self._seconds / 4, kill_seconds=self._seconds))
+        plain = _in_fork(self._run(items, None, self._seconds / 4, min(self._seconds, TEST_SECONDS_MAX)))
         owner.seconds_used += time.monotonic() - start
         yield vars(owner)
         passed = [(item, result) for item, result in zip(items, plain, strict=False) if result["passed"]]
+        if failed := len(plain) - len(passed):
+            print(f"{file}: {failed} tests fail without a mutant, and are left out", file=sys.stderr)
         for trial in trials:
             # Other mutants' files get little time, so that most of it is left for the mutant's own.
             is_own = file in trial.files
             if not is_own and trial.seconds_used > self._seconds / 4:
                 continue
-            affected = [(item, result) for item, result in passed if trial.number in result["affecting"]]
+            affected, tests_before = self._affected(trial, passed), trial.tests_run
             if affected:
                 slowest = max(result["seconds"] for _, result in affected)
                 self._try_tests(trial, [item for item, _ in affected], self._seconds / (4 if is_own else 40), slowest)
-                yield vars(trial)
+            has_finished = len(plain) == len(items) and trial.tests_run - tests_before == len(affected)
+            if is_own and has_finished and not self._session.testsfailed:
+                trial.files_finished += 1
+            yield vars(trial)
+
+    def _affected(self, trial: Trial, passed: list[Outcome]) -> list[Outcome]:
+        """Return the tests to run again with a mutant on."""
+        if math.isinf(self._seconds):
+            return list(dropwhile(lambda outcome: trial.number not in outcome[1]["affecting"], passed))
+        return [(item, result) for item, result in passed if trial.number in result["affecting"]]
 
     def _try_tests(self, trial: Trial, items: list[pytest.Item], seconds: float, slowest_seconds: float) -> None:
-        start, kill_seconds = time.monotonic(), seconds + 3 * slowest_seconds + HANG_SECONDS
+        start, kill_seconds = time.monotonic(), 3 * slowest_seconds + HANG_SECONDS
         results = _in_fork(self._run(items, trial.number, seconds, kill_seconds))
         trial.tests_run += len(results)
         trial.seconds_used += time.monotonic() - start
@@ -174,9 +200,10 @@ class Runner:
     ) -> Iterator[dict[str, Any]]:
         """Run tests, and yield the result of each. None starts after ``stop_seconds``, or once the mutant is caught."""
         os.setsid()  # so that the processes which the tests leave behind can be killed
-        faulthandler.dump_traceback_later(kill_seconds, exit=True, file=os.open(os.devnull, os.O_WRONLY))
+        devnull = os.open(os.devnull, os.O_WRONLY)
         deadline = time.monotonic() + stop_seconds
         for item, following in zip_longest(items, items[1:]):
+            faulthandler.dump_traceback_later(kill_seconds, exit=True, file=devnull)
             self._flags[:] = bytes(ON if number == mutant else OFF for number in range(len(self._flags)))
             start, failures = time.monotonic(), self._session.testsfailed
             item.ihook.pytest_runtest_protocol(item=item, nextitem=following)

@@ -31,6 +31,8 @@ from .tree import GitError, files_in, git, tree_id
 
 FILES_MAX: Final = 8
 """The number of test files that are ranked for one mutant."""
+MUTANT_SECONDS: Final = 10
+"""The default time to spend on the likeliest tests of one mutant, roughly."""
 CONTEXT_LINES: Final = 16
 """The number of lines up to a mutant whose words choose among the tests of a file."""
 BY_TABLE: Final = {
@@ -237,6 +239,8 @@ def try_mutants(root: Path, mutants: dict[int, Mutant], ranked: dict[str, list[s
 
         search_path = os.pathsep.join(filter(None, [str(copy / "src"), os.environ.get("PYTHONPATH")]))
         environment = os.environ | {"PYTHONPATH": search_path, "OPENBLAS_NUM_THREADS": "1"}
+        if sys.dont_write_bytecode:  # each fork would spend its mutant's time on compiling the same imports
+            environment |= {"PYTHONDONTWRITEBYTECODE": "", "PYTHONPYCACHEPREFIX": f"{folder}/bytecode"}
         options = ["-p", "tests.harness.mutant_trials", "-p", "no:faulthandler", "--tb=no", f"--basetemp={folder}/tmp"]
         command = [sys.executable, "-m", "pytest", *options]
         # The outcomes come on the standard error, apart from what pytest says about the tests that mutants break.
@@ -251,7 +255,9 @@ def main() -> int:
     parser.add_argument("--only", default="", help="mutate only these files and folders, separated by commas")
     parser.add_argument("--count", type=int, default=60)
     parser.add_argument("--seed", type=int, default=0)
-    parser.add_argument("--seconds", type=float, default=10, help="the time to spend on one mutant, roughly")
+    parser.add_argument(
+        "--seconds", type=float, help=f"the time for one mutant: {MUTANT_SECONDS}, or no limit with --tests"
+    )
     parser.add_argument("--numbers", type=int, nargs="+", help="try only these mutants of the seed again")
     parser.add_argument("--tests", nargs="+", help="run these test files instead of the likeliest")
     given = parser.parse_args()
@@ -274,7 +280,8 @@ def main() -> int:
     paths = sorted({mutant.path for mutant in mutants.values()})
     ranked = {path: given.tests or ranking.likeliest(path, sources[path], together[path]) for path in paths}
     print(f"Trying {len(mutants)} mutants of seed {given.seed}", flush=True)
-    return try_mutants(root, mutants, ranked, given.seconds)
+    default_seconds = math.inf if given.tests else MUTANT_SECONDS
+    return try_mutants(root, mutants, ranked, given.seconds or default_seconds)
 
 
 if __name__ == "__main__":

@@ -41,6 +41,18 @@ def test_odd():
 def test_in_another_process():
     subprocess.run([sys.executable, "-c", "from sums.search import *; assert first_even([2, 4], 9) == 2"], check=True)
 """
+TESTS_WITH_A_SHARED_FIXTURE = """\
+import pytest
+from sums.search import first_even
+
+@pytest.fixture(scope="module")
+def found():
+    return first_even([2, 4], 9)
+
+@pytest.mark.parametrize("wrong", [3, 4])
+def test_found(found, wrong):
+    assert found != wrong
+"""
 
 
 def changes(source, lines, seed=0):
@@ -105,3 +117,13 @@ def test_the_outcomes_leave_the_checkout_as_it_was(tmp_path, monkeypatch):
     assert "search.py:7: survived 1 tests that it affects" in done.stdout
     assert "search.py:9: caught by tests/sums/test_search.py::test_in_another_process" in done.stdout
     assert done.returncode == 1 and tree_id(root) == before
+
+
+@pytest.mark.parametrize(("options", "outcome"), [([], "caught by"), (["--seconds=0.0001"], "undecided")])
+def test_a_mutant_that_a_named_file_catches_is_never_a_survivor(tmp_path, monkeypatch, options, outcome):
+    root, file = make_project(tmp_path, monkeypatch), "tests/sums/test_search.py"
+    write(root / "sums/search.py", SEARCH)
+    write(root / file, TESTS_WITH_A_SHARED_FIXTURE)
+    command = [sys.executable, "-m", "tests.harness.mutants", "HEAD", "--count=5", *options, "--tests", file]
+    done = subprocess.run(command, cwd=root, capture_output=True, text=True, check=False)
+    assert f"search.py:9: {outcome}" in done.stdout, done.stdout + done.stderr
