@@ -316,3 +316,12 @@ def test_a_text_that_is_erased_while_its_turn_waits_stays_out(machine):
     assert cli("memory", "erase", "--text", "Larch House", "--yes", "--data", machine.store).exit_code == 0
     machine.start_another(is_later=True)
     assert not any(session.stored() for session in sessions)
+
+
+def test_a_reminder_is_for_the_new_prompt_and_not_the_last_one_of_the_transcript(machine, monkeypatch):
+    session, fact = Session(machine), "The staging cluster of the invoice service runs in Frankfurt"
+    machine.db.memory.store(fact)
+    session.ask(ORDER)
+    session.answer("Done.")
+    monkeypatch.setattr(Delivery, "text", REMINDING)
+    assert fact in session.ask("Where does the staging cluster of the invoice service run?")

@@ -172,3 +172,10 @@ def test_a_full_queue_refuses_retryably_and_a_disconnect_passes_the_turn_on(pool
                 add(third)
             assert refusal.value.turn is not None
         assert waiter.result(20) == 2
+
+
+def test_only_auto_commit_statements_share_a_turn():
+    queue = turns.TurnQueue(0, set())
+    assert turns.Turn(queue, None, is_auto_commit=True).try_acquire()
+    assert turns.Turn(queue, None, is_auto_commit=True).try_acquire()
+    assert not turns.Turn(queue, None).try_acquire()

@@ -65,3 +65,9 @@ def test_tokens_are_their_texts_in_order_or_the_text_is_refused(text: str) -> No
 def test_a_script_is_cut_at_semicolons_outside_strings_and_comments() -> None:
     script = "RETURN ';' AS a; // one; two\nRETURN 2;\n\n;"
     assert split_statements(script) == ["RETURN ';' AS a", "// one; two\nRETURN 2"]
+
+
+def test_a_malformed_decimal_gets_no_hint_about_names() -> None:
+    with pytest.raises(MemQLSyntaxError, match="is not a number") as raised:
+        tokenize("1.5x")
+    assert raised.value.hint is None

@@ -168,3 +168,13 @@ def test_a_proof_of_labelled_ends_lasts_only_while_it_is_true(change):
             assert db.storage.snapshot().fact(fact)
         db.execute(f"MATCH (a:A)-->(b) {change}")
         assert not db.storage.snapshot().fact(fact)
+
+
+def test_a_checkpoint_stores_a_type_sparsely_once_it_has_become_rare(tmp_path):
+    with with_nodes(tmp_path) as db:
+        db.execute(CREATE, {"rows": [[node, node + 1, "T0"] for node in range(40)]})
+        db.checkpoint()
+        assert not db.storage.snapshot().adjacency_state("T0").is_sparse
+        db.execute("UNWIND range(1, 5000) AS i CREATE ()")
+        db.checkpoint()
+        assert db.storage.snapshot().adjacency_state("T0").is_sparse

@@ -42,3 +42,17 @@ def test_a_relationship_that_the_transaction_has_deleted_leads_nowhere(chain):
     transaction.execute("MATCH (a)-[r {w: 2}]->() DELETE r CREATE (a)-[:R]->({i: 4})")
     assert transaction.execute("MATCH (:Start)-[*]->(b) RETURN DISTINCT b.i AS i ORDER BY i").column("i") == [1, 4]
     transaction.rollback()
+
+
+def test_an_undirected_hop_follows_an_uncommitted_self_loop_once(chain):
+    transaction = chain.begin()
+    transaction.execute("MATCH (a:Start) CREATE (a)-[:R {w: 0}]->(a)")
+    weights = transaction.execute("MATCH (:Start)-[r]-() RETURN r.w AS w ORDER BY w").column("w")
+    transaction.rollback()
+    assert weights == [0, 1]
+
+
+def test_each_row_has_its_own_bound_on_the_length(chain):
+    query = """UNWIND [1, 2] AS most MATCH p = (:Start)-[*]->() WHERE length(p) <= most
+        RETURN most, count(*) ORDER BY most"""
+    assert chain.execute(query).rows == [(1, 1), (2, 2)]

@@ -120,3 +120,19 @@ def test_an_endless_listing_stops_at_its_deadline_and_says_how_to_ask_instead(db
 def test_an_endless_listing_stays_within_the_memory_limit(db, statement):
     with pytest.raises(QueryMemoryExceeded):
         db.execute(statement, options=Options(memory_bytes_max=2_000_000))
+
+
+def test_a_repetition_is_not_unrolled_when_that_rule_is_disabled(db):
+    query = "EXPLAIN MATCH (a:N)-[:R*3]->(a) RETURN count(*)"
+    assert "unroll_repetition" in db.execute(query).summary.plan
+    options = Options(disabled_rules=("unroll_repetition",))
+    assert "unroll_repetition" not in db.execute(query, options=options).summary.plan
+
+
+def test_rows_with_the_same_value_in_a_condition_share_one_search(db, monkeypatch):
+    query = """UNWIND $limits AS most MATCH (a:N) WITH a, most LIMIT 200
+        MATCH (a)-[r:R WHERE r.w <= most]->+(b) RETURN count(DISTINCT b)"""
+    read = []
+    on_expansion(monkeypatch, read.append)
+    assert db.execute(query, {"limits": [19]}).value() == 200
+    assert sum(read) <= 5 * RELATIONSHIPS

@@ -164,3 +164,8 @@ def test_a_limit_beyond_the_index_falls_back_to_the_other_plan(jobs):
     query = "MATCH (j:Job) RETURN j.at AS at ORDER BY at LIMIT $k"
     for limit in (2, 10**6):
         assert jobs.execute(query, {"k": limit}).column("at") == list(range(6_000))[:limit]
+
+
+def test_a_second_sort_key_fails_also_for_a_row_beyond_the_limit(jobs):
+    with pytest.raises(MemQLError, match="zero"):
+        jobs.execute("MATCH (j:Job) RETURN j.at ORDER BY j.at, 1 / (j.at - 5000) LIMIT 1")
