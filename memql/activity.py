@@ -1,6 +1,6 @@
 """The running statements and open transactions of one database, for SHOW and TERMINATE TRANSACTIONS.
 
-Embedded compiled statements without a time limit are not listed if their work is bounded.
+Compiled statements whose work is bounded are not listed, if they have no time limit or run on a server's event loop.
 """
 
 from __future__ import annotations

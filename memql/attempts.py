@@ -216,6 +216,8 @@ def check_may_commit(options: Options) -> None:
 
 def commit(transaction: OwnTransaction, result: StatementResult, options: Options) -> Committed:
     """Commit an auto-commit transaction, and record its log position and number in the summary."""
+    if options.check_write is not None:
+        options.check_write(result)
     if options.answer is not None:
         transaction.origin = structs.replace(transaction.origin or Origin(), answer=options.answer(result))
     committed = transaction.commit(options.commit != "submit")
@@ -295,7 +297,10 @@ def _atomically(
             overlay.put_origin(options.origin)
         # Neo4j's clients expect the error from the statement, and do not recognise it at the commit.
         with checking_uniqueness(overlay) if options.caller.protocol == "bolt" else nullcontext():
-            return engine.run(text, prepared, given, view, options, overlay)
+            result = engine.run(text, prepared, given, view, options, overlay)
+        if options.check_write is not None:
+            options.check_write(result)
+        return result
     except BaseException:
         overlay.rollback_to(savepoint)
         raise

@@ -41,6 +41,7 @@ class Options(Struct):
             values, with references for elements, and it has no more rights than the caller.
         sink: takes the rows of a large read without procedures. Its result then has only their count.
         metadata: what a Bolt client has attached to the transaction, for ``tx.getMetaData``.
+        check_write: gets the result of a write before that takes effect. If it raises, the write is taken back.
     """
 
     timeout_ms: int | None = None
@@ -60,6 +61,7 @@ class Options(Struct):
     is_subquery: bool = False
     sink: RowSink | None = None
     metadata: Mapping[str, Value] | None = None
+    check_write: Callable[[StatementResult], None] | None = None
 
 
 PLAIN_OPTIONS: Final = Options()

@@ -12,6 +12,7 @@ with them.
   ``sync_directory`` lets their sync files go with them, and ``grace`` keeps dropped ones for some days.
 - ``writes`` commits a request with an id only once, ``retried`` keeps its answer, and ``attempts`` sends it again.
 - ``on_loop`` runs the ``short_statements`` on the event loop, and hands the others to a worker.
+  ``syncing`` waits for the disk on its behalf.
 - ``workers`` gives each client its share of threads, and ``scheduler`` makes long statements take turns.
 - ``quotas`` limits each database and user, and ``streaming`` sends large results as their clients take them.
 - ``readers/`` moves long reads to other processes.

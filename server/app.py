@@ -50,6 +50,7 @@ from .http.memory import MemoryHandler
 from .http.oauth import METADATA, ResourceHandler
 from .http.openapi import OpenApiHandler
 from .http.query import QueryHandler
+from .http.short_query import QueryRoutes
 from .http.sync_files import NAME, SyncChangeHandler, SyncFileHandler, SyncFolderHandler
 from .http.transactions import BeginHandler, CommitHandler, RollbackHandler
 from .http.window import FeedHandler, FileHandler, OperationHandler, SharedReads
@@ -83,7 +84,7 @@ class NotFoundHandler(Handler):
 def make_application(endpoint: Endpoint) -> Application:
     """Build the Tornado application with all routes."""
     base = {"endpoint": endpoint}
-    return Routes(
+    return QueryRoutes(
         [
             (r"/", HomeHandler, base),
             (r"/api/v1/schema", SchemaHandler, base),
@@ -126,6 +127,7 @@ def make_application(endpoint: Endpoint) -> Application:
         ],
         default_handler_class=NotFoundHandler,
         default_handler_args=base,
+        endpoint=endpoint,
         reads=SharedReads(),
         log_function=lambda handler: None,
     )

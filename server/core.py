@@ -20,7 +20,7 @@ from memoradb.storage.transactions.transaction import Transaction
 
 from .request import Request, Route
 from .scheduler import Scheduler, Task
-from .short_statements import LOOP_BUDGET_NS, SHORT_NS, ShortStatements
+from .short_statements import LOOP_BUDGET_NS, SHORT_NS, ShortStatements, Usage
 from .statement_log import StatementLog
 from .transactions import OpenTransactions
 from .workers import Workers
@@ -73,7 +73,7 @@ class SessionCore:
     """The scheduler, transactions and counters of one database. Get it from ``core_of``; several loops may use it."""
 
     def __init__(self, database: Database) -> None:
-        self.database = database
+        self.database, self.engine = database, database.query_engine
         self.scheduler = Scheduler(database.storage.writer_lock)
         self.transactions = OpenTransactions()
         self.served = Served()
@@ -91,7 +91,7 @@ class SessionCore:
     @property
     def bookmark(self) -> int:
         """A committed position that includes all that clients have read or written through this process."""
-        return max(self.database.storage.position, self.forwarded_position)
+        return max(self.engine.storage.position, self.forwarded_position)
 
     def note_forwarded(self, position: int) -> None:
         """Advance ``forwarded_position``."""
@@ -112,6 +112,13 @@ class SessionCore:
         """Return whether the write with this ``Origin.request`` id may still commit."""
         return any(task.request == request for workers in self.workers.copy() for task in workers.all_tasks())
 
+    def usage(self, request: Request, task: Task) -> Usage | None:
+        """Return the usage of a request's statement if it should be tried on an event loop."""
+        # A loop must not wait for a sync folder, nor for the history.
+        if task.has_left_loop or task.is_long or request.as_of is not None or self.engine.arrivals is not None:
+            return None
+        return self.short.get(request.text)
+
     def execute(
         self, request: Request, task: Task, options: Options, inside: Transaction | None = None
     ) -> StatementResult:
@@ -121,8 +128,8 @@ class SessionCore:
                 stream.reads_in(inside)
             if stream.takes_running and task.thread is not None:  # the loop must not wait for a client
                 options = structs.replace(options, sink=stream)
-        engine, began_ns = self.database.query_engine, thread_time_ns()
-        result = engine.execute(request.text, request.parameters, transaction=inside, options=options)
+        began_ns = thread_time_ns()
+        result = self.engine.execute(request.text, request.parameters, transaction=inside, options=options)
         summary = result.summary
         if options.commit != "submit":  # a failure would tell the client that the write had no effect
             task.is_shielded = summary.query_type != "r" or summary.transaction is not None

@@ -244,13 +244,19 @@ class Databases:
         check_name(name)
         while True:
             await self._settled(name, shares_failure=True)
-            if found := self._open.pop(name, None):
-                self._open[name] = found
-                found.users.add(user)
-                self._limit_memory()
-                return found.endpoint
+            if endpoint := self.try_acquire(name, user):
+                return endpoint
             if not await asyncio.shield(self._change(name, self._opening(name, create=False))):
                 raise not_found(name)
+
+    def try_acquire(self, name: str, user: object) -> Endpoint | None:
+        """Like ``acquire``, but return None unless the database is open, and ready for requests."""
+        if name not in self._open or name in self._changing or not self.owns(name):
+            return None
+        self._open[name] = found = self._open.pop(name)
+        found.users.add(user)
+        self._limit_memory()
+        return found.endpoint
 
     def release(self, name: str, user: object) -> None:
         """End a use. Further calls do nothing."""

@@ -17,11 +17,13 @@ from memoradb.storage.transactions.transaction import Committed, Isolation, Tran
 from .core import SessionCore
 from .on_loop import OnLoop
 from .options import RequestOptions, ServerStatus, max_age_ms, unknown_bookmark
-from .request import Request, signed
+from .request import NOT_NOW, NotNow, Request, signed
 from .scheduler import Task
+from .short_statements import Usage
+from .syncing import Pending
 from .transport.runs import is_short
 from .workers import Workers
-from .writes import Write, identified
+from .writes import Write, identified, identify, is_quick_to_identify
 
 T = TypeVar("T")
 
@@ -29,32 +31,46 @@ T = TypeVar("T")
 class LocalRoute:
     """The ``Route`` of a single server or holder. A member has one that refuses to commit, for its reads."""
 
+    commits_alone = True
+
     def __init__(self, core: SessionCore, workers: Workers, commits: CommitMode = "wait") -> None:
         self._core, self._workers, self._engine = core, workers, core.database.query_engine
         self._commits: CommitMode = commits
         self._on_loop = OnLoop(core, workers)
+
+    def try_run(
+        self, caller: Caller, request: Request, task: Task, usage: Usage, present: Callable[[StatementResult], T]
+    ) -> T | Pending[T] | NotNow:
+        if self._commits == "wait":
+            self._check_bookmark(request.options)
+        if request.transaction is not None:
+            with self._core.transactions.use(request.owner, request.transaction) as inside:
+                options = self.options(caller, request, task, inside)
+                return self._on_loop.attempt(request, task, usage, options, inside, present)
+        options = self.options(caller, request, task)
+        if not usage.writes:
+            return self._on_loop.attempt(request, task, usage, options, None, present)
+        if request.read_only or not request.has_id:
+            return self._on_loop.try_write(request, task, usage, options, present)
+        if not is_quick_to_identify(request):
+            return NOT_NOW
+        write = self._write(task, signed(caller, identify(caller, request, task)), request.options)
+        return write.try_statement(request, usage, options, present)
 
     async def run(self, caller: Caller, request: Request, task: Task, present: Callable[[StatementResult], T]) -> T:
         core, name = self._core, request.transaction
         if request.options.bookmark and self._commits == "wait":
             await self.freshen(request.options, task)
         with nullcontext() if name is None else core.transactions.use(request.owner, name) as inside:
-
-            def answer(options: Options) -> T:
-                return present(core.execute(request, task, options, inside))
-
-            options, usage = self.options(caller, request, task, inside), self._on_loop.usage(request, task)
-            if usage is not None and not usage.writes:
-                for shown in self._on_loop.attempt(usage, task, options, answer):
+            options, usage = self.options(caller, request, task, inside), core.usage(request, task)
+            if usage is not None and not usage.writes:  # it has had to wait for its read level
+                if (shown := self._on_loop.attempt(request, task, usage, options, inside, present)) is not NOT_NOW:
                     return shown
             if name is None and self._commits == "wait" and not request.read_only and request.has_id:
                 origin = await identified(caller, request, task, self._workers)
                 result = await self._write(task, signed(caller, origin), request.options).statement(request, options)
-            elif usage is not None and usage.writes:
-                result = await self._on_loop.execute(request, task, options, inside)
-            else:
-                return await self._workers.run(task, partial(answer, options))
-            return await self.presented(result, task, present)
+                return await self.presented(result, task, present)
+            return await self._workers.run(task, lambda: present(core.execute(request, task, options, inside)))
 
     def options(self, caller: Caller, request: Request, task: Task, inside: Transaction | None = None) -> Options:
         """Return the engine's options for a request."""
@@ -93,7 +109,10 @@ class LocalRoute:
         return Write(self._on_loop, task, origin, options)
 
     async def freshen(self, options: RequestOptions, task: Task, position: int = 0) -> None:
-        if options.bookmark > self._core.bookmark and max_age_ms(options.read) is None:
+        self._check_bookmark(options)
+
+    def _check_bookmark(self, options: RequestOptions) -> None:
+        if options.bookmark and options.bookmark > self._core.bookmark and max_age_ms(options.read) is None:
             raise unknown_bookmark(options.bookmark)
 
     async def outcome(self, request_id: str, options: RequestOptions, task: Task) -> Answered | None:

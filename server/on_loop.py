@@ -3,7 +3,7 @@
 Threads that compute at the same time hand the interpreter back and forth at every NumPy call, which doubles their cost.
 A writer among them keeps the writer lock while it waits for the interpreter, so other writes can wait for seconds. On
 the loop, statements run one after another in the order of their arrival. One that overruns its budget, or would have to
-wait, stops without effect and starts again in a worker. A worker also does the waiting for the disk.
+wait, stops without effect and starts again in a worker. ``syncing`` does the waiting for the disk.
 """
 
 from __future__ import annotations
@@ -23,9 +23,11 @@ from memoradb.storage.store.graph_store import GraphStore
 from memoradb.storage.transactions.transaction import Committed, Transaction
 
 from .core import SessionCore
-from .request import Request
+from .request import NOT_NOW, NotNow, Request
 from .scheduler import LEASE_NS, Task
-from .short_statements import LOOP_BUDGET_NS, SHORT_NS, Usage
+from .short_statements import LOOP_BUDGET_NS, SHORT_NS, SHORT_ROWS_MAX, Usage, are_few
+from .syncing import Pending
+from .transport.runs import is_light
 from .workers import Workers
 
 T = TypeVar("T")
@@ -38,16 +40,24 @@ class _Budget(Cancellation):
     """Limits a run on the loop by processor time, so that a busy machine does not send it to a worker."""
 
     would_wait = False
+    _end_cpu_ns: int | None = None
 
-    def __init__(self, task: Task) -> None:
-        now_ns = task.clock.monotonic_ns()
-        super().__init__(task.clock, now_ns + LEASE_NS)  # in case it waits without saying so
-        self._end_cpu_ns: int | None = None
-        self._look_ns = now_ns + SHORT_NS
+    def __init__(self, task: Task, usage: Usage) -> None:
+        now_ns, deadline_ns = task.clock.monotonic_ns(), task.deadline_ns
+        end_ns = now_ns + LEASE_NS  # in case it waits without saying so
+        if deadline_ns is not None and deadline_ns < end_ns:
+            end_ns = deadline_ns
+        Cancellation.__init__(self, task.clock, end_ns)
+        self._usage = usage
+        self._look_ns = min(now_ns + SHORT_NS, end_ns)
         """The run counts as computing until this time. Most end sooner, and save a system call."""
-        if task.deadline_ns is not None:
-            self.end_by(task.deadline_ns)
-            self._look_ns = min(self._look_ns, task.deadline_ns)
+
+    def check_write(self, result: StatementResult) -> None:
+        """Refuse a large write. Once it has taken effect, neither its commit nor its answer could be stopped."""
+        is_small = result.row_count <= SHORT_ROWS_MAX and (not result.columns or is_light(result.values))
+        if not (is_small and are_few(result.summary.counters)):
+            self._usage.mean_ns = LOOP_BUDGET_NS
+            raise DeadlineExceeded("The write is too large for the event loop.")
 
     def check(self) -> None:
         if self._clock.monotonic_ns() > self._look_ns:
@@ -68,57 +78,66 @@ class OnLoop:
     def __init__(self, core: SessionCore, workers: Workers, before_write: Callable[[], None] = lambda: None) -> None:
         """``before_write`` is called under the writer lock, before a statement that commits on the loop."""
         self.core, self.workers, self._before_write = core, workers, before_write
-        self._engine, self._storage = core.database.query_engine, core.database.storage
+        self._storage = core.database.storage
 
-    def usage(self, request: Request, task: Task) -> Usage | None:
-        """Return the usage of a request's statement if it should be tried on the loop."""
-        # The loop must not wait for a sync folder, nor for the history.
-        if task.is_long or request.as_of is not None or self._engine.arrivals is not None:
-            return None
-        return self.core.short.get(request.text)
-
-    def attempt(self, usage: Usage, task: Task, options: Options, work: Callable[[Options], T]) -> list[T]:
-        """Run ``work`` here. Return its result in a list, which is empty if it must run in a worker instead."""
+    def attempt(
+        self,
+        request: Request,
+        task: Task,
+        usage: Usage,
+        options: Options,
+        inside: Transaction | None,
+        present: Callable[[StatementResult], T],
+    ) -> T | NotNow:
+        """Run a statement and present its result. Outside a transaction, a write needs ``try_write``."""
         self.workers.give_way()
         task.check_stopped()
-        previous = CURRENT.set(budget := _Budget(task))
+        # As the thread's token and not the statement's, the budget saves a brief statement its registration.
+        previous = CURRENT.set(budget := _Budget(task, usage))
         try:
-            found = work(structs.replace(options, cancellation=budget))
+            options = structs.replace(options, cancellation=None, check_write=budget.check_write)
+            result = self.core.execute(request, task, options, inside)
+            if usage.writes:  # it has had its effect, and must not be stopped any more
+                CURRENT.set(None)
+            shown = present(result)
         except DeadlineExceeded:
+            task.has_left_loop = True
             if budget.would_wait:
                 task.before_wait()
             else:
                 usage.add(LOOP_BUDGET_NS)
-            return []
+            return NOT_NOW
         finally:
             CURRENT.reset(previous)
-        task.was_on_loop = True
-        return [found]
+        task.was_on_loop, task.rows = True, result.row_count
+        return shown
 
-    async def execute(
-        self, request: Request, task: Task, options: Options, inside: Transaction | None = None
-    ) -> StatementResult:
-        """Run a statement that may write, as ``SessionCore.execute`` does."""
-        work = partial(self.core.execute, request, task, inside=inside)
-        usage = self.usage(request, task)
-        if usage is None or not usage.writes:
-            pass
-        elif inside is not None:
-            for result in self.attempt(usage, task, options, work):
-                return result
-        elif options.commit != "refuse" and self._try_lock():
-            store = self._storage.store
-            try:
-                self._before_write()
-                results = self.attempt(usage, task, structs.replace(options, commit="submit"), work)
-            finally:
-                self._storage.writer_lock.release()
-            for result in results:
-                if options.commit == "wait":
-                    await self._published(store, result.summary.position or 0, task)
-                return result
-            del store  # it would keep files mapped that a purge removes
-        return await self.workers.run(task, partial(work, options))
+    def try_write(
+        self, request: Request, task: Task, usage: Usage, options: Options, present: Callable[[StatementResult], T]
+    ) -> T | Pending[T] | NotNow:
+        """Run an auto-commit write and apply it, if the writer lock is free."""
+        if not self._try_lock():
+            return NOT_NOW
+        store = self._storage.store
+        try:
+            self._before_write()
+            result = self.attempt(request, task, usage, structs.replace(options, commit="submit"), None, _itself)
+        finally:
+            self._storage.writer_lock.release()
+        if result is NOT_NOW:
+            return NOT_NOW
+        if options.commit == "submit":
+            return present(result)
+        return self._when_published(store, result.summary.position or 0, task, partial(present, result))
+
+    async def write(self, request: Request, task: Task, options: Options) -> StatementResult:
+        """Run an auto-commit statement that may write, on the loop or else in a worker."""
+        usage = self.core.usage(request, task)
+        if usage is not None and usage.writes:
+            outcome = self.try_write(request, task, usage, options, _itself)
+            if outcome is not NOT_NOW:
+                return await outcome if isinstance(outcome, Pending) else outcome
+        return await self.workers.run(task, partial(self.core.execute, request, task, options))
 
     async def commit(
         self, transaction: Transaction, task: Task, commit: Callable[[bool], Committed], waits: bool
@@ -131,9 +150,8 @@ class OnLoop:
             committed = commit(False)
         finally:
             self._storage.writer_lock.release()
-        if waits:
-            await self._published(store, committed.position, task)
-        return committed
+        outcome = self._when_published(store, committed.position, task, lambda: committed) if waits else committed
+        return await outcome if isinstance(outcome, Pending) else outcome
 
     def _is_short_commit(self, transaction: Transaction) -> bool:
         store = self._storage.store
@@ -146,8 +164,13 @@ class OnLoop:
         self.workers.give_way()  # one of them may hold the lock
         return self._storage.writer_lock.try_acquire()
 
-    async def _published(self, store: GraphStore, position: int, task: Task) -> None:
-        """Wait until a submitted commit is durable and visible. The waits of concurrent commits share a sync."""
+    def _when_published(self, store: GraphStore, position: int, task: Task, answer: Callable[[], T]) -> T | Pending[T]:
+        """Answer once a submitted commit is durable and visible."""
         task.is_shielded = True
-        if store.snapshot().position < position:
-            await self.workers.run(task, partial(self._storage.await_commit, store, position), computes=False)
+        if store.snapshot().position >= position:
+            return answer()
+        return self.workers.sync(task, Pending(partial(self._storage.await_commit, store, position), answer))
+
+
+def _itself(result: StatementResult) -> StatementResult:
+    return result

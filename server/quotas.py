@@ -70,6 +70,37 @@ class Account:
         return delay_ns
 
 
+@dataclass(slots=True)
+class Claim:
+    """One request's use of the quotas of its user and its database."""
+
+    accounts: list[tuple[Account, Quota]]
+    now_ns: int
+
+    def try_begin(self) -> tuple[Account, QuotaExceeded] | None:
+        """Count the request, or return the account that refuses it, and why."""
+        for account, quota in self.accounts:
+            if error := account.refusal(quota, self.now_ns):
+                return account, error
+        for account, quota in self.accounts:
+            account.running += 1
+            if quota.requests:
+                account.full_ns = max(account.full_ns, self.now_ns) + SECOND_NS // quota.requests
+        return None
+
+    def end(self) -> None:
+        """Count the request as finished."""
+        for account, _ in self.accounts:
+            account.running -= 1
+
+    def withdraw(self) -> None:
+        """Take back ``try_begin``, because the request will be counted again."""
+        self.end()
+        for account, quota in self.accounts:
+            if quota.requests:
+                account.full_ns -= SECOND_NS // quota.requests
+
+
 class Quotas:
     """The accounts of one server. Use it on the server's loop."""
 
@@ -92,29 +123,27 @@ class Quotas:
         """Whether any database or user has a quota."""
         return bool(self._authority.catalogue.quotas)
 
-    async def run(self, database: str, user: str | None, start: Callable[[], Awaitable[T]]) -> T:
-        """Count a request and await it, or raise ``QuotaExceeded`` without starting it."""
+    def claim(self, database: str, user: str | None) -> Claim:
+        """Return the accounts in which a request counts."""
         now_ns = self._clock.monotonic_ns()
         self._drop_idle(now_ns)
         quotas = {
             f"The user `{user}`": self._of_user(user),
             f"The database `{database or ONLY_NAME}`": self._of_database(database),
         }
-        accounts = [self._accounts.setdefault(title, Account(title)) for title in quotas]
-        for account in accounts:
-            if error := account.refusal(quotas[account.title], now_ns):
-                self._count_refusal()
-                await asyncio.sleep(account.refusal_delay_ns(now_ns) / SECOND_NS)
-                raise error
-        for account in accounts:
-            account.running += 1
-            if rate := quotas[account.title].requests:
-                account.full_ns = max(account.full_ns, now_ns) + SECOND_NS // rate
+        return Claim([(self._accounts.setdefault(title, Account(title)), quotas[title]) for title in quotas], now_ns)
+
+    async def run(self, claim: Claim, start: Callable[[], Awaitable[T]]) -> T:
+        """Count a request and await it, or raise ``QuotaExceeded`` without starting it."""
+        if refused := claim.try_begin():
+            account, error = refused
+            self._count_refusal()
+            await asyncio.sleep(account.refusal_delay_ns(claim.now_ns) / SECOND_NS)
+            raise error
         try:
             return await start()
         finally:
-            for account in accounts:
-                account.running -= 1
+            claim.end()
 
     def _count_refusal(self) -> None:
         self.refusals += 1

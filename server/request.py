@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Mapping, Sequence
-from typing import Any, Protocol, TypeVar
+from enum import Enum
+from typing import Any, Final, Literal, Protocol, TypeAlias, TypeVar
 
 from msgspec import Struct, structs
 
@@ -16,10 +17,21 @@ from memoradb.storage.transactions.transaction import Committed
 
 from .options import DEFAULT_OPTIONS, RequestOptions, ServerStatus
 from .scheduler import Task
+from .short_statements import Usage
 from .streaming import ResultStream
+from .syncing import Pending
 from .transactions import Owner
 
 T = TypeVar("T")
+
+
+class _Declined(Enum):
+    NOT_NOW = "not now"
+
+
+NOT_NOW: Final = _Declined.NOT_NOW
+"""The answer of a synchronous attempt that has had no effect. The request must take the asynchronous way."""
+NotNow: TypeAlias = Literal[_Declined.NOT_NOW]
 
 
 class Request(Struct, frozen=True):
@@ -64,6 +76,15 @@ def signed(caller: Caller, claimed: Origin | None, so_far: Origin | None = None)
 
 class Route(Protocol):
     """Runs the requests that a session has admitted: here, or in a cluster. Use it on the endpoint's loop."""
+
+    commits_alone: bool
+    """Whether an auto-commit write needs only this process and its disk, so that ``try_run`` may be given one."""
+
+    def try_run(
+        self, caller: Caller, request: Request, task: Task, usage: Usage, present: Callable[[StatementResult], T]
+    ) -> T | Pending[T] | NotNow:
+        """Run a short statement on the loop, unless that needs any other wait than for the disk."""
+        ...
 
     async def run(self, caller: Caller, request: Request, task: Task, present: Callable[[StatementResult], T]) -> T:
         """Run a statement and return ``present`` of its result. Both run in a worker unless known to be short."""

@@ -73,6 +73,10 @@ class Task(Cancellation):
     is_shielded = False
     """Whether the task has had its effect, so that it must no longer fail."""
     was_on_loop = False
+    has_left_loop = False
+    """Whether its statement was stopped on the event loop, and is not to be tried there again."""
+    rows: int | None = None
+    """The rows of its result, for the statement log."""
     is_waiting = False
     """Whether it has announced a wait, so that it needs none of its client's places for short work."""
     is_unwinding = False
@@ -89,8 +93,10 @@ class Task(Cancellation):
     """That of its database, if the scheduler serves several."""
 
     def __init__(self, scheduler: Scheduler, client: Hashable, clock: Clock, deadline_ns: int | None = None) -> None:
-        super().__init__(clock, deadline_ns)
+        Cancellation.__init__(self, clock, deadline_ns)
         self._scheduler = scheduler
+        self.clock = clock
+        """The clock of its time limit."""
         self.client = client
         self.arrived_ns = clock.monotonic_ns()
 
@@ -119,11 +125,6 @@ class Task(Cancellation):
             yield
         finally:
             self._deadline_ns = deadline_ns and deadline_ns + self._clock.monotonic_ns() - started_ns
-
-    @property
-    def clock(self) -> Clock:
-        """The clock of its time limit."""
-        return self._clock
 
     @property
     def deadline_ns(self) -> int | None:

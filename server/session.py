@@ -1,7 +1,7 @@
 """The client session: the only way from a protocol handler to the database.
 
 A session authenticates its ``Caller``, admits each ``Request``, gives it a time limit, passes it to the endpoint's
-``Route``, and counts and logs it.
+``Route``, and counts and logs it. ``try_run`` does all that for a short statement inside the socket's callback.
 
 On a server with several databases, a session begins at the endpoint of ``system``, where it can only administer. The
 protocol calls ``enter`` before each request and ``leave`` after it, so an idle connection keeps no database open.
@@ -53,13 +53,16 @@ from .endpoint import POLL_SECONDS, Endpoint
 from .metrics import Metrics, collect
 from .options import DEFAULT_OPTIONS, RequestOptions, ServerStatus, check_options, restricted
 from .recalling import names_databases, recall_in_each
-from .request import OwnerRoute, Request
+from .request import NOT_NOW, NotNow, OwnerRoute, Request
 from .scheduler import DECODING_NS, LONG_NS, Task
+from .syncing import Pending
 from .tokens import UNNAMED
 from .transactions import Owner
 
 if TYPE_CHECKING:
     from memoradb.memory.sync.state import State
+
+    from .quotas import Claim
 
 T = TypeVar("T")
 
@@ -179,7 +182,7 @@ class Session:
 
     def _bind(self, endpoint: Endpoint) -> None:
         self._endpoint, self._core, self._route = endpoint, endpoint.core, endpoint.route
-        self._engine = self._core.database.query_engine
+        self._engine = self._core.engine
         self._place: _Place = _HERE
 
     async def enter(self) -> None:
@@ -202,6 +205,17 @@ class Session:
             self._route, self._place = route, _ELSEWHERE
         if self.is_closed:
             self.leave()
+
+    def try_enter(self) -> bool:
+        """Like ``enter``, for a database that is already open in this process. Return whether it is."""
+        if (databases := self._endpoint.databases) is None:
+            return True
+        if self.server.route_to is not None or self.database_name == SYSTEM or self._rights.refusal is not None:
+            return False
+        if (endpoint := databases.try_acquire(self.database_name, self)) is not None:
+            self._bind(endpoint)
+            self.absence = None
+        return endpoint is not None
 
     def leave(self) -> None:
         """Let the database close once its requests and transactions have ended. Further calls do nothing."""
@@ -252,11 +266,11 @@ class Session:
 
     def status(self) -> ServerStatus:
         """Return what an answer says about the server and the session's database."""
-        return self._route.status() if self.has_database or self._endpoint.route_to else ServerStatus(0)
+        return self._route.status() if self._place.has_database(self) or self._endpoint.route_to else ServerStatus(0)
 
     def _check_database(self) -> None:
         self._check_access()
-        if not self.has_database:
+        if not self._place.has_database(self):
             hint = "Name one: with /db/NAME in the address, connect(database=...), or USE NAME before the statement."
             raise self.absence or ConfigurationError("This server has several databases.", hint=hint)
 
@@ -333,7 +347,8 @@ class Session:
         except AuthenticationError:
             self._core.transactions.roll_back(self._owner)
             raise
-        if (rights := authority.rights(self.identity, self.database_name)) != self._rights:
+        rights = authority.rights(self.identity, self.database_name)
+        if rights is not self._rights and rights != self._rights:
             self._core.transactions.roll_back(self._owner)
             self._limit_to(rights)
 
@@ -364,12 +379,17 @@ class Session:
             request = structs.replace(request, owner=self._owner)
         return structs.replace(request, read_only=True) if self.caller.is_read_only else request
 
-    def _within_quota(self, start: Callable[[], Awaitable[T]]) -> Awaitable[T]:
-        """Start a request that counts towards the quotas. In a fleet, it counts at the database's owner."""
+    def _claim(self) -> Claim | None:
+        """Return a request's use of the quotas, if there are any. In a fleet, it counts at the database's owner."""
         quotas = self._endpoint.quotas
-        if quotas is None or not self.has_engine or not quotas.exist:
-            return start()
-        return quotas.run(self._endpoint.name, self.caller.user, start)
+        if quotas is None or not self._place.has_engine or not quotas.exist:
+            return None
+        return quotas.claim(self._endpoint.name, self.caller.user)
+
+    def _within_quota(self, start: Callable[[], Awaitable[T]]) -> Awaitable[T]:
+        """Start a request that counts towards the quotas."""
+        quotas, claim = self._endpoint.quotas, self._claim()
+        return start() if quotas is None or claim is None else quotas.run(claim, start)
 
     def task(self, timeout_ms: int | None = None, is_capped: bool = True) -> Task:
         """Return the cancellation token for one request. If ``is_capped``, the server's time limit applies too."""
@@ -407,6 +427,41 @@ class Session:
 
     # --- statements
 
+    def try_run(self, request: Request, present: Callable[[StatementResult], T], task: Task) -> T | Pending[T] | NotNow:
+        """Run a short statement at once, and return ``present(result)``; for a write, once that is durable.
+
+        After ``NOT_NOW`` nothing has happened, and the caller passes the same ``task`` to ``run``.
+        """
+        usage, is_inside = self._core.usage(request, task), request.transaction is not None
+        if usage is None or self.is_closed or (usage.writes and not (is_inside or self._route.commits_alone)):
+            return NOT_NOW
+        request = self._admitted(request, is_inside)
+        if (claim := self._claim()) is not None and claim.try_begin() is not None:
+            return NOT_NOW  # a refusal is delayed
+        if request.stream is not None:
+            present = request.stream.attach(self._endpoint, self._engine.storage, present)
+        started_ns = self._engine.clock.monotonic_ns()
+        try:
+            outcome = self._route.try_run(self._within(request.options), request, task, usage, present)
+        except BaseException as error:
+            self._finish(request.text, started_ns, task, claim, error)
+            raise
+        if isinstance(outcome, Pending):
+            outcome.then(partial(self._finish, request.text, started_ns, task, claim))
+        elif outcome is not NOT_NOW:
+            self._finish(request.text, started_ns, task, claim, outcome)
+        elif claim is not None:
+            claim.withdraw()
+        return outcome
+
+    def _finish(self, text: str, started_ns: int, task: Task, claim: Claim | None, outcome: object) -> None:
+        if claim is not None:
+            claim.end()
+        if isinstance(outcome, BaseException):
+            self._record(text, started_ns, error=outcome)
+        else:
+            self._record(text, started_ns, task.rows, task.was_on_loop)
+
     async def run(self, request: Request, present: Callable[[StatementResult], T], task: Task | None = None) -> T:
         """Run a statement and return ``present(result)``. Cancelling the caller cancels the statement.
 
@@ -417,6 +472,8 @@ class Session:
     async def _dispatch(
         self, request: Request, present: Callable[[StatementResult], T], task: Task, may_use: bool
     ) -> T:
+        if (outcome := self.try_run(request, present, task)) is not NOT_NOW:
+            return await outcome if isinstance(outcome, Pending) else outcome
         if command := parse_administration(request.text, request.parameters):
             self._admit(needs_access=False)
             if command.kind == "use" and self._endpoint.databases is not None:
@@ -473,11 +530,12 @@ class Session:
     ) -> None:
         """Count and log a finished statement. Those of local processes go to a server's log, if there is one."""
         duration_ns, caller = self._engine.clock.monotonic_ns() - started_ns, self.caller
-        self._core.served.count(caller.protocol, caller.name, duration_ns, error is not None, on_loop)
+        principal = caller.name
+        self._core.served.count(caller.protocol, principal, duration_ns, error is not None, on_loop)
         for log in self._core.logs[:1] if self._endpoint.is_local else (self._endpoint.log,):
             log.record(
                 query,
-                principal=caller.name,
+                principal=principal,
                 protocol=caller.protocol,
                 duration_ns=duration_ns,
                 client=caller.address,
@@ -640,11 +698,10 @@ class _Here:
         return session._endpoint.name != SYSTEM or session._endpoint is not session.server
 
     async def run(self, session: Session, request: Request, present: Callable[[StatementResult], T], task: Task) -> T:
-        started, rows = session._engine.clock.monotonic_ns(), None
+        started = session._engine.clock.monotonic_ns()
 
         def counted(result: StatementResult) -> T:
-            nonlocal rows
-            rows = result.row_count
+            task.rows = result.row_count
             return present(result)
 
         try:
@@ -653,7 +710,7 @@ class _Here:
         except BaseException as error:
             session._record(request.text, started, error=error)
             raise
-        session._record(request.text, started, rows, task.was_on_loop)
+        session._record(request.text, started, task.rows, task.was_on_loop)
         return shown
 
     async def record_question(self, session: Session, operation: str, inputs: Mapping[str, Any], reply: str) -> None:

@@ -6,6 +6,9 @@ from dataclasses import dataclass
 from typing import Final
 from weakref import WeakKeyDictionary
 
+from msgspec.structs import astuple
+
+from memoradb.core.counters import Counters
 from memoradb.memql.plan.restart import Restart
 from memoradb.memql.result import StatementResult
 from memoradb.storage.transactions.transaction import Transaction
@@ -19,11 +22,19 @@ LOOP_BUDGET_NS: Final = 10_000_000
 SHORT_ROWS_MAX: Final = 1_000
 """A larger result takes long to encode, however quickly it was found."""
 
+SHORT_CHANGES_MAX: Final = 400
+"""The changes of a commit on the loop. With four indexes to update, each takes about 12 microseconds."""
+
 SHORT_TEXT_MAX: Final = 4_096
 """Maximum length, in characters, of a statement that is remembered."""
 
 SHORT_MAX: Final = 10_000
 """Maximum number of statements that are remembered."""
+
+
+def are_few(changes: Counters) -> bool:
+    """Return whether a commit is short. A statement can make many changes far more quickly than they are applied."""
+    return sum(astuple(changes)) <= SHORT_CHANGES_MAX
 
 
 @dataclass(slots=True)
@@ -57,7 +68,7 @@ class ShortStatements:
             self._usages.pop(text, None)
             used_ns = LOOP_BUDGET_NS
         elif len(text) <= SHORT_TEXT_MAX:
-            if result.row_count > SHORT_ROWS_MAX:
+            if result.row_count > SHORT_ROWS_MAX or not (plan.read_only or are_few(result.summary.counters)):
                 used_ns = LOOP_BUDGET_NS
             if (usage := self._usages.get(text)) is not None:
                 usage.add(used_ns)
@@ -70,4 +81,4 @@ class ShortStatements:
 
     def is_small(self, transaction: Transaction) -> bool:
         """Return whether a transaction has done so little that its commit is short too."""
-        return self._transactions_ns.get(transaction, 0) < LOOP_BUDGET_NS
+        return self._transactions_ns.get(transaction, 0) < LOOP_BUDGET_NS and are_few(transaction.overlay.counters)

@@ -40,9 +40,11 @@ from .endpoint import Endpoint
 from .local_route import LocalRoute
 from .metrics_help import Metrics
 from .options import RequestOptions, max_age_ms
-from .request import Request
+from .request import NOT_NOW, NotNow, Request
 from .scheduler import Task
+from .short_statements import Usage
 from .sync_directory import DROPPED
+from .syncing import Pending
 from .writes import Write
 
 T = TypeVar("T")
@@ -230,10 +232,22 @@ class StoredDatabases:
 class StoredRoute(LocalRoute):
     """The route of a claimed database. An answer that no commit has proved current is confirmed with the store."""
 
+    commits_alone = False
+
     def __init__(self, endpoint: Endpoint, owner: Owner) -> None:
         super().__init__(endpoint.core, endpoint.workers)
         self._owner = owner
         self._confirmed_ns: int | None = None
+
+    def try_run(
+        self, caller: Caller, request: Request, task: Task, usage: Usage, present: Callable[[StatementResult], T]
+    ) -> T | Pending[T] | NotNow:
+        self._owner.check()
+        if request.transaction is not None:
+            request = structs.replace(request, options=RequestOptions())
+        elif not self._is_current(request.options):
+            return NOT_NOW
+        return super().try_run(caller, request, task, usage, present)
 
     async def run(self, caller: Caller, request: Request, task: Task, present: Callable[[StatementResult], T]) -> T:
         self._owner.check()
@@ -263,14 +277,15 @@ class StoredRoute(LocalRoute):
 
     async def freshen(self, options: RequestOptions, task: Task, position: int = 0) -> None:
         self._owner.check()
-        if (age_ms := max_age_ms(options.read)) is None:
-            is_current = max(options.bookmark, position) <= self._core.bookmark
-        else:
-            since_ns = self._confirmed_ns
-            is_current = since_ns is not None and self._engine.clock.monotonic_ns() - since_ns < age_ms * 1_000_000
-        if not is_current:
+        if not self._is_current(options, position):
             await self.confirm(task)
         await super().freshen(options, task, position)
+
+    def _is_current(self, options: RequestOptions, position: int = 0) -> bool:
+        if (age_ms := max_age_ms(options.read)) is None:
+            return max(options.bookmark, position) <= self._core.bookmark
+        since_ns = self._confirmed_ns
+        return since_ns is not None and self._engine.clock.monotonic_ns() - since_ns < age_ms * 1_000_000
 
     async def outcome(self, request_id: str, options: RequestOptions, task: Task) -> Answered | None:
         await self.confirm(task)
@@ -290,6 +305,11 @@ class SystemRoute(LocalRoute):
     def __init__(self, front: Endpoint, databases: Databases, stored: StoredDatabases) -> None:
         super().__init__(front.core, front.workers)
         self._databases, self._stored = databases, stored
+
+    def try_run(
+        self, caller: Caller, request: Request, task: Task, usage: Usage, present: Callable[[StatementResult], T]
+    ) -> T | Pending[T] | NotNow:
+        return NOT_NOW
 
     @asynccontextmanager
     async def _system(self, task: Task) -> AsyncGenerator[Endpoint]:

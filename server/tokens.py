@@ -49,8 +49,7 @@ class Tokens:
     @property
     def required(self) -> bool:
         """Whether clients must present a token. Once true it stays true, even if the file is deleted."""
-        # Each request to an open server asks, and a failing ``stat`` would build an exception each time.
-        if not self._required and self._path is not None and os.access(self._path, os.F_OK):
+        if not self._required:
             self._refresh()
         return self._required
 
@@ -72,6 +71,9 @@ class Tokens:
 
     def _refresh(self) -> None:
         if self._path is None:
+            return
+        # Each request asks, and a failing ``stat`` would build an exception each time.
+        if self._version is None and not os.access(self._path, os.F_OK):
             return
         try:
             found = os.stat(self._path)

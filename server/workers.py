@@ -19,6 +19,7 @@ from memoradb.storage.transactions.turns import WAITERS_MAX
 from memoradb.storage.transactions.writer_lock import WriterLock
 
 from .scheduler import LEASE_NS, LONG_NS, Scheduler, Task
+from .syncing import Pending, Syncer
 
 T = TypeVar("T")
 
@@ -38,7 +39,6 @@ class _Job(NamedTuple):
     task: Task
     work: Callable[[], Any]
     done: asyncio.Future[Any]
-    computes: bool
 
 
 @dataclass(slots=True)
@@ -61,6 +61,7 @@ class Workers:
         self._executor: ThreadPoolExecutor = (
             lender._executor if lender else ThreadPoolExecutor(THREADS_MAX, thread_name_prefix="memoradb-query")
         )
+        self._syncer = Syncer(self._executor)
         self._fresh: dict[Task, Future[None]] = lender._fresh if lender else {}
         """The running jobs that the loop has not given way to yet."""
         self.tasks: set[Task] = set()
@@ -72,12 +73,12 @@ class Workers:
         """Return the tasks of all requests that are under way. Any thread may call this."""
         return self.tasks.copy() | self.awaited.copy()
 
-    async def run(self, task: Task, work: Callable[[], T], computes: bool = True) -> T:
-        """Run ``work`` in a thread. Cancelling the caller cancels ``task``. Unless it ``computes``, it only waits."""
+    async def run(self, task: Task, work: Callable[[], T]) -> T:
+        """Run ``work`` in a thread. Cancelling the caller cancels ``task``."""
         done: asyncio.Future[T] = asyncio.get_running_loop().create_future()
         share = self._shares.get(task.client) or self._shares.setdefault(task.client, _Share())
         task.writer_lock = self._writer_lock
-        share.waiting.append(_Job(task, work, done, computes))
+        share.waiting.append(_Job(task, work, done))
         self.tasks.add(task)
         self._admit(task.client)
         try:
@@ -87,6 +88,13 @@ class Workers:
             raise
         finally:
             del done  # an error's traceback would form a cycle with it, and retain the statement's memory
+
+    def sync(self, task: Task, pending: Pending[T]) -> Pending[T]:
+        """Wait for the disk in the thread that all commits share. Until then, the task counts as running."""
+        self.tasks.add(task)
+        pending.then(lambda _: self.tasks.discard(task))
+        self._syncer.add(pending)
+        return pending
 
     def give_way(self) -> None:
         """Block the loop until new jobs are done, or for as long as a short one takes.
@@ -114,7 +122,7 @@ class Workers:
             share.started += 1
             with suppress(RuntimeError):  # the system refuses another thread; the job stays queued for an existing one
                 running = self._executor.submit(self._work, [job])
-                if job.computes and not (job.task.is_background or job.task.is_long or job.task.is_waiting):
+                if not (job.task.is_background or job.task.is_long or job.task.is_waiting):
                     self._fresh[job.task] = running
         if share.review is None:
             if share.waiting:
@@ -167,5 +175,6 @@ class Workers:
 
     def close(self) -> None:
         """Wait for the running tasks, and end the threads."""
+        self._syncer.close()
         if self._lender is None:
             self._executor.shutdown(wait=True, cancel_futures=True)

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import json
 import os
+from collections.abc import Callable
 from functools import partial
 from hashlib import blake2b
-from typing import Any, cast
+from typing import Any, TypeVar, cast
 
 from msgspec import structs
 
@@ -24,14 +25,29 @@ from .attempts import OUTDATED, REFUSALS, VERDICTS, in_doubt, lost_transaction
 from .formats.messages import encode_value, to_wire
 from .on_loop import OnLoop
 from .options import RequestOptions
-from .request import Request
+from .request import NOT_NOW, NotNow, Request
 from .retried import check_kept_error, kept_answer, kept_error, kept_result
 from .scheduler import Task
+from .short_statements import Usage
+from .syncing import Pending
 from .transport.runs import is_light
 from .workers import Workers
 
+T = TypeVar("T")
+
+
+def is_quick_to_identify(request: Request) -> bool:
+    """Return whether ``identify`` may run on an event loop."""
+    return not request.options.key or request.options.after is not None or is_light(request.parameters)
+
 
 async def identified(caller: Caller, request: Request, task: Task, workers: Workers) -> Origin:
+    """Call ``identify``, in a worker if it takes long."""
+    work = partial(identify, caller, request, task)
+    return work() if is_quick_to_identify(request) else await workers.run(task, work)
+
+
+def identify(caller: Caller, request: Request, task: Task) -> Origin:
     """Return the request's origin with an id. A key holds for one token and text, so none gets another's answer."""
     origin, key = request.origin or Origin(), request.options.key
     if origin.request is None and not key:
@@ -40,7 +56,7 @@ async def identified(caller: Caller, request: Request, task: Task, workers: Work
         id = _hashed(caller.token, key, request.text, *_scope(caller))
         given = (request.parameters or {}) if request.text else request.transaction
         if request.options.after is None and not isinstance(given, int):  # our clients never reuse a key
-            id += _fingerprint(given) if is_light(given) else await workers.run(task, partial(_fingerprint, given))
+            id += _fingerprint(given)
         origin = structs.replace(origin, request=id)
     elif caller.token and caller.is_restricted and not caller.is_forwarded:
         # It could name the request of a caller who sees more.
@@ -79,18 +95,35 @@ class Write:
     def __init__(self, on_loop: OnLoop, task: Task, origin: Origin, options: RequestOptions) -> None:
         self._on_loop, self._workers, self._task, self._is_repeated = on_loop, on_loop.workers, task, options.repeated
         self._origin = structs.replace(origin, after=options.after)
-        self._storage = on_loop.core.database.storage
+        self._storage = on_loop.core.engine.storage
         # Keeping the whole store would keep its files mapped, and on Windows block a purge that the request awaits.
         self._requests = cast(RequestTable, self._storage.store.requests)
 
+    def try_statement(
+        self, request: Request, usage: Usage, options: Options, present: Callable[[StatementResult], T]
+    ) -> T | Pending[T] | NotNow:
+        """Run a short statement on the loop, unless its outcome may depend on an earlier attempt."""
+        if self._is_repeated or self._is_outdated() or self._is_applied():
+            return NOT_NOW
+        try:
+            return self._on_loop.try_write(request, self._task, usage, self._recording(options), present)
+        except DuplicateRequest:  # a worker has committed it just now
+            return NOT_NOW
+
+    def _is_outdated(self) -> bool:
+        return self._origin.after is not None and self._origin.after < self._requests.floor
+
+    def _recording(self, options: Options) -> Options:
+        return structs.replace(options, origin=self._origin, answer=kept_answer, commit=self._commits)
+
     async def statement(self, request: Request, options: Options) -> StatementResult:
         """Run a statement, or return the result of an earlier attempt."""
-        if not self._is_repeated and self._origin.after is not None and self._origin.after < self._requests.floor:
+        if not self._is_repeated and self._is_outdated():
             raise ProposalDropped("The request is too old to be told from a repetition.", detail=OUTDATED)
-        options = structs.replace(options, origin=self._origin, answer=kept_answer, commit=self._commits)
+        options = self._recording(options)
         try:
             try:
-                result = await self._on_loop.execute(request, self._task, options)
+                result = await self._on_loop.write(request, self._task, options)
             except REFUSALS as error:
                 if self._is_applied():  # earlier batches of IN TRANSACTIONS
                     raise in_doubt(error.message) from error

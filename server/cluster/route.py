@@ -31,9 +31,10 @@ from ..forwarding.waits import REVIEW_SECONDS, Hold
 from ..local_route import LocalRoute
 from ..on_loop import OnLoop
 from ..options import RequestOptions, ServerStatus, max_age_ms, restricted, unknown_bookmark
-from ..request import Request, signed
+from ..request import NOT_NOW, NotNow, Request, signed
 from ..scheduler import Task
-from ..short_statements import SHORT_MAX, SHORT_TEXT_MAX
+from ..short_statements import SHORT_MAX, SHORT_TEXT_MAX, Usage
+from ..syncing import Pending
 from ..workers import Workers
 from ..writes import identified
 from .gateway import Gateway
@@ -45,6 +46,8 @@ T = TypeVar("T")
 
 class ClusterRoute(Sender):
     """A ``Route`` that behaves as a single server's, but may raise a ``ConsensusError``."""
+
+    commits_alone = False
 
     def __init__(self, member: Member, core: SessionCore, workers: Workers) -> None:
         super().__init__(core, workers)
@@ -85,16 +88,29 @@ class ClusterRoute(Sender):
         database = self._core.database
         return await self._workers.run(task, prepare)
 
+    def _is_stale(self, options: RequestOptions) -> bool:
+        if (age_ms := max_age_ms(options.read)) is None:
+            return self.member.committed < self._needed(options)
+        return self.member.age_ns >= age_ms * 1_000_000
+
     async def _freshen_for(self, request: Request, task: Task) -> None:
-        options, member = request.options, self.member
-        age_ms = max_age_ms(options.read)
-        if member.committed < self._needed(options) if age_ms is None else member.age_ns >= age_ms * 1_000_000:
+        if self._is_stale(options := request.options):
             # Planning in a worker first is the price of a read that is going to wait anyway.
             is_known = self._core.short.get(request.text) is not None
             if is_known or not (plan := await self._plan(request, task)) or ADMINISTRATION.isdisjoint(plan.calls):
                 await self.freshen(options, task)
 
     # --- statements
+
+    def try_run(
+        self, caller: Caller, request: Request, task: Task, usage: Usage, present: Callable[[StatementResult], T]
+    ) -> T | Pending[T] | NotNow:
+        if request.transaction is not None:
+            if isinstance(self._core.transactions.find(request.owner, request.transaction), Remote):
+                return NOT_NOW
+        elif caller.is_forwarded or self._is_stale(request.options):
+            return NOT_NOW
+        return self._local.try_run(caller, request, task, usage, present)
 
     async def run(self, caller: Caller, request: Request, task: Task, present: Callable[[StatementResult], T]) -> T:
         if request.transaction is not None:

@@ -28,8 +28,10 @@ from ..forwarding.link import Link
 from ..forwarding.sender import Remote, Sender
 from ..forwarding.waits import Hold
 from ..options import DEFAULT_OPTIONS, RequestOptions, ServerStatus
-from ..request import Request
+from ..request import NOT_NOW, NotNow, Request
 from ..scheduler import Task
+from ..short_statements import Usage
+from ..syncing import Pending
 from ..transport.runs import is_light, is_short
 from ..writes import identified
 from .links import Links
@@ -46,11 +48,18 @@ PAUSE_SECONDS: Final = 0.25
 class FleetRoute(Sender):
     """An ``OwnerRoute`` for one request, or for the database ``system``."""
 
+    commits_alone = False
+
     def __init__(self, links: Links, front: Endpoint, database: str, opens: bool) -> None:
         """Unless it ``opens`` the database, the route only serves to create or drop that."""
         super().__init__(front.core, front.workers)
         self._links, self._database, self._opens = links, database, opens
         self._position = links.positions.get(database, 0)
+
+    def try_run(
+        self, caller: Caller, request: Request, task: Task, usage: Usage, present: Callable[[StatementResult], T]
+    ) -> T | Pending[T] | NotNow:
+        return NOT_NOW
 
     async def run(self, caller: Caller, request: Request, task: Task, present: Callable[[StatementResult], T]) -> T:
         if request.transaction is not None:

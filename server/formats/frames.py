@@ -94,7 +94,10 @@ def frame_header(kind: FrameType, pieces: Sequence[bytes]) -> bytes:
 
 def encode_frame(frame: Frame) -> bytes:
     """Serialise a frame with its header and checksum; see ``check_length``."""
-    return frame_header(frame.type, (frame.payload,)) + frame.payload
+    kind, payload = frame.type, frame.payload
+    if len(payload) > FRAME_BYTES_MAX:
+        check_length(kind, len(payload))
+    return _HEADER.pack(len(payload), crc32c(payload, _TYPE_CHECKSUMS[kind]), VERSION, kind) + payload
 
 
 class FrameDecoder:
@@ -111,8 +114,20 @@ class FrameDecoder:
         """Whether a frame is incomplete."""
         return bool(self._header)
 
+    def whole(self, data: bytes) -> Frame | None:
+        """Return the frame if ``data`` is exactly one, and valid. Anything else is for ``split``."""
+        if self._header or not HEADER_BYTES <= len(data) <= FRAME_BYTES_MAX:
+            return None
+        length, crc, version, number = _HEADER.unpack_from(data)
+        if length != len(data) - HEADER_BYTES or version != VERSION or (kind := _TYPES.get(number)) is None:
+            return None
+        payload = data[HEADER_BYTES:]
+        return Frame(kind, payload) if crc32c(payload, _TYPE_CHECKSUMS[kind]) == crc else None
+
     def receive(self, data: bytes) -> list[Frame]:
         """Buffer ``data`` and return the frames it completes, with their checksums verified."""
+        if (frame := self.whole(data)) is not None:
+            return [frame]
         return [arrival.frame() for arrival in self.split(data)]
 
     def split(self, data: bytes) -> list[Arrival]:

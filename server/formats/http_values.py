@@ -133,8 +133,9 @@ def json_pieces(value: Any) -> Iterator[bytes]:
 def json_result(result: StatementResult) -> Payload:
     """Encode a result as ``{"columns": [...], "rows": [[...]], "summary": {...}}``."""
     if is_short(result):
-        rows = b"".join(json_run(result.values, True))
-        return Payload((json_opening(result.columns) + rows + json_ending(result),), is_owed=True)
+        rows = list(zip(*map(_json_column, result.values), strict=True))
+        answer = {"columns": result.columns, "rows": rows, "summary": summary_value(result)}
+        return Payload((json_bytes(answer),), is_owed=True)
 
     def pieces() -> Iterator[bytes]:
         yield json_opening(result.columns)

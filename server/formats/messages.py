@@ -359,7 +359,7 @@ def encode_column(values: list[Value]) -> Any:
 def encode_columns(columns: list[list[Value]]) -> list[Any]:
     """Encode the columns of a ``Rows`` message, including strings with lone surrogates."""
     try:
-        return [encode_column(values) for values in columns]
+        return list(map(encode_column, columns))
     except UnicodeEncodeError:
         return [["v", [to_wire(v, any_text=True) for v in values]] for values in columns]
 

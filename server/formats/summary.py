@@ -2,16 +2,23 @@
 
 from __future__ import annotations
 
+from operator import itemgetter
+from typing import Final
+
 from msgspec.structs import asdict
 
+from memoradb.core.counters import Counters
 from memoradb.memql.notifications import NotificationKind
 from memoradb.memql.result import StatementResult
+
+_NO_CHANGES: Final = Counters()
+_COUNT: Final = itemgetter(1)
 
 
 def summary_value(result: StatementResult) -> dict[str, object]:
     """Return the summary as a plain map, with times in milliseconds and without zero counters or unset fields."""
     summary = result.summary
-    counters = {name: count for name, count in asdict(summary.counters).items() if count}
+    counters = {} if summary.counters == _NO_CHANGES else dict(filter(_COUNT, asdict(summary.counters).items()))
     value: dict[str, object] = {
         "query_type": summary.query_type,
         "counters": counters,

@@ -33,7 +33,7 @@ def answer_frames(number: int, result: StatementResult, standing: ServerStatus |
     if not (result.row_count and result.columns):
         return Payload((done,), is_owed=True)
     if is_short(result):
-        return Payload((_halved(number, result.values)[0] + done,), is_owed=True)
+        return Payload((b"".join(_halved(number, result.values)) + done,), is_owed=True)
     return encoded(chain(row_frames(number, result.values), (done,)), result)
 
 

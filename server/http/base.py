@@ -9,7 +9,7 @@ from http import HTTPStatus
 from typing import Any, ClassVar, Final, TypeVar
 from urllib.parse import quote, unquote
 
-from tornado.httputil import HTTPServerRequest
+from tornado.httputil import HTTPMessageDelegate, HTTPServerRequest
 from tornado.web import Application, HTTPError
 
 from memoradb.core.errors import ArgumentError, MemoraDBError, RemoteProtocolError
@@ -46,7 +46,23 @@ class Routes(Application):
         if found := _PREFIX.match(request.path):
             request.path = request.path[found.end() :] or "/"
             vars(request)["database"] = unquote(found[1])
-        return super().find_handler(request, **kwargs)
+        return self.find_in_database(request)
+
+    def find_in_database(self, request: HTTPServerRequest) -> HTTPMessageDelegate:
+        """Return what serves a request whose path has no prefix."""
+        return super().find_handler(request)
+
+
+def options_in(headers: Mapping[str, str]) -> RequestOptions | None:
+    """Return the options in a request's headers, if there are any."""
+    return None if _OPTIONS.isdisjoint(headers) else from_headers(RequestOptions, headers.get)
+
+
+def is_accepted(media_type: str, accept: str) -> bool:
+    """Return whether an ``Accept`` header names a media type without ruling it out."""
+    if media_type not in (accept := accept.lower()):
+        return False
+    return any(media_type in offer and not _RULED_OUT.search(offer) for offer in accept.split(","))
 
 
 class Handler(BodyHandler):
@@ -202,8 +218,7 @@ class Handler(BodyHandler):
 
     def request_options(self) -> RequestOptions | None:
         """Return the options in the headers, if there are any."""
-        headers = self.request.headers
-        return None if _OPTIONS.isdisjoint(headers) else from_headers(RequestOptions, headers.get)
+        return options_in(self.request.headers)
 
     def on_connection_close(self) -> None:
         super().on_connection_close()
@@ -240,8 +255,7 @@ class Handler(BodyHandler):
 
     def accepts(self, media_type: str) -> bool:
         """Return whether the ``Accept`` header names a media type without ruling it out."""
-        offers = self.request.headers.get("Accept", "").lower().split(",")
-        return any(media_type in offer and not _RULED_OUT.search(offer) for offer in offers)
+        return is_accepted(media_type, self.request.headers.get("Accept", ""))
 
     def count(self, name: str) -> int:
         """Return one of the ``counts`` from the query string, or raise ``ArgumentError``."""

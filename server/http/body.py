@@ -25,6 +25,17 @@ DISCARD_BYTES_MAX: Final = 1 << 30
 """Bytes of an oversized body that are drained so the client can read the error. Beyond this, we disconnect."""
 
 
+def decoded_object(data: bytes, is_msgpack: bool) -> dict[str, Any]:
+    """Decode a body as a JSON object or a MessagePack map, or raise ``RemoteProtocolError``."""
+    try:
+        found = decode_value(data, in_pieces=True) if is_msgpack else decode_json(data)
+    except MALFORMED as error:
+        raise RemoteProtocolError(f"The body is not JSON: {error}.") from None
+    if not isinstance(found, dict):
+        raise RemoteProtocolError(f"The body must be a {'map' if is_msgpack else 'JSON object'}.")
+    return found
+
+
 @stream_request_body
 class BodyHandler(RequestHandler):
     """The part of a handler that moves bytes."""
@@ -120,15 +131,9 @@ class BodyHandler(RequestHandler):
             data = upload.take()
             if timed and len(data) > SKIMMED_BYTES_MIN:
                 limit_current(short_fields(data).get("timeout_ms") if msgpack else json_timeout(data))
-            try:
-                return decode_value(data, in_pieces=True) if msgpack else decode_json(data)
-            except MALFORMED as error:
-                raise RemoteProtocolError(f"The body is not JSON: {error}.") from None
+            return decoded_object(data, msgpack)
 
-        found = decode() if self.received_bytes <= ON_LOOP_BYTES else await self._while_connected(self.decoded(decode))
-        if not isinstance(found, dict):
-            raise RemoteProtocolError(f"The body must be a {'map' if msgpack else 'JSON object'}.")
-        return found
+        return decode() if self.received_bytes <= ON_LOOP_BYTES else await self._while_connected(self.decoded(decode))
 
     # --- responses
 

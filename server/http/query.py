@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Awaitable, Iterable
 from contextlib import suppress
 from itertools import chain
-from typing import Final
+from typing import Any, Final
+
+from msgspec import Struct, structs
 
 from memoradb.core.errors import Cancelled, MemoraDBError, ParameterMissing, RemoteProtocolError
 from memoradb.core.values import Value
 from memoradb.memql.result import StatementResult
 
+from ..endpoint import Endpoint
 from ..formats.http_values import (
     JSON,
     MSGPACK,
@@ -23,6 +26,7 @@ from ..formats.http_values import (
 )
 from ..request import Request
 from ..scheduler import Task
+from ..session import Session
 from ..streaming import ResultStream
 from ..transport.runs import checked
 from ..transport.traffic import Payload
@@ -32,6 +36,36 @@ from .errors import problem, status_of
 from .transactions import origin_in
 
 _FIELDS: Final = frozenset(shapes.Query.__annotations__)
+
+
+class Tried(Struct):
+    """How far ``short_query`` has come with a request that it hands over."""
+
+    body: bytes = b""
+    task: Task | None = None
+    session: Session | None = None
+    """Set if the statement has run."""
+    outcome: Payload | Exception | None = None
+
+
+def request_in(body: dict[str, Any]) -> Request:
+    """Return the request that a body describes, or raise ``RemoteProtocolError``."""
+    query, parameters = body.get("query"), body.get("parameters")
+    if query is None and (unknown := body.keys() - _FIELDS):
+        raise RemoteProtocolError(f"There is no field `{min(map(str, unknown))}`.", hint="Did you mean `query`?")
+    if not isinstance(query, str):
+        raise RemoteProtocolError("`query` must be a string.", hint='Send {"query": "RETURN 1"}.')
+    if parameters is not None and not isinstance(parameters, dict):
+        raise RemoteProtocolError("`parameters` must be an object.", hint='Send {"parameters": {"name": value}}.')
+    timeout, read_only = body.get("timeout_ms"), body.get("read_only", False)
+    if timeout is not None and (type(timeout) is not int or timeout <= 0):
+        raise RemoteProtocolError("`timeout_ms` must be a positive whole number.")
+    if type(read_only) is not bool:
+        raise RemoteProtocolError("`read_only` must be true or false.")
+    name = body.get("transaction")
+    if name is not None and not isinstance(name, str):
+        raise RemoteProtocolError("`transaction` must be a string.")
+    return Request(query, parameters, name, timeout, read_only, body.get("as_of"), origin_in(body))
 
 
 class QueryHandler(Handler):
@@ -45,27 +79,34 @@ class QueryHandler(Handler):
     administers = True
     needs_access = False  # a user may have to change the password first
 
+    def initialize(self, endpoint: Endpoint, tried: Tried | None = None) -> None:
+        super().initialize(endpoint)
+        self._tried = tried or Tried()
+
+    def prepare(self) -> Awaitable[None] | None:
+        if self._tried.session is not None:
+            self.session = self._tried.session
+            return self.admit()
+        if isinstance(self._tried.outcome, MemoraDBError):  # the body has not arrived
+            return self.refuse(self._tried.outcome, None)
+        return super().prepare()
+
+    def admit(self) -> None:
+        super().admit()
+        if self._tried.body:
+            self.data_received(self._tried.body)
+
     async def post(self) -> None:
+        if self._is_gone:  # before there was a session to close
+            return
         body = await self.body(msgpack=self.request.headers.get("Content-Type", "").startswith(MSGPACK), timed=True)
-        query, parameters = body.get("query"), body.get("parameters")
-        if query is None and (unknown := body.keys() - _FIELDS):
-            raise RemoteProtocolError(f"There is no field `{min(map(str, unknown))}`.", hint="Did you mean `query`?")
-        if not isinstance(query, str):
-            raise RemoteProtocolError("`query` must be a string.", hint='Send {"query": "RETURN 1"}.')
-        if parameters is not None and not isinstance(parameters, dict):
-            raise RemoteProtocolError("`parameters` must be an object.", hint='Send {"parameters": {"name": value}}.')
-        timeout, read_only = body.get("timeout_ms"), body.get("read_only", False)
-        if timeout is not None and (type(timeout) is not int or timeout <= 0):
-            raise RemoteProtocolError("`timeout_ms` must be a positive whole number.")
-        if type(read_only) is not bool:
-            raise RemoteProtocolError("`read_only` must be true or false.")
-        name = body.get("transaction")
-        if name is not None and not isinstance(name, str):
-            raise RemoteProtocolError("`transaction` must be a string.")
-        rows = (_MsgpackBody if self.accepts(MSGPACK) else _JsonBody)(self, self.session.task(timeout))
-        request = Request(query, parameters, name, timeout, read_only, body.get("as_of"), origin_in(body), stream=rows)
+        request = request_in(body)
+        task = self._tried.task or self.session.task(request.timeout_ms)
+        rows = (_MsgpackBody if self.accepts(MSGPACK) else _JsonBody)(self, task)
         try:
-            rest = await self.session.run(request, rows.rest, rows.task)
+            if isinstance(self._tried.outcome, Exception):
+                raise self._tried.outcome
+            rest = self._tried.outcome or await self.session.run(structs.replace(request, stream=rows), rows.rest, task)
         except Exception as error:
             if isinstance(error, ParameterMissing) and (unknown := body.keys() - _FIELDS):
                 error.hint = f"There is no field `{min(map(str, unknown))}`. Send the values in `parameters`."

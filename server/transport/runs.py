@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain, islice
+from operator import length_hint
 from typing import Any, Final
 
 from memoradb.core.cancellation import check_cancelled
@@ -25,6 +26,7 @@ OBJECT_WEIGHT: Final = 8
 SAMPLE_ROWS: Final = 8
 
 _NUMBERS: Final = frozenset((type(None), bool, int, float))
+_SCALARS: Final = _NUMBERS | {str, bytes}
 
 
 def _weight(values: Sequence[Any], limit: int) -> int:
@@ -65,8 +67,12 @@ def is_short(result: StatementResult) -> bool:
     """Return whether a result is only a few light values. Splitting it would cost more than a point read."""
     if not result.columns:
         return True
-    is_few = result.row_count <= 1 or result.row_count * len(result.columns) * OBJECT_WEIGHT <= SHORT_WEIGHT
-    return is_few and _weight([*chain(*result.values)], SHORT_WEIGHT) <= SHORT_WEIGHT
+    if result.row_count > 1 and result.row_count * len(result.columns) * OBJECT_WEIGHT > SHORT_WEIGHT:
+        return False
+    values = [*chain(*result.values)]
+    if _SCALARS.issuperset(map(type, values)):
+        return len(values) + sum(map(length_hint, values)) // CHARACTERS <= SHORT_WEIGHT
+    return _weight(values, SHORT_WEIGHT) <= SHORT_WEIGHT
 
 
 def estimated_bytes(result: StatementResult) -> int:

@@ -94,6 +94,9 @@ class FrameConnection(asyncio.Protocol):
 
     def data_received(self, data: bytes) -> None:
         try:
+            if len(data) <= ON_LOOP_BYTES and self._decoding is None and (frame := self._decoder.whole(data)):
+                self._deliver_alone(from_frame(frame), len(frame.payload))
+                return
             if arrivals := self._decoder.split(data):
                 self._reading.stop()
                 self._arrivals += arrivals
@@ -127,11 +130,20 @@ class FrameConnection(asyncio.Protocol):
         finally:
             arrival.payload.close()
 
+    def _deliver_alone(self, message: Message, size: int) -> None:
+        """Deliver a small message that came with no other, so that answering it at once is fair to other clients."""
+        self._deliver(message, size)
+        self._regulate()
+
     def _deliver(self, message: Message, size: int) -> None:
         if isinstance(message, RequestMessage):
-            self._sizes.append(size)
-            self._unanswered.count(size)
+            self._expect_answer(size)
         self._received(message)
+
+    def _expect_answer(self, size: int) -> None:
+        """Count a request as in flight, until ``_answered``."""
+        self._sizes.append(size)
+        self._unanswered.count(size)
 
     def _answered(self) -> None:
         """Stop counting the oldest request as in flight."""

@@ -48,11 +48,12 @@ from ..formats.messages import (
 )
 from ..formats.wire_results import answer_frames, row_frames
 from ..options import DEFAULT_OPTIONS
-from ..request import Request
+from ..request import NOT_NOW, Request
 from ..scheduler import Task
 from ..session import Session
+from ..syncing import Pending
 from ..transport.runs import checked
-from ..transport.traffic import Payload
+from ..transport.traffic import SMALL_BYTES, Payload
 from .calls import Handler, Running
 from .connection import FrameConnection
 from .rows import RowFrames
@@ -88,6 +89,20 @@ async def serve(endpoint: Endpoint, connection: socket, address: str, calls: Map
             await asyncio.wait([client.worker])
 
 
+def _request_of(message: Run, rows: RowFrames | None = None) -> Request:
+    return Request(
+        message.query,
+        message.parameters,
+        message.transaction,
+        read_only=message.read_only,
+        as_of=message.as_of,
+        origin=message.origin,
+        options=message.terms or DEFAULT_OPTIONS,
+        stream=rows,
+        metadata=message.metadata or None,
+    )
+
+
 class WireConnection(FrameConnection):
     """One client connection. Requests run one at a time in order, except that CANCEL takes effect immediately."""
 
@@ -107,6 +122,10 @@ class WireConnection(FrameConnection):
         self._pending: dict[int, Task] = {}
         """The requests that are not answered yet, by id."""
         self.worker: asyncio.Task[None] | None = None
+        self._may_serve = asyncio.Event()
+        """Clear while a request that has bypassed the queue waits for the disk or the socket."""
+        self._may_serve.set()
+        self._sender: asyncio.Task[None] | None = None
 
     # --- asyncio callbacks
 
@@ -128,6 +147,51 @@ class WireConnection(FrameConnection):
 
     async def _off_loop(self, work: Callable[[], T]) -> T:
         return await (asyncio.to_thread(work) if self._session is None else self._session.decode(work))
+
+    # --- short statements, in the socket's callback
+
+    def _deliver_alone(self, message: Message, size: int) -> None:
+        session, is_idle = self._session, not self._pending and self._writable.is_set()
+        if type(message) is not Run or session is None or not is_idle or not session.try_enter():
+            super()._deliver_alone(message, size)
+            return
+        task = self._pending[message.id] = session.task(message.timeout_ms)
+        try:
+            outcome = session.try_run(_request_of(message), partial(self._frames_of, session, message.id), task)
+        except Exception as error:
+            self._reply(session, message.id, error)
+            return
+        if outcome is NOT_NOW:
+            session.leave()
+            self._expect_answer(size)
+            self._enqueue(message)
+        elif isinstance(outcome, Pending):
+            self._may_serve.clear()
+            outcome.then(partial(self._reply, session, message.id))
+        else:
+            self._reply(session, message.id, outcome)
+
+    def _reply(self, session: Session, number: int, outcome: Payload | Exception) -> None:
+        if isinstance(outcome, Exception):
+            self._fail(session, number, outcome)
+        elif outcome.size <= SMALL_BYTES:
+            self._write(outcome.take())
+        else:
+            self._may_serve.clear()
+            self._sender = asyncio.create_task(self._reply_in_steps(session, number, outcome))
+            return
+        self._replied(session, number)
+
+    async def _reply_in_steps(self, session: Session, number: int, frames: Payload) -> None:
+        try:
+            await self._stream(frames)
+        finally:
+            self._replied(session, number)
+
+    def _replied(self, session: Session, number: int) -> None:
+        session.leave()
+        del self._pending[number]
+        self._may_serve.set()
 
     # --- messages
 
@@ -205,24 +269,35 @@ class WireConnection(FrameConnection):
 
     async def _work(self, session: Session) -> None:
         while not session.is_closed:
-            await self._serve(session, await self._queue.get())
+            await self._serve(session, await self._next())
             if not self._queue.empty():
                 await asyncio.sleep(0)  # pipelined reads that run on the loop would not yield by themselves
+
+    async def _next(self) -> RequestMessage:
+        """Return the next request once the earlier ones are answered, and the client has room for its answer."""
+        message = await self._queue.get()
+        await self._may_serve.wait()
+        await self._writable.wait()
+        return message
 
     async def _serve(self, session: Session, message: RequestMessage) -> None:
         try:
             await session.enter()
             await self._answer(session, message)
-        except MemoraDBError as error:
-            self._send(Failure(message.id, error.to_dict(), session.status()))
-        except Exception:
-            _log.exception("A statement failed inside the server.")
-            self._send(Failure(message.id, MemoraDBError("The server failed; its log says why.").to_dict()))
+        except Exception as error:
+            self._fail(session, message.id, error)
         finally:
             session.leave()
             self._answered()
             del self._pending[message.id]
             self._calls.pop(message.id, None)
+
+    def _fail(self, session: Session, number: int, error: Exception) -> None:
+        if isinstance(error, MemoraDBError):
+            self._send(Failure(number, error.to_dict(), session.status()))
+        else:
+            _log.error("A statement failed inside the server.", exc_info=error)
+            self._send(Failure(number, MemoraDBError("The server failed; its log says why.").to_dict()))
 
     async def _answer(self, session: Session, message: RequestMessage) -> None:
         summary: dict[str, object] = dict(_NO_COUNTERS)
@@ -266,15 +341,12 @@ class WireConnection(FrameConnection):
         encode = partial(for_peer, self._packed_lists, frames)
         await self._stream(await session.changes(message.after, message.limit, message.wait_ms, encode, message.terms))
 
-    async def _run(self, session: Session, message: Run) -> None:
-        def present(result: StatementResult) -> Payload:
-            return for_peer(self._packed_lists, answer_frames, message.id, result, session.status())
+    def _frames_of(self, session: Session, number: int, result: StatementResult) -> Payload:
+        return for_peer(self._packed_lists, answer_frames, number, result, session.status())
 
-        fields = message.transaction, None, message.read_only, message.as_of, message.origin
-        options, rows = message.terms or DEFAULT_OPTIONS, self._rows(session, message)
-        request = Request(
-            message.query, message.parameters, *fields, options, stream=rows, metadata=message.metadata or None
-        )
+    async def _run(self, session: Session, message: Run) -> None:
+        rows = self._rows(session, message)
+        request, present = _request_of(message, rows), partial(self._frames_of, session, message.id)
         try:
             ending = await session.run(request, present, self._pending[message.id])
         except MemoraDBError:

@@ -15,6 +15,8 @@ from memoradb.server.config import ServerConfig
 from memoradb.server.endpoint import Endpoint
 from memoradb.server.request import Request
 from memoradb.server.session import Session
+from memoradb.server.short_statements import SHORT_CHANGES_MAX
+from memoradb.storage.engine import Engine
 from memoradb.storage.index.rebuilt import RebuiltIndex
 from memoradb.storage.log.writer import LogWriter
 from tests.waiting import eventually_async
@@ -162,3 +164,53 @@ def test_a_commit_that_must_first_build_an_index_runs_in_a_worker(tmp_path, monk
 
     asyncio.run(run())
     assert builders and threading.current_thread() not in builders
+
+
+@pytest.mark.parametrize("transaction", [None, 1])
+@pytest.mark.parametrize("statements", [1, 4])
+def test_a_large_commit_runs_in_a_worker_however_quick_its_statements_are(monkeypatch, transaction, statements):
+    text, sizes_on_loop, submit = "UNWIND range(1, $n) AS i CREATE () RETURN count(*)", [], Engine.submit
+    count = (SHORT_CHANGES_MAX + 4) // statements
+
+    def noting_submit(engine, own):
+        if threading.current_thread() is loop_thread:
+            sizes_on_loop.append(own.overlay.counters.nodes_created)
+        return submit(engine, own)
+
+    async def run():
+        async with served(None) as (session, _):
+            monkeypatch.setattr(Engine, "submit", noting_submit)
+            for _ in range(2):
+                await ask(session, text, parameters={"n": 2})
+            await session.begin(Request(transaction=1))
+            for _ in range(statements):
+                assert await ask(session, text, parameters={"n": count}, transaction=transaction) == count
+            await session.commit(Request(transaction=1))
+            assert await ask(session, "MATCH (n) RETURN count(n)") == 5 + count * statements
+
+    loop_thread = threading.current_thread()
+    asyncio.run(run())
+    assert 2 <= max(sizes_on_loop) <= SHORT_CHANGES_MAX
+
+
+def test_the_commits_that_arrive_during_a_sync_share_the_next_in_the_same_thread(tmp_path, monkeypatch):
+    syncing_threads, may_sync, sync = [], threading.Event(), LogWriter._sync_file
+
+    def slow_sync(*arguments):
+        syncing_threads.append(threading.current_thread())
+        may_sync.wait(20)
+        sync(*arguments)
+
+    async def run():
+        async with served(tmp_path) as (session, core):
+            monkeypatch.setattr(LogWriter, "_sync_file", slow_sync)
+            adding = [asyncio.create_task(add_alone(session))]
+            await eventually_async(lambda: syncing_threads)
+            adding += [asyncio.create_task(add_alone(session)) for _ in range(50)]
+            await eventually_async(lambda: core.running == 51)
+            adding.pop().cancel()  # a client that leaves does not disturb the others
+            may_sync.set()
+            assert await asyncio.gather(*adding) == list(range(2, 52))
+            assert syncing_threads == [syncing_threads[0]] * 2 and core.running == 0
+
+    asyncio.run(run())

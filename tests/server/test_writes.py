@@ -181,6 +181,7 @@ def test_no_outcome_is_told_before_it_is_durable_and_a_leader_could_ask_its_majo
         steps.append("commit")
         return commit(engine, transaction, wait)
 
+    monkeypatch.setattr(served.server.endpoint.route, "commits_alone", False)  # as on a leader
     monkeypatch.setattr(Write, "_committed", committed)
     monkeypatch.setattr(Write, "_confirm", confirm)
     monkeypatch.setattr(Write, "_check_leads", lambda _: steps.append("check_leads"))

@@ -2,6 +2,7 @@
 
 import contextlib
 import socket
+import threading
 import time
 
 import pytest
@@ -32,6 +33,7 @@ from memoradb.server.formats.messages import (
 from memoradb.server.transactions import TRANSACTIONS_MAX
 from memoradb.server.transport import traffic
 from memoradb.server.wire import listener
+from memoradb.storage.log.writer import LogWriter
 from tests.server.served import LONG, Served, serve
 from tests.waiting import eventually
 
@@ -306,3 +308,33 @@ def test_an_open_transaction_is_neither_replaced_nor_reached_from_another_connec
         for sender, message, answer in [*steps, (talk, Commit(2, 1), Done)]:
             sender.send(message)
             assert isinstance(sender.receive(), answer)
+
+
+def test_a_thousand_requests_behind_a_write_that_waits_for_the_disk_keep_their_order(tmp_path, monkeypatch) -> None:
+    add, read = "MERGE (c:Counter) SET c.n = coalesce(c.n, 0) + 1 RETURN c.n", "MATCH (c:Counter) RETURN c.n"
+    is_syncing, may_sync, sync = threading.Event(), threading.Event(), LogWriter._sync_file
+
+    def slow_sync(*arguments):
+        is_syncing.set()
+        may_sync.wait(20)
+        sync(*arguments)
+
+    def answer(talk):
+        rows, done = talk.receive(), talk.receive()
+        assert isinstance(done, Done) and done.id == rows.id
+        return rows.id, decode_column(rows.columns[0], 1)[0]
+
+    monkeypatch.setattr("memoradb.server.short_statements.SHORT_NS", 10**12)
+    with serve(path=tmp_path) as served, Talk(served) as talk, Talk(served) as other:
+        talk.send(Run(1, add), Run(2, read))
+        assert [answer(talk), answer(talk)] == [(1, 1), (2, 1)]
+        monkeypatch.setattr(LogWriter, "_sync_file", slow_sync)
+        talk.send(Run(0, add))
+        assert is_syncing.wait(20)
+        for number in range(1, 1_001):
+            talk.send(Run(number, read))
+        for byte in encode_frame(to_frame(Run(1, read))):
+            other.socket.sendall(bytes([byte]))
+        assert answer(other) == (1, 1)
+        may_sync.set()
+        assert [answer(talk) for _ in range(1_001)] == [(number, 2) for number in range(1_001)]

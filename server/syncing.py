@@ -1,0 +1,118 @@
+"""Wait for the disk on behalf of an event loop, which must never sync.
+
+The loop applies a small commit itself, and hands its position to one thread. The commits that arrive during a sync
+share the next one, and one wake-up of the loop.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import threading
+from collections.abc import Callable, Generator
+from concurrent.futures import Executor
+from contextlib import suppress
+from queue import Empty, SimpleQueue
+from typing import Any, Final, Generic, TypeVar
+
+T = TypeVar("T")
+
+IDLE_SECONDS: Final = 1.0
+"""Time without a commit after which the thread returns to its pool, since a server may have many databases."""
+
+_log = logging.getLogger("memoradb.server")
+
+
+class Pending(Generic[T]):
+    """The answer to a write that is not durable yet. Unlike a future, it calls back without a turn of the loop."""
+
+    def __init__(self, wait: Callable[[], None], answer: Callable[[], T]) -> None:
+        self._wait: Callable[[], None] | None = wait
+        self._answer = answer
+        self._error: Exception | None = None
+        self._callbacks: list[Callable[[T | Exception], None]] = []
+
+    def then(self, callback: Callable[[T | Exception], None]) -> None:
+        """Have the loop call back with the answer or the error. Ask before returning to the loop."""
+        self._callbacks.append(callback)
+
+    def __await__(self) -> Generator[Any, None, T]:
+        done: asyncio.Future[T | Exception] = asyncio.get_running_loop().create_future()
+        self.then(lambda outcome: None if done.cancelled() else done.set_result(outcome))
+        outcome = yield from done
+        if isinstance(outcome, Exception):
+            raise outcome
+        return outcome
+
+    def wait(self) -> None:
+        """Block until the write is durable or has failed."""
+        wait, self._wait = self._wait, None  # it keeps the store's files mapped
+        assert wait is not None
+        try:
+            wait()
+        except Exception as error:
+            self._error = error
+
+    def settle(self) -> None:
+        """Call back, on the loop."""
+        try:
+            outcome = self._error or self._answer()
+        except Exception as error:
+            outcome = error
+        for callback in self._callbacks:
+            try:
+                callback(outcome)
+            except Exception:  # the other writes of this sync still need their answers
+                _log.exception("The answer to a write could not be sent.")
+
+
+class Syncer:
+    """The thread that waits for the commits of one event loop and one database."""
+
+    def __init__(self, executor: Executor) -> None:
+        self._executor = executor
+        self._queue: SimpleQueue[Pending[Any] | None] = SimpleQueue()
+        self._lock = threading.Lock()
+        self._is_running = False
+
+    def add(self, pending: Pending[Any]) -> None:
+        """Wait for a write, and then settle it on the running loop."""
+        with self._lock:
+            self._queue.put(pending)
+            was_running, self._is_running = self._is_running, True
+        if not was_running:
+            with suppress(RuntimeError):  # the system refuses another thread; the job stays queued for an existing one
+                self._executor.submit(self._run, asyncio.get_running_loop())
+
+    def close(self) -> None:
+        """Release the thread once the writes so far are durable."""
+        self._queue.put(None)
+
+    def _run(self, loop: asyncio.AbstractEventLoop) -> None:
+        while True:
+            if not self._sync_group(loop):
+                with self._lock:
+                    if self._queue.empty():
+                        self._is_running = False
+                        return
+
+    def _sync_group(self, loop: asyncio.AbstractEventLoop) -> bool:
+        """Wait for the next writes, of which the first syncs for all. Return whether to expect more."""
+        try:
+            group = [self._queue.get(timeout=IDLE_SECONDS)]
+        except Empty:
+            return False
+        while not self._queue.empty():
+            group.append(self._queue.get())
+        for pending in filter(None, group):
+            pending.wait()
+        try:
+            loop.call_soon_threadsafe(_settle, group)
+        except RuntimeError:  # the loop has closed
+            return False
+        return None not in group
+
+
+def _settle(group: list[Pending[Any] | None]) -> None:
+    for pending in filter(None, group):
+        pending.settle()
