@@ -9,6 +9,8 @@ NumPy is imported only for a vector, since clients load this module.
 from __future__ import annotations
 
 import struct
+from array import array
+from math import isfinite
 from operator import countOf
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
@@ -98,15 +100,15 @@ def pack(value: Value) -> Packed | None:
         return None
     if value[0].__class__ is not float or countOf(map(type, value), float) < count:
         return None
-    import numpy as np
-
-    raw = struct.pack(f"<{count}d", *value)
-    wide = np.frombuffer(raw, "<f8")
-    if not np.isfinite(wide).all():
+    if not isfinite(sum(value)) and not all(map(isfinite, value)):  # the sum is quicker, but may overflow
         return None
-    narrow = narrowed(wide)
-    if narrow.astype("<f8").tobytes() == raw:
-        return Packed(Layout(FLOAT32_LIST, count).header + narrow.tobytes())
+    raw = struct.pack(f"<{count}d", *value)
+    if array("f", value[:1])[0] == value[0]:  # for decimal fractions, the first number nearly always rules float32 out
+        import numpy as np
+
+        narrow = narrowed(np.frombuffer(raw, "<f8"))
+        if narrow.astype("<f8").tobytes() == raw:
+            return Packed(Layout(FLOAT32_LIST, count).header + narrow.tobytes())
     return Packed(Layout(FLOAT64_LIST, count).header + raw)
 
 
