@@ -659,8 +659,12 @@ class GraphView(Protocol):
 class GraphWriter(GraphView, Protocol):
     """A writable view that reads its own writes."""
 
-    def create_node(self, labels: Sequence[str], properties: Mapping[str, Value]) -> None:
-        """Create a single node, omitting null properties. Fast path for the common case."""
+    def create_node(self, labels: Sequence[str], properties: Mapping[str, Value]) -> int:
+        """Create a single node, omitting null properties, and return its slot."""
+        ...
+
+    def create_relationship(self, type: str, source: int, target: int, properties: Mapping[str, Value]) -> int:
+        """Run ``create_relationships`` for a single one."""
         ...
 
     def create_nodes(self, count: int, labels: Sequence[str], properties: Mapping[str, Column]) -> IntArray:
@@ -671,6 +675,10 @@ class GraphWriter(GraphView, Protocol):
         self, type: str, sources: IntArray, targets: IntArray, properties: Mapping[str, Column]
     ) -> IntArray:
         """Create relationships and return their slots. Raises EntityNotFound if an endpoint is deleted."""
+        ...
+
+    def set_item(self, element: Element, slot: int, key: str, value: Value) -> None:
+        """Run ``set_property`` for a single element."""
         ...
 
     def set_property(self, element: Element, slots: IntArray, key: str, values: Column) -> None:

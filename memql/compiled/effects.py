@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 import numpy as np
 
 from memoradb.core.batch import Batch
-from memoradb.core.columns import Column, ConstantColumn, IntArray, ListColumn, lift, node_column, relationship_column
+from memoradb.core.columns import Column, ListColumn, lift, node_column, relationship_column
 from memoradb.core.values import NodeRef, RelationshipRef, Value
 from memoradb.storage.view import Element, GraphWriter
 
@@ -16,10 +16,6 @@ from ..exec.runtime.traversal import unweighted
 from ..exec.writes.update import delete_elements
 from .support import Run, slot_of_node
 from .tier import GiveUp
-
-
-def _one(slot: int) -> IntArray:
-    return np.array([slot], np.int64)
 
 
 def _as_map(value: Value) -> Mapping[str, Value]:
@@ -41,15 +37,13 @@ def with_names(fixed: tuple[str, ...], computed: Value) -> tuple[str, ...]:
 
 def create_node(view: GraphWriter, labels: Sequence[str], properties: Value) -> int:
     """Create a node, and return its slot."""
-    slot = view.nodes_top
-    view.create_node(labels, _as_map(properties))
-    return slot
+    return view.create_node(labels, _as_map(properties))
 
 
-def create_relationship(view: GraphWriter, types: tuple[str], start: Value, end: Value, properties: Value) -> int:
+def create_relationship(view: GraphWriter, types: tuple[str], start: int, end: int, properties: Value) -> int:
     """Create a relationship, and return its slot."""
-    (type,), columns = types, {key: ConstantColumn(value, 1) for key, value in _as_map(properties).items()}
-    return view.create_relationships(type, _one(slot_of_node(start)), _one(slot_of_node(end)), columns).item(0)
+    (type,) = types
+    return view.create_relationship(type, start, end, _as_map(properties))
 
 
 def set_property(view: GraphWriter, target: Value, key: Value, value: Value) -> None:
@@ -57,15 +51,15 @@ def set_property(view: GraphWriter, target: Value, key: Value, value: Value) -> 
     if type(key) is not str:
         raise GiveUp
     if target is not None:
-        view.set_property(_element(target), _one(target.slot), key, ConstantColumn(value, 1))
+        view.set_item(_element(target), target.slot, key, value)
 
 
 def add_properties(view: GraphWriter, target: Value, properties: Value) -> None:
     """Run ``SET target += properties``."""
     if target is not None:
-        element, slots = _element(target), _one(target.slot)
+        element = _element(target)
         for key, value in _as_map(properties).items():
-            view.set_property(element, slots, key, ConstantColumn(value, 1))
+            view.set_item(element, target.slot, key, value)
 
 
 def replace_properties(view: GraphWriter, target: Value, properties: Value) -> None:
@@ -77,7 +71,13 @@ def replace_properties(view: GraphWriter, target: Value, properties: Value) -> N
 def set_labels(view: GraphWriter, target: Value, labels: Sequence[str], remove: bool) -> None:
     """Add labels to a node, or remove them."""
     if target is not None:
-        (view.remove_labels if remove else view.add_labels)(_one(slot_of_node(target)), labels)
+        (view.remove_labels if remove else view.add_labels)(np.array([slot_of_node(target)], np.int64), labels)
+
+
+def delete_relationships(view: GraphWriter, slots: list[int]) -> None:
+    """Delete relationships, which may be listed more than once."""
+    if slots:
+        view.delete_relationships(np.array(slots, np.int64))
 
 
 def delete(run: Run, targets: list[Value], detach: bool) -> None:

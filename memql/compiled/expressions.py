@@ -22,11 +22,11 @@ from .pipeline import Local, Row, Scope, has_label, loop, new_local, produce, tu
 from .source import Source, Unsupported
 
 _PREDICATES: Final = frozenset(("=", "<>", "<", "<=", ">", ">=", "NOT", "XOR", "IN", "STARTS WITH", "ENDS WITH"))
-_BRIEF: Final = _PREDICATES | {"-", "*", "/", "%", "^", "unary -", "unary +", "range", "as list", "index", "size"}
+_BRIEF: Final = _PREDICATES | {"+", "-", "*", "/", "%", "^", "unary -", "unary +", "range", "as list", "index", "size"}
 _BRIEF_READS: Final = frozenset(("id", "elementid", "type", "labels", "startnode", "endnode"))
 """With ``_BRIEF``, the functions that build no large value and take no longer than reading their arguments."""
-_BOUNDED: Final = {"IN": support.in_short_list, "range": support.short_range}
-"""Replacements that give up where the batch engine has a way that is quicker for long lists."""
+_BOUNDED: Final = {"IN": support.in_short_list, "range": support.short_range, "+": support.short_sum}
+"""Replacements that give up where the batch engine has a quicker way for long values, or must account for them."""
 
 
 def local(source: Source, expr: e.Expr, row: Row) -> Local:

@@ -41,7 +41,12 @@ class Local(Struct, frozen=True):
     @property
     def key(self) -> str:
         """The code for a key that equivalent values share."""
-        return f"equivalence_key({self.code})" if self.element is None else self.code
+        if self.element is not None:
+            return self.code
+        key = f"equivalence_key({self.code})"
+        if not self.code.isidentifier():
+            return key
+        return f"({self.code} if type({self.code}) in (int, str) else {key})"  # these are their own keys
 
 
 Row: TypeAlias = dict[str, Local]

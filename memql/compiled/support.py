@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from itertools import pairwise, repeat
+from itertools import pairwise
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
 from msgspec import Struct
 
-from memoradb.core import semantics
+from memoradb.core import arithmetic, semantics
+from memoradb.core.allocation import SHORT_LIST, SHORT_TEXT
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import StringColumn, TypedColumn, node_column, relationship_column
 from memoradb.core.values import INTEGER_MAX, NodeRef, RelationshipRef, Value
@@ -42,6 +43,7 @@ GATHERED_MIN: Final = 8
 """From this many rows, a returned property is read by one gather."""
 
 _PLAIN: Final = frozenset((type(None), bool, int, float, str))
+_SHORT_LENGTHS: Final[dict[type, int]] = {str: SHORT_TEXT, list: SHORT_LIST, dict: SHORT_LIST}
 _SCALAR_COLUMNS: Final = (TypedColumn, StringColumn)
 
 
@@ -91,7 +93,7 @@ class Run(Struct):
         if len(slots) >= GATHERED_MIN:
             column = view.property(element, np.fromiter(slots, np.int64, len(slots)), key)
             return column.values() if type(column) in _SCALAR_COLUMNS else materialise(column, view, _limited_meter())
-        return self.values(list(map(view.item, repeat(element), slots, repeat(key))))
+        return self.values(list(map(view.property_reader(element, key), slots))) if slots else []
 
 
 def _limited_meter() -> Meter:
@@ -160,6 +162,14 @@ def short_range(start: Value, end: Value, step: Value = 1) -> Value:
     ):
         raise GiveUp
     return function.evaluate(start, end, step)
+
+
+def short_sum(left: Value, right: Value) -> Value:
+    """Evaluate ``+``, unless an operand is so long that copying it must count against the memory limit."""
+    for operand in (left, right):
+        if type(operand) in _SHORT_LENGTHS and len(operand) > _SHORT_LENGTHS[type(operand)]:
+            raise GiveUp
+    return arithmetic.add(left, right)
 
 
 def row_count(value: Value) -> int:

@@ -14,7 +14,7 @@ from memoradb.storage.view import Element
 from ..exec.scans.node_scan import ArgumentScan
 from ..plan.expr import NULL
 from ..plan.nodes import NewNode, NewRelationship, SetLabelsItem, SetPropertiesItem, SetPropertyItem, UpdateItem
-from .expressions import value
+from .expressions import local, value
 from .pipeline import Buffer, Local, Row, Scope, buffered, piece, replayed, tuple_of
 from .source import Source, Unsupported
 
@@ -84,11 +84,15 @@ def _created(source: Source, elements: Iterable[NewNode | NewRelationship], row:
             made = Local(source.let("node", f"effects.create_node(view, {labels}, {properties})"), Element.NODE)
         else:
             type = _names(source, () if new.dynamic else (new.type,), new, row)
-            arguments = f"{type}, {row[new.source].value}, {row[new.target].value}, {properties}"
+            arguments = f"{type}, {_end_slot(row[new.source])}, {_end_slot(row[new.target])}, {properties}"
             slot = source.let("relationship", f"effects.create_relationship(view, {arguments})")
             made = Local(slot, Element.RELATIONSHIP)
         row = row | {new.variable: made}
     return row
+
+
+def _end_slot(node: Local) -> str:
+    return node.code if node.element is Element.NODE else f"support.slot_of_node({node.value})"
 
 
 def _names(source: Source, fixed: tuple[str, ...], owner: NewNode | NewRelationship | SetLabelsItem, row: Row) -> str:
@@ -163,11 +167,18 @@ def _foreach(source: Source, operator: Foreach, scope: Scope) -> Row:
 
 @piece("Delete")
 def _delete(source: Source, operator: Delete, scope: Scope) -> Row:
-    source.is_brief = False  # a node can have any number of relationships
+    only_relationships = False
 
     def targets(row: Row) -> list[str]:
-        return [f"[{', '.join(value(source, target, row) for target in operator.targets)}]"]
+        nonlocal only_relationships
+        found = [local(source, target, row) for target in operator.targets]
+        only_relationships = all(target.element is Element.RELATIONSHIP for target in found)
+        return [f"[{', '.join(target.code if only_relationships else target.value for target in found)}]"]
 
     rows = buffered(source, operator.input, scope.whole(scope.needs_order), targets)
-    source.line(f"effects.delete(run, [row[0] for row in {rows.name}], detach={bool(operator.detach)})")
+    if only_relationships:
+        source.line(f"effects.delete_relationships(view, [slot for row in {rows.name} for slot in row[0]])")
+    else:
+        source.is_brief = False  # a node can have any number of relationships
+        source.line(f"effects.delete(run, [row[0] for row in {rows.name}], detach={bool(operator.detach)})")
     return replayed(source, rows, scope.argument)[0]

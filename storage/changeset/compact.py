@@ -234,12 +234,13 @@ def encode(changeset: Changeset) -> bytes | None:
         fields.append(new.first_id)
         signature.append(("node", new.labels, _write(new.properties, fields, heap), new.count))
     for new in changeset.new_relationships:
-        if not 1 <= new.count <= ROWS_MAX:
+        count = len(new.sources)
+        if not 1 <= count <= ROWS_MAX:
             return None
         fields.append(new.first_id)
         fields += new.sources.tolist()
         fields += new.targets.tolist()
-        signature.append(("relationship", (new.type,), _write(new.properties, fields, heap), new.count))
+        signature.append(("relationship", (new.type,), _write(new.properties, fields, heap), count))
     for change in changeset.properties:
         if not 1 <= len(change.ids) <= ROWS_MAX:
             return None

@@ -323,8 +323,10 @@ class RealFile:
     def start_writing(self, offset: int, size: int) -> None:
         # On Linux, DONTNEED starts writeback of dirty pages and never drops a page before it is written.
         if hasattr(os, "posix_fadvise"):
-            with contextlib.suppress(OSError):
+            try:
                 os.posix_fadvise(self._descriptor, offset, size, os.POSIX_FADV_DONTNEED)
+            except OSError:
+                return  # it is only a hint
 
     def sync(self) -> None:
         try:

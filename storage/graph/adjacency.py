@@ -137,14 +137,13 @@ class AdjacencyState(Struct):
         if most < 0:
             return None
         nodes, relationships = csr.node[row].tolist(), csr.relationship[row].tolist()
-        if chains.longest:
+        if chains.longest and chains.newest_of(node) >= 0:
             added = chains.few_edges([node], most)
             if added is None:
                 return None
-            if added:
-                ends = delta.target if outgoing else delta.source  # read after the chains, as above
-                nodes += map(ends.item, added[node])
-                relationships += map(delta.relationship.item, added[node])
+            ends = delta.target if outgoing else delta.source  # read after the chains, as above
+            nodes += map(ends.item, added[node])
+            relationships += map(delta.relationship.item, added[node])
         return nodes, relationships
 
     def neighbours(self, node: int, outgoing: bool, top: int, dead: BitMap) -> BitMap | None:

@@ -73,7 +73,7 @@ class Chains:
         """Prepend one edge to the list of node ``key``."""
         if key >= self._nodes_top or edge >= len(self.next):
             self._reserve(key + 1, edge + 1, edge)
-        before = self._newest_of(key)
+        before = self.newest_of(key)
         self.next[edge] = before
         self.length[edge] = length = 1 if before < 0 else self.length.item(before) + 1
         if length > self.longest:
@@ -100,7 +100,8 @@ class Chains:
 
     # --- reading
 
-    def _newest_of(self, key: int) -> int:
+    def newest_of(self, key: int) -> int:
+        """Return the newest edge of a node, or -1."""
         head = self.head
         if isinstance(head, dict):
             return head.get(key, -1)
@@ -128,7 +129,7 @@ class Chains:
         """Return the edges, oldest first, of those nodes that have any; None if there are more than ``most``."""
         found: dict[int, list[int]] = {}
         for key in keys if self.longest else ():
-            if (edge := self._newest_of(key)) < 0:
+            if (edge := self.newest_of(key)) < 0:
                 continue
             most -= self.length.item(edge)
             if most < 0:

@@ -278,7 +278,8 @@ class RangeIndex(RebuiltIndex):
         """Return the candidate slots whose value equals ``value`` at ``position``, ascending."""
         if value is None or value != value or (value.__class__ is list and not is_equal_to_itself(value)):
             return []
-        self.settle()
+        if not self.is_settled:
+            self.settle()
         try:
             key = equivalence_key(value)
             held = self._entries.held.get(key)

@@ -50,6 +50,8 @@ class RebuiltIndex:
     def __init__(self, definition: IndexDefinition) -> None:
         self.definition = definition
         self.removals = Removals()
+        self.is_settled = True
+        """Whether the index has been built. Every commit asks every index."""
         self._fill: Fill | None = None
         self._run_build: RunBuild = call
         self._filling = threading.Lock()
@@ -72,11 +74,7 @@ class RebuiltIndex:
     def fill_later(self, fill: Fill, run: RunBuild = call) -> None:
         """Defer building the index until first use, when ``fill`` supplies the data."""
         self._fill, self._run_build = fill, run
-
-    @property
-    def is_settled(self) -> bool:
-        """Whether the index has been built."""
-        return self._fill is None
+        self.is_settled = False
 
     def settle(self) -> None:
         """Run the deferred build, if any. The writer calls this before changing the indexed data."""
@@ -87,7 +85,7 @@ class RebuiltIndex:
         with uninterrupted(), self._filling:
             if self._fill is not None:
                 self.add(*self._fill(), 0)
-                self._fill = None
+                self._fill, self.is_settled = None, True
 
     def add(self, slots: IntArray, values: Sequence[Column], position: int) -> None:
         """Add elements that are not in the index yet."""

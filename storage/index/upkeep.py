@@ -80,11 +80,12 @@ def created(
     position: int,
 ) -> None:
     """Index ``count`` new elements at consecutive slots that share the same labels or type."""
+    names = set(labels)
     for index in store.indexes.values():
         definition = index.definition
-        if definition.element is not element or properties.keys().isdisjoint(definition.keys):
+        if definition.element is not element or names.isdisjoint(definition.labels):
             continue
-        if not any(map(definition.labels.__contains__, labels)):
+        if properties.keys().isdisjoint(definition.keys):
             continue
         if count == 1 and isinstance(index, RangeIndex):
             index.add_one(start, properties[definition.keys[0]].item(0))

@@ -148,6 +148,9 @@ class GroupCommit:
         with self._lock:
             self.durable = durable = max(self.durable, durable)
             waiters = self._waiters
+            if not waiters:
+                self._led = False
+                return
             self._waiters = [waiter for waiter in waiters if waiter.sequence > durable]
             if self._waiters:
                 following = self._waiters.pop(0)

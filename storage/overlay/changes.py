@@ -230,17 +230,17 @@ class Changes:
         return self.nodes if element is Element.NODE else self.relationships
 
     @property
-    def only_adds(self) -> bool:
-        """Whether the transaction has only created elements."""
+    def is_untouched(self) -> bool:
+        """Whether the transaction has made no change that could affect an index."""
         return not (
-            self.patches
+            self.nodes.items
+            or self.relationships.items
+            or self.patches
             or self.labels_added
             or self.labels_removed
             or self.created_indexes
             or self.dropped_indexes
-            or self.notes
-            or self.dead[Element.NODE]
-            or self.dead[Element.RELATIONSHIP]
+            or any(self.dead.values())
         )
 
     # --- changing
@@ -340,7 +340,7 @@ class Changes:
 
     # --- savepoints
 
-    def savepoint(self) -> Savepoint:
+    def savepoint(self, written: int = 0) -> Savepoint:
         """Create a savepoint, enabling the journal on first use."""
         if self._journal is None:
             self._journal = []
@@ -351,6 +351,7 @@ class Changes:
             len(self.relationships.items),
             copied(self.counters),
             self.undetached,
+            written,
         )
 
     def roll_back(self, mark: Savepoint) -> None:

@@ -35,8 +35,8 @@ class GuardedOverlay(Overlay):
         space = self._spaces.home if space is None else space
         return None if space == "" else space
 
-    def create_node(self, labels: Sequence[str], properties: Mapping[str, Value]) -> None:
-        super().create_node(labels, {**properties, SPACE: self._placed(properties.get(SPACE))})
+    def create_node(self, labels: Sequence[str], properties: Mapping[str, Value]) -> int:
+        return super().create_node(labels, {**properties, SPACE: self._placed(properties.get(SPACE))})
 
     def create_nodes(self, count: int, labels: Sequence[str], properties: Mapping[str, Column]) -> IntArray:
         given = properties.get(SPACE, ConstantColumn(None, count))

@@ -131,7 +131,7 @@ class OwnIndexes:
 
     def seek(self, view: OverlayView, name: str, values: Sequence[Value]) -> tuple[IntArray, IntArray]:
         """Run ``GraphView.index_seek``, including uncommitted changes."""
-        if _untouched(view):
+        if view.changes.is_untouched:
             return view.base.index_seek(name, values)
         private, index = self._range_index(view, name)
         positions, slots = (_NONE, _NONE) if _is_own(view, name) else view.base.index_seek(name, values)
@@ -142,13 +142,9 @@ class OwnIndexes:
         order = np.lexsort((slots, positions))
         return positions.take(order), slots.take(order)
 
-    def find(self, view: OverlayView, name: str, value: Value) -> Sequence[int]:
-        """Run ``GraphView.index_find``, including uncommitted changes."""
-        return view.base.index_find(name, value) if _untouched(view) else self.seek(view, name, (value,))[1].tolist()
-
     def range(self, view: OverlayView, name: str, low: RangeBound | None, high: RangeBound | None) -> IntArray:
         """Run ``GraphView.index_range``, including uncommitted changes."""
-        if _untouched(view):
+        if view.changes.is_untouched:
             return view.base.index_range(name, low, high)
         private, index = self._range_index(view, name)
         known = _NONE if _is_own(view, name) else view.base.index_range(name, low, high)
@@ -156,7 +152,7 @@ class OwnIndexes:
 
     def prefix(self, view: OverlayView, name: str, prefix: str) -> IntArray:
         """Run ``GraphView.index_prefix``, including uncommitted changes."""
-        if _untouched(view):
+        if view.changes.is_untouched:
             return view.base.index_prefix(name, prefix)
         private, index = self._range_index(view, name)
         known = _NONE if _is_own(view, name) else view.base.index_prefix(name, prefix)
@@ -164,7 +160,7 @@ class OwnIndexes:
 
     def holders(self, view: OverlayView, name: str, values: Sequence[Value]) -> BitMap:
         """Run ``GraphView.index_holders``, including uncommitted changes."""
-        if _untouched(view):
+        if view.changes.is_untouched:
             return view.base.index_holders(name, values)
         private = self._own(view, name)
         index = private.index
@@ -183,14 +179,14 @@ class OwnIndexes:
     def value_after(self, view: OverlayView, name: str, interval: Interval, descending: bool, count: int) -> Value:
         """Run ``GraphView.index_value_after``, including uncommitted changes."""
         known = None if _is_own(view, name) else view.base.index_value_after(name, interval, descending, count)
-        if _untouched(view):
+        if view.changes.is_untouched:
             return known
         own = self._range_index(view, name)[1].value_after(interval, descending, count)
         return earliest([known, own], descending)
 
     def search(self, view: OverlayView, name: str, condition: Condition) -> IntArray:
         """Run ``GraphView.index_search``, including uncommitted changes."""
-        if _untouched(view):
+        if view.changes.is_untouched:
             return view.base.index_search(name, condition)
         private = self._own(view, name)
         index = private.index
@@ -208,7 +204,7 @@ class OwnIndexes:
         self, view: OverlayView, name: str, query: Sequence[float], k: int, candidates: BitMap | None
     ) -> Scored:
         """Run ``GraphView.vector_search``, including uncommitted changes."""
-        if _untouched(view):
+        if view.changes.is_untouched:
             return view.base.vector_search(name, query, k, candidates)
         private = self._own(view, name)
         if not is_vector(private.index):
@@ -223,7 +219,7 @@ class OwnIndexes:
 
     def text_reader(self, view: OverlayView, name: str) -> TextReader:
         """Run ``GraphView.text_reader``, including uncommitted changes."""
-        if _untouched(view):
+        if view.changes.is_untouched:
             return view.base.text_reader(name)
         index = self._own(view, name).index
         if not is_fulltext(index):
@@ -280,6 +276,9 @@ def checking_uniqueness(view: OverlayView) -> Iterator[None]:
     """Raise ``UniqueViolation`` if the block writes a duplicate. Composite constraints are left to the commit."""
     changes = view.changes
     unique = [definition for definition in view.indexes() if definition.kind.is_unique and len(definition.keys) == 1]
+    if not unique:
+        yield
+        return
     tops, written = {element: changes.chunks(element).top for element in Element}, [BitMap() for _ in unique]
     for definition, slots in zip(unique, written, strict=True):
         labels = definition.labels if definition.element is Element.NODE else ()
@@ -312,15 +311,6 @@ def _entries(view: OverlayView, definition: IndexDefinition, slots: IntArray) ->
 
 def _rows(slots: IntArray, columns: list[Column]) -> dict[int, tuple[Value, ...]]:
     return dict(zip(slots.tolist(), zip(*(column.values() for column in columns), strict=True), strict=True))
-
-
-def _untouched(view: OverlayView) -> bool:
-    """Return whether the transaction has made no change that could affect an index."""
-    changes = view.changes
-    touched = changes.nodes or changes.relationships or changes.patches
-    touched = touched or changes.labels_added or changes.labels_removed
-    schema = changes.created_indexes or changes.dropped_indexes
-    return not touched and not schema and not any(map(len, changes.dead.values()))
 
 
 def _merged(known: IntArray, dirty: BitMap, own: IntArray) -> IntArray:

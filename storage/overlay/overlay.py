@@ -54,22 +54,20 @@ class Overlay(OverlayView):
 
     # --- creating
 
-    def create_node(self, labels: Sequence[str], properties: Mapping[str, Value]) -> None:
+    def create_node(self, labels: Sequence[str], properties: Mapping[str, Value]) -> int:
+        columns = self._reserved_row(NODE_BYTES, properties)
+        return self._add_nodes(1, labels, columns, len(columns))
+
+    def _reserved_row(self, size: int, properties: Mapping[str, Value]) -> dict[str, Column]:
+        """Check the values of a new element, reserve their memory and ``size`` bytes, and return those not null."""
         columns: dict[str, Column] = {}
-        size = NODE_BYTES
         for key, value in properties.items():
-            if not is_property_key(key):
-                raise _no_key()
+            size += _checked_bytes(key, value)
             if value is not None:
-                if value.__class__ is not int:
-                    if value.__class__ is not str:
-                        check_storable(value, key)
-                    size += value_bytes(value, stored=True)
-                size += VALUE_BYTES
                 columns[key] = ConstantColumn(value, 1)
         if self.memory is not None:
             self.memory.take(size)
-        self._add_nodes(1, labels, columns, len(columns))
+        return columns
 
     def create_nodes(self, count: int, labels: Sequence[str], properties: Mapping[str, Column]) -> IntArray:
         columns = _checked_columns(properties)
@@ -91,24 +89,47 @@ class Overlay(OverlayView):
         counters.properties_set += values
         return start
 
+    def create_relationship(self, type: str, source: int, target: int, properties: Mapping[str, Value]) -> int:
+        columns = self._reserved_row(RELATIONSHIP_BYTES, properties)
+        sources, targets = np.array([source], np.int64), np.array([target], np.int64)
+        return self._add_relationships(type, sources, targets, columns, len(columns))
+
     def create_relationships(
         self, type: str, sources: IntArray, targets: IntArray, properties: Mapping[str, Column]
     ) -> IntArray:
         columns = _checked_columns(properties)
-        dead = self.changes.dead_nodes
-        for ends in (sources, targets):
-            if len(dead) and bitmap_of(ends).intersect(dead):
-                raise EntityNotFound("A relationship cannot be created: its node was deleted in this transaction.")
-        start, count = self.changes.relationships.top, len(sources)
         if self.memory is not None:
-            self.memory.take_elements(count, RELATIONSHIP_BYTES, columns)
+            self.memory.take_elements(len(sources), RELATIONSHIP_BYTES, columns)
+        start = self._add_relationships(type, sources, targets, columns, _count_properties(columns))
+        return np.arange(start, start + len(sources))
+
+    def _add_relationships(
+        self, type: str, sources: IntArray, targets: IntArray, columns: Mapping[str, Column], values: int
+    ) -> int:
+        """Append a relationship chunk with ``values`` non-null properties in total, and return its first slot."""
+        changes = self.changes
+        dead = changes.dead[Element.NODE]
+        if dead and (bitmap_of(sources).intersect(dead) or bitmap_of(targets).intersect(dead)):
+            raise EntityNotFound("A relationship cannot be created: its node was deleted in this transaction.")
+        start, count = changes.relationships.top, len(sources)
         first_id = self.base.store.reserve(Element.RELATIONSHIP, count)
-        self.changes.relationships.append(RelationshipChunk(start, first_id, type, sources, targets, columns))
-        self.counters.relationships_created += count
-        self.counters.properties_set += _count_properties(columns)
-        return np.arange(start, start + count)
+        changes.relationships.append(RelationshipChunk(start, first_id, type, sources, targets, columns))
+        changes.counters.relationships_created += count
+        changes.counters.properties_set += values
+        return start
 
     # --- properties
+
+    def set_item(self, element: Element, slot: int, key: str, value: Value) -> None:
+        changes = self.changes
+        if value is None or slot >= changes.chunks(element).base or slot in changes.dead[element]:
+            self.set_property(element, np.array([slot], np.int64), key, ConstantColumn(value, 1))
+            return
+        size = PATCH_BYTES + _checked_bytes(key, value)
+        if self.memory is not None:
+            self.memory.take(size)
+        changes.counters.properties_set += 1
+        changes.patch(element, key, (slot,), (value,))
 
     def set_property(self, element: Element, slots: IntArray, key: str, values: Column) -> None:
         columns = _checked_columns({key: values})
@@ -275,8 +296,7 @@ class Overlay(OverlayView):
     # --- savepoints and commit
 
     def savepoint(self) -> Savepoint:
-        mark = self.changes.savepoint()
-        return mark if self.memory is None else replace(mark, written=self.memory.written)
+        return self.changes.savepoint(0 if self.memory is None else self.memory.written)
 
     def rollback_to(self, mark: object) -> None:
         assert isinstance(mark, Savepoint)
@@ -304,6 +324,19 @@ class Overlay(OverlayView):
     def write_set(self) -> WriteSet:
         """Return the existing elements that the transaction wrote, for conflict detection."""
         return write_set_of(self)
+
+
+def _checked_bytes(key: str, value: Value) -> int:
+    """Return the bytes that storing one value takes. Raises TypeMismatch for a bad key or value."""
+    if not is_property_key(key):
+        raise _no_key()
+    if value is None:
+        return 0
+    if value.__class__ is int:
+        return VALUE_BYTES
+    if value.__class__ is not str:
+        check_storable(value, key)
+    return VALUE_BYTES + value_bytes(value, stored=True)
 
 
 def _checked_columns(properties: Mapping[str, Column]) -> dict[str, Column]:

@@ -198,12 +198,19 @@ class ReadSet:
 
     def expansion(self, sources: IntArray, types: Sequence[str] | None, direction: Direction) -> None:
         """Record an expansion from these nodes over these types (None means any)."""
+        for nodes in self.expansion_sets(types, direction):
+            nodes.add(sources)
+
+    def expansion_sets(self, types: Sequence[str] | None, direction: Direction) -> list[SlotSet]:
+        """Return the sets in which the nodes of such an expansion must be recorded."""
+        found: list[SlotSet] = []
         if self._is_covered:
-            return
+            return found
         for type in (None,) if types is None else types:
             for outgoing in (True, False):
                 if direction is not (Direction.IN if outgoing else Direction.OUT):
-                    self.expanded[type, outgoing].add(sources)
+                    found.append(self.expanded[type, outgoing])
+        return found
 
     def link_lookup(
         self, shape: LinkShape, near: IntArray, far: IntArray | None, values: Sequence[Column] = ()

@@ -61,12 +61,13 @@ class Recorder(TextSearches):
     def __init__(self, overlay: Overlay, reads: ReadSet) -> None:
         self._overlay = overlay
         self._reads = reads
-        self._definitions: dict[str, IndexDefinition] = {}
-        self._definitions_of = 0
+        self._definition = overlay.index_definition  # if it finds none, the overlay's search raises the error
         # Writes, immutable data and planner hints need no recording, so bind the overlay's methods directly.
         self.create_node = overlay.create_node
         self.create_nodes = overlay.create_nodes
         self.create_relationships = overlay.create_relationships
+        self.create_relationship = overlay.create_relationship
+        self.set_item = overlay.set_item
         self.set_property = overlay.set_property
         self.add_labels = overlay.add_labels
         self.remove_labels = overlay.remove_labels
@@ -290,9 +291,11 @@ class Recorder(TextSearches):
 
     def hop_reader(self, types: Sequence[str] | None, direction: Direction) -> HopReader:
         follow = self._overlay.hop_reader(types, direction)
+        expanded = self._reads.expansion_sets(types, direction)
 
         def recorded(node: int, most: int) -> Hops | None:
-            self._reads.expansion(np.array([node], np.int64), types, direction)
+            for nodes in expanded:
+                nodes.add_one(node)
             return follow(node, most)
 
         return recorded
@@ -329,14 +332,6 @@ class Recorder(TextSearches):
     def indexes(self) -> Sequence[IndexDefinition]:
         self._reads.schema()
         return self._overlay.indexes()
-
-    def _definition(self, name: str) -> IndexDefinition | None:
-        """Return the definition of index ``name``, or None, in which case the overlay raises the error."""
-        version = self._overlay.schema_version
-        if not self._definitions or version != self._definitions_of:
-            self._definitions = {definition.name: definition for definition in self._overlay.indexes()}
-            self._definitions_of = version
-        return self._definitions.get(name)
 
     def index_seek(self, name: str, values: Sequence[Value]) -> tuple[IntArray, IntArray]:
         definition = self._definition(name)

@@ -27,19 +27,13 @@ _NONE: Final = np.zeros(0, np.int64)
 def changeset_of(overlay: OverlayView) -> Changeset:
     """Build the overlay's changeset, translating slots to ids."""
     changes = overlay.changes
-    if changes.only_adds:  # fast path for the common case
-        return Changeset(
-            new_nodes=tuple(_new_nodes(overlay)) if changes.nodes.items else (),
-            new_relationships=tuple(_new_relationships(overlay)) if changes.relationships.items else (),
-            origin=changes.origin,
-        )
     properties: list[SetProperties] = []
     for (element, key), patches in changes.patches.items():
         dead = changes.dead[element]
-        slots = [s for s in patches if s not in dead] if len(dead) else list(patches)
+        slots = [s for s in patches if s not in dead] if dead else list(patches)
         if slots:
             ids = overlay.ids(element, np.array(slots, np.int64))
-            values = [patches[s] for s in slots]
+            values = [patches[s] for s in slots] if dead else list(patches.values())
             column = packed(lift(values)) if len(values) > 1 else with_packed(values)
             properties.append(SetProperties(element, key, ids, column))
     labels: list[SetLabels] = []
@@ -48,30 +42,28 @@ def changeset_of(overlay: OverlayView) -> Changeset:
             slots = slots_of(nodes - changes.dead_nodes)
             if len(slots):
                 labels.append(SetLabels(label, overlay.ids(Element.NODE, slots), remove))
+    dead_nodes, dead_relationships = changes.dead[Element.NODE], changes.dead[Element.RELATIONSHIP]
     return Changeset(
-        tuple(sorted(changes.dropped_indexes)),
+        tuple(sorted(changes.dropped_indexes)) if changes.dropped_indexes else (),
         tuple(_new_nodes(overlay)) if changes.nodes.items else (),
         tuple(_new_relationships(overlay)) if changes.relationships.items else (),
         tuple(properties),
         tuple(labels),
-        _old_ids(overlay, Element.RELATIONSHIP, changes.dead_relationships),
-        _old_ids(overlay, Element.NODE, changes.dead_nodes),
-        tuple(changes.created_indexes.values()),
-        tuple(sorted(changes.notes.items())),
+        _old_ids(overlay, Element.RELATIONSHIP, dead_relationships) if dead_relationships else _NONE,
+        _old_ids(overlay, Element.NODE, dead_nodes) if dead_nodes else _NONE,
+        tuple(changes.created_indexes.values()) if changes.created_indexes else (),
+        tuple(sorted(changes.notes.items())) if changes.notes else (),
         changes.origin,
     )
 
 
 def _old_ids(overlay: OverlayView, element: Element, slots: BitMap) -> IntArray:
     """Return the ids of those ``slots`` that existed before the transaction."""
-    if not slots:
-        return _NONE
-    found = slots_of(slots)
-    return overlay.base.ids(element, found.compress(found < overlay.changes.chunks(element).base))
+    return overlay.base.ids(element, slots_of(below(slots, overlay.changes.chunks(element).base)))
 
 
 def _new_nodes(overlay: OverlayView) -> Sequence[NewNodes]:
-    dead, chunks = overlay.changes.dead_nodes, overlay.changes.nodes.items
+    dead, chunks = overlay.changes.dead[Element.NODE], overlay.changes.nodes.items
     if not dead:
         return [NewNodes(c.first_id, c.count, c.labels, c.properties) for c in chunks if c.count]
     found: list[NewNodes] = []
@@ -83,11 +75,11 @@ def _new_nodes(overlay: OverlayView) -> Sequence[NewNodes]:
 
 
 def _new_relationships(overlay: OverlayView) -> Iterable[NewRelationships]:
-    dead = overlay.changes.dead_relationships
+    dead = overlay.changes.dead[Element.RELATIONSHIP]
     for chunk in overlay.changes.relationships.items:
         sources, targets = overlay.ids(Element.NODE, chunk.sources), overlay.ids(Element.NODE, chunk.targets)
         if not dead:
-            if chunk.count:
+            if len(sources):
                 yield NewRelationships(chunk.first_id, chunk.type, sources, targets, chunk.properties)
             continue
         for a, b in _living(chunk.start, chunk.count, dead):

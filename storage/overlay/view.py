@@ -503,7 +503,7 @@ class OverlayView(TextSearches):
 
         def follow(node: int, most: int) -> Hops | None:
             hops = stored(node, most) if node < changes.nodes.base else ([], [])
-            if hops is None or not (changes.relationships or changes.dead_relationships):
+            if hops is None or not (changes.relationships.items or changes.dead[Element.RELATIONSHIP]):
                 return hops
             pairs = list(zip(hops[1], hops[0], strict=True))
             if changes.relationships:  # their slots follow the stored ones
@@ -537,10 +537,13 @@ class OverlayView(TextSearches):
 
     def ids(self, element: Element, slots: IntArray) -> IntArray:
         chunks = self.changes.chunks(element)
-        if not chunks:
+        if not chunks.items:
             return self.base.ids(element, slots)
         if len(slots) == 1:  # the common case in writes
-            return chunks.ids(slots) if slots.item(0) >= chunks.base else self.base.ids(element, slots)
+            slot = slots.item(0)
+            if slot < chunks.base:
+                return self.base.ids(element, slots)
+            return np.array([self.id_of(element, slot)], np.int64)
         new = slots >= chunks.base
         if (count := np.count_nonzero(new)) == len(slots):
             return chunks.ids(slots)
@@ -565,7 +568,16 @@ class OverlayView(TextSearches):
 
     # --- indexes
 
+    def index_definition(self, name: str) -> IndexDefinition | None:
+        """Return the definition of an index, if it exists for this transaction."""
+        changes = self.changes
+        if name in changes.created_indexes:
+            return changes.created_indexes[name]
+        return None if name in changes.dropped_indexes else self.base.index_definition(name)
+
     def indexes(self) -> Sequence[IndexDefinition]:
+        if not self.changes.created_indexes and not self.changes.dropped_indexes:
+            return self.base.indexes()
         known = {d.name: d for d in self.base.indexes() if d.name not in self.changes.dropped_indexes}
         return [definition for _, definition in sorted({**known, **self.changes.created_indexes}.items())]
 
@@ -573,7 +585,9 @@ class OverlayView(TextSearches):
         return self._indexes.seek(self, name, values)
 
     def index_find(self, name: str, value: Value) -> Sequence[int]:
-        return self._indexes.find(self, name, value)
+        if self.changes.is_untouched:
+            return self.base.index_find(name, value)
+        return self._indexes.seek(self, name, (value,))[1].tolist()
 
     def index_range(self, name: str, low: RangeBound | None, high: RangeBound | None) -> IntArray:
         return self._indexes.range(self, name, low, high)

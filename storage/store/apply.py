@@ -6,7 +6,6 @@ undo is recorded before each column write, bitmaps are copy-on-write, and the ne
 
 from __future__ import annotations
 
-import itertools
 from collections.abc import Mapping
 
 import numpy as np
@@ -181,7 +180,7 @@ def bury_relationships(store: GraphStore, slots: IntArray) -> None:
     """Mark relationships as deleted, ignoring those that already are. The caller updates the indexes."""
     gone = bitmap_of(slots) - store.relationships.dead
     store.relationships.dead = store.relationships.dead | gone
-    store.unlink(slots_of(gone))
+    store.unlink(slots if len(gone) == len(slots) else slots_of(gone))
 
 
 def _delete_nodes(store: GraphStore, slots: IntArray, position: int) -> None:
@@ -217,16 +216,17 @@ def _end_is_gone() -> WriteConflict:
 
 
 def _check_ends(store: GraphStore, changeset: Changeset) -> None:
-    ends = [ids for new in changeset.new_relationships for ids in (new.sources, new.targets)]
-    if ends and sum(map(len, ends)) <= ENDS_ONE_BY_ONE:
+    ends: list[IntArray] = []
+    for new in changeset.new_relationships:
+        ends += (new.sources, new.targets)
+    if sum(map(len, ends)) <= ENDS_ONE_BY_ONE:
         table = store.nodes
-        for id in itertools.chain.from_iterable(ids.tolist() for ids in ends):
-            if any(new.first_id <= id < new.first_id + new.count for new in changeset.new_nodes):
-                continue
-            slot = table.slot_of(id)
-            if slot < 0 or slot in table.dead:
-                raise _end_is_gone()
-    elif ends:
+        for ids in ends:
+            for id in ids.tolist():
+                slot = table.slot_of(id)
+                if (slot < 0 or slot in table.dead) and not _creates_node(changeset, id):
+                    raise _end_is_gone()
+    else:
         # Check all ids in one pass: a statement with many clauses produces many small chunks.
         ids = np.concatenate(ends)
         fresh = sorted((n.first_id, n.first_id + n.count) for n in changeset.new_nodes)
@@ -240,6 +240,10 @@ def _check_ends(store: GraphStore, changeset: Changeset) -> None:
             raise _end_is_gone()
     if len(changeset.delete_nodes) and _leaves_dangling(store, changeset):
         raise WriteConflict("A node to be deleted got a relationship meanwhile.")
+
+
+def _creates_node(changeset: Changeset, id: int) -> bool:
+    return any(new.first_id <= id < new.first_id + new.count for new in changeset.new_nodes)
 
 
 def _leaves_dangling(store: GraphStore, changeset: Changeset) -> bool:

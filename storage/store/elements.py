@@ -42,6 +42,11 @@ class Elements(LabelReads, PropertyReads, RelationshipReads):
     def node_is_live(self, slot: int) -> bool:
         return 0 <= slot < self.nodes_top and slot not in self._dead_nodes
 
+    def index_definition(self, name: str) -> IndexDefinition | None:
+        """Return the definition of an index, if it exists."""
+        index = self._indexes.get(name)
+        return None if index is None else index.definition
+
     def indexes(self) -> Sequence[IndexDefinition]:
         return [self._indexes[n].definition for n in sorted(self._indexes)]
 
@@ -52,7 +57,7 @@ class Elements(LabelReads, PropertyReads, RelationshipReads):
         return known
 
     def ids(self, element: Element, slots: IntArray) -> IntArray:
-        return self.store.table(element).ids_of(slots)
+        return self.store.table(element).runs.ids_of(slots)
 
     def id_of(self, element: Element, slot: int) -> int:
         return self.store.table(element).runs.id_of(int(slot))

@@ -14,6 +14,7 @@ import weakref
 from collections import deque
 from collections.abc import Callable, Iterable
 from functools import cache, partial
+from operator import attrgetter
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -71,6 +72,8 @@ def _snapshot_class() -> type[Snapshot]:
 
     return Snapshot
 
+
+_is_settled = attrgetter("is_settled")
 
 _NEWEST = 1 << 62
 """A log position beyond any commit. Reads the latest values, including a partly applied changeset."""
@@ -391,7 +394,7 @@ class GraphStore:
     @property
     def is_settled(self) -> bool:
         """Whether no index has a deferred build, for which even a point statement might wait long."""
-        return all(index.is_settled for index in self.indexes.values())
+        return all(map(_is_settled, self.indexes.values()))
 
     def run_build(self, build: Callable[[], None]) -> None:
         """Run the deferred build of an index. With background threads, the wait for it can be cancelled."""

@@ -8,6 +8,7 @@ from __future__ import annotations
 import struct
 import threading
 from collections.abc import Iterable, Mapping
+from functools import lru_cache
 from hashlib import blake2b
 from typing import Final
 
@@ -53,7 +54,7 @@ class RequestTable:
         Raises:
             OutcomeUnknown: the table does not reach back to ``after``; see ``Origin.after``.
         """
-        position = self.positions.get(_key(request))
+        position = (self._positions or self.positions).get(_key(request))
         if position is None and after is not None and after < self.floor:
             raise OutcomeUnknown(
                 f"The request was first sent at position {after}, but only those after {self.floor} are remembered.",
@@ -92,5 +93,6 @@ class RequestTable:
         return RequestTable(about["floor"], (bytearray(sections[name].arrays["rows"].data) for name in about["chunks"]))
 
 
+@lru_cache(1)  # a write looks its request up when it begins and when it commits, and then adds it
 def _key(request: str) -> bytes:
     return blake2b(request.partition(FINGERPRINT)[0].encode(), digest_size=16).digest()

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Final, Literal, TypeAlias
+from typing import TYPE_CHECKING, Final, Literal, TypeAlias, cast
 
 import msgspec
 
@@ -77,9 +77,20 @@ class Committed(msgspec.Struct, frozen=True):
     counters: Counters
 
 
+class _Released:
+    """Raises for an attribute that a closed transaction has deleted. Unlike a property, it costs no call until then."""
+
+    def __get__(self, transaction: Transaction | None, owner: type) -> _Released:
+        if transaction is None:
+            return self
+        raise transaction._closed()
+
+
 class Transaction:
     """An exclusive single-statement transaction, and the base class of explicit ones. Not thread-safe."""
 
+    overlay: Overlay = cast("Overlay", _Released())
+    """The underlying overlay, for planning and commit. Reads through it bypass the read set."""
     reads: ReadSet | None = None
     """The read set, or None if reads are not validated."""
     number = 0
@@ -100,15 +111,8 @@ class Transaction:
         self.is_open = True
 
     def _start_at(self, snapshot: Snapshot) -> None:
-        self._overlay: Overlay | None = Overlay(snapshot) if snapshot.spaces is None else _guarded(snapshot)
-        self._overlay.memory = self._engine.memory.share()
-
-    @property
-    def overlay(self) -> Overlay:
-        """The underlying overlay, for planning and commit. Reads through it bypass the read set."""
-        if self._overlay is None:
-            raise self._closed()
-        return self._overlay
+        self.overlay = overlay = Overlay(snapshot) if snapshot.spaces is None else _guarded(snapshot)
+        overlay.memory = self._engine.memory.share()
 
     @property
     def view(self) -> GraphWriter:
@@ -349,4 +353,5 @@ class ExplicitTransaction(Transaction):
 
     def _let_go(self) -> None:
         """Release the changes, the read set and the snapshot, so that undo can be pruned."""
-        self._overlay = self._view = self.reads = None
+        vars(self).pop("overlay", None)
+        self._view = self.reads = None

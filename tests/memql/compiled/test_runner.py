@@ -129,7 +129,10 @@ def test_a_brief_statement_is_registered_only_after_giving_up(db, compiler, monk
         ("MATCH (p:P {id: 1})-[r]->(f) WHERE f.x * 2 < 3 RETURN type(r), labels(f)", True),
         ("MATCH (p:P {id: 1}) MERGE (p)-[:K]->(:Q) SET p.x = p.x - 1", True),
         ("MATCH (p:P {id: 1}) RETURN p.s =~ 'a*'", False),
-        ("MATCH (p:P {id: 1}) RETURN p.s + p.s", False),
+        ("MATCH (p:P {id: 1}) RETURN replace(p.s, 'a', p.s)", False),
+        ("MATCH (p:P {id: 1}) SET p.x = p.x + 1", True),
+        ("MATCH (:P {id: 1})-[r]->() DELETE r", True),
+        ("MATCH (:P {id: 1})-[r]->(f) DELETE r, f", False),
         ("MATCH (p:P {id: 1}) RETURN reduce(a = [], i IN [1] | [a, a])", False),
         ("MATCH (p:P {id: 1}) DETACH DELETE p", False),
         ("MATCH (p:P {id: 1}) FOREACH (i IN [1] | CREATE ())", False),
@@ -139,6 +142,16 @@ def test_a_brief_statement_is_registered_only_after_giving_up(db, compiler, monk
 )
 def test_only_bounded_work_runs_without_a_token(db, compiler, text, is_brief):
     assert compiler.translate(db.query_engine.prepare(text, db.snapshot()).plan).is_brief == is_brief
+
+
+@pytest.mark.parametrize(
+    ("short", "long"), [("a", "b" * 2_000), ([1], [2] * 100), ({"a": 1}, {f"k{i}": i for i in range(100)})], ids=type
+)
+def test_only_short_values_are_joined_without_the_memory_ledger(db, compiler, short, long):
+    for a, b in ((short, short), (short, long), (long, short)):
+        joined = db.execute("MATCH (p:P {id: 1}) RETURN $a + $b", {"a": a, "b": b}).value()
+        assert joined == (a | b if type(a) is dict else a + b)
+    assert (compiler.runs, compiler.give_ups) == (1, 2)
 
 
 def test_slow_functions_can_be_cancelled(db, compiler):

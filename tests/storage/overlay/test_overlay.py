@@ -68,6 +68,32 @@ def test_one_node_of_plain_values_is_as_one_of_columns(properties: dict[str, obj
     assert found[0] == found[1]
 
 
+@pytest.mark.parametrize("slot", [0, 1, 2], ids=["stored", "deleted", "new"])
+@pytest.mark.parametrize(
+    ("key", "value"), [("x", 5), ("x", None), ("y", None), ("t", "cat"), ("v", [0.1] * 9), ("", 1), ("x", {"a": 1})]
+)
+def test_scalar_writes_are_as_those_of_columns(slot: int, key: str, value: object) -> None:
+    def outcome(write) -> object:
+        engine = Engine.open(None)
+        with engine.begin() as transaction:
+            transaction.view.create_nodes(2, ["A"], {"x": lift([1, 2])})
+            transaction.commit()
+        view = engine.begin().overlay
+        view.delete_nodes(slots(1), detach=True)
+        view.create_node(["A"], {"x": 3})
+        try:
+            result = write(view)
+        except (TypeMismatch, EntityNotFound) as error:
+            return str(error)
+        return result, encode(view.changeset()), view.counters, engine.memory.transaction_bytes
+
+    column = ConstantColumn(value, 1)
+    expected = outcome(lambda view: view.set_property(NODE, slots(slot), key, column))
+    assert outcome(lambda view: view.set_item(NODE, slot, key, value)) == expected
+    expected = outcome(lambda view: view.create_relationships("R", slots(0), slots(slot), {key: column}).item(0))
+    assert outcome(lambda view: view.create_relationship("R", 0, slot, {key: value})) == expected
+
+
 def test_own_elements_are_seen_by_every_index_before_they_are_committed(view: Overlay) -> None:
     made = view.create_nodes(
         2, ["A"], {"x": lift([2, 9]), "t": lift(["cat cat", "emu"]), "v": ListColumn([[0.0, 1.0], [5.0, 5.0]])}
