@@ -137,13 +137,13 @@ class AdjacencyState(Struct):
         if most < 0:
             return None
         nodes, relationships = csr.node[row].tolist(), csr.relationship[row].tolist()
-        if chains.longest and chains.newest_of(node) >= 0:
-            added = chains.few_edges([node], most)
-            if added is None:
+        if chains.longest and (newest := chains.newest_of(node)) >= 0:
+            if chains.length.item(newest) > most:
                 return None
+            added = chains.edges_up_to(newest)
             ends = delta.target if outgoing else delta.source  # read after the chains, as above
-            nodes += map(ends.item, added[node])
-            relationships += map(delta.relationship.item, added[node])
+            nodes += map(ends.item, added)
+            relationships += map(delta.relationship.item, added)
         return nodes, relationships
 
     def neighbours(self, node: int, outgoing: bool, top: int, dead: BitMap) -> BitMap | None:

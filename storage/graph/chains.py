@@ -134,12 +134,17 @@ class Chains:
             most -= self.length.item(edge)
             if most < 0:
                 return None
-            edges = found[key] = []
-            while edge >= 0:
-                edges.append(edge)
-                edge = self.next.item(edge)
-            edges.reverse()
+            found[key] = self.edges_up_to(edge)
         return found
+
+    def edges_up_to(self, edge: int) -> list[int]:
+        """Return the list that begins with ``edge``, oldest first."""
+        edges: list[int] = []
+        before = self.next.data
+        while edge >= 0:
+            edges.append(edge)
+            edge = before[edge]
+        return edges[::-1]
 
 
 def _looked_up(head: dict[int, int], keys: NDArray[Any]) -> Int32Array:
