@@ -63,8 +63,8 @@ class Graph(Protocol):
     def add(self, codes: NDArray[Any]) -> None:
         """Insert members."""
 
-    def search(self, code: NDArray[Any], ef: int) -> IntArray:
-        """Return up to ``ef`` members near ``code``, nearest first."""
+    def search(self, code: NDArray[Any], ef: int) -> tuple[IntArray, NDArray[Any]]:
+        """Return up to ``ef`` members near ``code``, nearest first, and their squared distances."""
         ...
 
     def image(self, codes: NDArray[Any]) -> Image:
@@ -99,9 +99,10 @@ class Usearch:
         first = len(self._index)
         self._index.add_many(np.arange(first, first + len(codes), dtype=np.uint64), codes, threads=1)
 
-    def search(self, code: NDArray[Any], ef: int) -> IntArray:
-        members, _, counts, *_ = self._index.search_many(code[None], ef, threads=1)
-        return members[0, : counts.item(0)].view(np.int64)
+    def search(self, code: NDArray[Any], ef: int) -> tuple[IntArray, NDArray[Any]]:
+        members, squared, counts, *_ = self._index.search_many(code[None], ef, threads=1)
+        count = counts.item(0)
+        return members[0, :count].view(np.int64), squared[0, :count]
 
     def image(self, codes: NDArray[Any]) -> Image:
         image = np.frombuffer(self._index.save_index_to_buffer(_let_others_run), np.uint8)
@@ -136,11 +137,12 @@ class Hnswlib:
     def add(self, codes: NDArray[Any]) -> None:
         self._index.add_items(codes, np.arange(len(codes)) + self._index.element_count, num_threads=1)
 
-    def search(self, code: NDArray[Any], ef: int) -> IntArray:
+    def search(self, code: NDArray[Any], ef: int) -> tuple[IntArray, NDArray[Any]]:
         try:
-            return self._index.knn_query(code[None], k=ef, num_threads=1)[0][0].view(np.int64)
+            members, squared = self._index.knn_query(code[None], k=ef, num_threads=1)
         except RuntimeError:  # fewer members are reachable
-            return np.zeros(0, np.int64)
+            return np.zeros(0, np.int64), np.zeros(0)
+        return members[0].view(np.int64), squared[0]
 
     def image(self, codes: NDArray[Any]) -> Image:
         np.savez(saved := io.BytesIO(), **self._index.__getstate__()[0])

@@ -261,15 +261,15 @@ def _joined_rows(column: VectorColumn, dimensions: int, dtype: DTypeLike | None)
     """
     if not 0 < len(column) <= JOINED_ROWS_MAX or not all(references := column.references.tolist()):
         return None
-    blocks = {number: column.blocks[number] for number in sorted({one >> ROW_BITS for one in references})}
-    for block in blocks.values():
+    matrices: dict[int, NDArray[Any]] = {}
+    for number in dict.fromkeys(numbers := (column.references >> ROW_BITS).tolist()):
+        block = column.blocks[number]
         if block.layout.dimensions != dimensions or (dtype is not None and np.dtype(dtype) != block.layout.dtype):
             return None
-    if len(blocks) == 1:
-        return blocks[references[0] >> ROW_BITS].read(column.references & ROW_MASK)
-    matrices = {number: block.matrix for number, block in blocks.items()}
-    rows = [matrices[reference >> ROW_BITS][reference & ROW_MASK] for reference in references]
-    return np.concatenate(rows).reshape(len(rows), dimensions)
+        matrices[number] = block.matrix
+    if len(matrices) == 1:
+        return column.blocks[numbers[0]].read(column.references & ROW_MASK)
+    return np.array([matrices[reference >> ROW_BITS][reference & ROW_MASK] for reference in references])
 
 
 _NUMBERS: Final[frozenset[type]] = frozenset((int, float))

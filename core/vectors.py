@@ -11,7 +11,7 @@ import reprlib
 import struct
 from collections.abc import Callable, Iterator, Sequence
 from copy import copy
-from operator import mul, ne, sub
+from operator import countOf, mul, ne, sub
 
 from msgspec import Struct
 from msgspec.structs import force_setattr
@@ -19,7 +19,7 @@ from msgspec.structs import force_setattr
 from .allocation import new_list
 from .errors import ArgumentError, TypeMismatch
 from .limits import VECTOR_DIMENSIONS_MAX
-from .pieces import paced, slices
+from .pieces import paced, slices, spend
 from .strings import split
 from .values import Value
 
@@ -73,8 +73,11 @@ def rounded_vector(elements: Sequence[float]) -> Vector:
 
 
 def as_floats(value: Value, what: str) -> Sequence[float]:
-    """Convert a vector or a list of numbers to floats; raise TypeMismatch for other values."""
+    """Convert a vector or a list of numbers to floats, perhaps without a copy; raise TypeMismatch otherwise."""
     items = value.elements if isinstance(value, Vector) else value
+    if type(items) is list and VECTOR_DIMENSIONS_MAX >= len(items) == countOf(map(type, items), float):
+        spend(len(items) + 4)
+        return items
     kinds = set(map(type, paced(items))) if isinstance(items, (list, tuple)) else None
     if kinds is None or not all(issubclass(kind, (int, float)) and kind is not bool for kind in kinds):
         raise TypeMismatch(f"{what} takes lists of numbers.")

@@ -7,6 +7,7 @@ from importlib.util import find_spec
 
 import numpy as np
 
+from bench.manual.pages import Table
 from bench.report import Row, publish
 from memoradb.core.hnsw import Graph, Hnswlib, Settings, Usearch
 from memoradb.storage.vector.quantiser import Quantiser
@@ -31,7 +32,7 @@ def rows(count: int = 20_000) -> list[Row]:
         began = time.process_time()
         graph.add(codes)
         built = time.process_time()
-        found = [graph.search(probe, EF) for probe in probes]
+        found = [graph.search(probe, EF)[0] for probe in probes]
         search_us = (time.process_time() - built) / QUERIES * 1e6
         recall = float(np.mean(list(map(np.isin, nearest, found))))
         return [(built - began) / count * 1e6, search_us, 100 * recall, len(graph.image(codes)) / count]
@@ -41,6 +42,12 @@ def rows(count: int = 20_000) -> list[Row]:
         Row(f"usearch, {count:,} vectors: {name}", figure, reference, "hnswlib", unit)
         for (name, unit), figure, reference in zip(FIGURES.items(), measured(Usearch), references, strict=True)
     ]
+
+
+def table() -> Table:
+    """Return the comparison for the manual."""
+    figures = [[name, row.measured, row.reference, row.unit] for name, row in zip(FIGURES, rows(), strict=True)]
+    return [["", "usearch", "hnswlib", "Unit"], *figures]
 
 
 def main() -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from memoradb.storage.view import Element
@@ -148,7 +149,13 @@ def _search_procedure(source: Source, call: ProcedureCall, scope: Scope) -> Row:
     calls = buffered(source, call.input, scope.whole(scope.needs_order), arguments)
     row, values = replayed(source, calls, scope.argument)
     fields = source.constant("fields", [field for field, _ in call.yields])
-    hits = f"searches.hits(run, {source.constant('procedure', procedure)}, {tuple_of(values)}, {fields})"
-    yielded = {variable: new_local(source, None) for _, variable in call.yields}
+    elements = {field.name: Element.__members__.get(field.type_text) for field in procedure.outputs}
+    search = "searches.hits"
+    if procedure.name.startswith("db.index.vector."):
+        from .nearest import nearest
+
+        search = source.constant("nearest", partial(nearest, Element[procedure.outputs[0].type_text]))
+    hits = f"{search}(run, {source.constant('procedure', procedure)}, {tuple_of(values)}, {fields})"
+    yielded = {variable: new_local(source, elements[field]) for field, variable in call.yields}
     loop(source, tuple_of(local.code for local in yielded.values()), hits, scope)
     return row | yielded

@@ -6,11 +6,11 @@ A search of the graph takes the ``fuel`` that is left of the run's budget, and r
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING, TypeAlias, cast
 
 import numpy as np
 
-from memoradb.core.columns import IntArray
+from memoradb.core.columns import IntArray, TypedColumn
 from memoradb.core.semantics import is_equal_to_itself
 from memoradb.core.values import RelationshipRef, Value
 from memoradb.storage.view import Direction, GraphView, HopReader, Hops, RangeBound
@@ -76,11 +76,11 @@ def with_ends(view: GraphView, slots: Sequence[int], direction: Direction, fuel:
 
 
 def hits(run: Run, procedure: Procedure, arguments: Sequence[Value], fields: Sequence[str]) -> list[tuple[Value, ...]]:
-    """Call a search procedure, and return the wanted fields of its rows."""
+    """Call a search procedure, and return the wanted fields of its rows: slots and scores."""
     table = procedure.call(arguments, run.context())
     if isinstance(table, list) or table.length > support.ROWS_MAX:
         raise GiveUp
-    columns = [table.column(field).values() for field in fields]
+    columns = [cast("TypedColumn", table.column(field)).data.tolist() for field in fields]
     return list(zip(*columns, strict=True)) if columns else [()] * table.length
 
 

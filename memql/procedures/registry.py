@@ -169,7 +169,7 @@ class Procedure(Struct, frozen=True):
     batching: Batching | None = None
     """A faster way to make the calls of many rows."""
     can_restart: bool = False
-    """Whether it only reads its statement's view, and announces each wait by ``before_wait``."""
+    """Whether it only searches its statement's view for elements and scores, and announces waits by ``before_wait``."""
     is_user_defined: bool = False
 
     @property

@@ -14,7 +14,6 @@ import numpy as np
 from msgspec import Struct
 from numpy.typing import NDArray
 
-from memoradb.core.arrays import extremes
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import IntArray
 
@@ -50,17 +49,21 @@ def _kernel(name: str) -> Any:
     return getattr(import_module("numkong"), name)
 
 
-def compared(kernel: str, codes: NDArray[Any], members: IntArray, code: NDArray[Any]) -> NDArray[np.float64]:
-    """Apply a NumKong kernel to ``code`` and each of ``codes[members]``. NumPy has no fast product of bytes."""
+def compared(kernel: str, codes: NDArray[Any], members: IntArray | None, code: NDArray[Any]) -> NDArray[np.float64]:
+    """Apply a NumKong kernel to ``code`` and the codes of ``members``, or all. NumPy has no fast product of bytes."""
+    if members is not None and 2 * len(members) > len(codes):  # gathering a row costs as much as comparing it
+        return compared(kernel, codes, None, code).take(members)
     function = _kernel(kernel)
-    is_dense = 2 * len(members) > len(codes)  # gathering a row costs as much as comparing it
-    found = np.empty(len(codes) if is_dense else len(members))
-    step = STEP_BYTES * (16 if is_dense else 1) // code.nbytes
+    step = STEP_BYTES * (16 if members is None else 1) // code.nbytes
+    if members is None and len(codes) <= step:
+        check_cancelled()
+        return np.asarray(function(codes, code), np.float64)
+    found = np.empty(len(codes if members is None else members))
     for start in range(0, len(found), step):
         check_cancelled()
         part = slice(start, start + step)
-        found[part] = function(codes[part] if is_dense else codes.take(members[part], axis=0), code)
-    return found.take(members) if is_dense else found
+        found[part] = function(codes[part] if members is None else codes.take(members[part], axis=0), code)
+    return found
 
 
 class Quantiser(Struct, frozen=True):
@@ -81,16 +84,9 @@ class Quantiser(Struct, frozen=True):
 
     def scaled(self, points: Points) -> Points:
         """Return coordinates in steps from the centre."""
-        return self.scaled_with_reach(points)[0]
-
-    def scaled_with_reach(self, points: Points) -> tuple[Points, float]:
-        """Return coordinates in steps from the centre, and the greatest of their absolute values."""
         with np.errstate(over="ignore"):
             scaled = (points - self.centre) / np.float32(self.step)
-        least, most = extremes(scaled)
-        if (reach := max(-least, most)) <= SCALED_MAX:
-            return scaled, reach
-        return scaled.clip(-SCALED_MAX, SCALED_MAX, out=scaled), SCALED_MAX
+        return scaled.clip(-SCALED_MAX, SCALED_MAX, out=scaled)
 
     def rounded(self, scaled: Points) -> tuple[NDArray[Any], NDArray[np.float32]]:
         """Return the codes of scaled points and their errors in steps, which are infinite beyond ``SCALED_MAX``."""

@@ -10,12 +10,14 @@ import threading
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from functools import cached_property
+from math import inf, log
 from typing import Any, Final
 
 import numpy as np
+from msgspec import Struct
 from numpy.typing import NDArray
 
-from memoradb.core.arrays import all_true
+from memoradb.core.arrays import extremes
 from memoradb.core.cancellation import before_wait, check_cancelled
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.core.footprint import array_bytes
@@ -24,7 +26,7 @@ from memoradb.core.regions import allocate
 
 from ..disk.section import Section, place
 from ..vector_costs import EF_MIN, fetched, kept_by_signs, ways
-from .quantiser import CODE_MAX, ROUNDING_MARGIN, Quantiser, compared, signs, squares
+from .quantiser import CODE_MAX, ROUNDING_MARGIN, SCALED_MAX, Quantiser, compared, signs, squares
 from .similarity import Points
 
 FILE_BYTES: Final = 2 << 20
@@ -33,8 +35,27 @@ FILE_BYTES: Final = 2 << 20
 LINKED_ROWS: Final = 64
 """Members inserted into a graph in one call, which takes some 20 ms."""
 
-PROBES: Final = 32
-"""Number of searches that measure the recall of a new graph."""
+PROBES: Final = 128
+"""Number of searches that measure the recall of a graph. Among 32, one that goes astray would decide the result."""
+
+MEASURED_GROWTH: Final = 1.2
+"""A growing graph's recall is measured again whenever its size passes a power of this factor."""
+
+
+class Allowed(Struct):
+    """The members of a segment that a search may return."""
+
+    count: int
+    mask: BoolArray | None
+    """None if all are allowed."""
+    choice: tuple[int, int, bool] = (0, 0, False)
+    """The latest ``k``, the results to fetch from the graph for it (or 0), and whether signs beat a scan."""
+
+    @staticmethod
+    def of(mask: BoolArray) -> Allowed:
+        """Return the members that are set in ``mask``."""
+        count = int(np.count_nonzero(mask))
+        return Allowed(count, None if count == len(mask) else mask)
 
 
 @dataclass(eq=False)
@@ -54,12 +75,24 @@ class Segment:
     """The search width at which the graph has enough recall; 0 if there is none."""
     saved: list[Section] = field(default_factory=list, init=False)
     """The checkpoint files that hold this segment."""
+    living: tuple[int, Allowed] | None = field(default=None, init=False)
+    """A number of deaths in the index, and the members that survived them. Searches without a filter share it."""
     _searching: threading.Lock = field(default_factory=threading.Lock, init=False)
 
     @cached_property
     def error_max(self) -> float:
         """The greatest error of a member."""
         return float(self.errors.max())
+
+    @cached_property
+    def error_mean(self) -> float:
+        """The mean error of the members."""
+        return float(self.errors.mean())
+
+    @cached_property
+    def wide_centre(self) -> FloatArray:
+        """The quantiser's centre as float64, in which no query overflows when it is scaled."""
+        return self.quantiser.centre.astype(np.float64)
 
     @cached_property
     def likely_share(self) -> float:
@@ -81,7 +114,7 @@ class Segment:
     def memory_bytes(self) -> int:
         """Estimated memory use in bytes."""
         private = 0 if self.graph is None else 16 * len(self.rows) + self.graph.copy_bytes * self.codes.size
-        private += self.errors.nbytes  # for ``likely_errors``
+        private += self.errors.nbytes + len(self.rows)  # for ``likely_errors`` and ``living``
         return private + self.image.nbytes + array_bytes(self.rows, self.errors, self.squares, self.signs)
 
     def of_members(self, by_row: NDArray[Any]) -> NDArray[Any]:
@@ -103,6 +136,10 @@ class Segment:
         rows, codes, errors, squared = map(np.concatenate, zip(*parts, strict=True))
         return Segment(rows, quantiser, image_of([codes]), errors, squared, signs(codes))
 
+    def is_as_precise(self, other: Segment) -> bool:
+        """Return whether the quantiser of ``other``, which made these codes too, suits them about as well."""
+        return self.error_mean <= 2 * other.error_mean
+
     def joined(self, later: Segment) -> Segment:
         """Return a segment without a graph that has the members of both. They must share their quantiser."""
         return Segment(
@@ -121,62 +158,75 @@ class Segment:
         for start in range(known, len(codes), LINKED_ROWS):
             check_cancelled()
             graph.add(codes[start : start + LINKED_ROWS])
-        ef = self._sufficient_ef(graph)
+        if base and int(log(known, MEASURED_GROWTH)) == int(log(len(codes), MEASURED_GROWTH)):
+            ef = base.ef
+        else:
+            ef = self._sufficient_ef(graph)
         image = graph.image(codes)
         return replace(self, image=image, graph=library(settings, image), ef=ef)
 
     def _sufficient_ef(self, graph: Graph) -> int:
         """Return the search width that finds 98 % of ten neighbours, or 0 if the data does not suit a graph."""
-        codes, everything, probes = self.codes, np.arange(len(self.rows)), []
+        codes, probes = self.codes, []
         chosen = codes[:: max(1, len(codes) // PROBES)]
         # Members themselves would be too easy, because they are linked to their neighbours.
         for code in (0.75 * chosen + 0.25 * np.roll(chosen, 1, axis=0)).astype(codes.dtype):
             check_cancelled()
-            distances = compared("sqeuclidean", codes, everything, code)
-            probes.append((code, distances <= kth(distances, 10)))
+            probes.append((code, ROUNDING_MARGIN * kth(compared("sqeuclidean", codes, None, code), 10)))
         for ef in (EF_MIN, 2 * EF_MIN, 5 * EF_MIN):
-            check_cancelled()
-            if sum(near.take(graph.search(code, ef)[:10]).sum() for code, near in probes) >= 9.8 * len(probes):
+            found = 0
+            for code, tenth in probes:
+                check_cancelled()
+                found += np.count_nonzero(graph.search(code, ef)[1][:10] <= tenth)
+            if found >= 9.8 * len(probes):
                 return ef
         return 0
 
     # --- searching
 
     def shortlist(
-        self, query: Points, k: int, allowed: BoolArray, is_exact: bool, radius: float
+        self, probe: Probe, k: int, allowed: Allowed, is_exact: bool, radius: float
     ) -> tuple[IntArray, tuple[FloatArray, FloatArray] | None]:
         """Return rows that include the ``k`` nearest allowed members, with both bounds on their distances.
 
         Members that are certainly farther away than ``radius`` may be left out. If at most ``k`` remain, the bounds
         are None: they would cost more than scoring those rows.
         """
-        probe, found = _Probe(self, query), None
+        found, mask = None, allowed.mask
         if not is_exact:
-            count = int(np.count_nonzero(allowed))
-            costs = ways(len(allowed), count, k, len(query), self.ef)
-            if costs.graph == min(costs):
-                found = self._by_graph(probe, k, allowed, fetched(len(allowed), count, k, self.ef))
-            if found is None and costs.signs < costs.scan and hasattr(np, "bitwise_count"):  # new in NumPy 2
-                found = self._by_signs(probe, k, allowed.nonzero()[0])
-        members, squared = found or probe.within(allowed.nonzero()[0], radius)
-        return self.rows.take(members), None if len(members) <= k else probe.bounds(members, squared, is_exact)
+            if (choice := allowed.choice)[0] != k:
+                choice = allowed.choice = self._cheapest(k, allowed.count)
+            _, ef, uses_signs = choice
+            if ef:
+                found = self._by_graph(probe, k, allowed, ef)
+            if found is None and uses_signs:
+                found = self._by_signs(probe, k, np.arange(allowed.count) if mask is None else mask.nonzero()[0])
+        members, squared = found or probe.within(self, None if mask is None else mask.nonzero()[0], radius)
+        return self.rows[members], None if len(members) <= k else probe.bounds(self, members, squared, is_exact)
 
-    def _by_graph(self, probe: _Probe, k: int, allowed: BoolArray, ef: int) -> tuple[IntArray, FloatArray] | None:
+    def _cheapest(self, k: int, count: int) -> tuple[int, int, bool]:
+        """Return the ``Allowed.choice`` for ``k`` of ``count`` members."""
+        costs = ways(len(self.rows), count, k, len(self.quantiser.centre), self.ef)
+        ef = fetched(len(self.rows), count, k, self.ef) if costs.graph == min(costs) else 0
+        return k, ef, costs.signs < costs.scan and hasattr(np, "bitwise_count")  # new in NumPy 2
+
+    def _by_graph(self, probe: Probe, k: int, allowed: Allowed, ef: int) -> tuple[IntArray, FloatArray] | None:
         """Return near members and their squared distances, unless too few are allowed or their codes are too alike."""
         assert self.graph is not None
         if self._searching.locked():
             before_wait()
         with self._searching:
-            members = self.graph.search(probe.code, ef)
-        if not all_true(is_allowed := allowed.take(members)):
-            members = members.compress(is_allowed)
+            members, squared = self.graph.search(probe.code, ef)
+        if allowed.mask is not None:
+            is_allowed = allowed.mask.take(members)
+            members, squared = members[is_allowed], squared[is_allowed]
         if len(members) < 2 * k:
             return None
-        members, squared = probe.measured(members)
+        squared = squared.astype(np.float64) if probe.factor is None else probe.measured(self, members)
         noise = (probe.error + self.errors.item(members.item(k - 1))) / len(probe.code) ** 0.5
         return (members, squared) if squared.item(-1) ** 0.5 - squared.item(k - 1) ** 0.5 >= 3 * noise else None
 
-    def _by_signs(self, probe: _Probe, k: int, members: IntArray) -> tuple[IntArray, FloatArray] | None:
+    def _by_signs(self, probe: Probe, k: int, members: IntArray) -> tuple[IntArray, FloatArray] | None:
         """Return near members and their squared distances, unless signs predict distances badly."""
         words = self.signs.take(members, axis=1)
         words ^= signs(probe.scaled[None])
@@ -185,7 +235,7 @@ class Segment:
         count = kept_by_signs(len(members), k)
         while 3 * count < len(members):
             kept = (differing <= int(ranks.searchsorted(count))).nonzero()[0]
-            found, squared = probe.measured(members.take(kept))
+            squared = probe.measured(self, found := members.take(kept))
             best = kept.compress(squared <= kth(squared, max(k, 50)))
             # If the worse half by signs holds few of the best, then fewer still were left out.
             if 10 * np.count_nonzero(differing.take(best) > ranks.searchsorted(count // 2)) <= len(best):
@@ -226,57 +276,60 @@ class Segment:
         return segment
 
 
-class _Probe:
-    """A query in the coordinates of one segment."""
+class Probe:
+    """A query in the coordinates of one quantiser. It serves all segments that share that."""
 
     def __init__(self, segment: Segment, query: Points) -> None:
-        self._segment = segment
-        scaled, reach = segment.quantiser.scaled_with_reach(query)
-        self.scaled, dtype = scaled, segment.quantiser.dtype
-        self._factor = None
+        self.factor = None
         """The query rounded with a step of its own, if it lies outside the quantiser's range."""
-        if reach <= CODE_MAX and dtype == np.int8:
+        self.quantiser = quantiser = segment.quantiser
+        self.scaled = scaled = (query - segment.wide_centre) / quantiser.step
+        least, most = extremes(scaled)
+        has_bytes = quantiser.dtype.itemsize == 1
+        if has_bytes and least >= -CODE_MAX and most <= CODE_MAX:
             rounded = np.rint(scaled)
             lost = scaled - rounded
-            self.code, self.error = rounded.astype(dtype), float(lost.dot(lost)) ** 0.5
+            self.code, self.error = rounded.astype(quantiser.dtype), float(lost.dot(lost)) ** 0.5
             return
-        self.code, error = segment.quantiser.rounded(scaled)
+        self.scaled = scaled = quantiser.scaled(query)
+        self.code, error = quantiser.rounded(scaled)
         self.error = float(error)
-        if dtype == np.int8:
-            self._square, self._step = float(scaled.dot(scaled)), reach / CODE_MAX
-            self._factor = np.rint(scaled / self._step)
+        if has_bytes:
+            self._square, self._step = float(scaled.dot(scaled)), min(max(-least, most), SCALED_MAX) / CODE_MAX
+            self.factor = np.rint(scaled / self._step)
 
-    def measured(self, members: IntArray) -> tuple[IntArray, FloatArray]:
-        """Return ``members`` and the approximate squared distances of their codes."""
-        segment = self._segment
-        if self._factor is None:
-            return members, compared("sqeuclidean", segment.codes, members, self.code)
-        products = compared("dot", segment.codes, members, self._factor.astype(np.int8))
-        return members, np.abs(self._square - 2 * self._step * products + segment.squares.take(members))
+    def measured(self, segment: Segment, members: IntArray | None) -> FloatArray:
+        """Return the approximate squared distances of the codes of ``members``, or of all."""
+        if self.factor is None:
+            return compared("sqeuclidean", segment.codes, members, self.code)
+        products = compared("dot", segment.codes, members, self.factor.astype(np.int8))
+        lengths = segment.squares if members is None else segment.squares.take(members)
+        return np.abs(self._square - 2 * self._step * products + lengths)
 
-    def within(self, members: IntArray, radius: float) -> tuple[IntArray, FloatArray]:
-        """Like ``measured``, but drop members beyond a true distance of ``radius``, which saves their ``bounds``."""
-        members, squared = self.measured(members)
-        if radius == np.inf or self._factor is not None:
-            return members, squared
-        segment = self._segment
+    def within(self, segment: Segment, members: IntArray | None, radius: float) -> tuple[IntArray, FloatArray]:
+        """Return members and their ``measured`` distances. Dropping those beyond ``radius`` saves their ``bounds``."""
+        squared = self.measured(segment, members)
+        if radius == inf or self.factor is not None:
+            return np.arange(len(squared)) if members is None else members, squared
         steps = ROUNDING_MARGIN * (radius / segment.quantiser.step + segment.error_max + self.error)
         near = (squared <= steps * steps).nonzero()[0]
-        return members.take(near), squared.take(near)
+        return near if members is None else members[near], squared[near]
 
-    def bounds(self, members: IntArray, squared: FloatArray, is_exact: bool) -> tuple[NDArray[Any], NDArray[Any]]:
+    def bounds(
+        self, segment: Segment, members: IntArray, squared: FloatArray, is_exact: bool
+    ) -> tuple[NDArray[Any], NDArray[Any]]:
         """Return the least and the greatest true distances that agree with the result of ``measured``."""
-        segment, share = self._segment, ROUNDING_MARGIN
+        share = ROUNDING_MARGIN
         step = segment.quantiser.step
         if is_exact:
             errors = segment.errors.take(members) * share
         else:
-            errors, share = segment.likely_errors.take(members), segment.likely_share
-        if self._factor is None or self.error == np.inf:
+            errors, share = segment.likely_errors[members], segment.likely_share
+        if self.factor is None or self.error == inf:
             least = most = np.sqrt(squared)
             errors += self.error * share
         else:
-            lost = self.scaled - self._step * self._factor
+            lost = self.scaled - self._step * self.factor
             longest = float(segment.squares.take(members).max())
             slack = share * (2 * (longest * float(lost.dot(lost))) ** 0.5 + 1e-5 * (longest + self._square))
             least, most = np.sqrt(np.maximum(squared - slack, 0)), np.sqrt(squared + slack)
@@ -293,7 +346,7 @@ def warn_of_scans(problem: str, error: Exception) -> None:
 def kth(numbers: FloatArray, k: int) -> float:
     """Return the ``k``-th smallest number, or infinity if there are fewer."""
     if k > len(numbers):
-        return np.inf
+        return inf
     ordered = numbers.copy()
     ordered.partition(k - 1)
     return ordered.item(k - 1)

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import struct
 from collections.abc import Callable, Iterator, Sequence
-from math import sqrt
+from math import hypot
 from typing import Any, Final
 
 import numpy as np
@@ -64,9 +65,10 @@ class Similarity:
         """Return the point of a query; raise ArgumentError if it has none."""
         if len(numbers) != self.dimensions:
             raise ArgumentError(f"Index `{self._name}` has {self.dimensions} dimensions, the query {len(numbers)}.")
-        wide = np.fromiter(numbers, np.float64, len(numbers))
-        if self.is_cosine and 0 < (square := float(np.einsum("j,j", wide, wide))) < np.inf:
-            return (wide * (1 / sqrt(square))).astype(np.float32)
+        wide = np.frombuffer(struct.pack(f"{len(numbers)}d", *numbers))
+        length = hypot(*numbers)
+        if self.is_cosine and 0 < length * length < np.inf:
+            return (wide * (1 / length)).astype(np.float32)
         _, points = self._converted(np.arange(1), wide[None])
         if not len(points):
             raise ArgumentError("A query vector must be finite and, for cosine, not all zeros.")
@@ -77,10 +79,7 @@ class Similarity:
         if self.is_cosine:
             # Not ``points @ query``: BLAS starts a thread for each core, and on a busy machine waits for all of them.
             cosines = np.einsum("ij,j->i", points, query).astype(np.float64)
-            least, most = extremes(cosines)
-            if least < -1.0 or most > 1.0:  # by rounding
-                cosines = cosines.clip(-1.0, 1.0)
-            return (1.0 + cosines) * 0.5
+            return (1.0 + np.maximum(np.minimum(cosines, 1.0), -1.0)) * 0.5  # rounding may exceed the range
         with np.errstate(over="ignore"):
             difference = (points - query).astype(np.float64)
         return 1.0 / (1.0 + np.einsum("ij,ij->i", difference, difference))

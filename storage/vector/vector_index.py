@@ -36,7 +36,7 @@ from ..index.rebuilt import PROBLEMS_MAX, differences
 from ..vector_costs import IMAGE_BYTES_MAX, is_exact
 from ..view import ONLINE, Element, IndexDefinition, IndexState, Scored
 from .quantiser import ROUNDING_MARGIN, Quantiser, squares
-from .segment import Segment, kth
+from .segment import Allowed, Probe, Segment, kth
 from .similarity import Points, Similarity
 
 if TYPE_CHECKING:
@@ -47,7 +47,7 @@ ALIVE: Final = np.iinfo(np.int64).max
 FRESH_ROWS_MAX: Final = 128
 """Number of vectors up to which reading them all is cheaper than using codes."""
 
-SEARCHED_FRESH_MAX: Final = 32
+SEARCHED_FRESH_MAX: Final = 16
 """Number of fresh rows above which a search encodes them, if it uses codes anyway."""
 
 SAMPLE_ROWS: Final = 512
@@ -70,6 +70,10 @@ class _Encoded(NamedTuple):
     segments: tuple[Segment, ...] = ()
     top: int = 0
     since: int = 0
+
+
+_Scope = tuple[int, list[IntArray], list[tuple[Segment, Allowed]]]
+"""The rows that a search may return: their number, those to score in any case, and those in each segment."""
 
 
 def _joined(parts: Sequence[Sequence[Any]]) -> Sequence[Any]:
@@ -100,6 +104,8 @@ class VectorIndex:
         """By slot, one more than its live row, or 0."""
         self._last_death = -1
         """The position at which a row last died; -1 if all are alive."""
+        self._deaths = 0
+        """Counts a death after it is recorded in ``_last_death`` and ``_died``."""
         self._encoded = _Encoded()
         self._linking: Segment | None = None
         """The segment that is getting a graph, and must not be extended meanwhile."""
@@ -143,6 +149,7 @@ class VectorIndex:
             self._last_death = self._died[after - 1] = position
             self._row_after[slot] = 0
             self._living -= 1
+            self._deaths += 1
         if new is not None:
             self.add(np.array([slot]), [vector_column(new)], position)
 
@@ -170,32 +177,26 @@ class VectorIndex:
         if not parts:
             return Scored(np.zeros(0, np.int64), np.zeros(0))
         rows, scores = _joined(parts)
-        slots = self._slots.take(rows)
+        slots = self._slots[rows]
         order = np.lexsort((slots, -scores))[:k]
-        return Scored(slots.take(order), scores.take(order))
+        return Scored(slots[order], scores[order])
 
     def _shortlist(self, point: Points, k: int, source: Source, candidates: BitMap | None) -> IntArray:
         """Return the rows to score exactly."""
         if candidates is None or len(candidates) > FRESH_ROWS_MAX:
             while self._encode(source, SEARCHED_FRESH_MAX if self._encoded.segments else FRESH_ROWS_MAX):
                 pass
-        segments, top, since = self._encoded  # read first, so that the mask covers all of its rows
-        visible = self._visible(source.position, candidates)
-        count = int(np.count_nonzero(visible))
-        if count <= max(FRESH_ROWS_MAX, k):
-            return visible.nonzero()[0]
-        parts = [visible[top:].nonzero()[0] + top]
-        if source.position < since:
-            omitted = (visible[:top] & (self._died[:top] <= since)).nonzero()[0]
-            visible[omitted] = False
-            parts.append(omitted)
+        current = self._current_scope(source.position, k) if candidates is None else None
+        count, parts, members = current or self._masked_scope(source.position, k, candidates)
         exact = is_exact(self._living, count)
         rounding = 2e-6 if self._similarity.is_cosine else 1e-15  # of a score, as a squared distance
-        found, radius = [], np.inf
-        for segment in segments:
-            if not np.count_nonzero(allowed := segment.of_members(visible)):
+        found, radius, probe = [], np.inf, None
+        for segment, allowed in members:
+            if not allowed.count:
                 continue
-            rows, bounds = segment.shortlist(point, k, allowed, exact, radius)
+            if probe is None or probe.quantiser is not segment.quantiser:
+                probe = Probe(segment, point)
+            rows, bounds = segment.shortlist(probe, k, allowed, exact, radius)
             if bounds is None:
                 parts.append(rows)
                 continue
@@ -204,8 +205,39 @@ class VectorIndex:
                 radius = _radius(bounds[1], k, rounding)
         if found:
             rows, least, most = _joined(found)
-            parts.append(rows.compress(least <= (radius if len(found) == 1 else _radius(most, k, rounding))))
+            parts.append(rows[least <= (radius if len(found) == 1 else _radius(most, k, rounding))])
         return np.concatenate(parts)
+
+    def _current_scope(self, position: int, k: int) -> _Scope | None:
+        """Return the visible rows without a pass over them; None if they are few, or the segments are newer."""
+        deaths = self._deaths  # read first, so that the next check covers all of these
+        segments, encoded_top, since = self._encoded
+        if position < self._last_death or position < since:
+            return None
+        fresh = np.arange(encoded_top, self._top(position))
+        if self._last_death >= 0:
+            fresh = self._surviving(fresh, position)
+        count, members = len(fresh), []
+        for segment in segments:
+            if (living := segment.living) is None or living[0] != deaths:
+                living = segment.living = deaths, Allowed.of(segment.of_members(self._died) > position)
+            count += living[1].count
+            members.append((segment, living[1]))
+        return (count, [fresh], members) if not members or count > max(FRESH_ROWS_MAX, k) else None
+
+    def _masked_scope(self, position: int, k: int, candidates: BitMap | None) -> _Scope:
+        """Return the rows that are visible at any ``position`` and belong to ``candidates``."""
+        segments, top, since = self._encoded  # read first, so that the mask covers all of its rows
+        visible = self._visible(position, candidates)
+        count = int(np.count_nonzero(visible))
+        if count <= max(FRESH_ROWS_MAX, k):
+            return count, [visible.nonzero()[0]], []
+        parts = [visible[top:].nonzero()[0] + top]
+        if position < since:
+            omitted = (visible[:top] & (self._died[:top] <= since)).nonzero()[0]
+            visible[omitted] = False
+            parts.append(omitted)
+        return count, parts, [(segment, Allowed.of(segment.of_members(visible))) for segment in segments]
 
     def _top(self, position: int) -> int:
         """Return the number of rows born by ``position``."""
@@ -235,7 +267,7 @@ class VectorIndex:
         """Yield visible ``rows`` with their points, in pieces."""
         for start in range(0, len(rows), READ_ROWS):
             some = rows[start : start + READ_ROWS]
-            column = source.read(self.definition.element, self._slots.take(some), self.definition.keys[0])
+            column = source.read(self.definition.element, self._slots[some], self.definition.keys[0])
             for positions, points in self._similarity.points(column):
                 yield some if len(positions) == len(some) else some.take(positions), points
 
@@ -257,12 +289,13 @@ class VectorIndex:
         if self._encode(source):
             return False
         with self._lock:
-            segments = self._encoded.segments
-            old = self._linking = self._next_to_link(source.position)
-        if old is None:
-            return False
-        library, rows = chosen(), self._surviving(old.rows, source.position)
-        base = segments[at - 1] if (at := segments.index(old)) else None
+            segments, self._linking = self._encoded.segments, None
+            if (first := self._next_to_link(source.position)) is None:
+                return False
+            old = self._with_remainder(first, source.position)
+            self._linking = old[-1]
+        library, rows = chosen(), self._surviving(np.concatenate([s.rows for s in old]), source.position)
+        base = segments[at - 1] if (at := segments.index(first)) else None
         if base and (type(base.graph) is not library or len(base.rows) + len(rows) > self._capacity()):
             base = None
         new, base = self._extended(base, rows, source)
@@ -270,9 +303,15 @@ class VectorIndex:
             new = new.linked(library, self._settings, base if base and base.quantiser is new.quantiser else None)
             self.unsaved_rows += len(rows)
         with self._lock:
-            self._swap((base, old), new, 0, source.position)
+            self._swap((base, *old), new, 0, source.position)
             self._linking = None
         return bool(new and new.graph)
+
+    def _with_remainder(self, first: Segment, position: int) -> tuple[Segment, ...]:
+        """Add the last segment to one that is due, if it follows it. Alone it may be too short ever to be linked."""
+        pair = self._encoded.segments[-2:]
+        is_remainder = pair[0] is first and pair[-1].graph is None and pair[-1].rows[-1] < self._top(position)
+        return pair if is_remainder and sum(len(s.rows) for s in pair) <= self._capacity() else (first,)
 
     def _capacity(self) -> int:
         """Return the maximum number of members of a graph."""
@@ -307,7 +346,9 @@ class VectorIndex:
         if base and (base.graph or base is self._linking or len(base.rows) >= size):
             base = None
         top = min(top, before.top + size - (len(base.rows) if base else 0))
-        new, base = self._extended(base, self._surviving(np.arange(before.top, top), source.position), source)
+        linked = next((segment for segment in reversed(before.segments) if segment.graph), None)
+        rows = self._surviving(np.arange(before.top, top), source.position)
+        new, base = self._extended(base, rows, source, linked)
         with self._lock:
             if self._encoded is before and (base is None or base is not self._linking):
                 self._swap((base,), new, top, source.position)
@@ -316,18 +357,28 @@ class VectorIndex:
     def _surviving(self, rows: IntArray, position: int) -> IntArray:
         return rows.compress(self._died.take(rows) > position)
 
-    def _extended(self, base: Segment | None, rows: IntArray, source: Source) -> tuple[Segment | None, Segment | None]:
-        """Encode ``rows``. Return their segment, and ``base`` if that segment includes it."""
+    def _extended(
+        self, base: Segment | None, rows: IntArray, source: Source, lender: Segment | None = None
+    ) -> tuple[Segment | None, Segment | None]:
+        """Encode ``rows``. Return their segment, and ``base`` if that segment includes it.
+
+        Rows that are too few to fit a quantiser well borrow that of ``lender``, if it suits them.
+        """
         if base:
             new = Segment.encoded(base.quantiser, self._points(rows, source))
             if new is None:
                 return None, None
-            if new.errors.mean() <= 2 * base.errors.mean() and len(base.rows) >= SAMPLE_ROWS:
+            is_borrowed = lender and base.quantiser is lender.quantiser
+            if new.is_as_precise(base) and (is_borrowed or len(base.rows) >= SAMPLE_ROWS):
                 return base.joined(new), base
             if base.graph and len(base.rows) > 4 * len(rows):  # the quantiser does not fit, but the graph is costly
                 base = None
             else:
                 rows = np.concatenate([self._surviving(base.rows, source.position), rows])
+        if lender and len(rows) < SAMPLE_ROWS:
+            new = Segment.encoded(lender.quantiser, self._points(rows, source))
+            if new and new.is_as_precise(lender):
+                return new, base
         sample = [points for _, points in self._points(rows[:: 1 + len(rows) // SAMPLE_ROWS], source)]
         if not sample:
             return None, None

@@ -353,3 +353,39 @@ def test_only_the_search_that_loads_a_checkpoint_announces_a_wait() -> None:
     for _ in range(2):
         context.run(index.search, [1.0, 0.0, 0.0], 1, 1)
         token.before_wait.assert_called_once()
+
+
+@pytest.mark.parametrize("kind", ["cosine", "euclidean"])
+def test_searches_between_writes_see_their_own_position(kind: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    small_graphs(monkeypatch)
+    rows, everything = random_rows(440, 32, 1).tolist(), BitMap(range(400))
+    index = an_index(rows[:400], kind)
+    index.seal()
+    for slot in range(40):
+        position, old, new = 2 + slot // 2, rows[slot], rows[400 + slot]  # a transaction writes twice at one position
+        index.replace(slot, [old], [new], position)
+        for at, present, absent in ((position, new, old), (position - 1, old, new), (position, new, old)):
+            assert index.search(present, 1, at).slots.tolist() == [slot]
+            found = index.search(absent, 5, at)
+            assert found.scores[0] < 0.99
+            assert found.slots.tolist() == index.search(absent, 5, at, everything).slots.tolist()
+
+
+@pytest.mark.parametrize("count", [730, 1_340])
+def test_a_build_links_its_last_few_rows_too(count: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    small_graphs(monkeypatch)
+    monkeypatch.setattr("memoradb.storage.vector.vector_index.HNSW_ROWS_MIN", 600)
+    index = an_index(random_rows(count, 32, 1).tolist(), "cosine")
+    index.seal()
+    assert index.unsaved_rows == count
+
+
+@pytest.mark.parametrize("scale", [1e-3, 1, 1e3])
+def test_rows_after_a_graph_are_found_whether_or_not_its_quantiser_suits_them(scale: float, monkeypatch) -> None:
+    small_graphs(monkeypatch)
+    index = an_index(random_rows(300, 32, 1).tolist(), "euclidean")
+    index.seal()
+    later = (scale * random_rows(60, 32, 2)).tolist()
+    for i, row in enumerate(later):
+        index.replace(300 + i, None, [row], 2 + i)
+        assert index.search(later[i // 2], 1, 2 + i).slots.tolist() == [300 + i // 2]
