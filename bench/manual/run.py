@@ -36,6 +36,7 @@ from bench.public.run import ENGINES
 from bench.real import run as real_graphs
 from bench.real import twins
 from bench.report import ROUNDS
+from bench.retrieval import libraries
 from bench.saved import RESULTS, load, save
 from bench.small.run import cell_name
 from bench.small.sizes import MEASURES
@@ -84,6 +85,7 @@ PEERS: Final = {
     "public": (*PEER_PACKAGES, "lance_graph"),
     "real": PEER_PACKAGES,
     "others": PEER_PACKAGES,
+    "libraries": ("usearch", "hnswlib"),
 }
 """The packages that each table compares MemoraDB with."""
 
@@ -263,6 +265,7 @@ def main() -> None:
         "mixed": lambda: mixed.table("mixed", options.stores, options.servers, options.against),
         "counter": lambda: mixed.table("counter", options.stores, options.servers),
         "items": lambda: items.table(options.stores),
+        "libraries": libraries.table,
         "small": small,
         "sizes": sizes,
         "memories": lambda: memories(locomo(clone("locomo"))),
