@@ -123,6 +123,8 @@ def _call(expr: e.Call, source: Source, row: Row) -> str:
     match expr.function, [_element(argument, row) for argument in expr.arguments]:
         case (("=" | "<>") as operator, [Local() as a, Local() as b]) if a.element is b.element:
             return f"({a.code} {'==' if operator == '=' else '!='} {b.code})"
+        case ("labels", [Local(slot, Element.NODE)]):
+            return f"support.labels_of(view, {slot})"
         case ("id", [Local() as element]):
             return f"view.id_of({source.constant('element', element.element)}, {element.code})"
         case _:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from itertools import pairwise
+from itertools import chain, pairwise
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Final
 
@@ -71,6 +71,9 @@ class Run(Struct):
         """Return a column of the result."""
         if _PLAIN.issuperset(map(type, values)) or self.options.is_subquery:
             return values
+        are_short_lists = set(map(type, values)) == {list} and sum(map(len, values)) <= SHORT_LIST
+        if are_short_lists and _PLAIN.issuperset(map(type, chain.from_iterable(values))):
+            return list(map(list.copy, values))
         meter = _limited_meter()
         return [value_of(value, self.view, meter) for value in values]
 
@@ -115,6 +118,13 @@ def slot_of_node(value: Value) -> int:
     if type(value) is not NodeRef:
         raise GiveUp
     return value.slot
+
+
+def labels_of(view: GraphView, slot: int) -> list[Value]:
+    """Return the labels of a node that has not been deleted."""
+    if not view.node_is_live(slot):
+        raise GiveUp
+    return list(view.node_labels(slot))
 
 
 def property_of(view: GraphView, value: Value, key: str) -> Value:
