@@ -7,6 +7,7 @@ two approximate ways check their own result, and leave a doubtful one to the nex
 from __future__ import annotations
 
 import threading
+from bisect import bisect_right
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from functools import cached_property
@@ -186,11 +187,11 @@ class Segment:
 
     def shortlist(
         self, probe: Probe, k: int, allowed: Allowed, is_exact: bool, radius: float
-    ) -> tuple[IntArray, tuple[FloatArray, FloatArray] | None]:
+    ) -> tuple[IntArray, tuple[FloatArray, FloatArray] | float]:
         """Return rows that include the ``k`` nearest allowed members, with both bounds on their distances.
 
-        Members that are certainly farther away than ``radius`` may be left out. If at most ``k`` remain, the bounds
-        are None: they would cost more than scoring those rows.
+        Members that are certainly farther away than ``radius`` may be left out. If few remain, their bounds would
+        cost more than scoring them. A distance that includes ``k`` members, or infinity, is then returned instead.
         """
         found, mask = None, allowed.mask
         if not is_exact:
@@ -199,10 +200,25 @@ class Segment:
             _, ef, uses_signs = choice
             if ef:
                 found = self._by_graph(probe, k, allowed, ef)
+                if found and probe.factor is None:
+                    return self._nearest_of_sorted(probe, k, *found, radius)
             if found is None and uses_signs:
                 found = self._by_signs(probe, k, np.arange(allowed.count) if mask is None else mask.nonzero()[0])
         members, squared = found or probe.within(self, None if mask is None else mask.nonzero()[0], radius)
-        return self.rows[members], None if len(members) <= k else probe.bounds(self, members, squared, is_exact)
+        return self.rows[members], inf if len(members) <= k else probe.bounds(self, members, squared, is_exact)
+
+    def _nearest_of_sorted(
+        self, probe: Probe, k: int, members: IntArray, squared: FloatArray, radius: float
+    ) -> tuple[IntArray, float]:
+        """Return the ``shortlist`` of a graph's results. They are sorted, so this needs no arithmetic on arrays."""
+        step, own_error = self.quantiser.step, probe.error * self.likely_share
+        errors, distances = self.likely_errors[members].tolist(), squared.tolist()
+        radius = min(radius, (distances[k - 1] ** 0.5 + max(errors[:k]) + own_error) * step)
+        reach = ROUNDING_MARGIN * radius / step + own_error
+        count = bisect_right(distances, (reach + max(errors)) ** 2)
+        while count and distances[count - 1] ** 0.5 - errors[count - 1] > reach:
+            count -= 1
+        return self.rows[members[:count]], radius
 
     def _cheapest(self, k: int, count: int) -> tuple[int, int, bool]:
         """Return the ``Allowed.choice`` for ``k`` of ``count`` members."""
@@ -222,7 +238,8 @@ class Segment:
             members, squared = members[is_allowed], squared[is_allowed]
         if len(members) < 2 * k:
             return None
-        squared = squared.astype(np.float64) if probe.factor is None else probe.measured(self, members)
+        if probe.factor is not None:
+            squared = probe.measured(self, members)
         noise = (probe.error + self.errors.item(members.item(k - 1))) / len(probe.code) ** 0.5
         return (members, squared) if squared.item(-1) ** 0.5 - squared.item(k - 1) ** 0.5 >= 3 * noise else None
 

@@ -21,7 +21,7 @@ from pyroaring import BitMap
 
 from memoradb.core.arrays import extremes, slots_of
 from memoradb.core.cancellation import before_wait
-from memoradb.core.columns import BoolArray, Column, FloatArray, IntArray
+from memoradb.core.columns import BoolArray, Column, IntArray
 from memoradb.core.footprint import array_bytes
 from memoradb.core.growth import grown
 from memoradb.core.hnsw import Settings, chosen
@@ -56,6 +56,8 @@ SAMPLE_ROWS: Final = 512
 READ_ROWS: Final = 1_024
 """Vectors read from the column at a time."""
 
+_NO_ROWS: Final = np.zeros(0, np.int64)
+
 
 class Source(NamedTuple):
     """A view's ``property`` method, and the position at which that view sees the index."""
@@ -81,9 +83,9 @@ def _joined(parts: Sequence[Sequence[Any]]) -> Sequence[Any]:
     return parts[0] if len(parts) == 1 else [*map(np.concatenate, zip(*parts, strict=True))]
 
 
-def _radius(most: FloatArray, k: int, rounding: float) -> float:
-    """Return a distance that includes the ``k`` best scores, given upper bounds on the distances of some rows."""
-    return (kth(most, k) ** 2 * ROUNDING_MARGIN + rounding) ** 0.5
+def _radius(distance: float, rounding: float) -> float:
+    """Widen a distance, so that it includes all rows whose rounded scores may be as good."""
+    return (distance**2 * ROUNDING_MARGIN + rounding) ** 0.5
 
 
 class VectorIndex:
@@ -172,7 +174,7 @@ class VectorIndex:
         """
         point = self._similarity.query(query)
         self.settle()
-        rows = self._shortlist(point, k, source, candidates) if k > 0 else np.zeros(0, np.int64)
+        rows = self._shortlist(point, k, source, candidates) if k > 0 else _NO_ROWS
         parts = [(some, self._similarity.scores(points, point)) for some, points in self._points(rows, source)]
         if not parts:
             return Scored(np.zeros(0, np.int64), np.zeros(0))
@@ -197,16 +199,17 @@ class VectorIndex:
             if probe is None or probe.quantiser is not segment.quantiser:
                 probe = Probe(segment, point)
             rows, bounds = segment.shortlist(probe, k, allowed, exact, radius)
-            if bounds is None:
+            if not isinstance(bounds, tuple):
                 parts.append(rows)
+                radius = min(radius, _radius(bounds, rounding))
                 continue
             found.append((rows, *bounds))
             if radius == np.inf:
-                radius = _radius(bounds[1], k, rounding)
+                radius = _radius(kth(bounds[1], k), rounding)
         if found:
             rows, least, most = _joined(found)
-            parts.append(rows[least <= (radius if len(found) == 1 else _radius(most, k, rounding))])
-        return np.concatenate(parts)
+            parts.append(rows[least <= (radius if len(found) == 1 else min(radius, _radius(kth(most, k), rounding)))])
+        return parts[0] if len(parts) == 1 else np.concatenate(parts or [_NO_ROWS])
 
     def _current_scope(self, position: int, k: int) -> _Scope | None:
         """Return the visible rows without a pass over them; None if they are few, or the segments are newer."""
@@ -214,16 +217,17 @@ class VectorIndex:
         segments, encoded_top, since = self._encoded
         if position < self._last_death or position < since:
             return None
-        fresh = np.arange(encoded_top, self._top(position))
-        if self._last_death >= 0:
-            fresh = self._surviving(fresh, position)
-        count, members = len(fresh), []
+        count, parts, members = 0, [], []
+        if (top := self._top(position)) > encoded_top:
+            fresh = np.arange(encoded_top, top)
+            parts.append(fresh if self._last_death < 0 else self._surviving(fresh, position))
+            count = len(parts[0])
         for segment in segments:
             if (living := segment.living) is None or living[0] != deaths:
                 living = segment.living = deaths, Allowed.of(segment.of_members(self._died) > position)
             count += living[1].count
             members.append((segment, living[1]))
-        return (count, [fresh], members) if not members or count > max(FRESH_ROWS_MAX, k) else None
+        return (count, parts, members) if not members or count > max(FRESH_ROWS_MAX, k) else None
 
     def _masked_scope(self, position: int, k: int, candidates: BitMap | None) -> _Scope:
         """Return the rows that are visible at any ``position`` and belong to ``candidates``."""
