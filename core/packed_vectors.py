@@ -100,7 +100,7 @@ def pack(value: Value) -> Packed | None:
         return None
     if value[0].__class__ is not float or countOf(map(type, value), float) < count:
         return None
-    if not isfinite(sum(value)) and not all(map(isfinite, value)):  # the sum is quicker, but may overflow
+    if not _are_finite(value):
         return None
     raw = struct.pack(f"<{count}d", *value)
     if array("f", value[:1])[0] == value[0]:  # for decimal fractions, the first number nearly always rules float32 out
@@ -129,12 +129,35 @@ def read_packed(data: bytes | memoryview, position: int) -> Packed:
     """Return the packed vector whose tag is at ``position``; raise CorruptionError if it is malformed."""
     import numpy as np
 
+    layout, start, stop = _located(data, position)
+    if not np.isfinite(np.frombuffer(data, layout.dtype, layout.dimensions, start)).all():
+        raise _not_finite()
+    return Packed(data[position:stop])
+
+
+def read_unpacked(data: bytes | memoryview, position: int) -> tuple[Value, int]:
+    """Return the value of ``read_packed``, and the position after it. For one vector, NumPy would cost the most."""
+    layout, start, stop = _located(data, position)
+    numbers = list(struct.unpack_from(f"<{layout.dimensions}{'d' if layout.tag == FLOAT64_LIST else 'f'}", data, start))
+    if not _are_finite(numbers):
+        raise _not_finite()
+    return rounded_vector(numbers) if layout.tag == VECTOR else numbers, stop
+
+
+def _located(data: bytes | memoryview, position: int) -> tuple[Layout, int, int]:
+    """Return the layout of the vector at ``position``, and where its numbers start and stop."""
     dimensions, start = read_varint(data, position + 1)
     layout = Layout(data[position], dimensions)
     if not 1 <= dimensions <= VECTOR_DIMENSIONS_MAX:
         raise CorruptionError(f"An encoded vector is none: it has {dimensions:,} dimensions.")
-    if start + layout.row_bytes > len(data):
+    if (stop := start + layout.row_bytes) > len(data):
         raise CorruptionError("Encoded data is cut off.")
-    if not np.isfinite(np.frombuffer(data, layout.dtype, dimensions, start)).all():
-        raise CorruptionError("An encoded vector is none: its elements are not all finite.")
-    return Packed(data[position : start + layout.row_bytes])
+    return layout, start, stop
+
+
+def _are_finite(numbers: list[float]) -> bool:
+    return isfinite(sum(numbers)) or all(map(isfinite, numbers))  # the sum is quicker, but may overflow
+
+
+def _not_finite() -> CorruptionError:
+    return CorruptionError("An encoded vector is none: its elements are not all finite.")

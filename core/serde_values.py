@@ -16,7 +16,7 @@ from .cancellation import check_cancelled
 from .codec import read_varint, unzigzag, write_varint, zigzag
 from .errors import ArithmeticOverflow, CorruptionError, LimitError, TypeMismatch
 from .limits import VALUE_DEPTH_MAX
-from .packed_vectors import TAGS, pack, read_packed
+from .packed_vectors import TAGS, pack, read_packed, read_unpacked
 from .pieces import HUGE, utf8
 from .spatial import CRS_NAMES, Point
 from .temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
@@ -259,8 +259,8 @@ class Reader:
                 size = 3 if CRS_NAMES[srid].endswith("3d") else 2
                 return Point(srid, struct.unpack(f"<{size}d", self.raw(size * 8)))
             case _ if tag in TAGS:
-                self.position -= 1
-                return self.packed_value().value()
+                vector, self.position = read_unpacked(self._data, self.position - 1)
+                return vector
             case _:
                 raise CorruptionError(f"Unknown value tag {tag} in encoded data.")
 

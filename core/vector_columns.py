@@ -262,7 +262,7 @@ def _joined_rows(column: VectorColumn, dimensions: int, dtype: DTypeLike | None)
     if not 0 < len(column) <= JOINED_ROWS_MAX or not all(references := column.references.tolist()):
         return None
     matrices: dict[int, NDArray[Any]] = {}
-    for number in dict.fromkeys(numbers := (column.references >> ROW_BITS).tolist()):
+    for number in dict.fromkeys(numbers := [reference >> ROW_BITS for reference in references]):
         block = column.blocks[number]
         if block.layout.dimensions != dimensions or (dtype is not None and np.dtype(dtype) != block.layout.dtype):
             return None

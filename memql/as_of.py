@@ -35,6 +35,8 @@ _BEGINNING: Final = re.compile(
     rf"AS(?>{_SKIP}+)OF\b",
     re.IGNORECASE,
 )
+_COMMON_CLAUSES: Final = ("MATCH", "CALL", "CREATE", "MERGE", "UNWIND")
+"""These save a short statement the regular expression."""
 _MOMENTS: Final = Type.DATETIME | Type.LOCAL_DATETIME | Type.DATE | Type.STRING
 
 
@@ -44,7 +46,7 @@ def is_timed(text: str) -> bool:
     >>> is_timed("AS OF TRANSACTION 3 MATCH (n) RETURN n"), is_timed("RETURN 1 AS of")
     (True, False)
     """
-    return _BEGINNING.match(text) is not None
+    return not text.startswith(_COMMON_CLAUSES) and _BEGINNING.match(text) is not None
 
 
 class Timed(Struct, frozen=True):

@@ -99,10 +99,12 @@ class Compiler:
         before = None if writer is None else writer.statement_counters()
         savepoint = writer.savepoint() if writer is not None and must_undo else None
         try:
-            if function.is_brief:
-                columns, count = function.call(run.view, run.parameters, run)
-            else:
+            if function.needs_ledger:
                 columns, count = _with_ledger(function, run)
+            else:
+                columns, count = function.call(run.view, run.parameters, run)
+            if not function.is_brief and run.options.cancellation is not None:
+                run.options.cancellation.check()  # the last chance to cancel: a commit cannot be interrupted
             if run.made_context is not None and run.made_context.notifications:
                 raise GiveUp
             if writer is not None:
@@ -140,9 +142,7 @@ def _with_ledger(function: Function, run: Run) -> tuple[list[list[Value]], int]:
     """Call a function whose values may be large, within the statement's memory limit."""
     previous = LEDGER.set(ledger := Ledger(run.context()))
     try:
-        found = function.call(run.view, run.parameters, run)
-        run.context().check()  # the last chance to cancel: a commit cannot be interrupted
-        return found
+        return function.call(run.view, run.parameters, run)
     finally:
         LEDGER.reset(previous)
         if ledger.bytes:

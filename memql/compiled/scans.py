@@ -141,7 +141,6 @@ def _search_procedure(source: Source, call: ProcedureCall, scope: Scope) -> Row:
     procedure = source.procedures.lookup(call.procedure)
     if procedure is None or not procedure.can_restart:
         raise Unsupported("it calls a procedure that may not run twice")
-    source.is_brief = False
 
     def arguments(row: Row) -> list[str]:
         return [value(source, argument, row) for argument in call.arguments]
@@ -150,11 +149,13 @@ def _search_procedure(source: Source, call: ProcedureCall, scope: Scope) -> Row:
     row, values = replayed(source, calls, scope.argument)
     fields = source.constant("fields", [field for field, _ in call.yields])
     elements = {field.name: Element.__members__.get(field.type_text) for field in procedure.outputs}
-    search = "searches.hits"
     if procedure.name.startswith("db.index.vector."):
         from .nearest import nearest
 
         search = source.constant("nearest", partial(nearest, Element[procedure.outputs[0].type_text]))
+        source.searches_vectors = True
+    else:
+        search, source.is_brief = "searches.hits", False
     hits = f"{search}(run, {source.constant('procedure', procedure)}, {tuple_of(values)}, {fields})"
     yielded = {variable: new_local(source, elements[field]) for field, variable in call.yields}
     loop(source, tuple_of(local.code for local in yielded.values()), hits, scope)

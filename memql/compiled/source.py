@@ -42,6 +42,7 @@ class Function(Struct, frozen=True):
     source: str
     constants: Mapping[str, object]
     is_brief: bool
+    needs_ledger: bool
 
 
 class Source:
@@ -51,6 +52,8 @@ class Source:
         self.functions, self.procedures = functions, procedures
         self.is_brief = True
         """False once the function does something whose time or memory the budget of rows does not bound."""
+        self.searches_vectors = False
+        """Whether it searches a vector index. The budget of rows bounds the memory of that, but not its time."""
         self.shuffled: str | None = None
         """The name of a flag that a run sets if some rows may come in another order than in the batch engine."""
         self._constants: dict[str, object] = {}
@@ -150,7 +153,8 @@ class Source:
             bind = _binder(text)
         except (SyntaxError, MemoryError):  # Python allows 20 nested loops, 100 indents and 200 brackets
             raise Unsupported("it is nested too deeply") from None
-        return Function(bind(*self._constants.values()), text, self._constants, self.is_brief)
+        call, is_brief = bind(*self._constants.values()), self.is_brief and not self.searches_vectors
+        return Function(call, text, self._constants, is_brief, needs_ledger=not self.is_brief)
 
 
 @lru_cache(SHAPES_MAX)

@@ -39,8 +39,8 @@ ROWS_MAX: Final = 300
 RESULT_BYTES_MAX: Final = 4 << 20
 """The size of the lists, maps and elements in a column of the result. The batch engine accounts for larger ones."""
 
-GATHERED_MIN: Final = 8
-"""From this many rows, a returned property is read by one gather."""
+GATHERED_MIN: Final = 16
+"""From this many rows, a returned property is read by one gather. With a server's cold caches, ten are too few."""
 
 _PLAIN: Final = frozenset((type(None), bool, int, float, str))
 _SHORT_LENGTHS: Final[dict[type, int]] = {str: SHORT_TEXT, list: SHORT_LIST, dict: SHORT_LIST}

@@ -287,12 +287,26 @@ def checking_uniqueness(view: OverlayView) -> Iterator[None]:
     yield
     for definition, slots in zip(unique, written, strict=True):
         slots.add_range(tops[definition.element], changes.chunks(definition.element).top)
-        if slots and definition in view.indexes() and (columns := _entries(view, definition, slots_of(slots))[1]):
+        if not slots or definition not in view.indexes() or _is_plainly_unique(view, definition, slots):
+            continue
+        if columns := _entries(view, definition, slots_of(slots))[1]:
             values = columns[0].values()
             positions, found = view.index_seek(definition.name, values)
             for at in np.flatnonzero(positions[1:] == positions[:-1])[:1].tolist():
                 holder, id = view.ids(definition.element, found[at : at + 2]).tolist()
                 raise not_unique(definition, id, holder, (values[positions[at]],))
+
+
+def _is_plainly_unique(view: OverlayView, definition: IndexDefinition, written: BitMap) -> bool:
+    """Clear the usual case without a private index: a transaction's only new node, with a value that none has."""
+    changes, slot = view.changes, written.min()
+    if definition.element is not Element.NODE or not changes.nodes.base == slot == changes.nodes.top - 1:
+        return False
+    if changes.patches or changes.labels_added or changes.dead_nodes or definition not in view.base.indexes():
+        return False
+    if definition.labels[0] not in view.node_labels(slot):
+        return True
+    return not view.base.index_find(definition.name, view.item(Element.NODE, slot, definition.keys[0]))
 
 
 def _entries(view: OverlayView, definition: IndexDefinition, slots: IntArray) -> tuple[IntArray, list[Column]]:

@@ -40,14 +40,14 @@ class _EndsProof(Struct, frozen=True):
 def holds(fact: Fact, snapshot: Elements) -> bool:
     """Return whether ``fact`` holds in ``snapshot``. Deleted relationships are conservatively included."""
     match fact:
+        case EndsLabelled():
+            return _ends_labelled(fact, snapshot)
         case NeverNull(label, key):
             if snapshot.store.measured.null_proofs.is_proven(snapshot, label, key):
                 return True
             if any(_requires(definition, label, key) for definition in snapshot.indexes()):
                 return True
             return snapshot.store.measured.null_proofs.all_have(snapshot, label, key)
-        case EndsLabelled():
-            return _ends_labelled(fact, snapshot)
         case OnlyTypes(types):
             return snapshot.counts_by_type.keys() <= set(types)
         case LoopFree(type):

@@ -88,10 +88,11 @@ class LabelSets(PinnedDict[BitMap]):
     def of_node(self, slot: int) -> tuple[str, ...]:
         """Return the labels of a node."""
         pages, found = self._pages, []
-        if len(pages) > 1:
-            pages = [page for page in pages if slot in page.union]
         for page in pages:
-            found += [name for name, members in page.items() if slot in members]
+            if len(pages) == 1 or slot in page.union:
+                for name, members in page.items():
+                    if slot in members:
+                        found.append(name)
         return tuple(found)
 
     def among(self, nodes: BitMap) -> dict[str, BitMap]:

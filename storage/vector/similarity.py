@@ -10,7 +10,6 @@ from typing import Any, Final
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.arrays import extremes
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import Column, FloatArray, IntArray
 from memoradb.core.errors import ArgumentError
@@ -54,8 +53,8 @@ class Similarity:
             return positions[good], points[good]
         wide = matrix.astype(np.float64)
         lengths = np.sqrt(np.einsum("ij,ij->i", wide, wide))
-        shortest, longest = extremes(lengths)
-        if not 0 < shortest <= longest < np.inf:
+        listed = lengths.tolist()  # quicker than two reductions for the few rows of a search
+        if not (min(listed) > 0 and sum(listed) < np.inf):
             good = (lengths > 0) & (lengths < np.inf)
             positions, wide, lengths = positions[good], wide[good], lengths[good]
         wide *= 1 / lengths[:, None]
