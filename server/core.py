@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import threading
 from bisect import bisect_left
-from collections import Counter
+from collections import defaultdict
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from time import thread_time_ns
@@ -30,6 +30,7 @@ PRINCIPALS_MAX: Final = 1_000
 
 BUCKETS_MS: Final = (0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1_000, 2_500, 10_000, 60_000)
 """Upper bounds of the latency histogram's buckets. One more takes the rest."""
+_BUCKETS_NS: Final = [round(bound_ms * 1_000_000) for bound_ms in BUCKETS_MS]
 
 
 @dataclass(slots=True)
@@ -40,8 +41,8 @@ class Served:
     errors: int = 0
     on_loop: int = 0
     time_ns: int = 0
-    by_protocol: Counter[str] = field(default_factory=Counter)
-    by_principal: Counter[str] = field(default_factory=Counter)
+    by_protocol: dict[str, int] = field(default_factory=lambda: defaultdict(int))
+    by_principal: dict[str, int] = field(default_factory=lambda: defaultdict(int))
     total: Served | None = None
     """The counters of the whole server, if it has several databases."""
     _latencies: dict[str, list[int]] = field(default_factory=dict)
@@ -60,7 +61,7 @@ class Served:
             has_room = principal in self.by_principal or len(self.by_principal) < PRINCIPALS_MAX
             self.by_principal[principal if has_room else "(other)"] += 1
             counts = self._latencies.get(protocol) or self._latencies.setdefault(protocol, [0] * (len(BUCKETS_MS) + 2))
-            counts[bisect_left(BUCKETS_MS, time_ns / 1e6)] += 1
+            counts[bisect_left(_BUCKETS_NS, time_ns)] += 1
             counts[-1] += time_ns
 
     def latencies(self) -> dict[str, list[int]]:

@@ -23,7 +23,7 @@ from .short_statements import Usage
 from .syncing import Pending
 from .transport.runs import is_short
 from .workers import Workers
-from .writes import Write, identified, identify, is_quick_to_identify
+from .writes import Write, has_changes, identified, identify, is_quick_to_identify
 
 T = TypeVar("T")
 
@@ -102,6 +102,9 @@ class LocalRoute:
             origin = await identified(caller, request, task, self._workers)
         is_repeat = request.has_id and not caller.is_read_only and transactions.find(request.owner, name) is None
         transaction = None if is_repeat else transactions.end(request.owner, name)
+        if transaction is not None and transaction.is_open and not has_changes(transaction):
+            if transaction.overlay.base.position <= self._engine.storage.position:  # it needs neither lock nor disk
+                return transaction.commit()
         origin = signed(caller, origin, transaction and transaction.origin)
         return await self._write(task, origin, request.options).commit(transaction)
 

@@ -95,7 +95,7 @@ class OnLoop:
         # As the thread's token and not the statement's, the budget saves a brief statement its registration.
         previous = CURRENT.set(budget := _Budget(task, usage))
         try:
-            options = structs.replace(options, cancellation=None, check_write=budget.check_write)
+            options.cancellation, options.check_write = None, budget.check_write
             result = self.core.execute(request, task, options, inside)
             if usage.writes:  # it has had its effect, and must not be stopped any more
                 CURRENT.set(None)
@@ -109,6 +109,7 @@ class OnLoop:
             return NOT_NOW
         finally:
             CURRENT.reset(previous)
+            options.cancellation, options.check_write = task, None
         task.was_on_loop, task.rows = True, result.row_count
         return shown
 

@@ -221,7 +221,7 @@ class Session:
         """Let the database close once its requests and transactions have ended. Further calls do nothing."""
         if (databases := self._endpoint.databases) is not None:
             databases.release(self.database_name, self)
-            if self._connection is not None and not self._core.transactions.has(self._owner):
+            if self._connection is not None and not self.has_transaction:
                 self._bind(self._endpoint.system)  # or the connection would keep a closed database in memory
 
     @property
@@ -584,8 +584,14 @@ class Session:
 
     async def commit(self, request: Request) -> Committed:
         """Commit the request's transaction, with its origin. The transaction ends even if this fails."""
-        request, task = self._admitted(request, continues=True), self.task().shielded()
+        request, task = self._admitted(request, continues=True), self.task(is_capped=False)
+        task.is_shielded = True
         return await self._awaited(task, self._route.commit(self.caller, request, task))
+
+    @property
+    def has_transaction(self) -> bool:
+        """Whether the caller has an open transaction."""
+        return self._core.transactions.has(self._owner)
 
     def rollback(self, name: Hashable) -> None:
         """Roll back a transaction."""

@@ -46,7 +46,7 @@ class Usage:
 
     def add(self, used_ns: int) -> None:
         """Update the moving mean. One outlier, as from a garbage collection, leaves a quick statement short."""
-        self.mean_ns += (min(used_ns, LOOP_BUDGET_NS) - self.mean_ns) // 4
+        self.mean_ns += ((used_ns if used_ns < LOOP_BUDGET_NS else LOOP_BUDGET_NS) - self.mean_ns) // 4
 
 
 class ShortStatements:

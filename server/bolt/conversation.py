@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Awaitable, Callable
-from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 from itertools import count
@@ -18,7 +17,6 @@ from memoradb.core.errors import (
     Cancelled,
     LimitError,
     RemoteProtocolError,
-    TransactionClosed,
 )
 from memoradb.core.origin import Origin
 from memoradb.memql.administration.statements import ALIAS, ONLY_NAME
@@ -167,7 +165,7 @@ class Conversation:
             await records.wait_closed()
         self._transaction, self._query_id, self._is_interrupted = None, -1, False
         if self.session is not None:
-            with suppress(TransactionClosed):
+            if self.session.has_transaction:
                 self.session.rollback(0)
             self.session.leave()
 
@@ -258,7 +256,7 @@ class Conversation:
 
     def _log_of(self, session: Session) -> str:
         """Return the name that all servers give to the log of the session's database."""
-        return session.database_name if self._endpoint.databases else self._endpoint.core.database.storage.uuid
+        return session.database_name if self._endpoint.databases else self._endpoint.core.engine.storage.uuid
 
     def _bookmark(self, session: Session) -> dict[str, str]:
         return {"bookmark": f"memoradb:{self._log_of(session)}:{session.status().bookmark}"}

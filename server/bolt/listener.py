@@ -14,6 +14,7 @@ from ..endpoint import Endpoint
 from ..transport.traffic import SMALL_BYTES, Payload, Watchdog, admit, connections, no_room, stalled
 from .answers import IGNORED, failure
 from .conversation import GOODBYE, RESET, Conversation
+from .eager import start_eagerly
 from .framing import HANDSHAKE_BYTES, MAGIC, Messages, chosen_version
 from .unpacking import unpack
 
@@ -22,6 +23,9 @@ if TYPE_CHECKING:
 
 AHEAD_MAX: Final = 1_000
 """Messages that may wait for their turn. Beyond them, or beyond ``SMALL_BYTES``, the socket is not read."""
+
+TURN_MESSAGES: Final = 8
+"""Pipelined messages after which other clients get the loop. Short reads would not yield by themselves."""
 
 _RESET, _GOODBYE = bytes([0xB0, RESET]), bytes([0xB0, GOODBYE])
 _log = logging.getLogger("memoradb.bolt")
@@ -53,7 +57,8 @@ class BoltConnection(asyncio.Protocol):
         """The RESETs that wait. All before them is ignored."""
         self._has_failed = False
         self._worker: asyncio.Task[None] | None = None
-        self._arrived, self._writable = asyncio.Event(), asyncio.Event()
+        """Serves the waiting messages, once one of them could not be answered in the socket's callback."""
+        self._writable = asyncio.Event()
         self._unsent = bytearray()
         self._reading, self._writing = Watchdog(), Watchdog()
 
@@ -77,8 +82,9 @@ class BoltConnection(asyncio.Protocol):
         self.resume_writing()
         self._waiting.clear()
         self._messages.partial.abandon()
-        if self._conversation is not None and self._worker is not None:
+        if self._conversation is not None:
             self._conversation.close()
+        if self._worker is not None:
             self._worker.cancel()
             self._worker = None  # its traceback holds the unsent result, which must not wait for the collector
 
@@ -100,6 +106,8 @@ class BoltConnection(asyncio.Protocol):
             for message in self._messages.split(rest):
                 self._arrive(message)
             self._check_size(self._messages.partial)
+            if self._waiting and self._worker is None and self._conversation is not None:
+                self._worker = start_eagerly(self._work(self._conversation))
             self._regulate(len(data))
         except MemoraDBError as error:
             self._refuse(error)
@@ -131,7 +139,6 @@ class BoltConnection(asyncio.Protocol):
         )
         own = f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
         self._version, self._conversation = version, Conversation(self._endpoint, version, address[0], own)
-        self._worker = asyncio.create_task(self._work(self._conversation))
         return data[HANDSHAKE_BYTES:]
 
     @property
@@ -150,7 +157,6 @@ class BoltConnection(asyncio.Protocol):
             self._conversation.interrupt()
         self._waiting.append(message)
         self._waiting_bytes += len(message) if isinstance(message, bytes) else message.size
-        self._arrived.set()
         if self._is_signed_in:
             self._reading.stop()
 
@@ -171,21 +177,22 @@ class BoltConnection(asyncio.Protocol):
     # --- answering
 
     async def _work(self, conversation: Conversation) -> None:
+        served = 0
         try:
-            while not self._transport.is_closing():
-                await self._arrived.wait()
-                for turn in range(1, len(self._waiting) + 1):
-                    await self._serve(conversation, self._waiting.popleft())
-                    if not turn % 8:
-                        await asyncio.sleep(0)  # pipelined reads that run on the loop would not yield by themselves
-                    if self._transport.is_closing():
-                        return
-                if not self._waiting:
-                    self._arrived.clear()
-                    self._flush()
-                self._regulate()
+            while self._waiting and not self._transport.is_closing():
+                message, served = self._waiting.popleft(), served + 1
+                # Signing in and reaching a fleet's owner have timeouts, which need a task.
+                needs_task = conversation.session is None or self._endpoint.route_to is not None
+                if (needs_task and self._worker is None) or not served % TURN_MESSAGES:
+                    await asyncio.sleep(0)
+                await self._serve(conversation, message)
+                if self._worker is not None:
+                    self._regulate()
+            self._flush()
         finally:
-            conversation.close()
+            self._worker = None
+            if self._transport.is_closing():
+                conversation.close()
 
     async def _serve(self, conversation: Conversation, message: bytes | Payload) -> None:
         self._waiting_bytes -= len(message) if isinstance(message, bytes) else message.size

@@ -3,11 +3,9 @@
 from __future__ import annotations
 
 import asyncio
-import types
 from array import array
 from collections import deque
-from collections.abc import Awaitable, Callable, Coroutine, Generator, Iterable, Sequence
-from contextlib import suppress
+from collections.abc import Awaitable, Callable, Iterable, Sequence
 from itertools import accumulate
 from typing import Any
 
@@ -20,6 +18,7 @@ from ..scheduler import Task
 from ..streaming import ResultStream
 from ..transport.runs import is_short, runs
 from ..transport.traffic import STEP_BYTES, Payload
+from .eager import start_eagerly
 from .packing import Packer
 
 Send = Callable[[bytes], Awaitable[None]]
@@ -101,8 +100,9 @@ class Records(ResultStream[_Run]):
 
     async def start(self, statement: Awaitable[dict[str, Any]]) -> None:
         """Run a statement, which returns the ``ending``, until it has its first records."""
-        self._running = _start_eagerly(self._complete(statement))
-        await self._until(lambda: self._has_ended or (self.has_begun and self._runs))
+        self._running = start_eagerly(self._complete(statement))
+        if self._running is not None:
+            await self._until(lambda: self._has_ended or (self.has_begun and self._runs))
         self._raise_error()
         self._purged_at_start = self.purged
 
@@ -112,7 +112,7 @@ class Records(ResultStream[_Run]):
             self._is_discarding = True
             self._drop()
         while True:
-            if not self._runs:
+            if not self._runs and self.ending is None:
                 await self._until(lambda: self._has_ended or self._runs)
             self._raise_error()
             if not (self._runs and count):
@@ -169,27 +169,3 @@ class Records(ResultStream[_Run]):
         while self._waiters:
             if not (waiter := self._waiters.pop()).done():
                 waiter.set_result(None)
-
-
-def _start_eagerly(work: Coroutine[Any, Any, None]) -> asyncio.Task[None] | None:
-    """Make a task only if the work has to wait, which a point read does not. Python 3.12 has ``eager_start``."""
-    try:
-        first = work.send(None)
-    except StopIteration:
-        return None
-
-    @types.coroutine
-    def steps(awaited: object) -> Generator[Any]:
-        with suppress(StopIteration):
-            while True:
-                try:
-                    yield awaited
-                except BaseException as error:
-                    awaited = work.throw(error)
-                else:
-                    awaited = work.send(None)
-
-    async def rest() -> None:
-        await steps(first)
-
-    return asyncio.create_task(rest())

@@ -50,6 +50,8 @@ def unpack(message: bytes, is_python: bool = False) -> tuple[int, list[Any]]:
         return message[1], [{"n": count}]
     if len(message) < 2 or message[0] >> 4 != 0xB:
         raise malformed("it is no structure")
+    if len(message) == 2 and message[0] == 0xB0:
+        return message[1], []
     reader = _Reader(message, is_python)
     try:
         fields = [reader.value(-2) for _ in range(message[0] & 15)]  # the map of parameters is no level of theirs

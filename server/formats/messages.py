@@ -9,6 +9,7 @@ from __future__ import annotations
 import struct
 from collections.abc import Callable
 from contextvars import ContextVar
+from operator import countOf
 from typing import Any, TypeVar
 
 import msgspec
@@ -220,6 +221,7 @@ _CLASSES = {v: k for k, v in _TYPES.items()}
 
 
 _PLAIN = frozenset((type(None), bool, int, float, str, bytes))
+_PACKED_COLUMNS: dict[type | None, tuple[str, str]] = {int: ("i", "q"), float: ("f", "d")}
 
 
 _PACKS: ContextVar[bool] = ContextVar("packs", default=False)
@@ -345,15 +347,19 @@ def from_large_frame(frame: Frame) -> Message:
         raise RemoteProtocolError(f"A {frame.type.name} message cannot be read: {error}.") from error
 
 
+def plain_column(values: list[Value]) -> list[Any] | None:
+    """Return a column for a ``Rows`` message, or None if a value needs ``to_wire``."""
+    kind = type(values[0]) if values else None
+    if kind in _PACKED_COLUMNS and countOf(map(type, values), kind) == len(values):
+        form, code = _PACKED_COLUMNS[kind]
+        return [form, struct.pack(f"<{len(values)}{code}", *values)]
+    return ["v", values] if _PLAIN.issuperset(map(type, values)) else None
+
+
 def encode_column(values: list[Value]) -> Any:
     """Encode a column for a ``Rows`` message."""
-    kinds = set(map(type, values))
-    if kinds == {int}:
-        return ["i", struct.pack(f"<{len(values)}q", *values)]
-    if kinds == {float}:
-        return ["f", struct.pack(f"<{len(values)}d", *values)]
-    column = ["v", values if kinds <= _PLAIN else [to_wire(v) for v in values]]
-    return msgspec.Raw(_encoder.encode(column))
+    column = plain_column(values) or ["v", [to_wire(v) for v in values]]
+    return msgspec.Raw(_encoder.encode(column)) if column[0] == "v" else column
 
 
 def encode_columns(columns: list[list[Value]]) -> list[Any]:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Generator, Iterable, Iterator, Sequence
 from itertools import chain
+from operator import length_hint
 from typing import Any, Final
 
 from memoradb.core.errors import LimitError
@@ -14,10 +15,10 @@ from memoradb.core.values import Node, Path, Relationship, Value
 from memoradb.memql.result import StatementResult
 
 from ..options import ServerStatus
-from ..transport.runs import encoded, is_short, map_runs, runs, slices
+from ..transport.runs import CHARACTERS, SHORT_WEIGHT, encoded, is_short, map_runs, runs, slices
 from ..transport.traffic import Payload
-from .frames import FrameType, check_length, encode_frame, frame_header
-from .messages import Done, Rows, encode_column, encode_columns, encode_value, to_frame, to_wire
+from .frames import Frame, FrameType, check_length, encode_frame, frame_header
+from .messages import Done, Rows, encode_column, encode_columns, encode_value, plain_column, to_frame, to_wire
 from .summary import summary_value
 
 ROWS_A_FRAME: Final = 8_192
@@ -29,12 +30,35 @@ _BYTES, _EXTENSION, _TEXT, _LIST, _MAP = b"\xc6", b"\xc9", b"\xdb", b"\xdd", b"\
 
 def answer_frames(number: int, result: StatementResult, standing: ServerStatus | None = None) -> Payload:
     """Encode a complete response: the rows, then the summary."""
-    done = encode_frame(to_frame(Done(number, list(result.columns), summary_value(result), standing)))
-    if not (result.row_count and result.columns):
-        return Payload((done,), is_owed=True)
+    if (frames := plain_answer(number, result, standing)) is not None:
+        return Payload((frames,), is_owed=True)
+    done = _done(number, result, standing)
     if is_short(result):
-        return Payload((b"".join(_halved(number, result.values)) + done,), is_owed=True)
+        return Payload((*_halved(number, result.values), done), is_owed=True)
     return encoded(chain(row_frames(number, result.values), (done,)), result)
+
+
+def plain_answer(number: int, result: StatementResult, standing: ServerStatus | None) -> bytes | None:
+    """Encode a response with one call for each frame, if it has only a few values of MessagePack's own types."""
+    if not (result.row_count and result.columns):
+        return _done(number, result, standing)
+    if result.row_count > ROWS_A_FRAME or result.row_count * len(result.columns) > SHORT_WEIGHT:
+        return None
+    columns = []
+    for values in result.values:
+        column = plain_column(values)
+        if column is None or (column[0] == "v" and sum(map(length_hint, values)) > SHORT_WEIGHT * CHARACTERS):
+            return None
+        columns.append(column)
+    try:
+        rows = encode_value(Rows(number, result.row_count, columns))
+    except UnicodeEncodeError:
+        return None
+    return encode_frame(Frame(FrameType.ROWS, rows)) + _done(number, result, standing)
+
+
+def _done(number: int, result: StatementResult, standing: ServerStatus | None) -> bytes:
+    return encode_frame(to_frame(Done(number, list(result.columns), summary_value(result), standing)))
 
 
 def row_frames(number: int, columns: list[list[Value]]) -> Iterator[bytes]:

@@ -42,22 +42,48 @@ class _ShortHost(HTTPMessageDelegate):
 
 
 class _NotingStream(IOStream):
-    """Calls ``note_activity`` before each system call, since a long task would take over the interpreter there."""
+    """Calls ``note_activity`` before each system call, since a long task would take over the interpreter there.
+
+    It also saves three system calls of a short request.
+    """
 
     is_background = False
     """Whether the latest request was a window's, for which no task stands back."""
+    on_wait: Callable[[], None] | None = None
+    """Called whenever a read has to wait for the client."""
+    _was_read_wanted = False
+    _skips_read = False
+    """Whether the next read finds nothing without asking the system. If there is data, the selector says so."""
 
     def __init__(self, unused: IOStream, note_activity: Callable[[], None]) -> None:
         assert unused.socket is not None
         super().__init__(unused.socket, unused.max_buffer_size, unused.read_chunk_size)
-        self._is_new = not isinstance(self, SSLIOStream)
+        self._is_new = self._is_plain = not isinstance(self, SSLIOStream)
         self._note_activity = note_activity
         super().set_nodelay(True)
 
     def set_nodelay(self, value: bool) -> None:
         """Leave Nagle's algorithm off. Tornado would switch it twice for each response, but we write no small parts."""
 
+    @property
+    def is_waiting(self) -> bool:
+        """Whether a read is unfinished."""
+        return super().reading()
+
+    def reading(self) -> bool:
+        """Stay in the selector until data comes that no read wants. Tornado would leave it between headers and body."""
+        return self._was_read_wanted or super().reading()
+
     def read_from_fd(self, buf: bytearray | memoryview) -> int | None:
+        count = None if self._skips_read else self._receive(buf)
+        if self._is_plain:  # TLS has a buffer of its own, which no selector sees
+            self._was_read_wanted = super().reading()
+            self._skips_read = bool(count) and not self._was_read_wanted  # buffer only one chunk ahead
+        if count is None and self.on_wait is not None:
+            self.on_wait()
+        return count
+
+    def _receive(self, buf: bytearray | memoryview) -> int | None:
         if not self.is_background:
             self._note_activity()
         count = super().read_from_fd(buf)
@@ -71,6 +97,7 @@ class _NotingStream(IOStream):
     def write_to_fd(self, data: memoryview) -> int:
         if not self.is_background:
             self._note_activity()
+        self._skips_read = self._is_plain  # the client cannot have replied yet
         try:
             return super().write_to_fd(data)
         finally:
@@ -104,7 +131,7 @@ class HttpListener(HTTPServer):
         stream = IOStream(wrapped, self.max_buffer_size, self.read_chunk_size)
         self._serve(_NotingTlsStream(stream, self._note_activity), address)
 
-    def _serve(self, stream: IOStream, address: tuple[Any, ...]) -> None:
+    def _serve(self, stream: _NotingStream, address: tuple[Any, ...]) -> None:
         try:
             admit(stream)
         except LimitError as error:
@@ -115,12 +142,12 @@ class HttpListener(HTTPServer):
         self._inspect(stream)
         super().handle_stream(stream, address)
 
-    def _inspect(self, stream: IOStream) -> None:
+    def _inspect(self, stream: _NotingStream) -> None:
         """Close a connection found twice inside its handshake or the same headers, or one that has long been idle."""
         if monotonic() - self._idle_since.get(stream, math.inf) > IDLE_SECONDS:
             stream.close()
             return
-        if not (stream.reading() and stream._read_buffer_size) and not getattr(stream, "_ssl_accepting", False):
+        if not (stream.is_waiting and stream._read_buffer_size) and not getattr(stream, "_ssl_accepting", False):
             self._half_sent.discard(stream)
         elif stream in self._half_sent:
             stream.close()

@@ -65,16 +65,23 @@ class ShortQuery(HTTPMessageDelegate):
     def headers_received(self, start_line: Any, headers: HTTPHeaders) -> None:
         self._start_line = start_line
         self._connection.stream.is_background = False
+        self._connection.stream.on_wait = self._watch  # a body that has come with its headers needs no timer
+
+    def _watch(self) -> None:
         self._watchdog.watch(self._give_up)
+
+    def _stop_watching(self) -> None:
+        self._connection.stream.on_wait = None
+        self._watchdog.stop()
 
     def data_received(self, chunk: bytes) -> None:
         self._tried.body += chunk
 
     def on_connection_close(self) -> None:
-        self._watchdog.stop()
+        self._stop_watching()
 
     def finish(self) -> None:
-        self._watchdog.stop()
+        self._stop_watching()
         if not self._is_handed_over and not self._try_to_answer():
             self._hand_over()
 

@@ -46,7 +46,7 @@ from ..formats.messages import (
     for_peer,
     to_frame,
 )
-from ..formats.wire_results import answer_frames, row_frames
+from ..formats.wire_results import answer_frames, plain_answer, row_frames
 from ..options import DEFAULT_OPTIONS
 from ..request import NOT_NOW, Request
 from ..scheduler import Task
@@ -157,7 +157,7 @@ class WireConnection(FrameConnection):
             return
         task = self._pending[message.id] = session.task(message.timeout_ms)
         try:
-            outcome = session.try_run(_request_of(message), partial(self._frames_of, session, message.id), task)
+            outcome = session.try_run(_request_of(message), partial(self._encoded, session, message.id), task)
         except Exception as error:
             self._reply(session, message.id, error)
             return
@@ -171,8 +171,13 @@ class WireConnection(FrameConnection):
         else:
             self._reply(session, message.id, outcome)
 
-    def _reply(self, session: Session, number: int, outcome: Payload | Exception) -> None:
-        if isinstance(outcome, Exception):
+    def _encoded(self, session: Session, number: int, result: StatementResult) -> bytes | Payload:
+        return plain_answer(number, result, session.status()) or self._frames_of(session, number, result)
+
+    def _reply(self, session: Session, number: int, outcome: bytes | Payload | Exception) -> None:
+        if isinstance(outcome, bytes):
+            self._write(outcome)
+        elif isinstance(outcome, Exception):
             self._fail(session, number, outcome)
         elif outcome.size <= SMALL_BYTES:
             self._write(outcome.take())

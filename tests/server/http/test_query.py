@@ -2,6 +2,8 @@
 
 import http.client
 import json
+import re
+import socket
 
 import pytest
 
@@ -175,3 +177,21 @@ def test_one_connection_takes_many_requests(served: Served) -> None:
         connection.request("POST", "/query", json.dumps({"query": f"RETURN {i}"}).encode())
         assert json.loads(connection.getresponse().read())["rows"] == [[i]]
     connection.close()
+
+
+def test_pipelined_requests_are_answered_in_order_wherever_their_bytes_are_split(served: Served) -> None:
+    def request(number):
+        text = "CREATE (:Piped) RETURN $n" if number % 3 else "RETURN $n"
+        body = json.dumps({"query": text, "parameters": {"n": number}}).encode()
+        return b"POST /query HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n%b" % (len(body), body)
+
+    data = b"".join(map(request, range(30)))
+    for step in (1, 50, len(data)):
+        with socket.create_connection(("127.0.0.1", served.config.http_port), 30) as client:
+            client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            for start in range(0, len(data), step):
+                client.sendall(data[start : start + step])
+            answers = b""
+            while answers.count(b'"summary"') < 30 and (piece := client.recv(1 << 16)):
+                answers += piece
+        assert re.findall(rb'"rows":\[\[(\d+)', answers) == [b"%d" % number for number in range(30)]
