@@ -93,11 +93,11 @@ def _summary(tables: dict[str, Table]) -> Table:
         microseconds = value("others", "insert of one node, durable", column)
         return f"{_cell(microseconds / 1_000)} ms"
 
-    def served(clients: str, column: str) -> list[str]:
+    def served(clients: str, column: str, protocol: str = "wire") -> list[str]:
         measured = {row[0] for row in tables["mixed"]}
         peers = [peer for peer in ("FalkorDB", "PostgreSQL") if f"{clients}: {peer}" in measured]
         theirs = [f"{peer}: {cell('mixed', f'{clients}: {peer}', column)} ms" for peer in peers]
-        return [cell("mixed", f"{clients}: MemoraDB, wire", column) + " ms", ", ".join(theirs)]
+        return [cell("mixed", f"{clients}: MemoraDB, {protocol}", column) + " ms", ", ".join(theirs)]
 
     summary: Table = [
         ["Benchmark", "MemoraDB", "Compared with"],
@@ -112,8 +112,12 @@ def _summary(tables: dict[str, Table]) -> Table:
     ]
     if "mixed" in tables:
         summary += [
-            ["Mixed reads and writes (server, one client): CPU time of each", *served("1 client", "Server CPU, ms")],
-            ["The same with 64 clients: 99th percentile of latency", *served("64 clients", "99th percentile, ms")],
+            [
+                "Mixed reads and writes (wire protocol, one client): CPU time of each",
+                *served("1 client", "Server CPU, ms"),
+            ],
+            ["The same through HTTP's `/query`", *served("1 client", "Server CPU, ms", "`/query`")],
+            ["The wire with 64 clients: 99th percentile of latency", *served("64 clients", "99th percentile, ms")],
         ]
     return summary
 

@@ -118,7 +118,7 @@ class Benchmark:
 
     def _ratios(self, loads: dict[tuple[str, int], Load], other: Server) -> Table:
         headings = [f"CPU / {other.name}", f"Throughput / {other.name}", "CPU / one client", "99th percentile / mean"]
-        table: Table = [["", "Clients", *headings]]
+        table: Table = [["", "Clients", *headings, f"99th percentile / {other.name}"]]
         names = zip(self._ours.protocols(), other.protocols(), strict=True)
         for (name, other_name), clients in product(names, CLIENTS):
             load, reference = loads[name, clients], loads[other_name, clients]
@@ -127,6 +127,7 @@ class Benchmark:
                 load.per_second / reference.per_second,
                 load.processor_ms / loads[name, 1].processor_ms,
                 load.percentile_ms(99) / load.mean_ms,
+                load.percentile_ms(99) / reference.percentile_ms(99),
             ]
             table.append([name, clients, *ratios])
         return table
