@@ -23,6 +23,8 @@ from .aggregator import ENTRY_BYTES, Aggregator, listed, present, total_rows
 _GROUPED_ROWS_MIN = 256
 """The batch size from which encoded values are deduplicated by their codes first."""
 
+_ENCODED = (StringColumn, CodedLists, TypedColumn)
+
 
 class Gathered(Aggregator):
     """Buffers each group's values, optionally deduplicated, and applies ``finish`` to them at the end."""
@@ -55,7 +57,7 @@ class Gathered(Aggregator):
             for code, value in zip(listed(codes, rows), extra, strict=True):
                 self._extra[code] = value
         codes, column, weights = present(codes, columns[0], weights)
-        if self._distinct and len(column) >= _GROUPED_ROWS_MIN and isinstance(column, (StringColumn, CodedLists)):
+        if self._distinct and len(column) >= _GROUPED_ROWS_MIN and isinstance(column, _ENCODED):
             _, first = group_rows([column], codes, len(column))
             codes, column = None if codes is None else codes.take(first), column.take(first)
         values = column.values()

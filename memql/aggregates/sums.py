@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import Final
 
 import numpy as np
 
 from memoradb.core.arithmetic import add, checked
-from memoradb.core.arrays import distinct
+from memoradb.core.arrays import extremes
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import Column, IntArray, Kind, TypedColumn, lift
 from memoradb.core.duration import Duration
@@ -17,7 +18,9 @@ from memoradb.core.semantics import type_name
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Value
 
 from ..kernels.group_numbers import GroupNumbers
+from ..kernels.grouping import dense_room
 from .aggregator import ENTRY_BYTES, Aggregator, grown, listed, present, total_rows
+from .sorted_set import SortedSet
 
 COUNTED_SHARE: Final = 4
 """The number of groups per batch row below which counting uses ``np.bincount`` instead of ``np.add.at``."""
@@ -204,49 +207,78 @@ class Sum(Aggregator):
 
 
 SORTED_MAX: Final = 16_384
-"""The maximum number of values that an ungrouped count(DISTINCT) keeps in a sorted array."""
+"""The rows after which count(DISTINCT) moves to a table, if that can address its keys directly."""
+
+VALUE_BITS: Final = 38
+"""The bits for the value in a packed pair. The others have its group."""
 
 
 class CountDistinct(Aggregator):
-    """Computes count(DISTINCT x) with a hash table of (group, value) pairs.
+    """Computes count(DISTINCT x) from the distinct (group, value) pairs.
 
-    The common case of a small, ungrouped count of nodes or integers uses a sorted array instead.
+    Elements and integers are packed with their group and sorted. Other values, and many dense ones, go into a table.
     """
 
     def __init__(self) -> None:
         super().__init__()
         self._pairs = GroupNumbers(check=check_cancelled)
         self._counts = np.zeros(1, np.int64)
-        self._sorted: TypedColumn | None = None
+        self._sorted = SortedSet()
+        self._kind, self._is_packed, self._sorted_rows = Kind.INTEGER, False, 0
 
     def update(self, codes: IntArray | None, columns: list[Column], weights: IntArray | None, rows: int) -> None:
         codes, column, _ = present(codes, columns[0], None)
+        codes, column = _without_repeats(codes, column)
         self._counts = grown(self._counts, self.groups)
-        if codes is None and self._sort(column):
-            return
-        self._number_sorted()
-        self._number(*_without_repeats(codes, column))
+        if len(column) and not self._sort(codes, column):
+            self._number_sorted()
+            self._number(codes, column)
 
-    def _sort(self, column: Column) -> bool:
-        """Merge ``column`` into the sorted array; return False if the hash table must be used instead."""
-        known = self._sorted
+    def _sort(self, codes: IntArray | None, column: Column) -> bool:
+        """Add the rows to the sorted set; return False if the table must be used instead."""
         if self._pairs.count or not isinstance(column, TypedColumn) or column.data.dtype != np.int64:
             return False
-        if known is not None and known.kind != column.kind:
+        if self._sorted.size and (self._kind, self._is_packed) != (column.kind, codes is not None):
             return False
-        if len(column) + (0 if known is None else len(known)) > SORTED_MAX:
-            return False
-        values = distinct(column.data if known is None else np.concatenate([known.data, column.data]))
-        self._sorted = TypedColumn(column.kind, values)
-        self._counts[0] = len(values)
+        keys, rows = column.data, self._sorted_rows + len(column)
+        if codes is None:
+            if rows > SORTED_MAX:
+                return False
+        else:
+            least, most = extremes(keys)
+            if least < 0 or most >> VALUE_BITS or self.groups >> (63 - VALUE_BITS):
+                return False
+            if self._sorted_rows <= SORTED_MAX < rows and self.groups * (most - least) <= dense_room(rows):
+                return False
+            keys = codes.astype(np.int64, copy=False) << VALUE_BITS | keys
+        self._kind, self._is_packed, self._sorted_rows = column.kind, codes is not None, rows
+        self._sorted.add(keys)
         return True
 
+    def _sorted_pairs(self) -> Iterator[tuple[IntArray, Column]]:
+        """Yield the groups and values of the sorted set, in batches."""
+        keys = self._sorted.keys()
+        for start in range(0, len(keys), BATCH_ROWS):
+            check_cancelled()
+            some = keys[start : start + BATCH_ROWS]
+            if self._is_packed:
+                yield some >> VALUE_BITS, TypedColumn(self._kind, some & (1 << VALUE_BITS) - 1)
+            else:
+                yield np.zeros(len(some), np.int64), TypedColumn(self._kind, some)
+
+    def _numbered_pairs(self) -> Iterator[tuple[IntArray, Column]]:
+        """Yield the groups and values of the table, in batches."""
+        for start in range(0, self._pairs.count, BATCH_ROWS):
+            codes, values = self._pairs.key_columns(start, min(start + BATCH_ROWS, self._pairs.count))
+            assert isinstance(codes, TypedColumn)
+            yield codes.data, values
+
     def _number_sorted(self) -> None:
-        """Move the values from the sorted array into the hash table."""
-        known, self._sorted = self._sorted, None
-        if known is not None:
-            self._counts[0] = 0
-            self._number(None, known)
+        """Move the pairs from the sorted set into the table."""
+        if self._sorted.size:
+            for codes, values in self._sorted_pairs():
+                self._number(codes, values)
+            self._sorted = SortedSet()
 
     def _number(self, codes: IntArray | None, column: Column) -> None:
         rows = len(column)
@@ -256,27 +288,28 @@ class CountDistinct(Aggregator):
         np.add.at(self._counts, codes.take(fresh), 1)
 
     def result(self) -> Column:
-        return TypedColumn(Kind.INTEGER, grown(self._counts, self.groups)[: self.groups])
+        counts = grown(self._counts, self.groups)[: self.groups]
+        if self._sorted.size and self._is_packed:
+            counts = np.bincount(self._sorted.keys() >> VALUE_BITS, minlength=self.groups).astype(np.int64, copy=False)
+        elif self._sorted.size:
+            counts = counts.copy()
+            counts[0] = len(self._sorted.keys())
+        return TypedColumn(Kind.INTEGER, counts)
 
     def part(self, groups: IntArray) -> Aggregator:
-        self._number_sorted()
         out = CountDistinct()
         out.grow(len(groups))
-        if self._pairs.count:
-            codes, values = self._pairs.key_columns()
-            assert isinstance(codes, TypedColumn)
-            number = np.full(self.groups, -1, np.int64)
-            number[groups] = np.arange(len(groups))
-            mine = number.take(codes.data)
+        number = np.full(self.groups, -1, np.int64)
+        number[groups] = np.arange(len(groups))
+        for codes, values in self._sorted_pairs() if self._sorted.size else self._numbered_pairs():
+            mine = number.take(codes)
             kept = np.flatnonzero(mine >= 0)
-            for start in range(0, len(kept), BATCH_ROWS):
-                some = kept[start : start + BATCH_ROWS]
-                out.update(mine.take(some), [values.take(some)], None, len(some))
+            out.update(mine.take(kept), [values.take(kept)], None, len(kept))
         return out
 
     @property
     def bytes(self) -> int:
-        return self._counts.nbytes + self._pairs.bytes + (0 if self._sorted is None else self._sorted.data.nbytes)
+        return self._counts.nbytes + self._pairs.bytes + 16 * self._sorted.size  # with the copy that a merge makes
 
 
 def _without_repeats(codes: IntArray | None, column: Column) -> tuple[IntArray | None, Column]:

@@ -48,19 +48,17 @@ class IntegerTable:
             return self._sorted(keys)
         if self._behind or 2 * (self.count + len(keys)) > len(self._numbers):
             self._rebuild(self.count + len(keys))
-        numbers, claimed = self._place(keys)
-        if not len(claimed):
-            return numbers, claimed
-        # New keys have provisional numbers from ``_place``. Renumber them in order of first appearance.
-        new = np.flatnonzero(numbers >= self.count)
-        owner = numbers.take(new) - self.count
-        first = np.full(len(keys), len(keys), np.int64)
-        first[owner[::-1]] = new[::-1]  # written in reverse, so the first row wins
-        fresh = np.sort(first.take(claimed))
+        numbers, places = self._place(keys)
+        new = (numbers >= self.count).nonzero()[0]
+        if not len(new):
+            return numbers, new
+        # Close the gaps between the provisional numbers.
+        first = numbers.take(new) - self.count
+        fresh = new.compress(first == new)
         rank = np.empty(len(keys), np.int64)
-        rank[fresh] = np.arange(self.count, self.count + len(fresh))
-        numbers[new] = rank.take(first.take(owner))
-        self._numbers[self._claimed_places] = rank.take(first.take(claimed)) + 1
+        rank[fresh] = final = np.arange(self.count, self.count + len(fresh))
+        numbers[new] = rank.take(first)
+        self._numbers[places.take(fresh)] = final + 1
         self._append(keys.take(fresh))
         return numbers, fresh
 
@@ -99,57 +97,49 @@ class IntegerTable:
 
     def _hashed(self, keys: IntArray) -> IntArray:
         mixed = keys.astype(np.uint64)
-        mixed = (mixed ^ (mixed >> np.uint64(32))) * _MIX
-        return (mixed >> np.uint64(64 - self._bits)).astype(np.int64)
+        mixed ^= mixed >> np.uint64(32)
+        mixed *= _MIX
+        mixed >>= np.uint64(64 - self._bits)
+        return mixed.view(np.int64)
 
     def _place(self, keys: IntArray) -> tuple[IntArray, IntArray]:
-        """Probe and insert; return each key's number and the rows that claimed a bucket.
+        """Probe and insert; return each key's number and bucket.
 
-        A new key claimed by row i gets the provisional number ``count + i``.
+        A new key whose first row is i gets the provisional number ``count + i``.
         """
+        self._reserve(len(keys))
+        self.keys[self.count : self.count + len(keys)] = keys  # so that a provisional number finds its key too
         numbers = np.empty(len(keys), np.int64)
-        pending = np.arange(len(keys))
-        places = self._hashed(keys)
+        pending, places = np.arange(len(keys)), self._hashed(keys)
+        final_places = places
         mask = len(self._numbers) - 1
-        claimed: list[IntArray] = []
-        claimed_places: list[IntArray] = []
         step = 0
         while len(pending):
+            found = self._numbers.take(places)
+            if len(free := (found == 0).nonzero()[0][::-1]):  # written in reverse, so the first row wins
+                where = places.take(free)
+                self._numbers[where] = pending.take(free) + (self.count + 1)
+                found[free] = self._numbers.take(where)
+            found -= 1
+            if step:
+                numbers[pending], final_places[pending] = found, places
+            else:
+                numbers = found
             step += 1
-            found = self._numbers.take(places) - 1
-            free = np.flatnonzero(found < 0)
-            if len(free):
-                where, who = places.take(free), pending.take(free)
-                self._numbers[where] = self.count + who + 1
-                found[free] = self._numbers.take(where) - 1
-                won = np.flatnonzero(found.take(free) == self.count + who)
-                claimed.append(who.take(won))
-                claimed_places.append(where.take(won))
-            mine = keys.take(pending)
-            old = found < self.count
-            held = np.where(
-                old, self.keys.take(np.where(old, found, 0)), keys.take(np.where(old, 0, found - self.count))
-            )
-            same = held == mine
-            hit = np.flatnonzero(same)
-            numbers[pending.take(hit)] = found.take(hit)
-            if len(hit) == len(pending):
-                break
-            miss = np.flatnonzero(~same)
-            pending, places = pending.take(miss), (places.take(miss) + step) & mask
-        if not claimed:
-            return numbers, np.zeros(0, np.int64)
-        self._claimed_places = np.concatenate(claimed_places)
-        return numbers, np.concatenate(claimed)
+            miss = (self.keys.take(found) != keys).nonzero()[0]
+            pending, keys, places = pending.take(miss), keys.take(miss), (places.take(miss) + step) & mask
+        return numbers, final_places
 
-    def _append(self, keys: IntArray) -> None:
-        count = self.count + len(keys)
-        if count > len(self.keys):
-            grown = np.empty(max(count, 2 * len(self.keys)), np.int64)
+    def _reserve(self, more: int) -> None:
+        if self.count + more > len(self.keys):
+            grown = np.empty(max(self.count + more, 2 * len(self.keys)), np.int64)
             grown[: self.count] = self.keys[: self.count]
             self.keys = grown
-        self.keys[self.count : count] = keys
-        self.count = count
+
+    def _append(self, keys: IntArray) -> None:
+        self._reserve(len(keys))
+        self.keys[self.count : self.count + len(keys)] = keys
+        self.count += len(keys)
 
     def _rebuild(self, room: int) -> None:
         """Allocate buckets for ``room`` keys at a load factor of at most 1/2, and reinsert the keys in chunks."""

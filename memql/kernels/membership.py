@@ -4,16 +4,26 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from functools import cached_property
-from itertools import repeat
-from operator import is_, length_hint
+from itertools import chain, repeat
+from operator import attrgetter, countOf, is_, length_hint
 from typing import Any, Final
 
 import numpy as np
 from numpy.typing import NDArray
 
 from memoradb.core.allocation import SHORT_LIST, counted
-from memoradb.core.arrays import distinct
-from memoradb.core.columns import BoolArray, Column, ConstantColumn, Kind, ListColumn, StringColumn, TypedColumn, concat
+from memoradb.core.arrays import extremes, first_places
+from memoradb.core.columns import (
+    BoolArray,
+    Column,
+    ConstantColumn,
+    IntArray,
+    Kind,
+    ListColumn,
+    StringColumn,
+    TypedColumn,
+    concat,
+)
 from memoradb.core.pieces import ITEMS, checked, paced, slices
 from memoradb.core.semantics import Truth, equals, equivalence_key, in_list
 from memoradb.core.temporal_columns import TemporalColumn
@@ -32,6 +42,14 @@ _OWN_KEYS: Final = frozenset((int, str, NodeRef, RelationshipRef))
 
 _COMPARISONS_MIN: Final = 128
 """The mean number of comparisons per distinct list at which sets are faster than searching for each row."""
+
+_ROWS_PER_LIST: Final = 256
+"""The mean number of rows for a list from which it gets arrays of its own."""
+
+_ITEMS_PER_ROW: Final = 8
+"""The items of all lists, for each row, up to which they are converted anew for each batch."""
+
+_ITEM_TYPES: Final = {Kind.NODE: NodeRef, Kind.RELATIONSHIP: RelationshipRef, Kind.INTEGER: int}
 
 _SET_MAX: Final = 300_000
 """Maximum keys per set. A set holds the interpreter lock while it grows."""
@@ -86,14 +104,19 @@ def in_shared(a: Column, b: Column, memo: Memo | None = None) -> Column | None:
     if not isinstance(b, ListColumn) or not b.items:
         return None
     identities = np.fromiter(map(id, b.items), np.int64, len(b))
-    count = len(distinct(identities))
+    known, firsts = first_places(identities)
+    count = len(known)
+    if isinstance(a, TypedColumn) and a.kind in _ITEM_TYPES and len(a) < _ROWS_PER_LIST * count:
+        lists = list(map(b.items.__getitem__, firsts.tolist()))
+        if (found := _in_short_lists(a, known.searchsorted(identities), lists)) is not None:
+            return found
     sample = b.items[:: len(b) >> 6 | 1]
     if sum(map(length_hint, sample)) * len(b) < _COMPARISONS_MIN * count * len(sample):
         return None
     groups, places = rows_by_code(identities)
     if count > ENTRIES_MAX // 4:  # their sets would evict each other
         memo = None
-    if isinstance(a, StringColumn) or len(a) < 256 * count:  # too few rows per list to prepare arrays
+    if isinstance(a, StringColumn) or len(a) < _ROWS_PER_LIST * count:
         a = ListColumn(a.values())
     parts: list[Column] = []
     for rows in checked(groups):
@@ -103,6 +126,27 @@ def in_shared(a: Column, b: Column, memo: Memo | None = None) -> Column | None:
             return None
         parts.append(ConstantColumn(None, len(rows)) if part is None else part)
     return concat(parts).take(places)
+
+
+def _in_short_lists(a: TypedColumn, numbers: IntArray, lists: list[Value]) -> Column | None:
+    """Look each row up in the list with its number, all at once. The items must have the type of ``a``."""
+    if countOf(map(type, lists), list) < len(lists):
+        return None
+    lengths = np.fromiter(map(len, lists), np.int64, len(lists))
+    if not 0 < lengths.sum() <= _ITEMS_PER_ROW * len(a):
+        return None
+    items = list(chain.from_iterable(lists))
+    if countOf(map(type, items), _ITEM_TYPES[a.kind]) < len(items):
+        return None
+    members = np.fromiter(items if a.kind == Kind.INTEGER else map(attrgetter("slot"), items), np.int64, len(items))
+    low, high = extremes(members)
+    if (extent := high - low + 1) * len(lists) > INTEGER_MAX:
+        return None
+    pairs = Members(np.sort(np.arange(len(lists)).repeat(lengths) * extent + (members - low)))
+    clipped = np.clip(a.data, low, high)
+    found = (clipped == a.data) & pairs.contain(numbers * extent + (clipped - low))
+    nulls = None if a.mask is None else a.mask & (lengths.take(numbers) > 0)  # nothing is in an empty list
+    return TypedColumn(Kind.BOOLEAN, found, nulls if nulls is not None and nulls.any() else None)
 
 
 class ValueSet:

@@ -7,8 +7,9 @@ import pytest
 
 import memoradb
 from memoradb.core import semantics
-from memoradb.core.columns import ConstantColumn, lift
-from memoradb.memql.kernels.membership import in_constant
+from memoradb.core.columns import ConstantColumn, ListColumn, lift
+from memoradb.core.values import NodeRef
+from memoradb.memql.kernels.membership import in_constant, in_shared
 
 INTEGERS = [0, 1, 2**53, 2**53 + 1, 2**63 - 1, -(2**63), None]
 FLOATS = [-0.0, 1.0, 1.5, 2.0**53, 2.0**63, -(2.0**63), math.nan, math.inf, None]
@@ -22,6 +23,16 @@ def test_the_lookup_agrees_with_the_scalar_operator():
         for values in (INTEGERS, FLOATS, ALL, ["1", 1, 1.5, math.nan]):
             found = in_constant(lift(values), ConstantColumn(items, len(values)))
             assert found.values() == [semantics.in_list(value, items) for value in values], items
+
+
+@pytest.mark.parametrize("pool", [[*range(-3, 9)], INTEGERS[:4], [NodeRef(slot * 10**6) for slot in range(9)]])
+def test_a_short_list_for_each_group_agrees_with_the_scalar_operator(pool):
+    chance = random.Random(2)
+    for _ in range(100):
+        lists = [pool[:1], *(chance.sample(pool, chance.randint(0, 3)) for _ in range(5))]
+        rows = [(pool[0], lists[0]), *((chance.choice([*pool, None]), chance.choice(lists)) for _ in range(30))]
+        values, shared = map(list, zip(*rows, strict=True))
+        assert in_shared(lift(values), ListColumn(shared)).values() == [semantics.in_list(*row) for row in rows]
 
 
 @pytest.mark.parametrize("items", ["$l", "$l + ['a', null]", "[x IN $l | x * 1]", "coalesce($l, [])", "{l: $l}.l", "l"])
