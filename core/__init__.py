@@ -6,7 +6,8 @@ Start with ``values`` (the Python types of MemQL values) and ``semantics`` (how 
   with. ``property_type`` describes the types that a constraint can require.
 - Large values: ``pieces`` and ``strings`` work in cancellable steps, ``allocation`` counts what expressions build, and
   ``patterns`` matches regular expressions.
-- Value types: ``temporal`` and ``temporal_*``, ``duration``, ``calendar``, ``zones``, ``spatial``, ``vectors``.
+- Value types: ``temporal`` and ``temporal_*``, ``duration`` and ``duration_columns``, ``calendar``, ``zones``,
+  ``spatial``, ``vectors``.
 - Columnar data: ``columns`` and ``batch`` flow between operators; ``arrays`` and ``growth`` are numpy helpers, and
   ``sparse`` has SciPy's routines for sparse rows. ``weights`` adds and multiplies the weights of rows.
   ``lazy_columns`` and ``name_sets`` encode element ids, labels and keys. ``vector_columns`` holds vectors as matrices,

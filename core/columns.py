@@ -19,6 +19,7 @@ from __future__ import annotations
 import itertools
 from collections.abc import Sequence
 from enum import IntEnum
+from functools import cached_property
 from itertools import repeat
 from operator import is_
 from typing import Any, Final, Protocol, TypeAlias
@@ -45,6 +46,9 @@ _FEW_STRINGS: Final = 32
 
 SHARED_ITEMS_MIN: Final = 32
 """The mean length above which rows that repeat a ragged list share one Python list instead of copying its items."""
+
+REPEATED_ROWS_MIN: Final = 64
+"""The minimum rows of a ``RepeatedColumn``. Kernels convert the operands of no smaller batch."""
 
 
 class Kind(IntEnum):
@@ -107,6 +111,8 @@ class ListColumn:
         items = self.items
         if len(items) == 1 and type(items[0]) is list and len(positions) > 1:
             return ConstantColumn(items[0], len(positions))
+        if len(positions) >= REPEATED_ROWS_MIN and len(positions) >= 2 * len(items):
+            return RepeatedColumn(ListColumn(items), positions.copy())  # the caller may reuse its array
         return ListColumn([items[i] for i in positions.tolist()])
 
     def slice(self, start: int, stop: int) -> Column:
@@ -115,6 +121,49 @@ class ListColumn:
     def nulls(self) -> BoolArray | None:
         flags = bytearray(map(is_, self.items, repeat(None)))
         return np.frombuffer(flags, np.bool_) if True in flags else None
+
+
+class RepeatedColumn(ListColumn):
+    """Values that an expansion or a join has repeated. Row i is ``entries[codes[i]]``.
+
+    Kernels type the entries, or compute on them, before they are repeated. Other readers build ``items`` on demand.
+    """
+
+    def __init__(self, entries: ListColumn, codes: IntArray) -> None:  # pyright: ignore[reportMissingSuperCall]
+        self.entries = entries
+        self.codes = codes
+
+    @cached_property
+    def items(self) -> list[Value]:  # pyright: ignore[reportIncompatibleVariableOverride]
+        entries = self.entries.items
+        return [entries[code] for code in self.codes.tolist()]
+
+    def __len__(self) -> int:
+        return len(self.codes)
+
+    def item(self, position: int) -> Value:
+        return self.entries.items[int(self.codes[position])]
+
+    def take(self, positions: IntArray) -> Column:
+        return self.entries.take(self.codes.take(positions))
+
+    def slice(self, start: int, stop: int) -> Column:
+        return self.entries.take(self.codes[start:stop])
+
+    def nulls(self) -> BoolArray | None:
+        mask = self.entries.nulls()
+        if mask is None:
+            return None
+        mask = mask.take(self.codes)
+        return mask if mask.any() else None
+
+    def used(self) -> tuple[Column, IntArray]:
+        """Return the entries that some row has, and each row's position among them."""
+        is_used = np.zeros(len(self.entries), np.bool_)
+        is_used[self.codes] = True
+        if is_used.all():
+            return self.entries, self.codes
+        return self.entries.take(np.flatnonzero(is_used)), (np.cumsum(is_used) - 1).take(self.codes)
 
 
 class ConstantColumn:
@@ -409,6 +458,7 @@ _LIFT: Final = {
     int: (Kind.INTEGER, np.int64),
     float: (Kind.FLOAT, np.float64),
 }
+_LIFTED_TYPES: Final = frozenset((*_LIFT, *KINDS, NodeRef, RelationshipRef))
 
 
 def lift(items: list[Value]) -> Column:
@@ -439,6 +489,22 @@ def lift(items: list[Value]) -> Column:
     kind, dtype = _LIFT[of]
     filled = [0 if v is None else v for v in items] if has_null else items
     return TypedColumn(kind, np.array(filled, dtype), mask)
+
+
+def lift_column(column: Column) -> Column:
+    """Apply ``lift`` to a column of Python values. Return ``column`` itself if that gives no typed column."""
+    if isinstance(column, RepeatedColumn):
+        entries, codes = column.used()
+        lifted = lift_column(entries)
+        return column if lifted is entries else lifted.take(codes)
+    if type(column) is not ListColumn:
+        return column
+    # The first values rule out most columns of mixed or other types, which then pay for no pass over all rows.
+    types = set(map(type, column.items[:16])) - {type(None)}
+    if len(types) > 1 or not types <= _LIFTED_TYPES:
+        return column
+    lifted = lift(column.items)
+    return column if type(lifted) is ListColumn else lifted
 
 
 def with_packed(items: list[Value]) -> Column:
@@ -566,6 +632,9 @@ def take_or_null(column: Column, positions: IntArray) -> Column:
         if taken.others is not None:
             taken.others[missing] = None
         return VectorColumn(taken.blocks, np.where(missing, 0, taken.references), taken.others)
+    if isinstance(taken, RepeatedColumn):
+        entries = ListColumn([*taken.entries.items, None])
+        return RepeatedColumn(entries, np.where(missing, len(entries) - 1, taken.codes % len(taken.entries)))
     items = list(taken.values())
     for i in np.flatnonzero(missing).tolist():
         items[i] = None

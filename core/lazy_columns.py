@@ -5,6 +5,7 @@
 from __future__ import annotations
 
 from functools import cached_property
+from itertools import repeat
 
 import numpy as np
 
@@ -49,6 +50,27 @@ class CodedLists(RaggedColumn):
 
     def slice(self, start: int, stop: int) -> Column:
         return CodedLists(self.codes[start:stop], self.entries)
+
+
+class MapColumn(ListColumn):
+    """Maps with the same keys, of which there is at least one. ``entries`` has a column for each."""
+
+    def __init__(self, entries: dict[str, Column]) -> None:
+        self.entries = entries
+
+    @cached_property
+    def items(self) -> list[Value]:
+        rows = zip(*(column.values() for column in self.entries.values()), strict=True)
+        return list(map(dict, map(zip, repeat(list(self.entries)), rows)))
+
+    def __len__(self) -> int:
+        return len(next(iter(self.entries.values())))
+
+    def take(self, positions: IntArray) -> Column:
+        return MapColumn({key: column.take(positions) for key, column in self.entries.items()})
+
+    def nulls(self) -> None:
+        return None
 
 
 class ElementIds(ListColumn):

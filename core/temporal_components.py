@@ -40,8 +40,8 @@ def civil_from_days(days: IntArray) -> tuple[IntArray, IntArray, IntArray]:
     return year + era * 400 + (month <= 2), month, of_year - (153 * part + 2) // 5 + 1
 
 
-def _first_day(year: IntArray, month: IntArray) -> IntArray:
-    """Return the first day of each month in days since 1970."""
+def first_day(year: IntArray, month: IntArray) -> IntArray:
+    """Return the first day of each month in days since 1970. Month 13 is the next January."""
     year = year - (month <= 2)
     era = year // 400
     of_era = year - era * 400
@@ -53,7 +53,8 @@ def _weekday(days: IntArray) -> IntArray:
     return (days + 3) % 7 + 1
 
 
-def _date_component(days: IntArray, key: str) -> IntArray:
+def date_component(days: IntArray, key: str) -> IntArray:
+    """Return a component of dates, given its canonical name."""
     if key in ("dayOfWeek", "weekDay"):
         return _weekday(days)
     if key in ("week", "weekYear"):
@@ -61,7 +62,7 @@ def _date_component(days: IntArray, key: str) -> IntArray:
         year = civil_from_days(days - _weekday(days) + 4)[0]
         if key == "weekYear":
             return year
-        fourth = _first_day(year, np.ones_like(year)) + 3
+        fourth = first_day(year, np.ones_like(year)) + 3
         return (days - (fourth - _weekday(fourth) + 1)) // 7 + 1
     year, month, day = civil_from_days(days)
     match key:
@@ -74,9 +75,9 @@ def _date_component(days: IntArray, key: str) -> IntArray:
         case "quarter":
             return (month + 2) // 3
         case "dayOfQuarter":
-            return days - _first_day(year, (month + 2) // 3 * 3 - 2) + 1
+            return days - first_day(year, (month + 2) // 3 * 3 - 2) + 1
         case _:  # ordinalDay, dayOfYear
-            return days - _first_day(year, np.ones_like(year)) + 1
+            return days - first_day(year, np.ones_like(year)) + 1
 
 
 def component_column(column: TemporalColumn, key: str) -> Column:
@@ -84,7 +85,7 @@ def component_column(column: TemporalColumn, key: str) -> Column:
     key = canonical_name(key)
     has_date = column.kind not in (TemporalKind.LOCAL_TIME, TemporalKind.TIME)
     if has_date and key in DATE_PARTS:
-        return TypedColumn(Kind.INTEGER, _date_component(column.local_days(), key), column.mask)
+        return TypedColumn(Kind.INTEGER, date_component(column.local_days(), key), column.mask)
     if column.kind != TemporalKind.DATE and key in _TIME_UNITS:
         unit, cycle = _TIME_UNITS[key]
         return TypedColumn(Kind.INTEGER, column.local_ns() // unit % cycle, column.mask)

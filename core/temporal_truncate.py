@@ -16,7 +16,7 @@ from .temporal_parse import week_days
 from .temporal_parts import canonical_keys
 from .values import Value
 
-_TIME_UNITS: Final = {
+TIME_UNITS: Final = {
     "day": DAY_NS,
     "hour": 3600 * SECOND_NS,
     "minute": 60 * SECOND_NS,
@@ -74,14 +74,14 @@ def truncate(kind: str, unit: Value, value: Value, overrides: Value, now: DateTi
         if not wants_date:
             raise ArgumentError(f"A time cannot be truncated to a {unit}.")
         ns = 0
-    elif name in _TIME_UNITS:
+    elif name in TIME_UNITS:
         if isinstance(value, Date) and name != "day":
             raise ArgumentError(f"A date cannot be truncated to a {unit}.")
         if kind == "date" and name != "day":
             raise ArgumentError(f"A date cannot be truncated to a {unit}.")
         days = value.days if has_date else 0  # pyright: ignore[reportAttributeAccessIssue]
         ns = ns_of(value)
-        ns -= ns % _TIME_UNITS[name]
+        ns -= ns % TIME_UNITS[name]
     else:
         raise ArgumentError(f"Unknown unit `{unit[:200]}`.")
     if wants_date:

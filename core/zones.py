@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import lru_cache
 from typing import TYPE_CHECKING, TypeAlias
 
 import numpy as np
@@ -79,18 +80,44 @@ def offsets_at_instants(name: str, seconds: IntArray) -> IntArray:
     starts and ends with the same offset has only that offset, and any other day has two.
     """
     days, which = np.unique(seconds // DAY_SECONDS, return_inverse=True)
-    first = np.array([offset_at_instant(name, day, 0) for day in days.tolist()], np.int64)
-    after = np.array([offset_at_instant(name, day + 1, 0) for day in days.tolist()], np.int64)
+    first = np.array([_offset_at_midnight(name, day) for day in days.tolist()], np.int64)
+    after = np.array([_offset_at_midnight(name, day + 1) for day in days.tolist()], np.int64)
     changes = (days + 1) * DAY_SECONDS
     for i in np.flatnonzero(first != after).tolist():
-        day = int(days[i])
-        low, high = 0, DAY_SECONDS  # binary search: low has the old offset, high the new one
-        while high - low > 1:
-            middle = (low + high) // 2
-            if offset_at_instant(name, day, middle * SECOND_NS) == first[i]:
-                low = middle
-            else:
-                high = middle
-        changes[i] = day * DAY_SECONDS + high
+        changes[i] = _transition(name, int(days[i]))
     which = which.reshape(-1)
     return np.where(seconds < changes.take(which), first.take(which), after.take(which))
+
+
+@lru_cache(maxsize=1 << 14)  # 45 years of one zone; each batch of a scan asks for the same days
+def _offset_at_midnight(name: str, day: int) -> int:
+    return offset_at_instant(name, day, 0)
+
+
+@lru_cache(maxsize=1 << 10)
+def _transition(name: str, day: int) -> int:
+    """Return the epoch second at which a zone's offset changes, given the UTC day."""
+    low, high = 0, DAY_SECONDS  # binary search: low has the old offset, high the new one
+    while high - low > 1:
+        middle = (low + high) // 2
+        if offset_at_instant(name, day, middle * SECOND_NS) == _offset_at_midnight(name, day):
+            low = middle
+        else:
+            high = middle
+    return day * DAY_SECONDS + high
+
+
+def instants_at_local(name: str, local: IntArray, preferred_offsets: IntArray | None) -> IntArray:
+    """Convert seconds on a zone's clocks to epoch seconds, resolving gaps and overlaps as ``temporal.at_zone`` does."""
+    before = offsets_at_instants(name, local - DAY_SECONDS)
+    after = offsets_at_instants(name, local + DAY_SECONDS)
+    seconds = local - before
+    near = np.flatnonzero(before != after)
+    if len(near):
+        local, before, after = local.take(near), before.take(near), after.take(near)
+        wants_later = offsets_at_instants(name, local - before) != before
+        if preferred_offsets is not None:
+            wants_later |= preferred_offsets.take(near) == after
+        is_later = wants_later & (offsets_at_instants(name, local - after) == after)
+        seconds[near] = local - np.where(is_later, after, before)
+    return seconds

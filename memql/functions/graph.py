@@ -9,7 +9,7 @@ import numpy as np
 from memoradb.core.allocation import SHORT_LIST, new_list
 from memoradb.core.errors import EntityNotFound, TypeMismatch
 from memoradb.core.pieces import paced
-from memoradb.core.semantics import type_name
+from memoradb.core.semantics import index, type_name
 from memoradb.core.spatial import Point
 from memoradb.core.temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
 from memoradb.core.values import Node, NodeRef, Path, PathRef, Relationship, RelationshipRef, Value
@@ -140,8 +140,6 @@ def _keys(context: Any, x: Value) -> Value:
 @function("index", (Type.LIST | Type.MAP | _N | _R, Type.ANY), Type.ANY, needs_context=True)
 def _index(context: Any, subject: Value, key: Value) -> Value:
     """``subject[key]``: an element of a list, a value of a map, a property by name."""
-    from memoradb.core.semantics import index
-
     if isinstance(subject, (NodeRef, RelationshipRef)):
         if type(key) is not str:
             raise TypeMismatch(

@@ -204,7 +204,7 @@ def spread(parts: Sequence[tuple[Array, Column]], size: int) -> Column:
     positions = _joined([positions for positions, _ in parts], np.int64)
     rows[positions] = np.arange(len(positions))
     column = concat([*columns, ListColumn([None])] if (rows < 0).any() else columns).take(rows % (len(positions) + 1))
-    return lift(column.items) if type(column) is ListColumn else column
+    return lift(column.items) if isinstance(column, ListColumn) else column
 
 
 def column_of(values: Array | Column | list[Value]) -> Column:

@@ -9,7 +9,18 @@ import numpy as np
 from msgspec import Struct
 
 from memoradb.core.batch import Batch
-from memoradb.core.columns import BoolArray, Column, ConstantColumn, IntArray, Kind, ListColumn, TypedColumn, lift
+from memoradb.core.columns import (
+    BoolArray,
+    Column,
+    ConstantColumn,
+    IntArray,
+    Kind,
+    ListColumn,
+    RepeatedColumn,
+    TypedColumn,
+    lift,
+    lift_column,
+)
 from memoradb.core.errors import MemQLError, TypeMismatch
 from memoradb.core.semantics import type_name
 from memoradb.core.values import Value
@@ -183,6 +194,8 @@ def _typed(column: Column) -> TypedColumn | None:
     """Return ``column`` as a typed column, or None. A constant becomes one row for broadcasting."""
     if isinstance(column, ConstantColumn):
         column = lift([column.value])
+    elif isinstance(column, RepeatedColumn):
+        column = lift_column(column)
     return column if isinstance(column, TypedColumn) else None
 
 

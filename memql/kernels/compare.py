@@ -45,6 +45,9 @@ A stored dictionary keeps its ranks for later statements, so it is sorted early.
 mutual dependencies (``bench real``) spends a quarter of its time decoding names.
 """
 
+TRANSLATED_SHARE = 32
+"""The minimum rows for each string that ``=`` looks up in another dictionary, instead of decoding both columns."""
+
 
 def _joined(a: BoolArray | None, b: BoolArray | None) -> BoolArray | None:
     return b if a is None else a if b is None else a | b
@@ -131,6 +134,16 @@ def _by_text(compare: Callable[[str, str], bool], a: StringColumn, b: StringColu
     return TypedColumn(Kind.BOOLEAN, found, mask)
 
 
+def _equal_by_translation(a: StringColumn, b: StringColumn) -> Column:
+    """Compute ``=`` across dictionaries, by looking up the strings of the smaller one if rows repeat them."""
+    if len(a.dictionary) < len(b.dictionary):
+        a, b = b, a
+    if TRANSLATED_SHARE * len(b.dictionary) > len(b):
+        return _by_text(operator.eq, a, b)
+    codes = np.array([*map(a.dictionary.code, b.dictionary.strings()), -1], np.int32)
+    return TypedColumn(Kind.BOOLEAN, a.codes == codes.take(b.codes), _joined(string_nulls(a), string_nulls(b)))
+
+
 def _ordered(
     name: str, flipped: str, compare: Callable[[Any, Any], Any], kernel: Callable[[Column, Column], Column | None]
 ) -> Callable[..., Column | None]:
@@ -179,7 +192,7 @@ def equal(a: Column, b: Column) -> Column | None:
             return TypedColumn(Kind.BOOLEAN, a.codes == (code if code >= 0 else -2), mask)
         if isinstance(b, StringColumn) and b.dictionary is a.dictionary:
             return TypedColumn(Kind.BOOLEAN, a.codes == b.codes, _joined(mask, string_nulls(b)))
-        return _by_text(operator.eq, a, b) if isinstance(b, StringColumn) else None
+        return _equal_by_translation(a, b) if isinstance(b, StringColumn) else None
     if isinstance(a, TypedColumn) and isinstance(b, TypedColumn) and a.kind == b.kind and a.kind not in _NUMERIC:
         return TypedColumn(Kind.BOOLEAN, a.data == b.data, _joined(a.mask, b.mask))
     if isinstance(b, ConstantColumn) and type(b.value) is bool and isinstance(a, TypedColumn):

@@ -8,7 +8,7 @@ for large batches of typed columns. AND, OR, CASE and coalesce evaluate later op
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from functools import partial
+from functools import cache, partial
 from itertools import repeat
 from operator import is_, itemgetter
 from typing import TYPE_CHECKING, Any, Final, TypeAlias, TypeVar, assert_never
@@ -23,11 +23,13 @@ from memoradb.core.columns import (
     IntArray,
     Kind,
     ListColumn,
+    RepeatedColumn,
     StringColumn,
     TypedColumn,
     concat,
     take_or_null,
 )
+from memoradb.core.duration_columns import DurationColumn
 from memoradb.core.errors import MemQLError, TypeMismatch
 from memoradb.core.lazy_columns import CodedLists, ElementIds
 from memoradb.core.pieces import rows_per_check
@@ -49,6 +51,7 @@ from ..unknown_parts import TEMPORAL_TYPES, describe_unknown_part
 from . import boolean, compare, elements, lists, numeric, paths, strings, vectors
 from .arithmetic import ARITHMETIC, arithmetic_kernel
 from .membership import is_repeated
+from .operands import TYPING, UNTYPED, per_entry, typed
 from .repeated import REPEATED, SHARED, key_of, repeated
 
 if TYPE_CHECKING:
@@ -102,6 +105,11 @@ def _compiled(expr: e.Expr) -> Evaluator:
             listed
         ):
             return _at(expr.span, _among(tuple(map(compile_expression, (item, *items)))))
+        case e.Call("rand", ()):
+            return _rand(_call("rand", ()))
+        case e.Call(name, (e.MapOf(entries) as parts,)) if not is_constant(parts):
+            argument = lists.map_of(tuple((k, compile_expression(v)) for k, v in entries), is_argument=True)
+            return _at(expr.span, _call(name, (argument,)))
         case e.Call(name, arguments):
             return _at(expr.span, _call(name, tuple(map(compile_expression, arguments))))
         case e.And(operands):
@@ -382,6 +390,12 @@ def property_column(column: Column, key: str, context: Context) -> Column:
         if isinstance(parts, ConstantColumn) and parts.value is None:
             _explain_null_column(column, key, context)
         return parts
+    if isinstance(column, DurationColumn) and (parts := column.component(key)) is not None:
+        return parts
+    if isinstance(column, RepeatedColumn) and context.kernels != "never" and TYPING not in context.kernels_off:
+        found = per_entry([column], lambda entries, _: property_column(entries[0], key, context))
+        if found is not None:
+            return found
     values = column.values()
     types = set(map(type, values))
     if types == {dict}:
@@ -389,8 +403,8 @@ def property_column(column: Column, key: str, context: Context) -> Column:
             return ListColumn(list(map(itemgetter(key), values)))
         except KeyError:
             return ListColumn([v.get(key) for v in values])
-    if (NodeRef in types or RelationshipRef in types) and isinstance(typed := context.lifted(values), TypedColumn):
-        return property_column(typed, key, context)
+    if (NodeRef in types or RelationshipRef in types) and isinstance(slots := context.lifted(values), TypedColumn):
+        return property_column(slots, key, context)
     return ListColumn([property_value(v, key, context) for v in values])
 
 
@@ -517,14 +531,33 @@ def _kernel(name: str) -> Callable[..., Column | None] | None:
     return arithmetic_kernel(name)
 
 
+@cache
+def _large_kernel(name: str) -> tuple[str, Callable[..., Column | None]] | None:
+    from . import large  # short statements never need it
+
+    return large.find(name)
+
+
+def _rand(scalar: Evaluator) -> Evaluator:
+    def evaluate(batch: Batch, context: Context) -> Column:
+        if batch.length < context.grouping_rows_min or "rand" in context.kernels_off:
+            return scalar(batch, context)
+        return numeric.random_floats(context.random, batch.length)
+
+    return evaluate
+
+
 _ENCODED: Final = frozenset((CodedLists, ElementIds))
 _REMEMBERING = compare.REMEMBERING | strings.KERNELS.keys() | {"size"}
 
 
 def kernel_names() -> tuple[str, ...]:
     """Return the names that ``Context.kernels_off`` accepts, so that tests can disable each kernel in turn."""
+    from . import large  # short statements never need it
+
     tables = (compare.KERNELS, strings.KERNELS, lists.KERNELS, paths.KERNELS, elements.KERNELS, ARITHMETIC)
-    return (*dict.fromkeys(name for table in tables for name in table), numeric.NUMERIC, REPEATED)
+    names = dict.fromkeys(name for table in tables for name in table)
+    return (*names, *large.GROUPS, "rand", numeric.NUMERIC, REPEATED, TYPING)
 
 
 def _call(name: str, arguments: tuple[Evaluator, ...]) -> Evaluator:
@@ -538,27 +571,50 @@ def _call(name: str, arguments: tuple[Evaluator, ...]) -> Evaluator:
 
     def evaluate(batch: Batch, context: Context) -> Column:
         columns = [a(batch, context) for a in arguments]
-        if batch.length >= context.kernel_rows_min and not _ENCODED.isdisjoint(map(type, columns)):
+        if batch.length >= context.grouping_rows_min and RepeatedColumn in map(type, columns):
+            if pure is not None and TYPING not in context.kernels_off:
+                found = per_entry(columns, partial(apply, context=context))
+                if found is not None:
+                    return found
+        return apply(columns, batch.length, context)
+
+    def apply(columns: list[Column], length: int, context: Context) -> Column:
+        if length >= context.kernel_rows_min and not _ENCODED.isdisjoint(map(type, columns)):
             if pure is not None:
                 found = elements.per_list(columns, pure, context)
                 if found is not None:
                     return found
             columns = elements.as_integers(name, columns, context.memo)
+        operands = columns
+        is_large = length >= context.grouping_rows_min and length > 0 and pure is not None
+        if is_large and not UNTYPED.isdisjoint(map(type, columns)) and TYPING not in context.kernels_off:
+            if kernel is not None or _large_kernel(name) is not None:
+                operands = list(map(typed, columns))
         rows_min = context.grouping_rows_min if prepares else context.kernel_rows_min
-        if prepares and batch.length < rows_min and context.kernels == "auto":
+        if prepares and length < rows_min and context.kernels == "auto":
             rows_min = 1 if is_repeated(columns[1], arguments, context.memo) else rows_min
-        if kernel is not None and batch.length >= rows_min and switch not in context.kernels_off:
+        if kernel is not None and length >= rows_min and switch not in context.kernels_off:
             if reads_graph:
-                found = kernel(*columns, context)
+                found = kernel(*operands, context)
             else:
-                found = kernel(*columns, memo=context.memo) if remembers else kernel(*columns)
+                found = kernel(*operands, memo=context.memo) if remembers else kernel(*operands)
             if found is not None:
                 return found
+        if is_large and (found := _apply_large(name, operands, context)) is not None:
+            return found
         function = definition if definition is not None else context.functions.lookup(name)
         assert function is not None, name
-        return apply_scalar(function, columns, batch.length, context)
+        return apply_scalar(function, columns, length, context)
 
     return evaluate
+
+
+def _apply_large(name: str, columns: list[Column], context: Context) -> Column | None:
+    """Apply the function's kernel for large batches, if it has one. Constants take one scalar call instead."""
+    if all(isinstance(column, ConstantColumn) for column in columns) or (found := _large_kernel(name)) is None:
+        return None
+    group, kernel = found
+    return None if group in context.kernels_off else kernel(*columns)
 
 
 CHECKED_ROWS: Final = 1_024

@@ -29,6 +29,7 @@ from memoradb.core.columns import (
 )
 from memoradb.core.errors import TypeMismatch
 from memoradb.core.footprint import column_bytes
+from memoradb.core.lazy_columns import MapColumn
 from memoradb.core.pieces import ITEMS, paced
 from memoradb.core.semantics import type_name
 from memoradb.core.values import Value
@@ -74,8 +75,8 @@ def _per_row(columns: list[Column], length: int, make: Callable[[tuple[Value, ..
     return ListColumn(out)
 
 
-def map_of(entries: tuple[tuple[str, Evaluator], ...]) -> Evaluator:
-    """Return an evaluator for a map literal such as ``{a: 1}``."""
+def map_of(entries: tuple[tuple[str, Evaluator], ...], is_argument: bool = False) -> Evaluator:
+    """Return an evaluator for a map literal such as ``{a: 1}``. An argument keeps its columns, for kernels."""
     keys = [k for k, _ in entries]
 
     def evaluate(batch: Batch, context: Context) -> Column:
@@ -84,6 +85,8 @@ def map_of(entries: tuple[tuple[str, Evaluator], ...]) -> Evaluator:
             return ListColumn([{} for _ in range(batch.length)])
         if len(columns) > SHORT_LIST:
             return _per_row(columns, batch.length, lambda row: dict(zip(keys, row, strict=True)))
+        if is_argument and batch.length >= context.grouping_rows_min:
+            return MapColumn(dict(zip(keys, columns, strict=True)))
         rows = zip(*(c.values() for c in columns), strict=True)
         return ListColumn(list(map(dict, map(zip, repeat(keys), rows))))
 

@@ -1,4 +1,4 @@
-"""Kernels for functions of one number.
+"""Kernels for functions of one number, and for ``rand``.
 
 Logarithms, ``exp`` and trigonometry have none: NumPy's results can differ from those of ``math`` in the last bit.
 """
@@ -13,12 +13,13 @@ from numpy.typing import NDArray
 
 from memoradb.core.columns import Column, ConstantColumn, Kind, TypedColumn
 from memoradb.core.pieces import paced
+from memoradb.core.rng import Random
 from memoradb.core.values import INTEGER_MIN
 
 from ..functions.registry import lookup
 
 NUMERIC: Final = "numeric"
-"""The name that disables all kernels of this module."""
+"""The name that disables all of ``KERNELS``."""
 
 _DECIMALS_MAX: Final = 22
 """The exponent of the largest power of ten that a float holds exactly."""
@@ -84,6 +85,16 @@ def _round(column: Column, precision: Column | None = None, *mode: Column) -> Co
     if type(decimals) is not int or not 0 <= decimals <= _DECIMALS_MAX:
         return None
     return _kernel(lambda x: _rounded_to(_floats(x), decimals))(column, *mode)
+
+
+def random_floats(source: Random, count: int) -> Column:
+    """Compute ``rand()`` for ``count`` rows.
+
+    Python makes a float from the upper 27 and 26 bits of two words. So does this, and a seeded source therefore gives
+    the same numbers as it does row by row.
+    """
+    words = np.frombuffer(source.bytes(8 * count), "<u4")
+    return TypedColumn(Kind.FLOAT, ((words[::2] >> 5) * 2.0**26 + (words[1::2] >> 6)) * 2.0**-53)
 
 
 _FUNCTIONS: Final[dict[str, _Compute]] = {

@@ -16,7 +16,7 @@ from memoradb.core.batch import Batch
 from memoradb.core.caller import OWNER, Action, Caller, refusal
 from memoradb.core.cancellation import Cancellation
 from memoradb.core.clock import Clock
-from memoradb.core.columns import Column, ListColumn, lift
+from memoradb.core.columns import Column, ListColumn, lift, lift_column
 from memoradb.core.errors import MemoraDBError, QueryMemoryExceeded, ReadOnlyDatabase
 from memoradb.core.footprint import batch_bytes
 from memoradb.core.origin import Origin
@@ -282,9 +282,9 @@ class Context:
 
     def typed(self, column: Column) -> Column:
         """Convert a list column to a typed column if its values allow it and it is long enough for kernels."""
-        if type(column) is not ListColumn or len(column.items) < self.grouping_rows_min:
+        if not isinstance(column, ListColumn) or len(column) < self.grouping_rows_min:
             return column
-        return lift(column.items)
+        return lift_column(column)
 
     def plain(self, column: Column) -> Column:
         """Return ``column``, converted to a list column if kernels are disabled."""

@@ -18,6 +18,7 @@ from memoradb.core.columns import (
     ListColumn,
     PathColumn,
     RaggedColumn,
+    RepeatedColumn,
     StringColumn,
     TypedColumn,
 )
@@ -167,8 +168,8 @@ def value_of(value: Value, view: GraphView, meter: Meter | None = None) -> Value
 
 def materialise(column: Column, view: GraphView, meter: Meter | None = None) -> list[Value]:
     """Convert a column to client values. A node or relationship column reads each distinct element once."""
-    if type(column) is ListColumn and _PLAIN.issuperset(map(type, column.items)):
-        return list(column.items)
+    if type(column) in (ListColumn, RepeatedColumn) and _PLAIN.issuperset(map(type, items := column.values())):
+        return list(items)
     if isinstance(column, TypedColumn):
         if column.kind not in (Kind.NODE, Kind.RELATIONSHIP):
             return column.values()
