@@ -1,6 +1,6 @@
 """What a statement has changed, as storage counts it and clients receive it."""
 
-from msgspec import Struct
+from msgspec import Struct, structs
 
 
 class Counters(Struct):
@@ -21,4 +21,4 @@ class Counters(Struct):
     @property
     def contains_updates(self) -> bool:
         """Whether any counter is non-zero."""
-        return any(getattr(self, name) for name in self.__struct_fields__)
+        return any(structs.astuple(self))

@@ -199,7 +199,7 @@ class Authority:
 
     def identify(self, secret: Secret, accepts_stale: bool = False) -> Identity | None:
         """Return who a secret stands for now, or None if none is required. Raise ``AuthenticationError``."""
-        if not (self.is_trusted or accepts_stale):
+        if self.trusted_until_ns is not None and not (self.is_trusted or accepts_stale):
             hint = "The request had no effect. Ask another server; this one's log says why."
             raise DatabaseClosed("This server cannot read the users and tokens from the store.", hint=hint)
         if not self.required:

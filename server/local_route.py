@@ -41,7 +41,7 @@ class LocalRoute:
     def try_run(
         self, caller: Caller, request: Request, task: Task, usage: Usage, present: Callable[[StatementResult], T]
     ) -> T | Pending[T] | NotNow:
-        if self._commits == "wait":
+        if request.options.bookmark and self._commits == "wait":
             self._check_bookmark(request.options)
         if request.transaction is not None:
             with self._core.transactions.use(request.owner, request.transaction) as inside:
@@ -115,7 +115,7 @@ class LocalRoute:
         self._check_bookmark(options)
 
     def _check_bookmark(self, options: RequestOptions) -> None:
-        if options.bookmark and options.bookmark > self._core.bookmark and max_age_ms(options.read) is None:
+        if options.bookmark > self._core.bookmark and max_age_ms(options.read) is None:
             raise unknown_bookmark(options.bookmark)
 
     async def outcome(self, request_id: str, options: RequestOptions, task: Task) -> Answered | None:

@@ -39,18 +39,22 @@ VALIDATED_COMMITS_MAX: Final = 100
 class _Budget(Cancellation):
     """Limits a run on the loop by processor time, so that a busy machine does not send it to a worker."""
 
-    would_wait = False
+    would_wait = _cancelled = False
+    _others = ()
     _end_cpu_ns: int | None = None
 
     def __init__(self, task: Task, usage: Usage) -> None:
-        now_ns, deadline_ns = task.clock.monotonic_ns(), task.deadline_ns
+        """Raise if the task has been stopped."""
+        now_ns = task.clock.monotonic_ns()
         end_ns = now_ns + LEASE_NS  # in case it waits without saying so
-        if deadline_ns is not None and deadline_ns < end_ns:
-            end_ns = deadline_ns
-        Cancellation.__init__(self, task.clock, end_ns)
-        self._usage = usage
-        self._look_ns = min(now_ns + SHORT_NS, end_ns)
+        self._clock, self._deadline_ns, self._usage = task.clock, end_ns, usage
+        self._look_ns = now_ns + SHORT_NS
         """The run counts as computing until this time. Most end sooner, and save a system call."""
+        if task.may_stop_by(end_ns):
+            task.check_stopped()
+            if task.deadline_ns is not None:
+                self.end_by(task.deadline_ns)
+                self._look_ns = min(self._look_ns, task.deadline_ns)
 
     def check_write(self, result: StatementResult) -> None:
         """Refuse a large write. Once it has taken effect, neither its commit nor its answer could be stopped."""
@@ -91,7 +95,6 @@ class OnLoop:
     ) -> T | NotNow:
         """Run a statement and present its result. Outside a transaction, a write needs ``try_write``."""
         self.workers.give_way()
-        task.check_stopped()
         # As the thread's token and not the statement's, the budget saves a brief statement its registration.
         previous = CURRENT.set(budget := _Budget(task, usage))
         try:

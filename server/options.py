@@ -104,6 +104,8 @@ def unknown_bookmark(bookmark: int) -> ArgumentError:
 
 def to_headers(fields: RequestOptions | ServerStatus) -> dict[str, str]:
     """Encode the fields that differ from their defaults as HTTP headers."""
+    if type(fields) is ServerStatus and not (fields.member or fields.leader):  # each answer of a single server
+        return {HEADERS["bookmark"]: str(fields.bookmark)}
     given = msgspec.to_builtins(fields)
     return {HEADERS[name]: json.dumps(value) if name == "spaces" else str(value) for name, value in given.items()}
 

@@ -102,7 +102,9 @@ class Task(Cancellation):
 
     def limit(self, timeout_ms: int) -> None:
         """End the task at most ``timeout_ms`` after the arrival of its request."""
-        self.end_by(self.arrived_ns + timeout_ms * 1_000_000)
+        end_ns = self.arrived_ns + timeout_ms * 1_000_000
+        if self._deadline_ns is None or end_ns < self._deadline_ns:
+            self._deadline_ns = end_ns
 
     def shielded(self) -> Task:
         """Return a task for a step of this request that no time limit or disconnect may stop."""
@@ -140,6 +142,10 @@ class Task(Cancellation):
     def is_stopped(self) -> bool:
         """Whether ``check_stopped`` would raise."""
         return not self.is_shielded and (self._cancelled or self.left_ms == 0)
+
+    def may_stop_by(self, time_ns: int) -> bool:
+        """Return whether it is cancelled, or its time limit ends before a time."""
+        return self._cancelled or (self._deadline_ns is not None and self._deadline_ns < time_ns)
 
     @property
     def is_long(self) -> bool:

@@ -332,6 +332,8 @@ class Session:
         """Set the caller's rights. They are part of the owner, so a transaction never outlives those it began with."""
         self._rights = rights
         self.caller = self._unlimited if rights is ALL_RIGHTS else rights.on(self._unlimited)
+        self._principal = self.caller.name
+        self._client = self._principal, self.caller.address, self.database_name
         token = self.identity and (self.identity.key, self.identity.token, rights)
         self._owner = Owner(self._endpoint.system, (token, self.database_name), self._connection)
 
@@ -360,7 +362,8 @@ class Session:
         if not self.caller.is_forwarded:
             self._authenticate()
         if needs_access:
-            self._check_database()
+            if self._rights.refusal is not None or endpoint.name == SYSTEM:
+                self._check_database()
             if endpoint.is_dropped:
                 raise _dropped(endpoint.name)
         else:
@@ -393,17 +396,16 @@ class Session:
 
     def task(self, timeout_ms: int | None = None, is_capped: bool = True) -> Task:
         """Return the cancellation token for one request. If ``is_capped``, the server's time limit applies too."""
-        task = Task(
-            self._core.scheduler, (self.caller.name, self.caller.address, self.database_name), self._engine.clock
-        )
-        task.is_background = self.is_background
-        task.arrived_ns -= self.decoding_ns
-        if self.decoding_ns and self._was_decoding_long:
-            task.used_ns = LONG_NS
-        self.decoding_ns = 0
-        for limit in (timeout_ms, self._limit_ms if is_capped else None):
-            if limit is not None:
-                task.limit(limit)
+        task = Task(self._core.scheduler, self._client, self._engine.clock)
+        if self.is_background:
+            task.is_background = True
+        if self.decoding_ns:
+            task.arrived_ns -= self.decoding_ns
+            task.used_ns, self.decoding_ns = LONG_NS if self._was_decoding_long else 0, 0
+        if timeout_ms is not None:
+            task.limit(timeout_ms)
+        if is_capped and self._limit_ms is not None:
+            task.limit(self._limit_ms)
         return task
 
     async def _awaited(self, task: Task, work: Awaitable[T], endpoint: Endpoint | None = None) -> T:
@@ -530,12 +532,13 @@ class Session:
     ) -> None:
         """Count and log a finished statement. Those of local processes go to a server's log, if there is one."""
         duration_ns, caller = self._engine.clock.monotonic_ns() - started_ns, self.caller
-        principal = caller.name
-        self._core.served.count(caller.protocol, principal, duration_ns, error is not None, on_loop)
+        self._core.served.count(caller.protocol, self._principal, duration_ns, error is not None, on_loop)
         for log in self._core.logs[:1] if self._endpoint.is_local else (self._endpoint.log,):
+            if duration_ns < log.logged_from_ns:
+                continue
             log.record(
                 query,
-                principal=principal,
+                principal=self._principal,
                 protocol=caller.protocol,
                 duration_ns=duration_ns,
                 client=caller.address,

@@ -70,8 +70,9 @@ class StatementLog:
         self.slow = 0
         self.dropped = 0
         self._engine = database.query_engine
-        self._logs_all = config.log_statements
         self._slow_ns = float("inf") if config.slow_statement_ms < 0 else config.slow_statement_ms * 1_000_000
+        self.logged_from_ns = 0 if config.log_statements else self._slow_ns
+        """The shortest duration of a statement that gets an entry."""
         self._waiting: deque[dict[str, Any]] = deque()
         self._lock = threading.Lock()
         self._writer: threading.Thread | None = None
@@ -92,9 +93,9 @@ class StatementLog:
 
         ``client`` is the client's own name or address, and defaults to ``principal``.
         """
-        is_slow = duration_ns >= self._slow_ns
-        if not (is_slow or self._logs_all):
+        if duration_ns < self.logged_from_ns:
             return
+        is_slow = duration_ns >= self._slow_ns
         given, statement = statement, _ERASED if _ERASING.search(statement) else without_credentials(statement)
         is_cut = statement != given  # then an error's message may quote what was left out
         entry = {

@@ -9,11 +9,14 @@ from __future__ import annotations
 import asyncio
 import logging
 import threading
+from collections import deque
 from collections.abc import Callable, Generator
 from concurrent.futures import Executor
 from contextlib import suppress
 from queue import Empty, SimpleQueue
 from typing import Any, Final, Generic, TypeVar
+
+from memoradb.storage.log.group_commit import COMPANY_SECONDS
 
 T = TypeVar("T")
 
@@ -33,7 +36,7 @@ class Pending(Generic[T]):
         self._callbacks: list[Callable[[T | Exception], None]] = []
 
     def then(self, callback: Callable[[T | Exception], None]) -> None:
-        """Have the loop call back with the answer or the error. Ask before returning to the loop."""
+        """Have the loop call back with the answer or the error. Ask at once, before any other statement runs."""
         self._callbacks.append(callback)
 
     def __await__(self) -> Generator[Any, None, T]:
@@ -74,6 +77,10 @@ class Syncer:
         self._queue: SimpleQueue[Pending[Any] | None] = SimpleQueue()
         self._lock = threading.Lock()
         self._is_running = False
+        self.finished: deque[Pending[Any]] = deque()
+        """The writes that wait for ``settle``."""
+        self._waking = threading.Lock()
+        """Held from asking the loop to wake up until it does, which a busy loop takes long for."""
 
     def add(self, pending: Pending[Any]) -> None:
         """Wait for a write, and then settle it on the running loop."""
@@ -83,6 +90,11 @@ class Syncer:
         if not was_running:
             with suppress(RuntimeError):  # the system refuses another thread; the job stays queued for an existing one
                 self._executor.submit(self._run, asyncio.get_running_loop())
+
+    def settle(self) -> None:
+        """Answer the finished writes, on the loop. A busy loop calls this between two statements."""
+        while self.finished:
+            self.finished.popleft().settle()
 
     def close(self) -> None:
         """Release the thread once the writes so far are durable."""
@@ -102,17 +114,22 @@ class Syncer:
             group = [self._queue.get(timeout=IDLE_SECONDS)]
         except Empty:
             return False
+        # While the loop works through other clients' requests, more commits are on their way.
+        if self._waking.acquire(timeout=COMPANY_SECONDS):
+            self._waking.release()
         while not self._queue.empty():
             group.append(self._queue.get())
         for pending in filter(None, group):
             pending.wait()
-        try:
-            loop.call_soon_threadsafe(_settle, group)
-        except RuntimeError:  # the loop has closed
-            return False
+            self.finished.append(pending)
+        if self._waking.acquire(blocking=False):
+            try:
+                loop.call_soon_threadsafe(self._wake)
+            except RuntimeError:  # the loop has closed
+                self._waking.release()
+                return False
         return None not in group
 
-
-def _settle(group: list[Pending[Any] | None]) -> None:
-    for pending in filter(None, group):
-        pending.settle()
+    def _wake(self) -> None:
+        self._waking.release()  # first, so that a write that finishes from now on gets a wake-up of its own
+        self.settle()

@@ -97,10 +97,12 @@ class Workers:
         return pending
 
     def give_way(self) -> None:
-        """Block the loop until new jobs are done, or for as long as a short one takes.
+        """Answer durable writes. Block the loop until new jobs are done, or for as long as a short one takes.
 
         A loop that runs statements releases the interpreter too briefly for a worker to take it.
         """
+        if self._syncer.finished:
+            self._syncer.settle()
         if self._fresh:
             wait(self._fresh.values(), LONG_NS / 1e9)
             self._fresh.clear()

@@ -109,7 +109,9 @@ class Benchmark:
         for clients, (name, (server, connect)) in product(CLIENTS, self._protocols.items()):
             loads[name, clients] = Load(server, connect, clients, self._graph.request)
         seconds = ROUND_SECONDS * self._scale
-        for _, load in product(range(ROUNDS), loads.values()):
+        # The two versions of a protocol run back to back, because the speed of a shared machine drifts.
+        order = sorted(loads, key=lambda key: (key[1], key[0].rpartition(", ")[2]))
+        for _, load in product(range(ROUNDS), map(loads.__getitem__, order)):
             load.run(seconds, seconds / 5, next(self._seeds))  # with one seed, a MERGE would find its relationship
         if self._other:
             show(_figures(loads, [self._other]))

@@ -1,7 +1,7 @@
 """The LRU cache behind both levels of the plan cache: by exact text, and by fingerprint.
 
 An entry is valid for one schema version and one statistics generation. The number of entries is bounded, and very long
-texts are not cached. Changes take a lock; lookups rely on ``dict.get`` being atomic.
+texts are not cached. Changes take a lock; lookups rely on each operation with a string key being atomic.
 """
 
 from __future__ import annotations
@@ -30,8 +30,6 @@ class PlanCache(Generic[T]):
     def __init__(self, entries_max: int = PLAN_CACHE_ENTRIES) -> None:
         self._entries: OrderedDict[str, tuple[tuple[int, int], T]] = OrderedDict()
         self._entries_max = entries_max
-        self._newest: str | None = None
-        """The most recently used key. A repeated hit on it needs no lock."""
         self._lock = threading.Lock()
         self.counters = CacheCounters()
 
@@ -48,11 +46,10 @@ class PlanCache(Generic[T]):
             self.counters.misses += 1
             return None
         self.counters.hits += 1
-        if key != self._newest:
-            with self._lock:
-                if key in self._entries:
-                    self._entries.move_to_end(key)
-                    self._newest = key
+        try:  # noqa: SIM105 - ``suppress`` would cost more than the lookup
+            self._entries.move_to_end(key)
+        except KeyError:  # another thread has just evicted it
+            pass
         return entry[1]
 
     def previous(self, key: str, version: tuple[int, int]) -> T | None:
@@ -67,7 +64,6 @@ class PlanCache(Generic[T]):
         with self._lock:
             self._entries[key] = (version, value)
             self._entries.move_to_end(key)
-            self._newest = key
             while len(self._entries) > self._entries_max:
                 self._entries.popitem(last=False)
 

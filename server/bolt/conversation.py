@@ -100,6 +100,14 @@ class Conversation:
         """
         session, is_idle = self.session, not (self._transaction or self._results)
         match (tag, *fields):
+            case (0x10, str(text), dict(parameters), dict(extra)) if session and (is_idle or self._transaction):
+                metadata = await self._run(text, parameters, extra)
+            case (0x3F | 0x2F, {"n": int(wanted)} as extra) if self._results and (wanted > 0 or wanted == -1):
+                metadata = await self._pull(wanted, extra.get("qid", -1), send if tag == PULL else None)
+            case (0x11, dict(extra)) if session and is_idle:
+                metadata = await self._begin(extra)
+            case (0x12,) if session and self._transaction:
+                metadata = await self._commit(session, self._transaction)
             case (0x01, dict(extra)) if self._hello is None:
                 self._hello = extra
                 self.is_python = "neo4j-python" in str(extra.get("bolt_agent") or extra.get("user_agent"))
@@ -114,14 +122,6 @@ class Conversation:
                     self._has_utc, metadata = True, metadata | {"patch_bolt": ["utc"]}
             case (0x6A, dict(extra)) if self._hello is not None and session is None:
                 metadata = await self._sign_in(extra)
-            case (0x10, str(text), dict(parameters), dict(extra)) if session and (is_idle or self._transaction):
-                metadata = await self._run(text, parameters, extra)
-            case (0x3F | 0x2F, {"n": int(wanted)} as extra) if self._results and (wanted > 0 or wanted == -1):
-                metadata = await self._pull(wanted, extra.get("qid", -1), send if tag == PULL else None)
-            case (0x11, dict(extra)) if session and is_idle:
-                metadata = await self._begin(extra)
-            case (0x12,) if session and self._transaction:
-                metadata = await self._commit(session, self._transaction)
             case (0x0F,) | (0x13,) if session and (tag == RESET or self._transaction):
                 await self.reset()
                 metadata = {}
@@ -161,7 +161,7 @@ class Conversation:
 
     async def reset(self) -> None:
         """Drop the results, and roll back the transaction."""
-        for records in self._close_results():
+        for records in self._close_results() if self._results else ():
             await records.wait_closed()
         self._transaction, self._query_id, self._is_interrupted = None, -1, False
         if self.session is not None:

@@ -68,7 +68,8 @@ class Messages:
         Raises:
             LimitError: a message is too large.
         """
-        data, at, parts = self._rest + data, 0, list[bytes]()
+        parts: list[bytes] = []
+        data, at = self._rest + data, 0
         while True:
             if self._missing:
                 parts.append(part := data[at : at + self._missing])

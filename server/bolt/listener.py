@@ -6,14 +6,14 @@ import asyncio
 import logging
 from collections import deque
 from functools import cache
-from typing import TYPE_CHECKING, Final, cast
+from typing import TYPE_CHECKING, Any, Final, cast
 
 from memoradb.core.errors import LimitError, MemoraDBError, RemoteProtocolError
 
 from ..endpoint import Endpoint
 from ..transport.traffic import SMALL_BYTES, Payload, Watchdog, admit, connections, no_room, stalled
 from .answers import IGNORED, failure
-from .conversation import GOODBYE, RESET, Conversation
+from .conversation import BEGIN, GOODBYE, RESET, Conversation
 from .eager import start_eagerly
 from .framing import HANDSHAKE_BYTES, MAGIC, Messages, chosen_version
 from .unpacking import unpack
@@ -28,6 +28,7 @@ TURN_MESSAGES: Final = 8
 """Pipelined messages after which other clients get the loop. Short reads would not yield by themselves."""
 
 _RESET, _GOODBYE = bytes([0xB0, RESET]), bytes([0xB0, GOODBYE])
+_BEGIN = bytes([0xB1, BEGIN])
 _log = logging.getLogger("memoradb.bolt")
 
 
@@ -56,6 +57,8 @@ class BoltConnection(asyncio.Protocol):
         self._resets = 0
         """The RESETs that wait. All before them is ignored."""
         self._has_failed = False
+        self._begin: tuple[bytes, list[Any]] = b"", []
+        """The latest BEGIN and its fields. A driver repeats it until its bookmark changes."""
         self._worker: asyncio.Task[None] | None = None
         """Serves the waiting messages, once one of them could not be answered in the socket's callback."""
         self._writable = asyncio.Event()
@@ -205,7 +208,11 @@ class BoltConnection(asyncio.Protocol):
         try:
             if isinstance(message, Payload) and not message.size:
                 raise no_room()
-            if isinstance(message, bytes) or conversation.session is None:
+            if isinstance(message, bytes) and message.startswith(_BEGIN):
+                if message != self._begin[0]:
+                    self._begin = message, unpack(message, conversation.is_python)[1]
+                tag, fields = BEGIN, self._begin[1]
+            elif isinstance(message, bytes) or conversation.session is None:
                 tag, fields = unpack(message if isinstance(message, bytes) else message.take(), conversation.is_python)
             else:
                 self._regulate()  # so that a RESET or a hang-up is noticed

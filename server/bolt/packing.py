@@ -25,6 +25,8 @@ from .framing import CHUNK_BYTES_MAX, END, chunked
 
 MARKED_FLOAT: Final = np.dtype([("marker", "u1"), ("value", ">f8")])
 _FLOAT: Final = partial(struct.Struct(">Bd").pack, 0xC1)
+_INT_16: Final = partial(struct.Struct(">Bh").pack, 0xC9)
+_INT_32: Final = partial(struct.Struct(">Bi").pack, 0xCA)
 _LENGTH: Final = struct.Struct(">H").pack
 _FEW: Final = 16
 """Up to this many values are quicker to encode one by one than with NumPy."""
@@ -58,6 +60,8 @@ def _width(low: int, high: int) -> int:
 def _integer(value: int) -> bytes:
     if tiny := _TINY.get(value):
         return tiny
+    if 0 < value < 0x8000_0000:
+        return _INT_16(value) if value < 0x8000 else _INT_32(value)
     width = _width(value, value)
     return bytes([0xC8 + width]) + value.to_bytes(1 << width, signed=True)
 
@@ -151,7 +155,9 @@ class Packer:
 
     def _column(self, values: Sequence[Any]) -> list[Iterable[bytes]]:
         """Return sequences whose items, taken together, encode each value."""
-        kinds = set(map(type, values)) if len(values) > _FEW else set[type]()
+        if len(values) <= _FEW:
+            return [list(map(self.pack, values))]
+        kinds = set(map(type, values))
         if kinds == {str}:
             raw = list(map(str.encode, values))
             return [map(_TEXT.__getitem__, map(len, raw)), raw]

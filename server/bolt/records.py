@@ -51,7 +51,7 @@ class Records(ResultStream[_Run]):
     def __init__(self, task: Task, packer: Packer) -> None:
         super().__init__(task)
         self.packer = packer
-        self._runs = deque[_Run]()
+        self._runs: deque[_Run] = deque()
         self._waiters: list[asyncio.Future[None]] = []
 
     # --- the statement's side

@@ -9,7 +9,7 @@ from http import HTTPStatus
 from typing import Any, ClassVar, Final, TypeVar
 from urllib.parse import quote, unquote
 
-from tornado.httputil import HTTPMessageDelegate, HTTPServerRequest
+from tornado.httputil import HTTPServerRequest
 from tornado.web import Application, HTTPError
 
 from memoradb.core.errors import ArgumentError, MemoraDBError, RemoteProtocolError
@@ -43,14 +43,15 @@ class Routes(Application):
     """Serves every route also below ``/db/NAME``."""
 
     def find_handler(self, request: HTTPServerRequest, **kwargs: Any) -> Any:
-        if found := _PREFIX.match(request.path):
-            request.path = request.path[found.end() :] or "/"
-            vars(request)["database"] = unquote(found[1])
-        return self.find_in_database(request)
+        strip_database(request)
+        return super().find_handler(request, **kwargs)
 
-    def find_in_database(self, request: HTTPServerRequest) -> HTTPMessageDelegate:
-        """Return what serves a request whose path has no prefix."""
-        return super().find_handler(request)
+
+def strip_database(request: HTTPServerRequest) -> None:
+    """Move the prefix ``/db/NAME`` of a request's path into its attribute ``database``."""
+    if found := _PREFIX.match(request.path):
+        request.path = request.path[found.end() :] or "/"
+        vars(request)["database"] = unquote(found[1])
 
 
 def options_in(headers: Mapping[str, str]) -> RequestOptions | None:

@@ -5,13 +5,21 @@ The delegate only sends a small, successful answer. It leaves every refusal, err
 
 from __future__ import annotations
 
+import re
 import time
+from collections.abc import Awaitable
 from functools import lru_cache
-from typing import Any, Final, cast
+from typing import Any, Final
 
 import tornado
-from tornado.http1connection import HTTP1Connection
-from tornado.httputil import HTTPHeaders, HTTPMessageDelegate, HTTPServerRequest, ResponseStartLine, format_timestamp
+from tornado.httputil import (
+    HTTPConnection,
+    HTTPHeaders,
+    HTTPMessageDelegate,
+    HTTPServerRequest,
+    ResponseStartLine,
+    format_timestamp,
+)
 
 from memoradb.core.errors import MemoraDBError
 
@@ -25,65 +33,88 @@ from ..syncing import Pending
 from ..transport.browsers import check_local
 from ..transport.decoding import ON_LOOP_BYTES
 from ..transport.traffic import SMALL_BYTES, Payload, Watchdog, stalled
-from .base import DIGITS_MAX, Routes, is_accepted, options_in
+from .base import DIGITS_MAX, Routes, is_accepted, options_in, strip_database
 from .body import decoded_object
 from .query import QueryHandler, Tried, request_in
 
 _OK: Final = ResponseStartLine("HTTP/1.1", 200, "OK")
 _SERVER: Final = f"TornadoServer/{tornado.version}"
 _FOR_THE_HANDLER: Final = frozenset(("Origin", "Content-Encoding", "Transfer-Encoding"))
+_PATH: Final = re.compile(r"(?:/db/([\w.-]+))?/query", re.ASCII)
+_HOST: Final = re.compile(r"(?:[\w.-]+|\[[0-9a-f:]+\])(?::[0-9]{1,5})?", re.ASCII)
+"""The usual hosts. Tornado judges all others."""
 _date_header: Final = lru_cache(maxsize=1)(format_timestamp)
 
 
 class QueryRoutes(Routes):
     """The routes of the HTTP API. Its settings have the ``endpoint``."""
 
-    def find_in_database(self, request: HTTPServerRequest) -> HTTPMessageDelegate:
-        if request.path == "/query" and request.method == "POST" and isinstance(request.connection, HTTP1Connection):
-            endpoint: Endpoint = self.settings["endpoint"]
-            fields = list(request.headers.get_all())
-            headers = dict(fields)  # Tornado's mapping raises and catches an error for each missing name
-            length = headers.get("Content-Length", "")
-            is_usual = len(headers) == len(fields) and _FOR_THE_HANDLER.isdisjoint(headers)
-            if is_usual and length.isdecimal() and len(length) <= DIGITS_MAX:
-                if int(length) <= min(ON_LOOP_BYTES, endpoint.config.body_bytes_max):
-                    return ShortQuery(self, endpoint, request, headers)
-        return super().find_in_database(request)
+    def start_request(self, server_conn: object, request_conn: HTTPConnection) -> HTTPMessageDelegate:
+        if server_conn is None:  # another server has relayed it, with its session
+            return super().start_request(server_conn, request_conn)
+        return ShortQuery(self, server_conn, request_conn)
 
 
 class ShortQuery(HTTPMessageDelegate):
-    """One request to ``/query`` with a small body."""
+    """One request. Unless that goes to ``/query`` with a small body, it is passed on to the routes."""
 
     _media_type = JSON
     _is_handed_over = False
+    _routed: HTTPMessageDelegate | None = None
+    _watchdog: Watchdog | None = None
 
-    def __init__(self, routes: Routes, endpoint: Endpoint, request: HTTPServerRequest, headers: dict[str, str]) -> None:
-        self._routes, self._endpoint, self._request, self._headers = routes, endpoint, request, headers
-        self._connection = cast(Any, request.connection)
-        self._tried, self._watchdog = Tried(), Watchdog()
+    def __init__(self, routes: Routes, server_connection: object, connection: Any) -> None:
+        self._routes, self._server_connection, self._connection = routes, server_connection, connection
+        self._endpoint: Endpoint = routes.settings["endpoint"]
+        self._tried = Tried()
 
-    def headers_received(self, start_line: Any, headers: HTTPHeaders) -> None:
-        self._start_line = start_line
+    def headers_received(self, start_line: Any, headers: HTTPHeaders) -> Awaitable[None] | None:
+        path = _PATH.fullmatch(start_line.path) if start_line.method == "POST" else None
+        if path is None or not self._take_headers(headers):
+            self._routed = Routes.start_request(self._routes, self._server_connection, self._connection)
+            return self._routed.headers_received(start_line, headers)
+        self._start_line, self._all_headers, self._database = start_line, headers, path[1] or ""
         self._connection.stream.is_background = False
         self._connection.stream.on_wait = self._watch  # a body that has come with its headers needs no timer
+        return None
+
+    def _take_headers(self, given: HTTPHeaders) -> bool:
+        """Return whether the headers are ordinary ones, and announce a small body."""
+        fields = list(given.get_all())
+        headers = self._headers = dict(fields)  # Tornado's mapping raises and catches an error for each missing name
+        if len(headers) < len(fields) or not _FOR_THE_HANDLER.isdisjoint(headers):
+            return False
+        length = headers.get("Content-Length", "")
+        if not (length.isdecimal() and len(length) <= DIGITS_MAX and _HOST.fullmatch(headers.get("Host", ""))):
+            return False
+        return int(length) <= min(ON_LOOP_BYTES, self._endpoint.config.body_bytes_max)
+
+    def data_received(self, chunk: bytes) -> Awaitable[None] | None:
+        if self._routed is not None:
+            return self._routed.data_received(chunk)
+        self._tried.body += chunk
+        return None
+
+    def on_connection_close(self) -> None:
+        self._stop_watching()
+        if self._routed is not None:
+            self._routed.on_connection_close()
+
+    def finish(self) -> None:
+        self._stop_watching()
+        if self._routed is not None:
+            self._routed.finish()
+        elif not self._is_handed_over and not self._try_to_answer():
+            self._hand_over()
 
     def _watch(self) -> None:
+        self._watchdog = self._watchdog or Watchdog()
         self._watchdog.watch(self._give_up)
 
     def _stop_watching(self) -> None:
         self._connection.stream.on_wait = None
-        self._watchdog.stop()
-
-    def data_received(self, chunk: bytes) -> None:
-        self._tried.body += chunk
-
-    def on_connection_close(self) -> None:
-        self._stop_watching()
-
-    def finish(self) -> None:
-        self._stop_watching()
-        if not self._is_handed_over and not self._try_to_answer():
-            self._hand_over()
+        if self._watchdog is not None:
+            self._watchdog.stop()
 
     def _give_up(self) -> None:
         self._tried.outcome = stalled()
@@ -118,19 +149,19 @@ class ShortQuery(HTTPMessageDelegate):
         return True
 
     def _open_session(self) -> Session:
-        request, headers = self._request, self._headers
+        headers = self._headers
         session = Session(
             self._endpoint,
             QueryHandler.protocol,
             secret=credential(headers.get("Authorization", "")),
             name=headers.get("User-Agent", ""),
-            address=request.remote_ip or "",
+            address=self._connection.context.remote_ip,
             options=options_in(headers),
             needs_access=QueryHandler.needs_access,
-            database=getattr(request, "database", ""),
+            database=self._database,
         )
         if session.identity is None:  # no credential is required
-            check_local(request.host, None)
+            check_local(headers["Host"], None)
         return session
 
     def _answer(self, outcome: Payload | Exception) -> None:
@@ -155,6 +186,8 @@ class ShortQuery(HTTPMessageDelegate):
     def _hand_over(self) -> None:
         self._is_handed_over = True
         arguments = {"endpoint": self._endpoint, "tried": self._tried}
-        delegate = self._routes.get_handler_delegate(self._request, QueryHandler, arguments)
-        delegate.headers_received(self._start_line, self._request.headers)
+        request = HTTPServerRequest(start_line=self._start_line, headers=self._all_headers, connection=self._connection)
+        strip_database(request)
+        delegate = self._routes.get_handler_delegate(request, QueryHandler, arguments)
+        delegate.headers_received(self._start_line, self._all_headers)
         delegate.finish()

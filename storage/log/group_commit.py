@@ -53,6 +53,7 @@ class GroupCommit:
         self._lock = threading.Lock()
         self._waiters: list[_Waiter] = []
         self._led = False
+        self._last_leader: int | None = None
         self._gathering = False
         """Whether the leader is waiting. The thread that completes the group clears it and releases ``_enough``."""
         self._enough = _locked()
@@ -75,7 +76,8 @@ class GroupCommit:
     @property
     def is_lone(self) -> bool:
         """Whether there is exactly one writer and no leader, so that the writer will sync alone."""
-        return not self._led and self.coming() == 1
+        # An event loop is the only writer too, but leaves its syncs to another thread.
+        return not self._led and self._last_leader in (None, threading.get_ident()) and self.coming() == 1
 
     def wait(self, sequence: int) -> None:
         """Block until ``sequence`` is durable.
@@ -135,7 +137,7 @@ class GroupCommit:
 
     def _lead(self) -> None:
         """Gather a group, sync once and wake the waiters."""
-        durable = 0
+        durable, self._last_leader = 0, threading.get_ident()
         try:
             self._gather()
             durable = self._sync()

@@ -78,12 +78,14 @@ class IndexReads(Struct):
 class SlotSet:
     """A set of slots whose bitmap is built lazily, since uncontended transactions never query it."""
 
-    __slots__ = ("_parts", "_rows", "_set")
+    __slots__ = ("_parts", "_rows", "_set", "add_one")
 
     def __init__(self) -> None:
         self._parts: list[IntArray] = []
         self._rows = 0
         self._set = BitMap()
+        self.add_one = self._set.add
+        """Adds a single slot, without a Python call."""
 
     def add(self, slots: IntArray) -> None:
         """Add slots, in any order."""
@@ -94,10 +96,6 @@ class SlotSet:
         self._rows += len(slots)
         if self._rows > PENDING_ROWS_MAX or len(self._parts) > PENDING_PARTS_MAX:
             self._fold()
-
-    def add_one(self, slot: int) -> None:
-        """Add a single slot."""
-        self._set.add(slot)
 
     def meets(self, slots: BitMap) -> bool:
         """Return whether this set intersects ``slots``."""
@@ -112,7 +110,7 @@ class SlotSet:
 
     def _fold(self) -> None:
         if self._parts:
-            self._set |= bitmap_of(np.concatenate(self._parts))
+            self._set.update(bitmap_of(np.concatenate(self._parts)))
             self._parts, self._rows = [], 0
 
 

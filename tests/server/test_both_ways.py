@@ -42,7 +42,7 @@ def server(path, is_synchronous=True, **config):
         patch.setattr(memoradb, "open", partial(memoradb.open, clock=clock))
         if not is_synchronous:
             patch.setattr(SessionCore, "usage", lambda *_: None)
-            patch.setattr(QueryRoutes, "find_in_database", Routes.find_in_database)
+            patch.setattr(QueryRoutes, "start_request", Routes.start_request)
         with serve(path=path, bolt=True, **config) as served:
             served.database.execute("CREATE CONSTRAINT FOR (p:Person) REQUIRE p.id IS UNIQUE")
             yield served, clock
@@ -133,10 +133,11 @@ def count_calls(monkeypatch, owner, name):
         events = []
         sys.setprofile(lambda frame, event, _: events.append((event, frame.f_globals.get("__name__", ""))))
         try:
-            method(*arguments)
+            result = method(*arguments)
         finally:
             sys.setprofile(None)
         counts.append(sum(event == "call" and not module.startswith("tornado") for event, module in events))
+        return result
 
     monkeypatch.setattr(owner, name, counted)
     return counts
@@ -144,7 +145,7 @@ def count_calls(monkeypatch, owner, name):
 
 @pytest.mark.parametrize(
     ("url", "owner", "callback", "calls_max"),
-    [("wire_url", WireConnection, "data_received", 135), ("http_url", ShortQuery, "finish", 180)],
+    [("wire_url", WireConnection, "data_received", 120), ("http_url", ShortQuery, "_try_to_answer", 165)],
 )
 def test_a_lookup_is_answered_in_its_callback_with_few_calls(tmp_path, monkeypatch, url, owner, callback, calls_max):
     with server(tmp_path) as (served, _), memoradb.connect(getattr(served, url)) as client:

@@ -131,6 +131,10 @@ def test_one_alone_is_told_from_one_with_company() -> None:
     assert not commits.is_lone  # a sync is in progress
     disk.gate.release()
     thread.join(10)
+    assert not commits.is_lone  # another thread has done its last sync, as for an event loop
+    disk.appended = 2
+    disk.gate.release()
+    commits.wait(2)
     assert commits.is_lone
 
 
