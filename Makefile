@@ -257,6 +257,8 @@ options.copies = --only '$(ONLY)' --scale $(SCALE)
 options.engine = --only '$(ONLY)' --rounds $(ROUNDS)
 options.fleet = $(if $(LOCOMO),--locomo '$(LOCOMO)')
 options.forms = --only '$(ONLY)' --scale $(SCALE) --rounds $(ROUNDS)
+options.functions = --only '$(ONLY)' --scale $(SCALE) --rounds $(ROUNDS)
+options.ldbc = --only '$(ONLY)' --scale $(SCALE) --rounds $(ROUNDS)
 options.manual = $(options.mixed) --packages '$(PACKAGES)'
 options.memory = --locomo '$(LOCOMO)' --beam '$(BEAM)' --hops '$(HOPS)' --kit '$(KIT)'
 options.mixed = --stores '$(STORES)' --servers '$(SERVERS)' --against '$(AGAINST)' --only '$(ONLY)'
@@ -272,7 +274,7 @@ options.window = --memories $(MEMORIES) --stores '$(STORES)'
 options.years = --beam '$(BEAM)' --stores '$(STORES)' --only '$(ONLY)'
 before.retrieval = -$(PIP) apsw sqlite-vec tantivy
 after.cluster = $(if $(ONLY),,$(BIN)/python -m bench cluster faults)
-ONE_BLAS_THREAD := beliefs manual mixed retrieval
+ONE_BLAS_THREAD := beliefs ldbc manual mixed retrieval
 COMPARING = --rounds $(ROUNDS) --scale $(SCALE) --packages '$(PACKAGES)'
 # With AGAINST, these subjects are tables of `bench against`.
 AS_TABLE = $(if $(AGAINST),$(if $(filter $*,real small),against '$(AGAINST)' --only $* --statements '$(ONLY)' $(COMPARING)))

@@ -2,7 +2,7 @@
 
     make data [ONLY=tck,raft]
 
-It needs only git and Python's standard library. A clone that is already at its commit is left alone.
+It needs only git and Python's standard library. A clone that already has its commit and paths is left alone.
 """
 
 from __future__ import annotations
@@ -56,7 +56,15 @@ SOURCES: Final = {
     "interactive": Source(
         "ldbc/ldbc_snb_interactive_v1_impls",
         "68df6731fff00cb569cd66f795849e65778c5824",
-        ("cypher/queries/*.cypher", "cypher/scripts/indices.cypher"),
+        ("cypher/queries/*.cypher", "cypher/scripts/indices.cypher", "duckdb/queries", "duckdb/ddl"),
+    ),
+    "interactive-2": Source(
+        "ldbc/ldbc_snb_interactive_v2_impls", "d05cc7620c295362ef7b0cfd32d5ac1dfde5feb3", ("cypher/queries",)
+    ),
+    "bi": Source(
+        "ldbc/ldbc_snb_bi",
+        "0991694859c356182fd79ba3e799993ae351b4e1",
+        ("neo4j/queries", "neo4j/ddl", "umbra/queries", "umbra/dml/precomp"),
     ),
     "lsqb": Source("ldbc/lsqb", "8f20b3d9059117f8d6e0725efcf361b9448dde56", ("cypher", "kuzu", "sql")),
     "routes": Source(
@@ -68,10 +76,15 @@ SOURCES: Final = {
 }
 
 
+def is_cloned(name: str) -> bool:
+    source, folder = SOURCES[name], FOLDER / name
+    return _commit_of(folder) == source.commit and _paths_of(folder) == source.paths
+
+
 def clone(name: str) -> str:
-    """Return the folder of a data set, downloading it first if it is missing or at another commit."""
+    """Return the folder of a data set. Download it first if it is missing, or has another commit or other paths."""
     source, target = SOURCES[name], FOLDER / name
-    if _commit_of(target) == source.commit:
+    if is_cloned(name):
         return str(target)
     print(f"Cloning {source.url} into {target}", flush=True)
     FOLDER.mkdir(parents=True, exist_ok=True)
@@ -92,6 +105,12 @@ def _commit_of(folder: Path) -> str:
     """Return the current commit of a clone, or an empty string if the folder is no clone."""
     command = ["git", "--git-dir", folder / ".git", "rev-parse", "HEAD"]
     return subprocess.run(command, capture_output=True, text=True).stdout.strip()
+
+
+def _paths_of(folder: Path) -> tuple[str, ...]:
+    patterns = folder / ".git" / "info" / "sparse-checkout"
+    lines = patterns.read_text("utf-8").splitlines() if patterns.exists() else []
+    return tuple(line.removeprefix("/") for line in lines)
 
 
 def _download(source: Source, folder: Path) -> None:

@@ -76,6 +76,13 @@ def test_a_new_pin_replaces_the_clone_unless_its_download_fails(upstream, monkey
     assert [path.name for path in datasets.FOLDER.iterdir()] == ["tck"]
 
 
+def test_a_clone_gains_the_paths_that_are_added_to_its_source(upstream, monkeypatch):
+    pinned = commit(upstream, "pinned")
+    for paths in (("tck",), ("tck", "other.txt")):
+        monkeypatch.setitem(datasets.SOURCES, "tck", replace(datasets.SOURCES["tck"], commit=pinned, paths=paths))
+        assert set(os.listdir(datasets.clone("tck"))) == {".git", *paths}
+
+
 def test_a_variable_comes_before_the_clone_and_the_clone_before_the_default(tmp_path, monkeypatch):
     data = ExternalData("TRIAL_DATA", str(tmp_path / "default"), "a copy", tmp_path / "cloned")
     for name in ("default", "cloned"):

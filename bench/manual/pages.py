@@ -44,6 +44,13 @@ LABELS: Final = {
 }
 """The page's wording for cells that are saved under the name that another benchmark gives them."""
 
+MEAN_TITLES: Final = {
+    "interactive": "**Interactive: geometric mean**",
+    "bi": "**BI: geometric mean**",
+    "real": "**geometric mean**",
+}
+"""By suite, how the title of the row with its mean starts."""
+
 Table = list[list[Any]]
 """A row of headings, followed by the rows of results."""
 
@@ -99,14 +106,26 @@ def _summary(tables: dict[str, Table]) -> Table:
         theirs = [f"{peer}: {cell('mixed', f'{clients}: {peer}', column)} ms" for peer in peers]
         return [cell("mixed", f"{clients}: MemoraDB, {protocol}", column) + " ms", ", ".join(theirs)]
 
-    summary: Table = [
-        ["Benchmark", "MemoraDB", "Compared with"],
+    def mean(table: str, suite: str, words: str) -> list[str]:
+        title, *_, ratio = next(row for row in tables[table] if row[0].startswith(MEAN_TITLES[suite]))
+        counted, total = re.findall(r"\d+", title)
+        queries = f"all {total}" if counted == total else f"{counted} of {total}"
+        peers = "the faster of DuckDB and Ladybug in each query"
+        return [f"{words}: geometric mean of {queries} reads", f"{ratio:.2g} times as long", peers]
+
+    summary: Table = [["Benchmark", "MemoraDB", "Compared with"]]
+    if "ldbc" in tables:
+        summary += [
+            mean("ldbc", "interactive", "LDBC Interactive, a million generated nodes (embedded)"),
+            mean("ldbc", "bi", "LDBC Business Intelligence, the same graph (embedded)"),
+        ]
+    summary += [
+        mean("real", "real", "Three real graphs, our own queries (embedded)"),
         [
             "Long chats (LoCoMo): share of all relevant messages that a top-ten search finds",
             f"{found('MemoraDB')} ({found('MemoraDB, no model')} without an embedding model)",
             f"Mem0, vector search only: {found('Mem0')}",
         ],
-        ["Count all two-hop paths among 100,000 people (embedded, read-only)", *query("count all two-hop paths")],
         ["Read one node by its key (embedded, read-only)", *query("one node by its key")],
         ["Insert one node and sync it to disk (embedded)", insert("MemoraDB"), f"SQLite: {insert('Reference')}"],
     ]

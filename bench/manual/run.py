@@ -23,6 +23,7 @@ from typing import Any, Final
 
 from bench.assistants.embed import VECTORS
 from bench.datasets import clone
+from bench.ldbc import run as ldbc
 from bench.memory.data import Conversation, beam, hotpotqa, locomo, musique
 from bench.memory.run import PlainBM25, Store, quality
 from bench.memory.vectors import CachedModel
@@ -83,6 +84,7 @@ PEERS: Final = {
     "memories": PACKAGES,
     "queries": PEER_PACKAGES,
     "public": (*PEER_PACKAGES, "lance_graph"),
+    "ldbc": PEER_PACKAGES,
     "real": PEER_PACKAGES,
     "others": PEER_PACKAGES,
     "libraries": ("usearch", "hnswlib"),
@@ -259,6 +261,7 @@ def main() -> None:
         "years": lambda: years(options.stores),
         "public": public,
         "queries": queries,
+        "ldbc": ldbc.table,
         "real": lambda: real_graphs.table(options.packages),
         "twins": twins.table,
         "paths": paths.table,

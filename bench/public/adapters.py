@@ -8,7 +8,10 @@ import pyarrow.parquet as pq
 
 from bench.engine.adapters import Engine, Parameters, Rows, duckdb, ladybug, memoradb
 
-from .files import files, import_files
+from .files import files, import_files, key_of
+
+LADYBUG_TYPES = {"date32[day]": "date", "timestamp[us]": "timestamp", "list<element: string>": "string[]"}
+"""The Arrow types that have another name in Ladybug."""
 
 
 class MemoraDB(memoradb.Adapter):
@@ -21,14 +24,16 @@ class MemoraDB(memoradb.Adapter):
 class Ladybug(ladybug.Adapter):
     def load(self, data: Path) -> None:
         self.open()
-        for file, name, ends in files(data):
-            columns = [f"{c.name} {c.type}".replace("date32[day]", "date") for c in pq.read_schema(file)]
+        listed = files(data)
+        for file, name, ends in listed:
+            columns = [f"{c.name} {LADYBUG_TYPES.get(str(c.type), c.type)}" for c in pq.read_schema(file)]
             if ends:
-                columns[:2] = [f"FROM {ends[0]} TO {ends[1]}"]
-                self.connection.execute(f"CREATE REL TABLE {name}({', '.join(columns)})")
+                columns[:2] = [f"FROM {pair[0]} TO {pair[1]}" for _, kind, pair in listed if kind == name]
+                self.connection.execute(f"CREATE REL TABLE IF NOT EXISTS {name}({', '.join(columns)})")
+                self.connection.execute(f"COPY {name} FROM '{file}' (from='{ends[0]}', to='{ends[1]}')")
             else:
-                self.connection.execute(f"CREATE NODE TABLE {name}({', '.join(columns)}, PRIMARY KEY(ID))")
-            self.connection.execute(f"COPY {name} FROM '{file}'")
+                self.connection.execute(f"CREATE NODE TABLE {name}({', '.join(columns)}, PRIMARY KEY({key_of(data)}))")
+                self.connection.execute(f"COPY {name} FROM '{file}'")
         self.connection.execute("CHECKPOINT")
         self.close()
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import multiprocessing
 import os
 import shutil
@@ -9,11 +10,14 @@ import sys
 import time
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass, field
 from multiprocessing.connection import Connection
 from pathlib import Path
-from statistics import median
+from statistics import geometric_mean, median
 from typing import Any
 
+from bench.engine.adapters import Engine, Parameters, Rows
+from bench.report import rounded
 from memoradb.core.errors import MemoraDBError
 
 from .files import save
@@ -25,15 +29,40 @@ WARM_SECONDS = 0.02
 """Warm runs repeat until they have taken this long."""
 SLOW_SECONDS = 0.15
 """There are at least three warm runs, unless fewer take this long."""
+OUTRUN_RATIO = 3
+"""A peer that takes this many times as long as another will not be the best, whatever the noise."""
 
 Figures = dict[str, dict[str, Any]]
 """By query and engine, either the milliseconds of each state or the reason why there are none."""
 
 
-def load_missing(home: Path, names: Iterable[str], tables_for: Callable[[str], Tables]) -> None:
-    """Build the database of each engine in ``home``, unless this version of the engine has built it before."""
-    from .adapters import adapter_of
+def _public_adapter(name: str) -> type[Engine]:
+    from .adapters import adapter_of  # which needs the peers
 
+    return adapter_of(name)
+
+
+@dataclass(frozen=True)
+class Method:
+    """How a suite is run. It is sent to each engine's process."""
+
+    clock_name: str
+    adapter_of: Callable[[str], type[Engine]] = _public_adapter
+    parameters: Mapping[str, Mapping[str, Parameters]] = field(default_factory=dict)
+    """By engine and query, for the texts that have any."""
+    canonical: Callable[[str, Rows], Rows] | None = None
+    """Converts a query's rows before they are compared."""
+    warm_only: bool = False
+    """Saves time: only the first round has cold runs, and an outrun peer's query is not repeated."""
+
+
+def load_missing(
+    home: Path,
+    names: Iterable[str],
+    tables_for: Callable[[str], Tables],
+    adapter_of: Callable[[str], type[Engine]] = _public_adapter,
+) -> None:
+    """Build the database of each engine in ``home``, unless this version of the engine has built it before."""
     for name in names:
         adapter, path = adapter_of(name), home / name
         if not (path / adapter.version).exists():
@@ -43,39 +72,47 @@ def load_missing(home: Path, names: Iterable[str], tables_for: Callable[[str], T
             (path / adapter.version).touch()
 
 
-def serve(pipe: Connection, path: Path, texts: dict[str, str], clock_name: str) -> None:
-    """Time each query whose name arrives on ``pipe``. None asks to reopen the database."""
+def serve(pipe: Connection, path: Path, texts: dict[str, str], method: Method) -> None:
+    """Time each query whose name arrives on ``pipe``. None asks to open or reopen the database."""
     if hasattr(os, "sched_setaffinity"):  # lance-graph has no setting for its number of threads
         os.sched_setaffinity(0, {max(os.sched_getaffinity(0))})
-    from .adapters import adapter_of
-
-    engine, clock = adapter_of(path.name)(path), getattr(time, clock_name)
+    engine, clock = method.adapter_of(path.name)(path), getattr(time, method.clock_name)
     engine.texts = texts
-    engine.open()
+    is_open = False
+    cold_seconds: dict[str, float] = {}
     while True:
         query = pipe.recv()
         if query is None:
-            engine.close()
+            if is_open:
+                engine.close()
             engine.open()
+            is_open = True
+            cold_seconds.clear()
             pipe.send(None)
             continue
-        times, answers = [], []
+        values = method.parameters.get(path.name, {}).get(query, {})
+        times = [cold_seconds[query]] if query in cold_seconds else []
+        answers = []
         try:
             while sum(times[1:]) < (WARM_SECONDS if len(times) > 3 else SLOW_SECONDS):
                 started = clock()
-                answers.append(engine.run(query, {}, not times))
+                answers.append(engine.run(query, values, not times))
                 times.append(clock() - started)
         except (ValueError, RuntimeError, MemoraDBError) as error:
             print(f"{query}, {path.name}: {str(error)[:200]}", file=sys.stderr)
             pipe.send("fails")
         else:
+            cold_seconds[query] = times[0]
+            answers = [answers[0], answers[-1]]
+            if method.canonical:
+                answers = [method.canonical(query, rows) for rows in answers]
             if texts[query].endswith("LIMIT 1"):  # engines may break a tie differently, so only the count is compared
                 answers = [[tuple(v for v in row if isinstance(v, int)) for row in rows] for rows in answers]
-            pipe.send({"cold": times[0], "warm": median(times[1:]), "answers": (answers[0], answers[-1])})
+            pipe.send({"cold": times[0], "warm": median(times[1:]), "answers": answers})
 
 
 class Worker:
-    """One engine in its own process, which is replaced if a query exceeds the time limit."""
+    """One engine in its own process, which is replaced if a query exceeds the time limit or crashes it."""
 
     def __init__(self, *arguments: object) -> None:
         self._arguments = arguments
@@ -98,12 +135,17 @@ class Worker:
 
     def measure(self, query: str, limit: float | None) -> Any:
         self._pipe.send(query)
-        if self._pipe.poll(limit and 2 * limit):
-            return self._pipe.recv()
+        try:
+            if self._pipe.poll(limit and 2 * limit):
+                return self._pipe.recv()
+            reason = f"over {limit:g} s"
+        except EOFError:
+            print(f"{query}: the engine's process has ended", file=sys.stderr)
+            reason = "fails"
         self.stop()
         self._start()
         self.reopen()
-        return f"over {limit:g} s"
+        return reason
 
 
 def agree(mine: list[Any], theirs: list[Any]) -> bool:
@@ -113,29 +155,45 @@ def agree(mine: list[Any], theirs: list[Any]) -> bool:
 
 
 def compare(
-    home: Path, texts: Texts, queries: list[str], limits: Mapping[str, float | None], rounds: int, clock_name: str
+    home: Path, texts: Texts, queries: list[str], limits: Mapping[str, float | None], rounds: int, method: Method
 ) -> Figures:
     """Measure the engines of ``limits``, in turns. A query that fails or exceeds its limit is not repeated.
 
     A limit is in seconds, averaged over a query's first two runs.
     """
     names = list(limits)
-    workers = {name: Worker(home / name, texts[name], clock_name) for name in names}
+    workers = {name: Worker(home / name, texts[name], method) for name in names}
     runs: dict[tuple[str, str], list[Any]] = defaultdict(list)
     for round_number in range(rounds):
         # A query that met the limit once is not dropped because of one slow round.
         slack = 10 if round_number else 1
         names = names[1:] + names[:1]
-        for worker in workers.values():
-            worker.reopen()
+        if round_number == 0 or not method.warm_only:
+            for worker in workers.values():
+                worker.reopen()
         for query in queries:
             for name in names:
+                if method.warm_only and is_outrun(name, {other: runs[query, other] for other in names}):
+                    continue
                 if not any(isinstance(run, str) for run in runs[query, name]):
                     limit = limits[name]
                     runs[query, name].append(workers[name].measure(query, limit and limit * slack))
     for worker in workers.values():
         worker.stop()
     return {query: summarise(query, {name: runs[query, name] for name in workers}) for query in queries}
+
+
+def is_outrun(name: str, runs: dict[str, list[Any]]) -> bool:
+    """Tell whether an engine is a peer whose warm runs of a query were all far slower than another peer's."""
+    best = {}
+    for peer, rounds in runs.items():
+        if peer != "memoradb" and rounds and not isinstance(rounds[-1], str):
+            best[peer] = min(run["warm"] for run in rounds)
+    if name not in best:
+        return False
+    answer = runs[name][0]["answers"][0]
+    # A quick but different answer outruns nothing.
+    return any(best[name] > OUTRUN_RATIO * best[peer] and agree(answer, runs[peer][0]["answers"][0]) for peer in best)
 
 
 def summarise(query: str, runs: dict[str, list[Any]]) -> dict[str, Any]:
@@ -161,3 +219,19 @@ def summarise(query: str, runs: dict[str, list[Any]]) -> dict[str, Any]:
 def ratio(row: dict[str, Any], state: str) -> float:
     peers = [cell[state] for name, cell in row.items() if name != "memoradb" and isinstance(cell, dict)]
     return row["memoradb"][state] / min(peers, default=float("nan"))
+
+
+def rows_with_ratios(figures: Figures, mean_title: str) -> list[list[Any]]:
+    """Return each query's warm times and its ratio to the best peer, and then the geometric mean of the ratios."""
+    rows, ratios = [], []
+    for title, row in figures.items():
+        times = [cell if isinstance(cell, str) else cell["warm"] for cell in row.values()]
+        if isinstance(row["memoradb"], str) or math.isnan(ratio(row, "warm")):
+            rows.append([title, *times, ""])
+        else:
+            ratios.append(ratio(row, "warm"))
+            rows.append([title, *times, rounded(ratios[-1])])
+    if ratios:
+        title = f"{mean_title}, of {len(ratios)} of the {len(figures)} statements"
+        rows.append([title, *[""] * (len(rows[0]) - 2), rounded(geometric_mean(ratios))])
+    return rows

@@ -28,12 +28,18 @@ def files(data: Path) -> list[tuple[Path, str, list[str]]]:
     return [(data / f"{i}.parquet", name, ends) for i, (name, *ends) in enumerate(listed)]
 
 
+def key_of(data: Path) -> str:
+    """Return the name of the nodes' key."""
+    return pq.read_schema(data / "0.parquet").names[0]
+
+
 def import_files(database: memoradb.Database, data: Path) -> None:
+    key = key_of(data)
     for file, name, ends in files(data):
         if ends:
-            database.import_parquet(file, type=name, source=(ends[0], "ID", "src"), target=(ends[1], "ID", "dst"))
+            database.import_parquet(file, type=name, source=(ends[0], key, "src"), target=(ends[1], key, "dst"))
             continue
         label, _, second = name.partition(":")
-        database.import_parquet(file, label=label, key="ID")
+        database.import_parquet(file, label=label, key=key)
         if second:
             database.execute(f"MATCH (n:{label}) SET n:{second}")

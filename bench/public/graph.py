@@ -77,7 +77,7 @@ LSQB_TYPES = {
 
 @dataclass
 class Tables:
-    """What one engine loads. Nodes have the key ``ID``; relationships have the columns ``src`` and ``dst``."""
+    """What one engine loads. Nodes start with the same key column, and relationships with ``src`` and ``dst``."""
 
     nodes: dict[str, pa.Table]
     edges: list[tuple[str, str, str, pa.Table]]

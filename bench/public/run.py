@@ -26,7 +26,7 @@ from bench.parts import CACHE, require_peers
 from bench.report import ROUNDS
 
 from . import queries as public_queries
-from .comparing import STATES, Figures, compare, load_missing, ratio
+from .comparing import STATES, Figures, Method, compare, load_missing, ratio
 from .graph import Graph
 
 ENGINES = {"memoradb": "MemoraDB", "ladybug": "Ladybug", "duckdb": "DuckDB", "lance_graph": "lance-graph"}
@@ -50,7 +50,7 @@ def measure(suite: str, options: argparse.Namespace) -> Figures:
     names = options.engines.split(",")
     home = databases(suite, texts, names, options.scale)
     limits = {name: None if name == "memoradb" else options.limit * options.scale for name in names}
-    figures = compare(home, texts, queries, limits, options.rounds, options.clock)
+    figures = compare(home, texts, queries, limits, options.rounds, Method(options.clock))
     for query, row in figures.items():
         timed = [name for name in row if isinstance(row[name], dict)]
         if "memoradb" not in timed or len(timed) < min(2, len(names)):

@@ -10,24 +10,21 @@ instead, and another commit takes the place of the peers.
 from __future__ import annotations
 
 import argparse
-import math
 from collections.abc import Callable, Generator, Sequence
 from contextlib import contextmanager
 from functools import cache, partial
 from hashlib import sha256
 from pathlib import Path
-from statistics import geometric_mean
 from typing import Final
 
 import memoradb
 from bench.against.runner import Run, Stores, Workload
 from bench.datasets import SOURCES
-from bench.manual.pages import Table, markdown
+from bench.manual.pages import MEAN_TITLES, Table, markdown
 from bench.parts import CACHE, require_peers
-from bench.public.comparing import Figures, compare, load_missing, ratio
+from bench.public.comparing import Figures, Method, compare, load_missing, rows_with_ratios
 from bench.public.files import import_files, save
 from bench.public.graph import Tables
-from bench.report import rounded
 
 from . import graphs
 from .statements import STATEMENTS
@@ -91,7 +88,7 @@ def measure(graph: str, packages: str, only: Sequence[str], rounds: int, limit_s
     if not titles:
         return {}
     limits = dict.fromkeys(ENGINES, limit_seconds)
-    figures = compare(databases(graph, packages), texts, list(titles), limits, rounds, "process_time")
+    figures = compare(databases(graph, packages), texts, list(titles), limits, rounds, Method("process_time"))
     return {titles[query]: row for query, row in figures.items()}
 
 
@@ -103,19 +100,9 @@ def table(packages: str, only: str = "", rounds: int = ROUNDS, limit_seconds: fl
     if not figures:
         raise SystemExit(f"No statement's title contains {only}.")
     rows: Table = [["", *(f"{name}, ms" for name in ENGINES.values()), "Ratio to the best peer"]]
-    ratios = []
-    for title, row in figures.items():
-        times = [cell if isinstance(cell, str) else cell["warm"] for cell in row.values()]
-        if isinstance(row["memoradb"], str) or math.isnan(ratio(row, "warm")):
-            rows.append([title, *times, ""])
-        else:
-            ratios.append(ratio(row, "warm"))
-            rows.append([title, *times, rounded(ratios[-1])])
+    rows += rows_with_ratios(figures, MEAN_TITLES["real"])
     if any("differs" in row for row in rows):
         raise SystemExit(f"{markdown(rows)}\n\nThe engines' answers differ.")
-    if ratios:
-        title = f"**geometric mean**, of {len(ratios)} of the {len(figures)} statements"
-        rows.append([title, *[""] * len(ENGINES), rounded(geometric_mean(ratios))])
     return rows
 
 
