@@ -48,7 +48,7 @@ SHARED_ITEMS_MIN: Final = 32
 """The mean length above which rows that repeat a ragged list share one Python list instead of copying its items."""
 
 REPEATED_ROWS_MIN: Final = 64
-"""The minimum rows of a ``RepeatedColumn``. Kernels convert the operands of no smaller batch."""
+"""The minimum rows for keeping repeated values out of a Python list. Kernels type the operands of no smaller batch."""
 
 
 class Kind(IntEnum):
@@ -112,6 +112,8 @@ class ListColumn:
         if len(items) == 1 and type(items[0]) is list and len(positions) > 1:
             return ConstantColumn(items[0], len(positions))
         if len(positions) >= REPEATED_ROWS_MIN and len(positions) >= 2 * len(items):
+            if type(items[0]) is list and all(map(is_, items, repeat(items[0]))):  # one list, as above
+                return ConstantColumn(items[0], len(positions))
             return RepeatedColumn(ListColumn(items), positions.copy())  # the caller may reuse its array
         return ListColumn([items[i] for i in positions.tolist()])
 
@@ -159,6 +161,8 @@ class RepeatedColumn(ListColumn):
 
     def used(self) -> tuple[Column, IntArray]:
         """Return the entries that some row has, and each row's position among them."""
+        if len(self.entries) == 1:
+            return self.entries, self.codes
         is_used = np.zeros(len(self.entries), np.bool_)
         is_used[self.codes] = True
         if is_used.all():
@@ -546,10 +550,32 @@ def _joined_offsets(parts: Sequence[IntArray]) -> IntArray:
     return joined
 
 
+def _concat_with_constants(columns: Sequence[Column]) -> Column | None:
+    """Concatenate typed columns and constants, such as the hits and misses of an optional match, if they are long."""
+    lengths = [len(column) for column in columns]
+    if sum(lengths) < REPEATED_ROWS_MIN * len(columns):
+        return None
+    has_values = [not isinstance(column, ConstantColumn) or column.value is not None for column in columns]
+    typed: list[Column] = []
+    for column in itertools.compress(columns, has_values):
+        if isinstance(column, ConstantColumn) and type(column.value) in _LIFTED_TYPES:
+            typed.append(lift([column.value]).take(np.zeros(len(column), np.int64)))
+        elif isinstance(column, (TypedColumn, StringColumn, TemporalColumn)):
+            typed.append(column)
+        else:
+            return None
+    if not typed:
+        return None
+    is_value = np.repeat(has_values, lengths)
+    return take_or_null(concat(typed), np.where(is_value, np.cumsum(is_value) - 1, -1))
+
+
 def concat(columns: Sequence[Column]) -> Column:
     """Concatenate columns, keeping a typed representation if all of them share it."""
     if len(columns) == 1:
         return columns[0]
+    if ConstantColumn in map(type, columns) and (joined := _concat_with_constants(columns)) is not None:
+        return joined
     first = columns[0]
     if isinstance(first, TypedColumn) and all(isinstance(c, TypedColumn) and c.kind == first.kind for c in columns):
         data = np.concatenate([c.data for c in columns])  # pyright: ignore[reportAttributeAccessIssue, reportUnknownMemberType, reportUnknownArgumentType]

@@ -117,7 +117,7 @@ class TemporalColumn:
                 parts.append([entries[code][1] for code in codes])
         return parts
 
-    def take(self, positions: IntArray) -> Column:
+    def take(self, positions: IntArray) -> TemporalColumn:
         mask = None if self.mask is None else self.mask.take(positions)
         return TemporalColumn(self.kind, tuple(a.take(positions) for a in self.arrays), self.zones, mask)
 
@@ -132,7 +132,8 @@ class TemporalColumn:
         """Return each row's offset in seconds east of UTC, or zeros for kinds without a zone."""
         if self.zones is None:
             return np.zeros(len(self), np.int64)
-        return self.zones.offsets().take(self.arrays[-1])
+        offsets = self.zones.offsets()
+        return offsets.take(self.arrays[-1]) if offsets.any() else np.zeros(len(self), np.int64)
 
     def _local_seconds(self) -> IntArray:
         seconds = self.arrays[0]
@@ -153,7 +154,6 @@ class TemporalColumn:
     def in_range(self) -> bool:
         """Return whether all non-null values are within the bounds of their type."""
         column = self if self.mask is None else self.take(np.flatnonzero(~self.mask))
-        assert isinstance(column, TemporalColumn)
         if not len(column):
             return True
         if self.zones is not None:

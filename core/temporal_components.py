@@ -20,6 +20,8 @@ _TIME_UNITS = {
     "nanosecond": (1, SECOND_NS),
 }
 """For each time component: its length in nanoseconds and the value at which it wraps around."""
+TABLED_ROWS_MIN = 512
+"""The minimum rows for computing a component once for each day of their span."""
 _MILLIS_SECONDS_MAX = (1 << 63) // 1000 - 1
 """Largest epoch second (around the year 292 million) whose milliseconds fit in 64 bits."""
 
@@ -55,6 +57,10 @@ def _weekday(days: IntArray) -> IntArray:
 
 def date_component(days: IntArray, key: str) -> IntArray:
     """Return a component of dates, given its canonical name."""
+    if len(days) >= TABLED_ROWS_MIN:
+        first, last = int(days.min()), int(days.max())
+        if 2 * (last - first + 1) <= len(days):  # a lookup is far cheaper than the calendar's divisions
+            return date_component(np.arange(first, last + 1), key).take(days - first)
     if key in ("dayOfWeek", "weekDay"):
         return _weekday(days)
     if key in ("week", "weekYear"):

@@ -33,6 +33,8 @@ def parse_moments(texts: Sequence[str], default: Zone | None) -> TemporalColumn:
     Raises:
         Declined: a text is invalid or has another form.
     """
+    if not _SHAPE.fullmatch(texts[0][:_LENGTH_MAX].encode("ascii", "replace").translate(_TO_SHAPE)):
+        raise Declined  # before any pass over a column of another form
     lengths = np.fromiter(map(len, texts), np.int64, len(texts))
     width = int(within(lengths, 1, _LENGTH_MAX).max())
     try:

@@ -52,7 +52,7 @@ class ZoneDictionary:
             return codes
         table = np.zeros(len(other), np.int32)
         entries = other.entries()
-        used: list[int] = np.unique(codes).tolist()
+        used: list[int] = np.flatnonzero(np.bincount(codes)).tolist()
         for code in used:
             table[code] = self.intern(*entries[code])
         return table.take(codes)

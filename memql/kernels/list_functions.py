@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from operator import getitem
+from operator import length_hint
 from typing import Final
 
 import numpy as np
@@ -38,18 +38,11 @@ def _item(lists: Column, index: Column) -> Column | None:
         return take_or_null(lists.child, np.where(positions < 0, -1, lists.offsets[:-1] + positions))
     if isinstance(lists, ConstantColumn) and type(lists.value) is list:
         return take_or_null(ListColumn(lists.value), _inside(positions, len(lists.value), index.nulls()))
-    if isinstance(lists, ListColumn) and type(lists.item(0)) is list:
-        return _item_of_python_lists(lists, positions, index.nulls())
+    if isinstance(lists, ListColumn) and {list, type(None)}.issuperset(map(type, lists.items)):
+        sizes = np.fromiter(map(length_hint, lists.items), np.int64, len(lists))  # 0 for null
+        positions = _inside(positions, sizes, index.nulls()).tolist()
+        return ListColumn([None if at < 0 else items[at] for items, at in zip(lists.items, positions, strict=True)])
     return None
-
-
-def _item_of_python_lists(lists: ListColumn, positions: IntArray, nulls: BoolArray | None) -> Column | None:
-    if nulls is not None or set(map(type, lists.items)) != {list}:
-        return None
-    try:
-        return ListColumn(list(map(getitem, lists.items, positions.tolist())))
-    except IndexError:
-        return None
 
 
 def _inside(positions: IntArray, sizes: IntArray | int, nulls: BoolArray | None) -> IntArray:

@@ -6,6 +6,7 @@ Values compare lexicographically by their component arrays; see ``core.temporal_
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from functools import partial
 from typing import Any
 
 import numpy as np
@@ -43,33 +44,35 @@ def _mask(a: TemporalColumn, b: TemporalColumn) -> BoolArray | None:
     return b.mask if a.mask is None else a.mask if b.mask is None else a.mask | b.mask
 
 
-def equal(a: Column, b: Column) -> Column | None:
-    """Compute ``=``. Zoned values must agree in both instant and zone."""
+def _compare(
+    strict: Callable[[Any, Any], Any] | None, last: Callable[[Any, Any], Any], a: Column, b: Column
+) -> Column | None:
+    """Compare lexicographically: the last arrays by ``last``, and earlier ones by ``strict``, which ``=`` lacks."""
     sides = _operands(a, b)
     if sides is None:
         return None
-    one, other = comparable_arrays(*sides)
-    same = one[0] == other[0]
-    for x, y in zip(one[1:], other[1:], strict=True):
-        same &= x == y
-    return TypedColumn(Kind.BOOLEAN, same, _mask(*sides))
+    x, y = (side.arrays[0] for side in sides)
+    verdict = last(x, y)
+    # The first array decides nearly all rows, so fractions and zones are read only where it ties.
+    if len(sides[0].arrays) > 1 and len(ties := np.flatnonzero(x == y)):
+        one, other = comparable_arrays(*(side if len(side) == 1 else side.take(ties) for side in sides))
+        tied = last(one[-1], other[-1])
+        for x, y in zip(reversed(one[1:-1]), reversed(other[1:-1]), strict=True):
+            tied &= x == y
+            if strict is not None:
+                tied |= strict(x, y)
+        verdict[ties] = tied
+    return TypedColumn(Kind.BOOLEAN, verdict, _mask(*sides))
+
+
+def equal(a: Column, b: Column) -> Column | None:
+    """Compute ``=``. Zoned values must agree in both instant and zone."""
+    return _compare(None, np.equal, a, b)
 
 
 def ordered(operator: str) -> Callable[[Column, Column], Column | None]:
-    """Build the kernel for ``<``, ``<=``, ``>`` or ``>=``, which compares components lexicographically."""
-    strict, last = _STRICT[operator], _LAST[operator]
-
-    def kernel(a: Column, b: Column) -> Column | None:
-        sides = _operands(a, b)
-        if sides is None:
-            return None
-        one, other = comparable_arrays(*sides)
-        verdict = last(one[-1], other[-1])
-        for x, y in zip(reversed(one[:-1]), reversed(other[:-1]), strict=True):
-            verdict = strict(x, y) | ((x == y) & verdict)
-        return TypedColumn(Kind.BOOLEAN, verdict, _mask(*sides))
-
-    return kernel
+    """Build the kernel for ``<``, ``<=``, ``>`` or ``>=``."""
+    return partial(_compare, _STRICT[operator], _LAST[operator])
 
 
 def in_values(a: TemporalColumn, values: Sequence[Any]) -> Column | None:

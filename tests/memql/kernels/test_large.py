@@ -201,6 +201,12 @@ def test_parts_of_durations(key):
     assert column.component(key.upper()).values() == [property_of(value, key) for value in column.values()]
 
 
+def test_truncation_of_many_rows_on_few_days():
+    column = lift([Date(18_620 + row * 7 % 100) for row in range(600)])
+    for unit in ("weekYear", "quarter", "month", "week"):
+        check("date.truncate", ConstantColumn(unit, 600), column)
+
+
 def test_a_part_of_a_duration_that_overflows_is_declined():
     assert DurationColumn.of(0, 0, np.array([INTEGER_MAX // SECOND_NS]), SECOND_NS - 1).component("nanoseconds") is None
 
@@ -215,7 +221,7 @@ def test_subscripts_slices_and_ranges(seeds):
             check(name, lists, bound)
         check("slice", lists, low, high)
         check("index", constant(lists.item(1)), low)
-        check("index", ListColumn(lists.values()), low, may_decline=True)
+        check("index", ListColumn(lists.values()), low)
         check("last", ListColumn([items for items in lists.values() if items]))
         for step in ((), (constant(-2),), (draw.integers(1, 3),), (draw.integers(-9, 9),), (constant(1.0),)):
             check("range", low, high, *step, may_decline=draw.is_extreme)

@@ -6,9 +6,10 @@ import numpy as np
 import pytest
 
 import memoradb
-from memoradb.core.columns import ListColumn, RepeatedColumn, take_or_null
+from memoradb.core.columns import ConstantColumn, ListColumn, RepeatedColumn, concat, lift, take_or_null
 from memoradb.core.errors import MemQLError
 from memoradb.core.rng import SeededRandom
+from memoradb.core.temporal import Date
 from memoradb.memql.kernels.numeric import random_floats
 from memoradb.memql.kernels.operands import typed
 from memoradb.memql.session import Options
@@ -89,6 +90,20 @@ def test_a_repeated_column_reads_like_a_list(entries):
         assert take_or_null(form, np.arange(-1, 199)).values() == [None, *expected[:-1]]
         nulls = form.nulls()
         assert ([False] * 200 if nulls is None else nulls.tolist()) == [value is None for value in expected]
+
+
+@pytest.mark.parametrize("value", [True, 1, 1.0, Date(3)])
+def test_constants_and_nulls_are_concatenated_into_a_typed_column(value):
+    parts = [ConstantColumn(None, 90), ConstantColumn(value, 200), lift([value, None]), ConstantColumn(None, 0)]
+    assert not isinstance(concat(parts), ListColumn)
+    for columns in (parts, parts[::-1], [*parts, ConstantColumn(2, 99)], [*parts, ConstantColumn("a", 99)]):
+        assert repr(concat(columns).values()) == repr([item for column in columns for item in column.values()])
+
+
+def test_a_list_that_all_rows_share_stays_one_constant():
+    shared, positions = [1], np.arange(100) % 2
+    assert ListColumn([shared, shared]).take(positions).value is shared
+    assert repr(ListColumn([shared, [1.0]]).take(positions).values()) == repr([[1], [1.0]] * 50)
 
 
 def test_a_seed_gives_the_same_random_numbers_in_batches_of_any_size():
