@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from typing import Any, Final
 
@@ -10,9 +11,14 @@ import pyarrow
 import pyarrow.compute
 import pyarrow.csv as arrow_csv
 
-from memoradb.core.columns import Column, IntArray, ListColumn
+from memoradb.core.calendar import SECOND_NS
+from memoradb.core.columns import Column, IntArray, ListColumn, take_or_null
 from memoradb.core.csv_records import Dialect
-from memoradb.core.errors import MemoraDBError
+from memoradb.core.errors import ArgumentError, MemoraDBError
+from memoradb.core.temporal_arrays import Declined
+from memoradb.core.temporal_columns import datetimes_at
+from memoradb.core.temporal_parse import parse_zone
+from memoradb.core.temporal_texts import parse_moments
 from memoradb.storage.arrow import column_of
 
 from .header import Field, Role, reader_of
@@ -36,6 +42,7 @@ _TYPES: Final[dict[str, pyarrow.DataType]] = {
 """Types that Arrow parses itself. It accepts a subset of what our parsers accept, with equal results."""
 _ITEMS: Final = frozenset(("byte", "short", "int", "long", "float", "double"))
 """Item types of the lists that Arrow parses."""
+_OFFSET: Final = re.compile(r"(?:Z|[+-]\d\d:\d\d)$")
 
 Found = tuple[dict[int, Column], dict[int, Keys], dict[int, tuple[list[str | None], IntArray]], int]
 
@@ -137,10 +144,8 @@ class ArrowBlocks:
             return None
         if field.type in _TYPES or field.type in (None, "string"):
             return column_of(array, field.name)
-        if field.type == "datetime" and default_zone(field.options) == 0:
-            moments = _utc_moments(array)
-            if moments is not None:
-                return column_of(moments, field.name)
+        if field.type == "datetime" and (moments := _moments(field, array)) is not None:
+            return moments
         return _parsed(array, reader_of(field, self._array_delimiter))
 
     def _lists(self, field: Field, array: Any, data: bytes) -> Column | None:
@@ -162,14 +167,24 @@ def _choice(array: Any) -> tuple[list[str | None], IntArray]:
     return [*options, None], codes
 
 
-def _utc_moments(array: Any) -> Any:
-    """Cast datetime strings to UTC timestamps. Return None unless all end in ``Z`` and fit Arrow's type."""
-    if not compute.all(compute.ends_with(array, "Z")).as_py():
+def _moments(field: Field, array: Any) -> Column | None:
+    """Parse datetime strings. Return None if one is invalid or has an unusual form."""
+    if array.null_count == len(array):
         return None
+    texts = array.drop_null()
     try:
-        return array.cast(pyarrow.timestamp("ns", "UTC"))
-    except pyarrow.ArrowException:
+        # Arrow is faster, but forgets the offsets, so it gets only texts that all have the same one.
+        suffix = _OFFSET.search(texts[0].as_py())
+        if suffix and compute.all(compute.ends_with(texts, suffix[0])).as_py():
+            instants = texts.cast(pyarrow.timestamp("ns", "UTC")).cast(pyarrow.int64()).to_numpy()
+            seconds, fractions = np.divmod(instants, SECOND_NS)
+            moments = datetimes_at(seconds, fractions.astype(np.int32), parse_zone(suffix[0]) or 0)
+        else:
+            moments = parse_moments(texts.to_numpy(zero_copy_only=False).tolist(), default_zone(field.options))
+    except (pyarrow.ArrowException, Declined, ArgumentError):
         return None
+    is_valid = array.is_valid().to_numpy(zero_copy_only=False)
+    return take_or_null(moments, np.where(is_valid, np.cumsum(is_valid) - 1, -1))
 
 
 def _may_be_wrapped(integers: Any, data: bytes) -> bool:

@@ -1,0 +1,41 @@
+"""Times in CSV are parsed a column at a time, and keep their offsets."""
+
+import pytest
+
+from memoradb.bulk.csv_arrow import ArrowBlocks
+from memoradb.bulk.header import Field, reader_of
+from memoradb.core.csv_records import Dialect
+from memoradb.core.temporal_columns import TemporalColumn
+
+
+def read(field, texts):
+    data = "".join(f"1,{text}\n" for text in texts).encode()
+    found = ArrowBlocks([Field("id"), field], Dialect(), ";").columns(data)
+    return found and found[0][1]
+
+
+@pytest.mark.parametrize(
+    ("zone", "suffixes"),
+    [
+        (None, ["+00:00"]),
+        (None, [".25-03:30"]),
+        (None, [".5+01:00", "-0330", "Z", ".123456789+18", ""]),
+        ("+02:00", ["", "Z", "-01:00"]),
+        ("Europe/Berlin", [""]),
+        ("Europe/Berlin", ["Z"]),
+    ],
+)
+def test_times_equal_those_of_the_scalar_parser(zone, suffixes):
+    field = Field("at", type="datetime", options={"timezone": zone} if zone else {})
+    texts = [start + suffix for start in ("2024-03-31T02:30:00", "2024-10-27 02:30:00") for suffix in suffixes] * 20
+    column = read(field, ["", *texts])
+    assert isinstance(column, TemporalColumn)
+    assert list(map(str, column.values())) == ["None", *(str(reader_of(field, ";")(text)) for text in texts)]
+
+
+@pytest.mark.parametrize(
+    "text", ["2023-02-29T00:00+01:00", "2024-01-01T24:00+01:00", "2024-01-01T00:00+19:00", "2024-01-01+01:00"]
+)
+def test_a_bad_time_leaves_the_block_to_the_reader_that_reports_rows(text):
+    assert read(Field("at", type="datetime"), ["2024-01-01T00:00+01:00", text]) is None
+    assert read(Field("at", type="datetime"), [text]) is None
