@@ -10,7 +10,7 @@ import numpy as np
 from memoradb.core.arithmetic import add, checked
 from memoradb.core.arrays import extremes
 from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import Column, IntArray, Kind, TypedColumn, lift
+from memoradb.core.columns import Column, ConstantColumn, IntArray, Kind, TypedColumn, lift
 from memoradb.core.duration import Duration
 from memoradb.core.errors import ArithmeticOverflow, TypeMismatch
 from memoradb.core.limits import BATCH_ROWS, GROUPING_ROWS_MIN
@@ -91,6 +91,8 @@ class Sum(Aggregator):
             return
         total = total_rows(weights, rows)
         self._rows = checked(self._rows + total)  # the total over all groups bounds each group's count
+        if isinstance(column, ConstantColumn) and type(column.value) is int:
+            column = TypedColumn(Kind.INTEGER, np.full(rows, column.value, np.int64))
         if not self._durations and isinstance(column, TypedColumn) and column.kind in (Kind.INTEGER, Kind.FLOAT):
             self._add_numbers(codes, column, weights, total)
             return

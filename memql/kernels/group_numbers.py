@@ -3,8 +3,8 @@
 Keys made of slots, integers, booleans, string codes and dates are packed into one mixed-radix integer. Each column's
 digit covers null and the range of values seen so far, and that range doubles as needed. The packed key indexes an array
 directly (a perfect hash) if the key space is not much larger than the row count, and otherwise goes into an
-``IntegerTable``. Other types, mixed types and very small inputs use a dict of equivalence keys. Existing groups migrate
-to the dict if a later batch cannot be packed.
+``IntegerTable``. Encoded keys that cannot be packed are ``WideKeys``. Other types, mixed types and very small inputs
+use a dict of equivalence keys. Existing groups migrate to the dict if a later batch does not fit.
 """
 
 from __future__ import annotations
@@ -36,6 +36,7 @@ from memoradb.core.values import Value
 
 from .grouping import ROOM_MAX, LongLists, dense_room, group_rows, row_keys
 from .integer_table import IntegerTable
+from .wide_keys import WideKeys
 
 _ENTRY_BYTES: Final = 180
 """The estimated size of one dict entry, including its key tuple, in bytes."""
@@ -153,6 +154,9 @@ class GroupNumbers:
         self._dense: IntArray | None = None
         self._table: IntegerTable | None = None
         self._numbers: dict[tuple[Any, ...], int] = {}
+        self._wide: WideKeys | None = None
+        """Takes the place of the dict."""
+        self._may_be_wide = True
         self._lists = LongLists()
         self._kept: list[list[Column]] = []
         self._kept_rows: list[IntArray] = []
@@ -171,6 +175,7 @@ class GroupNumbers:
         """The memory used by the table, in bytes."""
         total = self._keys.nbytes + self._kept_bytes + _ENTRY_BYTES * len(self._numbers)
         total += 0 if self._dense is None else self._dense.nbytes
+        total += 0 if self._wide is None else self._wide.bytes
         return total + (0 if self._table is None else self._table.bytes)
 
     def key_columns(self, start: int = 0, stop: int | None = None) -> list[Column]:
@@ -212,6 +217,8 @@ class GroupNumbers:
         packed = self._packed(columns, row, length)
         if packed is not None:
             return self._assign_packed(packed)
+        if (found := self._assign_wide(columns, row, length)) is not None:
+            return found
         codes, first = self._group_rows(columns, row, length)
         numbers = np.empty(len(first), np.int64)
         fresh: list[int] = []
@@ -235,9 +242,43 @@ class GroupNumbers:
                 return self._dense.take(packed) - 1
             assert self._table is not None
             return self._table.find(packed)
+        if self._wide is not None:
+            if (found := self._wide.find(columns, row)) is not None:
+                return found
+            self._leave_wide()
         codes, first = self._group_rows(columns, row, length)
         known = [self._numbers.get(key, -1) for key in row_keys(columns, first, row, self._lists.key)]
         return np.array(known, np.int64).take(codes)
+
+    def _assign_wide(
+        self, columns: Sequence[Column], row: IntArray | None, length: int
+    ) -> tuple[IntArray, IntArray] | None:
+        """Implement ``assign`` for keys that cannot be packed, or return None if they need the dict."""
+        if self._may_be_wide and columns and length and self._may_begin(length):
+            self._may_be_wide, wide = False, WideKeys(self._check)
+            if not self.count or wide.assign(self.key_columns(), self._kept_row()) is not None:
+                self._wide, self._numbers = wide, {}
+        if self._wide is None or not length:
+            return None
+        if (found := self._wide.assign(columns, row)) is None:
+            self._leave_wide()
+        elif len(fresh := found[1]):
+            self.count += len(fresh)
+            self._keep([column.take(fresh) for column in columns], None if row is None else row.take(fresh))
+        return found
+
+    def _kept_row(self) -> IntArray | None:
+        return np.concatenate(self._kept_rows) if self._kept_rows else None
+
+    def _leave_wide(self) -> None:
+        self._wide = None
+        self._fill_dict(self.key_columns(), self._kept_row())
+
+    def _fill_dict(self, columns: Sequence[Column], row: IntArray | None) -> None:
+        for start in range(0, self.count, BATCH_ROWS):
+            positions = np.arange(start, min(start + BATCH_ROWS, self.count))
+            keys = row_keys(columns, positions, row, self._lists.key)
+            self._numbers.update(zip(keys, positions.tolist(), strict=True))
 
     def _group_rows(self, columns: Sequence[Column], row: IntArray | None, length: int) -> tuple[IntArray, IntArray]:
         self._lists.next_batch()
@@ -318,7 +359,7 @@ class GroupNumbers:
         return keys
 
     def _may_begin(self, length: int) -> bool:
-        return length >= self._rows_min and self.count <= _UPGRADE_GROUPS_MAX
+        return self._wide is None and length >= self._rows_min and self.count <= _UPGRADE_GROUPS_MAX
 
     def _begin(self, forms: list[Form | None], columns: Sequence[Column]) -> bool:
         """Switch from the dict to packed keys; return False if the existing groups cannot be packed."""
@@ -409,11 +450,7 @@ class GroupNumbers:
         if not self.count:
             return
         per_row = None if self._per_row is None else rows
-        for start in range(0, self.count, BATCH_ROWS):
-            positions = np.arange(start, min(start + BATCH_ROWS, self.count))
-            self._numbers.update(
-                zip(row_keys(columns, positions, per_row, self._lists.key), positions.tolist(), strict=True)
-            )
+        self._fill_dict(columns, per_row)
         self._keep(columns, per_row)
 
 

@@ -16,7 +16,7 @@ import numpy as np
 from memoradb.core.columns import IntArray
 from memoradb.core.limits import BATCH_ROWS
 
-_MIX: Final = np.uint64(0x9E3779B97F4A7C15)
+MIX: Final = np.uint64(0x9E3779B97F4A7C15)
 """The multiplier for Fibonacci hashing: 2^64 divided by the golden ratio."""
 
 FIRST_MAX: Final = 8_192
@@ -98,7 +98,7 @@ class IntegerTable:
     def _hashed(self, keys: IntArray) -> IntArray:
         mixed = keys.astype(np.uint64)
         mixed ^= mixed >> np.uint64(32)
-        mixed *= _MIX
+        mixed *= MIX
         mixed >>= np.uint64(64 - self._bits)
         return mixed.view(np.int64)
 

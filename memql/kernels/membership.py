@@ -20,6 +20,7 @@ from memoradb.core.columns import (
     IntArray,
     Kind,
     ListColumn,
+    RepeatedColumn,
     StringColumn,
     TypedColumn,
     concat,
@@ -59,6 +60,9 @@ def shared_list(column: Column) -> list[Value] | None:
     """Return the list that all rows of ``column`` refer to, or None if there is no such list."""
     if isinstance(column, ConstantColumn):
         return column.value if type(column.value) is list else None
+    if isinstance(column, RepeatedColumn):
+        items = shared_list(column.entries)
+        return shared_list(column.used()[0]) if items is None else items
     if isinstance(column, ListColumn) and column.items and type(first := column.items[0]) is list:
         return first if all(map(is_, column.items, repeat(first))) else None
     return None
@@ -101,13 +105,16 @@ def in_constant(a: Column, b: Column, memo: Memo | None = None) -> Column | None
 
 def in_shared(a: Column, b: Column, memo: Memo | None = None) -> Column | None:
     """Compute ``a IN b`` for each distinct list object in ``b``, such as the lists collected per group."""
-    if not isinstance(b, ListColumn) or not b.items:
+    if not isinstance(b, ListColumn) or not len(b):
         return None
-    identities = np.fromiter(map(id, b.items), np.int64, len(b))
+    entries = b.entries if isinstance(b, RepeatedColumn) else b
+    identities = np.fromiter(map(id, entries.items), np.int64, len(entries))
+    if isinstance(b, RepeatedColumn):
+        identities = identities.take(b.codes)
     known, firsts = first_places(identities)
     count = len(known)
     if isinstance(a, TypedColumn) and a.kind in _ITEM_TYPES and len(a) < _ROWS_PER_LIST * count:
-        lists = list(map(b.items.__getitem__, firsts.tolist()))
+        lists = b.take(firsts).values()
         if (found := _in_short_lists(a, known.searchsorted(identities), lists)) is not None:
             return found
     sample = b.items[:: len(b) >> 6 | 1]
@@ -242,7 +249,7 @@ class Members:
         self._low = int(members[0])
         extent = int(members[-1]) - self._low + 1
         if extent <= max(TABLE_MIN, TABLE_SHARE * len(members)):
-            self._table = np.zeros(extent, np.bool_)
+            self._table = np.zeros(extent + 1, np.bool_)  # the last entry stands for all values outside
             self._table[members - self._low] = True
 
     def contain(self, values: NDArray[Any]) -> BoolArray:
@@ -252,6 +259,6 @@ class Members:
         if self._table is None:
             places = np.minimum(np.searchsorted(self._sorted, values), len(self._sorted) - 1)
             return self._sorted.take(places) == values
-        last = self._low + len(self._table) - 1
-        inside = (values >= self._low) & (values <= last)
-        return inside & self._table.take(np.clip(values, self._low, last) - self._low)
+        # Without a sign, the distance of a smaller value is a very large one.
+        distances = (values.astype(np.int64, copy=False) - self._low).view(np.uint64)
+        return self._table.take(np.minimum(distances, np.uint64(len(self._table) - 1), out=distances).view(np.int64))
