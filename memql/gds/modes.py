@@ -64,7 +64,7 @@ class Run:
     def nodes(self, option: str) -> Array:
         """Return the numbers of the nodes that an option names."""
         view, given = self.context.view, listed(self.options[option])
-        ids = [view.ids(Element.NODE, np.array([one.slot]))[0] if type(one) is NodeRef else one for one in given]
+        ids = [view.id_of(Element.NODE, one.slot) if type(one) is NodeRef else one for one in given]
         numbers = positions_in(self.graph.ids, np.array(ids, np.int64))
         if (numbers < 0).any():
             hint = "It may lack a projected label, or be newer than the projection."

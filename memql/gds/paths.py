@@ -10,6 +10,7 @@ from typing import Final
 import numpy as np
 
 from memoradb.core import limits
+from memoradb.core.arrays import distinct
 from memoradb.core.columns import RaggedColumn
 from memoradb.core.errors import ArgumentError, LimitError
 from memoradb.core.pieces import checked
@@ -36,7 +37,7 @@ def _paths(run: Run, targets: Array, totals: Array, walks: Callable[[], tuple[Ar
     ids, walks = run.graph.ids, cache(walks)
     return {
         "index": np.arange(len(targets)),
-        "sourceNode": np.repeat(ids[run.nodes("sourceNode")], len(targets)),
+        "sourceNode": lambda: np.repeat(ids[run.nodes("sourceNode")], len(targets)),
         "targetNode": ids[targets],
         "totalCost": totals,
         "nodeIds": lambda: RaggedColumn(walks()[0], column_of(ids[walks()[1]])),
@@ -75,7 +76,7 @@ def _tree(run: Run, source: int) -> tuple[Array, Array]:
 def _from_source(run: Run, targets: Array | None) -> Results:
     source = run.nodes("sourceNode")[0]
     costs, previous = _tree(run, source)
-    ends = np.arange(run.graph.size) if targets is None else np.unique(targets)
+    ends = np.arange(run.graph.size) if targets is None else distinct(targets)
     ends = ends[np.isfinite(costs[ends])]
     ends = ends[np.argsort(costs[ends], kind="stable")]
 

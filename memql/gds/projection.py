@@ -195,7 +195,7 @@ def parallel_runs(source: Array, target: Array) -> tuple[Array, Array]:
 def positions_in(ids: Array, wanted: Array) -> Array:
     """Return where each of ``wanted`` is in the sorted ``ids``, or -1."""
     found = np.searchsorted(ids, wanted)
-    return np.where(np.append(ids, -1)[found] == wanted, found, -1) if len(ids) else np.full(len(wanted), -1)
+    return np.where(ids.take(found, mode="clip") == wanted, found, -1) if len(ids) else np.full(len(wanted), -1)
 
 
 def spread(parts: Sequence[tuple[Array, Column]], size: int) -> Column:

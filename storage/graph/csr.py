@@ -31,6 +31,9 @@ DENSE_ROWS_MAX = 16
 FOLD_EDGES = 1 << 17
 """Number of relationships merged per step, which takes a few milliseconds."""
 
+SKIPPED_ROWS_MIN = 1_024
+"""The sources from which those without relationships are dropped first, if they are a third or more."""
+
 MOST_ROWS_MAX = 1 << 20
 """Maximum number of rows for which the largest degree is computed (about 1 ms, once per base)."""
 
@@ -169,13 +172,17 @@ class Csr(ReadLater):
     def _follow(self, sources: IntArray) -> tuple[IntArray, IntArray, IntArray]:
         starts = self.offsets.take(sources).astype(np.int64)
         degrees = self.offsets.take(sources + 1) - starts
-        ends = degrees.cumsum()
         count = len(sources)
-        if count and ends.item(-1) == count and degrees.all():  # every source has degree 1
-            positions = ascending(0, count)
-        else:
-            positions = ascending(0, count).repeat(degrees)
-        return positions, *gather_rows(self.offsets, self.node, self.relationship, sources, starts, ends)
+        if count and degrees.max() <= 1:  # as towards an author or a parent
+            positions = ascending(0, count) if degrees.all() else (degrees > 0).nonzero()[0]
+            places = starts if len(positions) == count else starts.take(positions)
+            return positions, self.node.take(places).astype(np.int64), self.relationship.take(places).astype(np.int64)
+        positions = ascending(0, count)
+        if count >= SKIPPED_ROWS_MIN and 3 * np.count_nonzero(degrees) < 2 * count:
+            positions = (degrees > 0).nonzero()[0]
+            sources, starts, degrees = sources.take(positions), starts.take(positions), degrees.take(positions)
+        found = gather_rows(self.offsets, self.node, self.relationship, sources, starts, degrees.cumsum())
+        return positions.repeat(degrees), *found
 
 
 Building: TypeAlias = Generator[None, None, Csr]

@@ -23,6 +23,7 @@ from memoradb.core.columns import IntArray, ragged_positions
 from memoradb.storage.view import Direction, LinkReads, LinkShape, reads_of
 
 from ...kernels.integer_table import IntegerTable
+from ...kernels.membership import Members
 from ..runtime.context import Context
 from ..runtime.traversal import degree_slices
 
@@ -142,6 +143,11 @@ def _between(
             if most is not None and most * len(near) <= UNCOUNTED_MAX:
                 yield _compared(near, far, types, way, context)
                 return
+    for near, far, way in sides if len(starts) > UNCOUNTED_MAX else ():
+        is_one_node = near[0] == near[-1] and _runs(near) == 1
+        if is_one_node and context.view.degrees(near[:1], types or None, way).item(0) <= len(near):
+            yield from _from_one_node(near[:1], far, types, way, context)
+            return
     step = 1 + len(starts) // SAMPLE_PAIRS
     is_shared = step > SCAN_DEGREE and _suits_marks(starts, ends)
     for near, far, way in sides:
@@ -171,6 +177,16 @@ def _compared(
     found = context.view.expand(near, types or None, direction)
     hits = true_positions(found.node == far.take(found.source_position))
     return found.source_position.take(hits), found.relationship.take(hits)
+
+
+def _from_one_node(
+    node: IntArray, far: IntArray, types: tuple[str, ...], direction: Direction, context: Context
+) -> Iterator[tuple[IntArray, IntArray]]:
+    """Yield chunks of (pair index, relationship) for pairs that share their near node, such as a statement's anchor."""
+    found = context.view.expand(node, types or None, direction)
+    pairs = true_positions(Members(np.sort(found.node)).contain(far))
+    for hits, edges in _by_search(found.node, far.take(pairs)) if len(pairs) else ():
+        yield pairs.take(hits), found.relationship.take(edges)
 
 
 class _PairTable:
