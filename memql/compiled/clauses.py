@@ -68,7 +68,7 @@ def _unwind(source: Source, unwinding: Unwind, scope: Scope) -> Row:
     return row | {unwinding.variable: item}
 
 
-@piece("ExpandWeights", "MergeRows", "Once")
+@piece("ExpandWeights", "MergeRows", "Once", "Memoize")
 def _pass_on(source: Source, operator: Operator, scope: Scope) -> Row:
     """These only save the batch engine work. Here no row has a weight, and a subquery simply runs again."""
     return produce(source, operator.children[0], scope)

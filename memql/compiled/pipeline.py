@@ -20,7 +20,9 @@ from ..exec.scans.node_scan import ArgumentScan
 from .source import Source, Unsupported
 
 _REFERENCES: Final = {Element.NODE: "NodeRef", Element.RELATIONSHIP: "RelationshipRef"}
-_KEEP_WEIGHTS: Final = frozenset(("Filter", "BoundNodes", "Project", "Limit", "Skip", "Sort", "Top", "Eager", "Once"))
+_KEEP_WEIGHTS: Final = frozenset(
+    ("Filter", "BoundNodes", "Project", "Limit", "Skip", "Sort", "Top", "Eager", "Once", "Memoize")
+)
 _END_WEIGHTS: Final = frozenset(
     ("Distinct", "Aggregation", "ExpandWeights", "ProcedureCall", "Create", "Update", "Merge")
 )

@@ -1,7 +1,7 @@
 """Correction factors for estimates, learned from executed plans (LEO: Stillger, Lohman, Markl and Kandil 2001).
 
-A factor is the ratio of actual to estimated rows for a *part*: a predicate or an expand. Factors belong to one
-statement with one set of values, since what is true of a hub is false of a leaf.
+A factor is the ratio of actual to estimated rows for a *part*: a predicate, an expand or a list. Factors belong to
+one statement with one set of values, since what is true of a hub is false of a leaf.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from typing import Final
 from memoradb.storage.view import Direction
 
 from ..plan.expr import Expr, Variable, map_children
-from ..plan.printer import show
+from ..plan.printer import show, show_variable
 
 FACTOR_MAX: Final = 1e6
 """The largest correction factor; its reciprocal is the smallest."""
@@ -54,6 +54,16 @@ def part_of_predicate(predicate: Expr, labels: Mapping[str, Sequence[str]]) -> s
         return map_children(expr, named)
 
     return show(named(predicate))
+
+
+def part_of_list(variable: str) -> str:
+    """Return the part name of the length of the list that is unwound as ``variable``."""
+    return f"UNWIND AS {show_variable(variable)}"
+
+
+def part_of_degree(variable: str, types: Sequence[str], direction: Direction) -> str:
+    """Return the name under which the degree that was seen for a variable is stored. It is no ratio, but the degree."""
+    return f"degree of {show_variable(variable)} in {part_of_relationships((), types, (), direction, False)}"
 
 
 def part_of_relationships(

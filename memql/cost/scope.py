@@ -8,13 +8,14 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from msgspec import Struct, field
+from msgspec.structs import replace
 
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.pieces import checked
 from memoradb.storage.view import Element, Follows
 
 from ..plan import nodes
-from ..plan.expr import Expr, Variable, map_children
+from ..plan.expr import Call, Expr, Variable, map_children
 from ..plan.memo import remembered
 from ..plan.nodes import LogicalNode
 from ..plan.properties import is_small
@@ -29,6 +30,28 @@ class Scope(Struct, frozen=True):
     meanings: Mapping[str, Expr] = field(default_factory=dict)
     met_by: Mapping[str, Follows] = field(default_factory=dict)
     """For each node variable, a relationship through which it was reached, as seen from the node."""
+    repeated_by: Mapping[str, tuple[Follows, ...]] = field(default_factory=dict)
+    """The nodes that have a row for each of these relationships, because no grouping has merged them since."""
+    item_labels: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """The labels of the nodes in each collected list."""
+
+    def reached_by(self, name: str) -> list[Follows]:
+        """Return the hops towards a node that say more about its degrees than its labels do."""
+        seen = list(self.repeated_by.get(name, ()))
+        if not seen and not self.labels.get(name) and name in self.met_by:
+            seen = [self.met_by[name]]  # the mean over all nodes would include those of every other kind
+        return [Follows(hop.types, hop.direction.reversed) for hop in seen]
+
+    def labels_in(self, items: Expr) -> tuple[str, ...] | None:
+        """Return the labels that all nodes of a list have, or None if it is not known to hold nodes."""
+        match items:
+            case Variable(name):
+                return self.item_labels.get(name)
+            case Call("+" | "||", (left, right)):
+                first, second = self.labels_in(left), self.labels_in(right)
+                return None if first is None or second is None else tuple(x for x in first if x in second)
+            case _:
+                return None
 
     def resolved(self, expr: Expr) -> Expr:
         """Replace the computed columns in ``expr`` with their definitions."""
@@ -43,7 +66,11 @@ class Scope(Struct, frozen=True):
         for name, more in other.labels.items():
             labels[name] = tuple(dict.fromkeys((*labels.get(name, ()), *more)))
         meanings, met_by = {**self.meanings, **other.meanings}, {**other.met_by, **self.met_by}
-        return Scope(labels, {**self.types, **other.types}, meanings, met_by)
+        repeated_by, item_labels = dict(self.repeated_by), {**self.item_labels, **other.item_labels}
+        for name, hops in other.repeated_by.items():
+            known = repeated_by.get(name, hops)
+            repeated_by[name] = hops if known is hops else tuple(dict.fromkeys((*known, *hops)))
+        return Scope(labels, {**self.types, **other.types}, meanings, met_by, repeated_by, item_labels)
 
     def made(self, items: tuple[tuple[str, Expr], ...], keep: bool) -> Scope:
         """Return the scope after projecting ``items``. With ``keep``, the existing columns remain."""
@@ -51,12 +78,16 @@ class Scope(Struct, frozen=True):
         if not keep:
             labels, types, meanings = {}, {}, {}
         met_by = dict(self.met_by)
+        item_labels = dict(self.item_labels) if keep else {}
         computes = False
         for name, expr in checked(items):
             source = self.resolved(expr)
             labels.pop(name, None)
             types.pop(name, None)
             meanings.pop(name, None)
+            item_labels.pop(name, None)
+            if self.item_labels and (listed := self.labels_in(expr)) is not None:
+                item_labels[name] = listed
             if isinstance(source, Variable) and source.name in self.labels:
                 labels[name] = self.labels[source.name]
                 if source.name in self.met_by:
@@ -71,7 +102,7 @@ class Scope(Struct, frozen=True):
         if computes:
             # Keep the labels of dropped variables: they select the statistics for the computed columns.
             labels, types = {**self.labels, **labels}, {**self.types, **types}
-        return Scope(labels, types, meanings, met_by)
+        return Scope(labels, types, meanings, met_by, self.repeated_by, item_labels)
 
 
 EMPTY = Scope()
@@ -86,16 +117,31 @@ def scope_of(node: LogicalNode, outer: Scope = EMPTY) -> Scope:
         case nodes.Match(input, graph):
             labels = {n.variable: n.labels for n in graph.nodes}
             types = {r.variable: r.types for r in graph.relationships if r.length is None}
-            met_by: dict[str, Follows] = {}
+            hops: dict[str, dict[Follows, None]] = {}
             for r in graph.relationships:
                 if r.length is None:
-                    met_by.setdefault(r.target, Follows(r.types, r.direction.reversed))
-                    met_by.setdefault(r.source, Follows(r.types, r.direction))
-            return scope_of(input, outer).with_(Scope(labels, types, {}, met_by))
+                    hops.setdefault(r.target, {})[Follows(r.types, r.direction.reversed)] = None
+                    hops.setdefault(r.source, {})[Follows(r.types, r.direction)] = None
+            repeated_by = {name: tuple(own) for name, own in hops.items()}
+            met_by = {name: own[0] for name, own in repeated_by.items()}
+            return scope_of(input, outer).with_(Scope(labels, types, {}, met_by, repeated_by))
         case nodes.Projection(input, items, keep):
             return scope_of(input, outer).made(items, keep)
-        case nodes.Aggregation(input, keys, _):
-            return scope_of(input, outer).made(keys, False)
+        case nodes.Aggregation(input, keys, aggregates):
+            below = scope_of(input, outer)
+            grouped = below.made(keys, False)
+            item_labels = dict(grouped.item_labels)
+            for item in aggregates:
+                if item.function == "collect" and isinstance(collected := item.arguments[0], Variable):
+                    if collected.name in below.labels:
+                        item_labels[item.variable] = below.labels[collected.name]
+            return replace(grouped, repeated_by={}, item_labels=item_labels)
+        case nodes.Distinct(input):
+            return replace(scope_of(input, outer), repeated_by={})
+        case nodes.Unwind(input, items, variable):
+            below = scope_of(input, outer)
+            listed = below.labels_in(items) if below.item_labels else None
+            return below if listed is None else below.with_(Scope({variable: listed}))
         case nodes.Apply(before, inner):
             below = scope_of(before, outer)
             return below.with_(scope_of(inner, below))

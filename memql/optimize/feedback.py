@@ -12,11 +12,13 @@ watched, since more than cost determines their shape.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from math import prod
 from typing import Final
 
 from msgspec.structs import replace
 
-from ..cost.corrections import corrected
+from ..cost.corrections import corrected, part_of_degree
+from ..exec.paths.expand import Expand
 from ..exec.runtime.operator import Operator
 from ..exec.runtime.profile import Profile
 from .plan_choice import PlanChoice
@@ -88,11 +90,18 @@ def took(choice: PlanChoice, plan: PhysicalPlan, parameters: Parameters, time_ns
 def _corrections(plan: PhysicalPlan, errors: list[tuple[Operator, float]]) -> dict[str, float] | None:
     """Return the corrections of ``plan`` with these errors added, or None if all are tolerable."""
     factors = dict(plan.corrections)
+    seen: dict[str, list[float]] = {}
     for operator, error in errors:
         if operator.estimate is not None and not 1 / FACTOR <= error <= FACTOR:
             parts = operator.estimate.parts
             for part in parts:
-                factors[part] = corrected(factors.get(part, 1.0), error ** (1 / len(parts)))
+                seen.setdefault(part, []).append(error ** (1 / len(parts)))
+            if parts and error > FACTOR and isinstance(operator, Expand) and (below := operator.input.estimate):
+                # The source is a hub in later patterns too, even in those that this run has not reached.
+                degree = error * operator.estimate.rows / max(below.rows, 1e-6)
+                factors[part_of_degree(operator.source, operator.types, operator.direction)] = degree
+    for part, own in seen.items():  # like hops of a pattern share a part, and show the same error once each
+        factors[part] = corrected(factors.get(part, 1.0), prod(error ** (1 / len(own)) for error in own))
     return None if factors == plan.corrections else factors
 
 

@@ -6,8 +6,14 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from math import inf, prod
 
 from ..exec.rows.aggregate import Aggregation
+from ..exec.rows.distinct import Distinct
+from ..exec.rows.hash_join import HashJoin
+from ..exec.rows.limit import Limit
 from ..exec.rows.project import Project
+from ..exec.rows.sort import Sort, Top
 from ..exec.runtime.operator import Operator
+from ..exec.scans.index_scan import NodeById, NodeIndexSeek
+from ..exec.scans.node_scan import NodeScan
 from ..plan import nodes
 from ..plan.expr import Expr, Variable, free_variables
 from ..plan.memo import remembered
@@ -32,6 +38,15 @@ def combinations_max(operator: Operator, names: frozenset[str], values: Callable
             items = dict(operator.items)
         elif isinstance(operator, Aggregation) and names <= dict(operator.keys).keys():
             items = dict(operator.keys)
+        elif isinstance(operator, (Distinct, Sort, Top, Limit)):
+            items = {}
+        elif isinstance(operator, (NodeScan, NodeIndexSeek, NodeById)):
+            if operator.variable is not None and operator.variable in names:
+                factor *= values(operator.variable) or inf
+            names, items = names - {operator.variable}, {}
+        elif isinstance(operator, HashJoin) and not operator.correlated:
+            factor *= combinations_max(operator.right, names.intersection(operator.shown), values)
+            names, items = names.difference(operator.shown), {}
         elif (use := operator.column_use) is not None:
             factor *= prod(values(name) or inf for name in sorted(names & use.binds))
             names, items = names - use.binds, {}

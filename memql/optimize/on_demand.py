@@ -16,6 +16,7 @@ if TYPE_CHECKING:
     from . import (
         group_keys,
         index_ordering,
+        list_lengths,
         merging,
         outer_join,
         physical_paths,
@@ -23,6 +24,7 @@ if TYPE_CHECKING:
         physical_subquery,
         row_names,
         search_start,
+        sharing,
         spellings,
         subtracting,
         update_bodies,
@@ -50,12 +52,14 @@ else:
     eager_aggregation = LazyModule("memoradb.memql.optimize.eager_aggregation.step")
     group_keys = LazyModule("memoradb.memql.optimize.group_keys")
     index_ordering = LazyModule("memoradb.memql.optimize.index_ordering")
+    list_lengths = LazyModule("memoradb.memql.optimize.list_lengths")
     merging = LazyModule("memoradb.memql.optimize.merging")
     outer_join = LazyModule("memoradb.memql.optimize.outer_join")
     physical_paths = LazyModule("memoradb.memql.optimize.physical_paths")
     physical_search = LazyModule("memoradb.memql.optimize.physical_search")
     physical_subquery = LazyModule("memoradb.memql.optimize.physical_subquery")
     row_names = LazyModule("memoradb.memql.optimize.row_names")
+    sharing = LazyModule("memoradb.memql.optimize.sharing")
     spellings = LazyModule("memoradb.memql.optimize.spellings")
     search_start = LazyModule("memoradb.memql.optimize.search_start")
     subtracting = LazyModule("memoradb.memql.optimize.subtracting")

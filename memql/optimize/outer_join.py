@@ -22,11 +22,12 @@ from msgspec.structs import replace
 
 from ..cost.constants import Costs
 from ..cost.scope import EMPTY
+from ..exec.rows.aggregate import Aggregation
 from ..exec.rows.filter import Filter
 from ..exec.rows.hash_join import HashJoin
 from ..exec.runtime.operator import Alternative, Estimate, Operator
 from ..exec.scans.node_scan import ArgumentScan
-from ..plan.expr import Expr, conjunction, free_variables, subqueries_in
+from ..plan.expr import Expr, conjunction, conjuncts, free_variables, subqueries_in
 from ..plan.failure import cannot_fail
 from ..plan.nodes import LogicalNode, Projection, Selection
 from ..plan.pattern import PatternGraph
@@ -97,8 +98,21 @@ def outer_join(
 
 def cost_per_row(inner: Operator, costs: Costs) -> float:
     """Estimate the nanoseconds of an inner plan per outer row, without operator start-up, which is paid per batch."""
-    operators = sum(not isinstance(operator, ArgumentScan) for operator in _all(inner))
-    return 0.0 if inner.estimate is None else max(inner.estimate.cost - operators * costs.operator_ns, 0.0)
+    starts = sum(_starts(operator, costs) for operator in _all(inner))
+    return max(_cost(inner) - starts * costs.operator_ns, 0.0)
+
+
+def _starts(operator: Operator, costs: Costs) -> int:
+    """Return the number of start-ups in an operator's own cost: one for each step of a pattern, and none otherwise."""
+    own_ns = _cost(operator) - sum(map(_cost, operator.children))
+    steps = len(conjuncts(operator.predicate)) if isinstance(operator, Filter) else 1
+    if isinstance(operator, Aggregation) or own_ns + 1.0 < steps * costs.operator_ns:  # with room for rounding
+        return 0
+    return steps
+
+
+def _cost(operator: Operator) -> float:
+    return 0.0 if operator.estimate is None else operator.estimate.cost
 
 
 def _all(operator: Operator) -> Iterator[Operator]:

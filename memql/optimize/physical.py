@@ -18,6 +18,8 @@ from msgspec.structs import replace
 from memoradb.core.cancellation import check_cancelled
 
 from ..cost.cardinality import group_rows, list_rows
+from ..cost.corrections import part_of_list
+from ..cost.inner import pattern_rows
 from ..cost.scope import EMPTY, Scope, scope_of
 from ..cost.written import with_writes
 from ..exec.rows import aggregate, eager, limit, project
@@ -28,7 +30,17 @@ from ..exec.runtime.operator import Alternative, Estimate, Operator
 from ..exec.scans.node_scan import ArgumentScan
 from ..exec.writes import update as write
 from ..plan import nodes
-from ..plan.expr import Call, Expr, Literal, Subquery, Variable, free_variables, is_expression, map_children
+from ..plan.expr import (
+    Call,
+    Expr,
+    Literal,
+    Subquery,
+    Variable,
+    free_variables,
+    is_expression,
+    map_children,
+    subqueries_in,
+)
 from ..plan.nodes import ApplyKind, LogicalNode
 from ..plan.pattern import LISTED_HOPS_MAX, PatternGraph
 from ..plan.properties import (
@@ -44,6 +56,7 @@ from ..plan.properties import (
     plan_is_volatile,
     writes,
 )
+from ..plan.transform import children
 from ..rewrite.repetitions import sorted_length
 from ..syntax.ast_expr import SubqueryKind
 from .catalog import PlanningCatalog
@@ -58,6 +71,7 @@ from .on_demand import (
     group_keys,
     in_transactions,
     index_ordering,
+    list_lengths,
     load_csv,
     merge,
     merging,
@@ -69,6 +83,7 @@ from .on_demand import (
     row_names,
     schema,
     search_start,
+    sharing,
     sort,
     subtracting,
     union,
@@ -83,6 +98,7 @@ if TYPE_CHECKING:
     from ..exec.subqueries.by_names import Names
     from ..exec.subqueries.independence import Independence
     from .row_names import NameTest
+    from .sharing import OuterRows
 
 GROUPS_GUESS = 0.1
 """The assumed fraction of distinct rows if a grouping key has no statistics."""
@@ -128,6 +144,10 @@ class PlanContext(Struct, frozen=True):
     """The estimated rows of the argument, for the inner plan of an ordered index scan."""
     runs: float = 1.0
     """The estimated number of outer rows for which the inner plan of an Apply runs."""
+    outer_rows: OuterRows | None = None
+    """The rows for which this inner plan runs, if they may share its work."""
+    evaluated_for: Callable[[], OuterRows] | None = None
+    """In the context of an expression, estimates the ``outer_rows`` of its subqueries."""
 
     def blocking(self) -> PlanContext:
         """Return the context below an operator that consumes all of its input."""
@@ -178,10 +198,15 @@ class PhysicalPlanner:
         if self._may_subtract(node, context):
             plan = partial(self._plan_with, context=PlanContext(context.outer, subtracted=True))
             return subtracting.subtracted(graph, required, matched, self._catalog.scoped(context.outer), plan)
-        if context.optional is None or context.optional[0] is not node or not isinstance(node.input, nodes.Argument):
+        if not isinstance(node.input, nodes.Argument) or (context.optional is None and context.outer_rows is None):
             return matched
         catalog = self._catalog.scoped(scope_of(node.input, context.outer))
         expression = partial(self._expression, context=PlanContext(scope_of(node, context.outer)))
+        if context.outer_rows is not None and not context.limited:
+            outer, existential = context.outer_rows, context.existential
+            matched = sharing.shared_join(graph, matched, outer, existential, catalog, required, available, expression)
+        if context.optional is None or context.optional[0] is not node:
+            return matched
         return outer_join.outer_join(graph, matched, context.optional[1], catalog, required, available, expression)
 
     def _may_subtract(self, node: nodes.Match, context: PlanContext) -> bool:
@@ -211,7 +236,14 @@ class PhysicalPlanner:
         """Plan the pattern of ``node``, or an equivalent ``graph``, over the planned input ``source``."""
         available = output_columns(node.input)
         catalog = self._catalog.scoped(scope_of(node.input, context.outer))
-        expression = partial(self._expression, context=PlanContext(scope_of(node, context.outer)))
+
+        def matches() -> OuterRows:
+            plain = replace(graph, predicates=tuple(term for term in graph.predicates if not subqueries_in(term)))
+            each, _ = pattern_rows(plain, catalog.scope.labels, catalog.statistics, catalog.selectivity(graph))
+            return sharing.OuterRows(_rows(source) * each, context.runs, source, graph_variables(graph) - available)
+
+        inside = PlanContext(scope_of(node, context.outer), evaluated_for=matches if self._may_share(context) else None)
+        expression = partial(self._expression, context=inside)
         fold, as_set, joins = not context.existential, self._is_set(node), not context.limited
         is_stable = partial(self._is_stable, node)
         return plan_match(graph, source, catalog, required, available, expression, fold, as_set, joins, is_stable)
@@ -304,7 +336,7 @@ class PhysicalPlanner:
         selectivity, resolved = self._catalog.selectivity_of(scope), scope.resolved(predicate)
         cost = _cost(source) + _rows(source) * self._costs.filter_row_ns
         estimate = Estimate(_rows(source) * selectivity.of(resolved), cost, parts=(selectivity.part(resolved),))
-        expression = partial(self._expression, context=context)
+        expression = partial(self._expression, context=self._over(node, source, context))
         joined = value_joins.joined_by_value(source, node, self._catalog, self._read_only, expression)
         if joined is not source:
             estimate = Estimate(estimate.rows, _cost(source))
@@ -320,7 +352,8 @@ class PhysicalPlanner:
             if not wanted:
                 return self.plan(node.input, below, context)
         source = _unweighted_for((e for _, e in wanted), self.plan(node.input, below, context))
-        return project.Project(source, tuple((n, self._expression(e, context)) for n, e in wanted), node.keep)
+        inside = self._over(node, source, context)
+        return project.Project(source, tuple((n, self._expression(e, inside)) for n, e in wanted), node.keep)
 
     def _aggregation(self, node: nodes.Aggregation, required: frozenset[str], context: PlanContext) -> Operator:
         aggregates = tuple(a for a in node.aggregates if a.variable in required)
@@ -334,10 +367,11 @@ class PhysicalPlanner:
         grouping_ns = _rows(source) * self._costs.group_row_ns
         if context.subtracted:  # weights cost nothing, and grouping the real rows about as much as making them
             grouping_ns = min(grouping_ns, groups * self._costs.group_row_ns + _cost(source) / 2)
+        inside = self._over(node, source, context.blocking())
         by_rows = aggregate.Aggregation(
             source,
-            tuple((name, self._expression(e, context)) for name, e in node.keys),
-            tuple(replace(a, arguments=self._expressions(a.arguments, context)) for a in aggregates),
+            tuple((name, self._expression(e, inside)) for name, e in node.keys),
+            tuple(replace(a, arguments=self._expressions(a.arguments, inside)) for a in aggregates),
             estimate=Estimate(groups, _cost(source) + grouping_ns),
         )
         chosen = factorised(node, aggregates, by_rows, self._catalog.scoped(context.outer))
@@ -397,7 +431,7 @@ class PhysicalPlanner:
     def _sort(self, node: nodes.Sort, required: frozenset[str], context: PlanContext) -> Operator:
         keys = [key.expression for key in node.keys]
         source = _unweighted_for(keys, self.plan(node.input, required | _read(keys), context.blocking()))
-        return sort.Sort(source, self._items(node.keys, context))
+        return sort.Sort(source, self._items(node.keys, self._over(node, source, context.blocking())))
 
     def _top(self, node: nodes.Top, required: frozenset[str], context: PlanContext) -> Operator:
         keys = [key.expression for key in node.keys]
@@ -413,7 +447,8 @@ class PhysicalPlanner:
         source = index_ordering.for_top(node, source, self._catalog, plan)
         source = bound_by_top(source, node.keys, count, skip, self._catalog)
         estimate = Estimate(_limited(count, _rows(source)), _cost(source) + _rows(source) * self._costs.top_row_ns)
-        return sort.Top(source, self._items(node.keys, context), count, skip, writes(node.input), estimate=estimate)
+        planned_keys = self._items(node.keys, self._over(node, source, inside))
+        return sort.Top(source, planned_keys, count, skip, writes(node.input), estimate=estimate)
 
     def _skip(self, node: nodes.Skip, required: frozenset[str], context: PlanContext) -> Operator:
         return limit.Skip(self.plan(node.input, required, context), self._expression(node.count, context))
@@ -427,9 +462,14 @@ class PhysicalPlanner:
     def _unwind(self, node: nodes.Unwind, required: frozenset[str], context: PlanContext) -> Operator:
         below = (required - {node.variable}) | free_variables(node.source)
         source = _unweighted_for((node.source,), self.plan(node.input, below, context))
-        rows = _rows(source) * list_rows(node.source, self._catalog.parameters)
-        estimate = Estimate(rows, _cost(source) + rows * self._costs.other_row_ns)
-        return unwind.Unwind(source, self._expression(node.source, context), node.variable, estimate=estimate)
+        items = self._expression(node.source, self._over(node, source, context))
+        outer = None if context.outer_rows is None else context.outer_rows.source
+        rows, parts = _rows(source) * list_lengths.list_length(items, source, outer, self._catalog.parameters), ()
+        if free_variables(node.source):  # otherwise its length does not depend on the graph
+            parts = (part_of_list(node.variable),)
+            rows *= self._catalog.corrections.factor(parts[0])
+        estimate = Estimate(rows, _cost(source) + rows * self._costs.other_row_ns, parts=parts)
+        return unwind.Unwind(source, items, node.variable, estimate=estimate)
 
     def _union(self, node: nodes.Union, required: frozenset[str], context: PlanContext) -> Operator:
         inputs = tuple(self.plan(input, frozenset(node.columns), context) for input in node.inputs)
@@ -449,6 +489,7 @@ class PhysicalPlanner:
             existential=kind in (ApplyKind.SEMI, ApplyKind.ANTI),
             optional=(outer_join.match_of(node.inner), _rows(outer)) if may_join else None,
             runs=context.runs * _rows(outer),
+            outer_rows=sharing.OuterRows(_rows(outer), context.runs, outer) if self._may_share(context) else None,
         )
         if updates:
             inner, per_row, independence = self._body(node.inner, frozenset(shown), inside)
@@ -457,6 +498,9 @@ class PhysicalPlanner:
         repeated = not isinstance(node.outer, nodes.Argument) and kind in (ApplyKind.CROSS, ApplyKind.OPTIONAL)
         if repeated and not updates and not volatile:
             inner = physical_subquery.once(inner, arguments, self._catalog)
+        if inside.outer_rows is not None and not volatile and kind is not ApplyKind.UNIT:
+            need = SubqueryKind.EXISTS if inside.existential else SubqueryKind.COLLECT
+            inner = sharing.memoized(inner, arguments, shown, need, inside.outer_rows, self._catalog)
         rows = _rows(outer) * (max(_rows(inner), 1.0) if kind is ApplyKind.OPTIONAL else _rows(inner))
         if kind in (ApplyKind.SEMI, ApplyKind.ANTI, ApplyKind.UNIT):
             rows = _rows(outer)
@@ -616,6 +660,17 @@ class PhysicalPlanner:
 
     # --- expressions
 
+    def _may_share(self, context: PlanContext) -> bool:
+        """Return whether the graph stays the same for all outer rows of an inner plan, and all of them are needed."""
+        return self._read_only and not context.limited and not context.existential
+
+    def _over(self, node: LogicalNode, source: Operator, context: PlanContext) -> PlanContext:
+        """Return the context for the expressions of ``node``, whose input has the plan ``source``."""
+        if not self._may_share(context) or not subqueries_in(tuple(expressions_of(node))):
+            return context
+        rows = partial(sharing.OuterRows, _rows(source), context.runs, source)
+        return PlanContext(scope_of(children(node)[0], context.outer), evaluated_for=rows)
+
     def _expression(self, expr: Expr, context: PlanContext) -> Expr:
         """Return ``expr`` with physical plans in its subqueries."""
         check_cancelled()
@@ -632,12 +687,15 @@ class PhysicalPlanner:
             return self._subqueries[key]
         exists = subquery.kind is SubqueryKind.EXISTS
         required = frozenset() if subquery.result is None else frozenset((subquery.result,))
-        plan = self.plan(logical, required, PlanContext(context.outer, existential=exists))
+        outer = None if context.evaluated_for is None else context.evaluated_for()
+        plan = self.plan(logical, required, PlanContext(context.outer, existential=exists, outer_rows=outer))
         if exists:
             expression = partial(self._expression, context=context)
             plan = physical_subquery.semijoin(logical, plan, self._catalog.scoped(context.outer), expression)
         if plan_is_volatile(logical):
             return replace(subquery, plan=plan)
+        if outer is not None:
+            plan = sharing.memoized(plan, subquery.arguments, tuple(required), subquery.kind, outer, self._catalog)
         # Equal subqueries share one plan, and with it their results.
         self._subqueries[key] = replace(subquery, plan=physical_subquery.once(plan, subquery.arguments, self._catalog))
         return self._subqueries[key]

@@ -270,6 +270,8 @@ class _Match:
                     solved |= {leg.relationship.variable for leg in step.legs}
                 case Join() as step:
                     self._catalog.use("hash_join")
+                    if step.from_anchor:
+                        self._catalog.use("join_from_anchor")
                     operator = self._join(step, operator, solved, live)
                     solved |= step.relationships
                     if (

@@ -17,6 +17,7 @@ from typing import Final
 ALTERNATIVES: Final[dict[str, str]] = {
     "fold_patterns": "Count the unused parts of a pattern instead of producing their rows.",
     "hash_join": "Match two halves of a pattern separately and combine them with a hash join.",
+    "join_from_anchor": "Match a cycle in both directions from a node that a key finds, and join the halves.",
     "index_union": "Find the matches of an OR, or of a choice of labels or types, with one lookup per arm.",
     "ordered_index_scan": "Read a range index in order, and stop once a Top, `min` or `max` has enough rows.",
     "type_scan": "Start a pattern from the relationships of a rare type instead of from its nodes.",
@@ -32,6 +33,8 @@ ALTERNATIVES: Final[dict[str, str]] = {
     "plan_by_names": "Group rows by their dynamic labels and types, and plan the pattern for each group.",
     "batch_updates": "Run the body of a FOREACH or an updating CALL for many rows at once.",
     "run_once": "Run an uncorrelated subquery once instead of once per row.",
+    "memoize": "Run a subquery or an OPTIONAL MATCH once for each distinct argument, and repeat its rows.",
+    "shared_join": "Match an inner pattern once for each value of the arguments that rows share, and join on the rest.",
     "outer_join": "Evaluate an OPTIONAL MATCH once for all rows and combine them with an outer join.",
     "semijoin_exists": "Evaluate EXISTS over a tree pattern rooted at one node as a semijoin with a node set.",
     "bidirectional_selector": "Search from both bound ends for the shortest paths over one quantified relationship.",

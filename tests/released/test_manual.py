@@ -28,6 +28,7 @@ PRINTS_OTHERWISE = {
     "docs/memory/programs.md": "`match` is measured against chance",
     "docs/memql/aggregates.md": "the hint for a variable beside an aggregate",
     "docs/memql/call.md": "the version",
+    "docs/memql/explain-profile.md": "the length of a list is estimated through WITH",
     "docs/memql/search.md": "a full-text index without options has stop words and Lucene's scale",
     "docs/operations/http-api.md": "the version",
     "docs/operations/cluster.md": "the cluster's format",

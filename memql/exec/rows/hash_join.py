@@ -50,10 +50,16 @@ class Half(Struct):
 class Kept:
     """A per-statement cache for a build side that all frames share. ``half`` is None until it is built."""
 
-    __slots__ = ("half",)
+    __slots__ = ("bytes", "half")
 
     def __init__(self) -> None:
         self.half: Half | None = None
+        self.bytes = 0
+
+    def drop(self, context: Context) -> None:
+        """Release the build side before the statement ends."""
+        context.release(self.bytes)
+        self.half, self.bytes = None, 0
 
 
 class HashJoin(Operator):
@@ -116,6 +122,10 @@ class HashJoin(Operator):
                 yield batch
 
     @property
+    def _slot_names(self) -> tuple[str, ...]:
+        return self.keys
+
+    @property
     def _hash_names(self) -> tuple[str, ...]:
         return tuple(f"{_HASH}{number}" for number in range(len(self.values)))
 
@@ -146,8 +156,8 @@ class HashJoin(Operator):
             half = self._half(held, by_row, memory, context)
             del held
             if kept is not None:
-                kept.half = half
-                context.hold(memory.passed_on())  # until the statement ends
+                kept.half, kept.bytes = half, memory.passed_on()
+                context.hold(kept.bytes)  # until the statement ends
             yield from self._met(left, half, by_row, context)
 
     def _in_parts(
@@ -183,12 +193,12 @@ class HashJoin(Operator):
                 yield from self._listed(batch, parts, *half.table.find(parts), half.rows, half.table, context)
 
     def _deal(self, parts: Partitions, batches: Iterable[Batch], by_row: bool) -> None:
-        names = (*self.keys, *self._hash_names)
+        names = (*self._slot_names, *self._hash_names)
         for batch in batches:
             parts.add(batch, [batch.columns[name] for name in names], batch.rows() if by_row else None)
 
     def _parts(self, batch: Batch, by_row: bool) -> list[IntArray]:
-        parts = [element_slots(batch.columns[name], Kind.NODE)[0] for name in self.keys]
+        parts = [element_slots(batch.columns[name], Kind.NODE)[0] for name in self._slot_names]
         parts.extend(_integers(batch.columns[name]) for name in self._hash_names)
         if by_row or not parts:
             parts.insert(0, batch.rows() if by_row else np.zeros(batch.length, np.int64))

@@ -129,8 +129,9 @@ def _counted_sort(buckets: IntArray, free: IntArray, context: Context) -> IntArr
     for start in range(0, len(buckets), RUN_ROWS):
         context.check()
         run = buckets[start : start + RUN_ROWS]
-        by_bucket = np.argsort(run, kind="stable")
-        ordered = run.take(by_bucket)
+        bits = len(run).bit_length()
+        packed = np.sort(run << bits | np.arange(len(run)))  # several times faster than a stable argsort
+        ordered, by_bucket = packed >> bits, packed & ((1 << bits) - 1)
         first = run_starts(ordered)
         lengths = np.diff(first, append=len(ordered))
         within = np.arange(len(ordered)) - np.repeat(first, lengths)

@@ -13,7 +13,17 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 import numpy as np
 
 from memoradb.core.batch import Batch
-from memoradb.core.columns import Column, ConstantColumn, IntArray, Kind, ListColumn, RaggedColumn, TypedColumn, concat
+from memoradb.core.columns import (
+    BoolArray,
+    Column,
+    ConstantColumn,
+    IntArray,
+    Kind,
+    ListColumn,
+    RaggedColumn,
+    TypedColumn,
+    concat,
+)
 from memoradb.core.errors import MemQLError
 from memoradb.core.values import Value
 
@@ -93,8 +103,9 @@ def _constant(plan: Operator, expr: Subquery, run: _Run) -> Callable[[Batch, Con
     return evaluate
 
 
-def _exists(plan: Operator, expr: Subquery, piece: Batch, context: Context) -> Found:
-    frame = argument_frame(piece, expr.arguments).asked(1)
+def has_rows(plan: Operator, frame: Frame, context: Context) -> tuple[BoolArray, int]:
+    """Return a mask of the argument rows for which ``plan`` has a row, and the number of rows consumed."""
+    frame = frame.asked(1)
     assert frame.demand is not None
     found, rows = frame.demand.satisfied, 0
     for inner in context.batches(plan, frame):
@@ -102,16 +113,26 @@ def _exists(plan: Operator, expr: Subquery, piece: Batch, context: Context) -> F
         rows += inner.length
         if found.all():
             break
+    return found, rows
+
+
+def count_rows(plan: Operator, frame: Frame, context: Context) -> Found:
+    """Count the rows of ``plan`` for each argument row."""
+    counts, rows = Count(), 0
+    counts.grow(frame.n)
+    for inner in context.batches(plan, frame):
+        counts.update(inner.rows(), [], inner.weight, inner.length)
+        rows += inner.length
+    return counts.result(), rows
+
+
+def _exists(plan: Operator, expr: Subquery, piece: Batch, context: Context) -> Found:
+    found, rows = has_rows(plan, argument_frame(piece, expr.arguments), context)
     return TypedColumn(Kind.BOOLEAN, found), rows
 
 
 def _count(plan: Operator, expr: Subquery, piece: Batch, context: Context) -> Found:
-    counts, rows = Count(), 0
-    counts.grow(piece.length)
-    for inner in context.batches(plan, argument_frame(piece, expr.arguments)):
-        counts.update(inner.rows(), [], inner.weight, inner.length)
-        rows += inner.length
-    return counts.result(), rows
+    return count_rows(plan, argument_frame(piece, expr.arguments), context)
 
 
 def _collect(plan: Operator, expr: Subquery, piece: Batch, context: Context) -> Found:

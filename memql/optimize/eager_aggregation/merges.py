@@ -30,7 +30,7 @@ from ...plan.nodes import ApplyKind
 from ...plan.printer import show
 from ..catalog import PlanningCatalog
 from ..group_keys import combinations_max
-from .pipeline import Consumer, Stage, chained, estimate_of, pipeline_of, remaining_ns, source_rows
+from .pipeline import Consumer, Stage, chained, estimate_of, inner_plan, pipeline_of, remaining_ns, source_rows
 
 DUPLICATES_MIN: Final = 0.1
 """The least share of duplicates that is assumed once a variable is dropped. Hubs and clusters cause many that the
@@ -202,10 +202,12 @@ class _Merges:
         runs = self._consumer.runs * rows
         consumer = replace(self._consumer, keys=stage.use.binds, aggregates=(), row_ns=row_ns, runs=runs)
         trial = self._catalog.trial()
-        inner, inner_rows = with_merges(*pipeline_of(operator.inner, trial), consumer, trial)
+        inner, inner_rows = with_merges(*pipeline_of(inner_plan(operator), trial), consumer, trial)
         if not trial.used:
             return stage
         self._catalog.adopt(trial)
+        if inner_plan(operator) is not operator.inner:
+            inner = operator.inner.with_fields(input=inner, estimate=replace(estimate_of(inner), parts=()))
         fan_out, row_ns = min(stage.fan_out, max(inner_rows, 1.0)), min(stage.row_ns, estimate_of(inner).cost)
         return replace(stage, operator=operator.with_fields(inner=inner), fan_out=fan_out, row_ns=row_ns)
 

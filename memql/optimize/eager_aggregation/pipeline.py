@@ -12,6 +12,7 @@ from ...exec.paths.expand import Expand
 from ...exec.rows.weights import ApplyWeights
 from ...exec.runtime.operator import ColumnUse, Estimate, Operator
 from ...exec.subqueries.apply import Apply
+from ...exec.subqueries.memoize import Memoize
 from ...plan.nodes import ApplyKind
 from ..catalog import PlanningCatalog
 from ..outer_join import cost_per_row
@@ -76,6 +77,11 @@ def pipeline_of(operator: Operator, catalog: PlanningCatalog) -> tuple[Operator,
         stages.append(Stage(operator, use, matches, _fan_out(operator, matches, catalog), row_ns))
         operator = input
     return operator, stages[::-1]
+
+
+def inner_plan(operator: Apply) -> Operator:
+    """Return the inner plan of an Apply, without the cache of its results."""
+    return operator.inner.input if isinstance(operator.inner, Memoize) else operator.inner
 
 
 def _fan_out(operator: Operator, matches: float, catalog: PlanningCatalog) -> float:

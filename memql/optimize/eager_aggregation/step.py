@@ -16,7 +16,7 @@ from ...plan.expr import free_variables
 from ..catalog import PlanningCatalog
 from .branches import with_branches
 from .merges import with_merges
-from .pipeline import Consumer, estimate_of, pipeline_of, source_rows
+from .pipeline import Consumer, estimate_of, inner_plan, pipeline_of, source_rows
 
 NAME: Final = "eager_aggregation"
 
@@ -76,7 +76,7 @@ def _follows_relationships(operator: Operator) -> bool:
 
 def _joins_or_subtracts(operator: Operator, catalog: PlanningCatalog) -> bool:
     source, stages = pipeline_of(operator, catalog)
-    inner_plans = (stage.operator.inner for stage in stages if isinstance(stage.operator, Apply))
+    inner_plans = (inner_plan(stage.operator) for stage in stages if isinstance(stage.operator, Apply))
     return type(source) in (HashJoin, ApplyWeights) or any(_joins_or_subtracts(inner, catalog) for inner in inner_plans)
 
 

@@ -11,6 +11,7 @@ from ...cost.evaluation import cheap_first
 from ...plan.expr import Expr, Or, Subquery, children, free_variables
 from ...plan.pattern import PatternGraph, PatternNode, PatternRelationship
 from ..catalog import PlanningCatalog
+from .access_path import AccessPath
 from .lookups import access_paths, hop_paths, relationship_paths, type_scans
 from .partial_plan import State
 from .steps import Follow
@@ -44,6 +45,8 @@ class PatternIndex:
         reads = [free_variables(p) for p in graph.predicates]
         self._index_predicates(graph, reads)
         self._find_access_paths(free, fresh, reads)
+        self.anchors = self.mask_of(name for name, paths in self.paths.items() if any(map(_finds_one, paths)))
+        """The bitset of the nodes for which a lookup of a constant finds about one."""
 
     def _index_relationships(self, graph: PatternGraph, fresh: Sequence[PatternRelationship]) -> None:
         self.number = {r.variable: 1 << i for i, r in enumerate(graph.relationships)}
@@ -173,6 +176,10 @@ class PatternIndex:
                 for bit in bits(self.bit.get(variable, 0)):
                     found.update(dict.fromkeys(self.readers.get(bit, ())))
         return sorted(found)
+
+
+def _finds_one(path: AccessPath) -> bool:
+    return path.search is not None and not path.needs and path.rows < 2.0
 
 
 def _met(relationship: PatternRelationship, node: str) -> tuple[Follows | None, Follows | None]:

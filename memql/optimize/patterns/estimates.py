@@ -7,6 +7,7 @@ from typing import Final
 from memoradb.storage.view import Direction, Follows
 
 from ...cost.cardinality import degree, degree_of_reached, label_rows
+from ...cost.corrections import part_of_degree
 from .access_path import AccessPath
 from .bitsets import PatternIndex
 from .partial_plan import State
@@ -40,6 +41,8 @@ class Estimates:
             for number, towards, _ in met:
                 if towards is not None:
                     ways[towards] = ways.get(towards, 0) | number
+        self._reached_before = {name: pattern.catalog.scope.reached_by(name) for name in pattern.graph.arguments}
+        """For each node of the input, the relationships by which earlier patterns have led to it."""
         self._sizes: dict[tuple[str, ...], float] = {}
         self._known_degrees: dict[tuple[object, ...], float] = {}
         self._known_shares: dict[tuple[object, ...], float] = {}
@@ -62,7 +65,24 @@ class Estimates:
         found = self._known_means.get(key)
         if found is None:
             found = self._known_means[key] = self._means(state, step)
-        return (found[0], found[1] * self.correction(step)) if self._corrects else found
+        return self._corrected(*found, state, step) if self._corrects else found
+
+    def _corrected(self, mean: float, kept: float, state: State, step: Follow) -> tuple[float, float]:
+        """Adjust the result of ``_means`` to what earlier runs have seen."""
+        factor = self.correction(step)
+        if step.into or step.relationship.length is not None:
+            return mean, kept * factor
+        if factor >= 1.0 and mean and self._is_given(step.source, state):
+            part = part_of_degree(step.source, step.relationship.types, step.direction)
+            if (seen := self._pattern.catalog.corrections.factor(part)) > 1.0:
+                factor = max(factor, seen / mean)
+        return mean * factor if step.bare else max(mean, kept * factor), kept * factor
+
+    def _is_given(self, variable: str, state: State) -> bool:
+        """Return whether the input or a key decides a node, so that its degrees are the same in any join order."""
+        pattern = self._pattern
+        is_anchor = pattern.bit[variable] & pattern.anchors and pattern.about.get(variable, 0) & state.done
+        return bool(is_anchor) or variable in pattern.graph.arguments
 
     def correction(self, step: Follow) -> float:
         """Return the correction factor that earlier runs have observed for this expand."""
@@ -91,7 +111,14 @@ class Estimates:
         return mean, kept
 
     def target_weight(self, state: State, step: Follow) -> float:
-        """Estimate the degree of the already filtered target nodes relative to the mean degree."""
+        """Estimate the degree of the already filtered or matched target nodes relative to the mean degree."""
+        if self._is_given(step.target, state):
+            back, labels = self._pattern.step_of(step.relationship, not step.backwards, False), self._pattern.labels
+            ends = labels.get(back.source, ()), labels.get(back.target, ())
+            mean = self._degree(ends[0], None, step.relationship.types, ends[1], back.direction)
+            # A correction of this step has the target's true degree in it already.
+            degrees = self._means if self._corrects and self.correction(step) != 1.0 else self.degrees
+            return degrees(state, back)[1] / mean if mean else 1.0
         tested = self._pattern.about.get(step.target, 0) & (state.done | state.tested)
         if not tested or len(step.relationship.types) != 1:
             return 1.0
@@ -144,7 +171,8 @@ class Estimates:
 
     def _reached_by(self, state: State, step: Follow) -> list[Follows]:
         """Return the solved relationships that lead to the step's source; they bias it towards high degrees."""
-        return [towards for towards, numbers in self._led_by[step.source].items() if numbers & state.solved]
+        found = [towards for towards, numbers in self._led_by[step.source].items() if numbers & state.solved]
+        return found + self._reached_before.get(step.source, [])
 
     def share_kept(self, number: int, state: State) -> float:
         """Estimate the selectivity of predicate ``number``, given those already applied to the same variables."""

@@ -51,6 +51,8 @@ class Extensions:
         self._has_subqueries = any(pattern.has_subquery)
         self._intersects = pattern.catalog.enabled("multiway_intersection")
         self._filters_lists = pattern.catalog.enabled("filter_adjacency")
+        self.closing_power = 1.0
+        """Below 1, it raises the estimates of hops between bound nodes."""
 
     def extended(self, left: State, second: int, few: bool = False) -> Iterator[Sequence[State]]:
         """Yield the plans that add the vertices ``second`` to ``left``. ``few`` keeps only the two best expands."""
@@ -194,7 +196,9 @@ class Extensions:
             correction = self._estimates.correction(step) if self._pattern.catalog.corrections else 1.0
             rows, work = self._repetitions.estimate(state, step, correction)
         elif step.into:
-            rows = state.rows * kept / self._estimates.nodes_with(target) * self._estimates.target_weight(state, step)
+            share = kept / self._estimates.nodes_with(target) * self._estimates.target_weight(state, step)
+            correction = self._estimates.correction(step) if self._pattern.catalog.corrections else 1.0
+            rows = state.rows * self._closing(share / correction) * correction
             work = state.rows * self._costs.into_row_ns
             work += 0.0 if self._pattern.catalog.enabled("expand_into") else UNWANTED_NS
         else:
@@ -214,6 +218,9 @@ class Extensions:
             self._pattern.number[relationship.variable],
         )
 
+    def _closing(self, share: float) -> float:
+        return max(share, share**self.closing_power)
+
     def _intersected(self, state: State, variable: str, legs: Sequence[Follow]) -> State:
         """Append a multiway intersection: each row iterates over its smallest leg and probes the others."""
         rows, means = state.rows, list[float]()
@@ -226,7 +233,7 @@ class Extensions:
                 state.rows, label_rows(self._estimates.statistics, self._pattern.labels.get(leg.source, ()))
             )
             entries.append(different * mean)
-            rows *= kept if number == 0 else kept / nodes
+            rows *= kept if number == 0 else self._closing(kept / nodes)
             means.append(mean)
             bound |= self._pattern.bit[leg.relationship.variable]
             solved |= self._pattern.number[leg.relationship.variable]

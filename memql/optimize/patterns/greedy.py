@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import heapq
 from itertools import count
+from math import inf
 from typing import Final
 
 from .access_path import AccessPath
@@ -20,6 +21,9 @@ from .subgraphs import bits
 
 SEEK_ROWS_MAX: Final = 1_000.0
 """An index lookup with at most this many estimated rows is a candidate start anywhere in the pattern."""
+
+STALE_RATIO: Final = 2.0
+"""A candidate is queued again if its fan-out has grown by this factor, as when later steps show its source is a hub."""
 
 
 class GreedySearch:
@@ -44,7 +48,10 @@ class GreedySearch:
         heapq.heapify(starts)
         while state.bound & pattern.all_nodes != pattern.all_nodes:
             connected = bool(self._queue)
-            vertices = heapq.heappop(self._queue)[2] if connected else pattern.bit[heapq.heappop(starts)[1]]
+            if connected:
+                offered, _, vertices = heapq.heappop(self._queue)
+            else:
+                offered, vertices = inf, pattern.bit[heapq.heappop(starts)[1]]
             if vertices & state.bound:
                 continue
             if connected:
@@ -55,11 +62,28 @@ class GreedySearch:
                 if self._joins.compares(vertices):
                     alone = [self._extensions.bind(State(0, 0, 0, 0, 1.0, 0.0), p)[0] for p in paths if not p.needs]
                     choices = [found[0] for found in self._joins.by_value(state, alone)] or choices
-            if choices:
-                state = min(choices, key=lambda s: s.cost + s.rows)
-                for vertex in bits(vertices):
-                    self._offer_neighbours(pattern.vertices[vertex], state)
+            if not choices:
+                continue
+            best = min(choices, key=lambda s: s.cost + s.rows)
+            if state.rows and (fan_out := best.rows / state.rows) > STALE_RATIO * offered:
+                self._offer(vertices, fan_out)
+                continue
+            state = best
+            for vertex in bits(vertices):
+                self._offer_neighbours(pattern.vertices[vertex], state)
         return self._extensions.closed(state, None)[0]
+
+    def around(self, anchor: str, vertices: int) -> State | None:
+        """Match ``vertices`` from ``anchor`` alone; return None if they are not connected to it."""
+        pattern = self._pattern
+        path = min((path for path in pattern.paths[anchor] if not path.needs), key=lambda path: path.cost)
+        state = self._extensions.bind(State(0, 0, 0, 0, 1.0, 0.0), path)[0]
+        while missing := vertices & ~state.bound:
+            choices = [found[0] for bit in bits(missing) for found in self._extensions.extended(state, 1 << bit, True)]
+            if not choices:
+                return None
+            state = min(choices, key=lambda s: (s.rows, s.cost))
+        return state
 
     def _seed(self, state: State) -> None:
         """Queue the index lookups and the neighbours of the nodes that are already bound."""

@@ -130,7 +130,9 @@ class Joins:
         if correlated:
             # Both sides have the input's nodes. A postponed repetition from one of them is solved after the join.
             mine &= ~self._pattern.input
-        solved = left.solved | right.solved
+        common = mine & its & self._pattern.anchors if not correlated else 0
+        anchors = tuple(self._pattern.vertices[bit] for bit in bits(common))
+        mine, its, solved = mine & ~common, its & ~common, left.solved | right.solved
         edges = [
             relationship
             for number, source, target, relationship in self._pattern.edges
@@ -144,12 +146,12 @@ class Joins:
             reached, keys, match = self._reached(reaching, other, edges)
             if reached is None:
                 continue
-            rows = left.rows * right.rows * match
+            rows, keys = left.rows * right.rows * match, anchors + keys
             build, probe = (reached, left) if reaching is right else (right, reached)
             if build.rows > BUILD_ROWS_MAX:
                 continue
             work = build.cost + self._join_cost(probe.rows, build.rows, rows, len(keys))
-            joined = self._after(probe, Join((), keys, correlated), build, rows, work)
+            joined = self._after(probe, Join((), keys, correlated, from_anchor=bool(anchors)), build, rows, work)
             yield self._extensions.closed(joined, None)
 
     def _least(self, reaching: State, other: State, edges: Sequence[PatternRelationship], builds: bool) -> float:

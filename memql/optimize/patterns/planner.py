@@ -5,7 +5,7 @@ whose value depends on another node, and equalities between parts that are other
 
 Two vertex sets are combined by an access path, an Expand, a multiway intersection or a hash join. A plan for a set
 includes every single hop within it, so cycles are closed as early as possible. Predicates are applied as soon as
-their variables are bound.
+their variables are bound. The sides of a join are disjoint, except that both may start from one anchor.
 
 Patterns beyond ``VERTICES_MAX`` or ``PAIRS_MAX`` are planned by ``greedy``.
 """
@@ -13,7 +13,7 @@ Patterns beyond ``VERTICES_MAX`` or ``PAIRS_MAX`` are planned by ``greedy``.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from itertools import chain
+from itertools import chain, pairwise
 from typing import Final
 
 from msgspec.structs import replace
@@ -42,6 +42,13 @@ VERTICES_MAX: Final = 13
 PAIRS_MAX: Final = 600
 """The maximum number of subgraph pairs for dynamic programming; they take some tens of milliseconds."""
 
+CLOSING_POWER: Final = 0.5
+"""In a pattern that is planned greedily, the chance that a hop closes a cycle counts by this power.
+
+Real graphs cluster. If several cycles counted as independent, no row would be expected, and any later step would seem
+free.
+"""
+
 ALTERNATIVES_KEPT: Final = 4
 """The number of rejected alternatives that each step keeps for EXPLAIN."""
 
@@ -63,6 +70,10 @@ class PatternPlanner:
         paths = chain(*self._pattern.paths.values(), (path for _, path in self._pattern.relationship_paths))
         self._may_cross = any(path.needs and path.rows > 1.0 for path in paths)
         """Whether a lookup per row may cost more than matching its part of the pattern independently."""
+        self._forks = 0
+        """The bitset of the anchors from which both sides of a hash join may start, to meet across a cycle."""
+        if self._may_join and len(graph.relationships) >= len(graph.nodes) and catalog.enabled("join_from_anchor"):
+            self._forks = self._pattern.anchors
         self._others: dict[int, list[State]] = {}
         """The rejected plans, keyed by the bitset of their bound nodes."""
 
@@ -88,7 +99,25 @@ class PatternPlanner:
                     best = self._searched(root, pairs)
                     complete = neighbours is plain or all(members in best for members in components(neighbours))
                     return self._together(best, root, neighbours if complete else plain)
-        return self._greedy(root)
+        self._extensions.closing_power = CLOSING_POWER
+        return self._met_halfway(self._greedy(root))
+
+    def _met_halfway(self, greedy: State) -> State:
+        """Return a greedy plan, or a cheaper one that matches its last nodes from an anchor instead, and joins them."""
+        pattern, best = self._pattern, greedy
+        if not self._forks or len(pattern.vertices) > 2 * VERTICES_MAX:
+            return best
+        search = GreedySearch(pattern, self._estimates, self._extensions, self._joining)
+        for left, following in pairwise(greedy.chain()):
+            rest = pattern.all_nodes & ~left.bound
+            if following.rows <= left.rows or not following.bound & rest:
+                continue
+            for anchor in bits(left.bound & self._forks):
+                right = search.around(pattern.vertices[anchor], rest)
+                if right is not None and _are_apart(left, right):
+                    joins = (states[0] for states in self._joining.joined(left, right, False, best.cost))
+                    best = min((best, *filter(pattern.is_whole, joins)), key=lambda state: state.cost)
+        return best
 
     def _neighbours(self, root: State) -> list[int]:
         """Return the bitset of adjacent vertices for each vertex."""
@@ -162,6 +191,8 @@ class PatternPlanner:
             if not path.needs and not ends & (bound_by_input | self._pattern.input):
                 reached = self._extensions.bind_relationship(start, relationship, path)
                 self._offer(best, ends, self._extensions.closed(reached, (relationship.source, relationship.target)))
+        if self._forks:  # a join through an anchor needs the plans of all smaller sets
+            pairs = sorted(pairs, key=lambda pair: (pair[0] | pair[1]).bit_count())
         for first, second in pairs:
             key = first | second
             if key & self._pattern.input:
@@ -199,6 +230,8 @@ class PatternPlanner:
             rights = [(right, False) for right in best.get(second, ())]
             if first & self._pattern.input and first != self._pattern.input and self._may_correlate(best):
                 rights += [(right, True) for right in best.get(second | self._pattern.input, ())]
+            for anchor in bits(first & self._forks):
+                rights += [(right, False) for right in best.get(second | 1 << anchor, ()) if _are_apart(left, right)]
             # Prune joins whose inputs alone cost more than the known plans.
             bound = max((state.cost for state in best.get(key, ())), default=float("inf"))
             for right, correlated in rights:
@@ -303,6 +336,11 @@ class PatternPlanner:
 
     def _greedy(self, state: State) -> State:
         return GreedySearch(self._pattern, self._estimates, self._extensions, self._joining).complete(state)
+
+
+def _are_apart(left: State, right: State) -> bool:
+    """Return whether two plans from one anchor share no relationship, and no predicate that awaits its recheck."""
+    return not left.solved & right.solved and not left.tested & right.tested
 
 
 def _shown_chain(chain: Sequence[State]) -> str:

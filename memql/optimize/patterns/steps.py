@@ -138,6 +138,8 @@ class Join(Struct, frozen=True):
     values: tuple[tuple[Expr, Expr], ...] = ()
     scans_max: float = 1.0
     listed: int | None = None
+    from_anchor: bool = False
+    """Both sides look up the same node, which is among the keys."""
 
     @property
     def binds(self) -> frozenset[str]:

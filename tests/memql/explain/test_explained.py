@@ -158,7 +158,7 @@ def test_times_are_by_itself_and_with_all_that_is_below(db: memoradb.Database) -
 
 
 def test_a_wrong_estimate_is_warned_of(db: memoradb.Database) -> None:
-    summary = db.execute("PROFILE WITH range(1, 1000) AS many UNWIND many AS x RETURN x").summary
+    summary = db.execute("PROFILE WITH range(1, 1000)[0..] AS many UNWIND many AS x RETURN x").summary
     assert summary.plan is not None and summary.plan_tree is not None
     wrong = [node for node in operators(dict(summary.plan_tree)) if node.get("q_error", 0) > 10]
     assert wrong and summary.plan_tree["statement"]["surprises"]

@@ -169,3 +169,9 @@ def test_a_run_of_few_rows_is_not_watched_again_however_long_it_took(db, monkeyp
     monkeypatch.setattr(ManualClock, "monotonic_ns", count(step=2 * feedback.SLOW_NS).__next__)
     db.execute(text)
     assert current(db, text).runs.watched == is_watched
+
+
+def test_like_hops_with_the_same_error_are_corrected_once(db):
+    plan = current(db, "MATCH (a:A)-[:T]->(b:B) RETURN a, b")
+    hop = next(operator for operator in feedback._operators(plan.root) if operator.name == "Expand")
+    assert feedback._corrections(plan, [(hop, 50.0)] * 2) == pytest.approx(feedback._corrections(plan, [(hop, 50.0)]))

@@ -29,6 +29,7 @@ from tests.memql.plan_cases import PlanCases
         "repetitions",
         "row_by_row",
         "by_names",
+        "sharing",
         "subqueries",
         "type_scan",
     ],

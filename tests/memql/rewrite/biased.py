@@ -437,6 +437,33 @@ def run_once(p: Pieces) -> str:
     return f"MATCH (n{p.label()}) WHERE {p.simple('n')}\n{clause}RETURN n.id AS i, {shown} AS v, {p.one(values)} AS w"
 
 
+def _with_shared_arguments(p: Pieces, pattern: str) -> str:
+    """Match a pattern that binds ``v`` for rows in which the nodes ``t`` and ``u`` and the value ``k`` repeat."""
+    values = p.one(("[1, 1]", "[0, 1, 0]", "[1, 1.0, null]", "['a', 2, 'a']"))
+    outer = f"UNWIND {values} AS k MATCH (t{p.label()}) {p.one(('', 'OPTIONAL '))}MATCH {p.hop('t', 'u')}"
+    test = p.one((p.either("v"), "v.x = k", "v.x <> k", "v.id <> u.x", "6 / v.y > 0", "NOT (v)-->(t)", "true"))
+    inner = f"MATCH {pattern} WHERE {test}"
+    tails = (
+        f"OPTIONAL {inner} RETURN v.id AS w",
+        f"OPTIONAL {inner} RETURN count(*) AS w",
+        f"RETURN COUNT {{ {inner} }} AS w",
+        f"RETURN EXISTS {{ {inner} }} AS w",
+        f"WITH * WHERE NOT EXISTS {{ {inner} }} RETURN 1 AS w",
+        f"RETURN COLLECT {{ {inner} RETURN [v.id, k] AS x ORDER BY x }} AS w",
+        f"CALL (t, u, k) {{ {inner} RETURN v.id AS w ORDER BY w LIMIT 2 }} RETURN w",
+        f"CALL (t, u, k) {{ {inner} RETURN count(DISTINCT v) AS w }} RETURN w",
+    )
+    return f"{outer} {p.one(tails)}, t.id AS i, u.id AS j, toString(k) AS s"
+
+
+def memoize(p: Pieces) -> str:
+    return _with_shared_arguments(p, p.chain(*p.one(("uv", "tv", "umv"))))
+
+
+def shared_join(p: Pieces) -> str:
+    return _with_shared_arguments(p, p.chain(*p.one(("uvt", "uvmt", "vut", "uv"))))
+
+
 def _value_join(p: Pieces) -> str:
     """Generate a join by expressions, some of which can fail, in each clause that can hold one."""
     keys = ("{}.x", "{}.x + 1", "{}.f", "{}.m", "toLower({}.s)", "6 / {}.y", "[{}.x]", "{}.id % 2", "{}.d")
@@ -465,6 +492,14 @@ def hash_join(p: Pieces) -> str:
     a, b = p.one((("n.x", "m.x"), ("n.m", "m.x"), ("n.s", "m.s"), ("n.id", "m.x"), ("k.x", "o.y")))
     parts = f"{p.chain('n', 'k')}, {p.chain('m', 'o')}"
     return f"MATCH {parts} WHERE {a} = {b} AND {p.either('n')} RETURN n.id AS i, m.id AS j"
+
+
+def join_from_anchor(p: Pieces) -> str:
+    key = p.one(("a.id = {}", "a.x = {}", "id(a) = {}")).format(p.draw.integer(0, 3))
+    cycle = "(a:A)" + "".join(f"{p.one((p.arrow(), '--'))}({name})" for name in p.one(("bca", "bcda")))
+    head = p.one(("", "", "UNWIND [1, 2] AS k ", "OPTIONAL "))
+    test = p.one(("true", p.either("a"), p.either("c"), "b.x <= c.x", "a.x <> c.x"))
+    return f"{head}MATCH {cycle} WHERE {key} AND {test} RETURN {p.one(('count(*) AS n', 'a, b, c', 'c'))}"
 
 
 def multiway_intersection(p: Pieces) -> str:
@@ -751,6 +786,14 @@ def _of_element(*forms: str) -> Biased:
     return query
 
 
+def _of_values(*forms: str) -> Biased:
+    def query(p: Pieces) -> str:
+        match = f"MATCH (n) WITH n, [u IN n.l | u % 7] AS us OPTIONAL MATCH {p.hop('n', 'm')}"
+        return f"{match} RETURN m.id AS i, {p.one(forms)} AS v"
+
+    return query
+
+
 def _repeated(p: Pieces) -> str:
     part = p.one(
         ("n.x * 2", "toString(n.m)", "n.s", "COUNT { (n)-->() }", "size(n.l)", "[u IN n.l | u + 1]", "1 / n.x")
@@ -813,7 +856,10 @@ BIASED: Final[dict[str, Biased]] = {
         type_scan,
         smaller_end,
         run_once,
+        memoize,
+        shared_join,
         hash_join,
+        join_from_anchor,
         multiway_intersection,
         filter_adjacency,
         expand_into,
@@ -855,6 +901,19 @@ BIASED: Final[dict[str, Biased]] = {
     "kernel startnode": _of_element("startNode(r)", "startNode(r).x"),
     "kernel endnode": _of_element("endNode(r)", "endNode(r) = m"),
     "kernel index": _of_element("m[$q]", "r['x' + '']", "size([u IN keys(n) WHERE m[u] = n[u]])"),
+    "kernel list item": _of_values("head(us)", "last(us)", "us[n.x]", "[1, 'a'][n.y]"),
+    "kernel list slice": _of_values("tail(us)", "us[n.x..]", "us[..-1]", "us[n.y..n.x]"),
+    "kernel range": _of_values("range(0, n.id)", "range(n.x % 5, n.y % 5, -1)", "range(n.id, 3, n.x)"),
+    "kernel rand": _of_values("rand() < 1", "toInteger(rand()) + n.id"),
+    "kernel typing": _of_values("{a: n.id}.a + size(n.l)", "toInteger(n.m) < n.x", "size(us) * 2"),
+    "kernel temporal conversion": _of_values(
+        "datetime(n.d)", "date(toString(n.d))", "datetime({epochMillis: n.x})", "duration({hours: n.id}).minutes"
+    ),
+    "kernel temporal truncation": _of_values("date.truncate('month', n.d)", "datetime.truncate('week', n.d)"),
+    "kernel temporal arithmetic": _of_values("n.d + duration('P1M')", "n.d - duration({days: n.id})"),
+    "kernel temporal difference": _of_values(
+        "duration.between(n.d, date('2020-01-31'))", "duration.inSeconds(datetime('2020'), n.d).hours"
+    ),
     "kernel NOT": _negation,
     "kernel IN": _membership,
     "kernel size": _size,

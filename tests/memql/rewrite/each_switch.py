@@ -20,12 +20,14 @@ from memoradb.fuzz.oracles.reference.run import Exhausted
 from memoradb.fuzz.strategies.drawing import RandomDraw
 from memoradb.fuzz.strategies.graphs import generate_graph
 from memoradb.fuzz.strategies.queries import Query, generate_parameters
+from memoradb.memql.cost.constants import Costs
 from memoradb.memql.exec.paths import common_neighbours, intersect
 from memoradb.memql.exec.runtime.context import KernelUse
 from memoradb.memql.kernels import compile as compiler
 from memoradb.memql.kernels import numeric
+from memoradb.memql.kernels.operands import TYPING
 from memoradb.memql.kernels.repeated import REPEATED
-from memoradb.memql.optimize import outer_join, search_start, subtracting
+from memoradb.memql.optimize import outer_join, search_start, sharing, subtracting
 from memoradb.memql.optimize.patterns import lookups, repetitions
 from memoradb.memql.rewrite.switches import KERNEL, all_but
 from memoradb.memql.session import Options
@@ -37,6 +39,7 @@ QUERIES_PER_GRAPH = 20
 LOOKS_EVERY = 5
 FIRED_SHARE = 0.1
 ANSWERED_SHARE = 0.4
+CHEAP_JOINS = Costs(operator_ns=0.0, seek_ns=0.0, scan_row_ns=1e6, into_row_ns=1e6, intersect_row_ns=1e6)
 BOUNDS = (None, 1, 2, 3)
 KERNELS: tuple[KernelUse, ...] = ("auto", "always", "never")
 
@@ -56,7 +59,9 @@ def generated(name: str, seeds: range, once: CompileOnce) -> Iterator[tuple[Benc
                     bench.database.query_engine.preparation.costs = SLOW_SORTS
                 if name == "eager_aggregation":
                     bench.database.query_engine.preparation.costs = EAGER_COSTS
-                if number // QUERIES_PER_GRAPH % 2 == 0 or name == "ordered_index_scan":
+                if name == "join_from_anchor":
+                    bench.database.query_engine.preparation.costs = CHEAP_JOINS
+                if number // QUERIES_PER_GRAPH % 2 == 0 or name in ("ordered_index_scan", "join_from_anchor"):
                     for statement in SCHEMA:
                         bench.database.execute(statement)
                 once.graph = number
@@ -81,20 +86,24 @@ class Watched:
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         self.seen: set[str] = set()
-        whole = compiler._kernel
+        whole, large = compiler._kernel, compiler._large_kernel
 
-        def watched(name):
-            kernel = whole(name)
-            if kernel is None:
-                return None
-
+        def noting(switch, kernel):
             def noted(*columns, **more):
                 found = kernel(*columns, **more)
-                if found is not None:
-                    self.seen.add(KERNEL + (numeric.NUMERIC if name in numeric.KERNELS else name))
+                if found is not None and (switch != TYPING or found is not columns[0]):
+                    self.seen.add(KERNEL + switch)
                 return found
 
             return noted
+
+        def watched(name):
+            kernel = whole(name)
+            return kernel and noting(numeric.NUMERIC if name in numeric.KERNELS else name, kernel)
+
+        def watched_large(name):
+            found = large(name)
+            return found and (found[0], noting(*found))
 
         remembered = compiler._remembered
 
@@ -103,16 +112,22 @@ class Watched:
             return remembered(evaluate)
 
         monkeypatch.setattr(compiler, "_kernel", watched)
+        monkeypatch.setattr(compiler, "_large_kernel", watched_large)
+        monkeypatch.setattr(compiler, "typed", noting(TYPING, compiler.typed))
+        monkeypatch.setattr(numeric, "random_floats", noting("rand", numeric.random_floats))
         monkeypatch.setattr(compiler, "_remembered", remembering)
 
 
 def check_switch(name: str, seeds: range, monkeypatch: pytest.MonkeyPatch) -> None:
     """Check that results are unchanged when the switch is the only one disabled, or the only one enabled."""
     once = CompileOnce(monkeypatch)
-    others = all_but((name,))
+    others = all_but((name, "hash_join", "expand_halves") if name == "join_from_anchor" else (name,))
     of_kernels = name.startswith(KERNEL)
     if name == "outer_join":  # these graphs are too small for it to win on cost
         monkeypatch.setattr(outer_join, "SAVED_NS_MIN", -math.inf)
+    if name in ("memoize", "shared_join"):
+        monkeypatch.setattr(sharing, "WORK_NS_MIN", 0.0)
+        monkeypatch.setattr(sharing, "MARGIN", 0.0)
     if name == "count_by_subtraction":
         monkeypatch.setattr(subtracting, "SAVED_NS_MIN", -math.inf)
     if name in ("count_by_subtraction", "multiway_intersection", "filter_adjacency"):
