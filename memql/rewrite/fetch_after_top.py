@@ -10,16 +10,16 @@
         Projection(+ p.id AS id, p.name AS name)          Projection(+ p.id AS id)
           input                                             input
 
-Holds for properties and labels of variables and for subqueries that cannot fail. The input must be read-only, or the
-deferred read could see a later write. Helps because the deferred expressions are evaluated for k rows instead of all
-rows (late materialisation).
+Holds for properties and labels of variables, and for subqueries and expressions over properties that cannot fail. The
+input must be read-only, or the deferred read could see a later write. Helps because the deferred expressions are
+evaluated for k rows instead of all rows (late materialisation).
 """
 
 from __future__ import annotations
 
 from msgspec.structs import replace
 
-from ..plan.expr import Call, Expr, Property, Subquery, Variable, free_variables
+from ..plan.expr import Call, Expr, Property, Subquery, Variable, children, free_variables
 from ..plan.failure import is_safe
 from ..plan.nodes import LogicalNode, Projection, SortKey, Top
 from ..plan.properties import is_volatile, writes
@@ -59,7 +59,7 @@ def _may_wait(expr: Expr) -> bool:
         case Subquery():
             return is_safe(expr) and not is_volatile(expr)
         case _:
-            return False
+            return any(map(_may_wait, children(expr))) and is_safe(expr) and not is_volatile(expr)
 
 
 def _split(top: Top, input: LogicalNode, items: tuple[tuple[str, Expr], ...], keys: tuple[SortKey, ...]) -> LogicalNode:
