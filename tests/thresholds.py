@@ -132,6 +132,8 @@ TINY = {
     "memql.optimize.physical.CARRIED_NS_MIN": 0.0,
     "memql.optimize.physical.EAGER_NS_MIN": 0.0,
     "memql.optimize.search_start.SMALLER_RATIO": 1,
+    "memql.optimize.shared_hops.ROWS_PER_VALUE_MIN": 0.0,
+    "memql.optimize.shared_hops.WORK_RATIO_MIN": 0.0,
     "memql.optimize.sharing.MARGIN": 0.0,
     "memql.optimize.sharing.WORK_NS_MIN": 0.0,
     "memql.optimize.subtracting.MARGIN": 0.001,

@@ -8,7 +8,8 @@ Start with ``planner.plan``, then read ``physical``, which has one method per lo
 - ``subtracting`` counts a pattern with a negated condition as the difference of two simpler ones.
 - ``eager_aggregation`` shrinks the rows below a grouping; ``group_keys`` finds what a plan implies for its keys.
 - ``outer_join`` plans OPTIONAL MATCH as a hash join; ``distinct_rows`` finds where duplicates do not matter.
-- ``sharing`` computes once what the outer rows of an inner plan share; ``list_lengths`` estimates the rows of UNWIND.
+- ``sharing`` computes once what the outer rows of an inner plan share, and ``shared_hops`` what those of a pattern do.
+- ``list_lengths`` estimates the rows of UNWIND.
 - ``physical_search`` chooses the partition of a SEARCH and costs the ways to filter it.
 - ``eager`` places barriers between conflicting reads and writes; ``merging`` and ``update_bodies`` batch MERGE,
   FOREACH and updating CALL, the last two from the ``accesses`` of their clauses.

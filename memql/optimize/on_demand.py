@@ -24,6 +24,7 @@ if TYPE_CHECKING:
         physical_subquery,
         row_names,
         search_start,
+        shared_hops,
         sharing,
         spellings,
         subtracting,
@@ -59,6 +60,7 @@ else:
     physical_search = LazyModule("memoradb.memql.optimize.physical_search")
     physical_subquery = LazyModule("memoradb.memql.optimize.physical_subquery")
     row_names = LazyModule("memoradb.memql.optimize.row_names")
+    shared_hops = LazyModule("memoradb.memql.optimize.shared_hops")
     sharing = LazyModule("memoradb.memql.optimize.sharing")
     spellings = LazyModule("memoradb.memql.optimize.spellings")
     search_start = LazyModule("memoradb.memql.optimize.search_start")

@@ -9,8 +9,9 @@
 ``Apply`` still pads misses with nulls and keeps the order of the outer rows. The join keys are shared nodes and value
 equalities. Other predicates over both sides filter the join's output before a row counts as a miss.
 
-No predicate may be able to fail, since it is also evaluated on matches that join no outer row. The join pays off for
-many outer rows and few matches. A pattern that shares no node with the outer row is left to ``exec.rows.value_join``.
+The build side also finds matches that join no outer row. So a predicate that can fail is lenient there, and is tested
+again after the join. The join pays off for many outer rows and few matches. A pattern that shares no node with the
+outer row is left to ``exec.rows.value_join``.
 """
 
 from __future__ import annotations
@@ -27,10 +28,11 @@ from ..exec.rows.filter import Filter
 from ..exec.rows.hash_join import HashJoin
 from ..exec.runtime.operator import Alternative, Estimate, Operator
 from ..exec.scans.node_scan import ArgumentScan
-from ..plan.expr import Expr, conjunction, conjuncts, free_variables, subqueries_in
+from ..plan.expr import Expr, Lenient, conjunction, conjuncts, free_variables, subqueries_in
 from ..plan.failure import cannot_fail
 from ..plan.nodes import LogicalNode, Projection, Selection
 from ..plan.pattern import PatternGraph
+from ..plan.properties import asserts, is_volatile
 from .catalog import PlanningCatalog
 from .patterns.joins import BUILD_ROWS_MAX
 from .physical_match import plan_match
@@ -67,10 +69,10 @@ def outer_join(
     if alone < SAVED_NS_MIN or not catalog.enabled("outer_join") or not _may_be_found_apart(graph):
         return search
     own = frozenset(n.variable for n in graph.nodes) | frozenset(r.variable for r in graph.relationships)
-    across = tuple(p for p in graph.predicates if not free_variables(p) <= own)
-    values = tuple(pair for p in across if (pair := join_sides(p, own - available)) is not None)
+    inside, across = split_predicates(graph, own)
+    compared = across if all(map(cannot_fail, across)) else ()  # a join by value would hide errors
+    values = tuple(pair for p in compared if (pair := join_sides(p, own - available)) is not None)
     keys = tuple(sorted(graph.arguments))
-    inside = tuple(p for p in graph.predicates if free_variables(p) <= own)
     shown = (required | frozenset().union(*map(free_variables, across), frozenset())) & own - graph.arguments
     wanted = shown | graph.arguments | frozenset().union(*(free_variables(its) for _, its in values), frozenset())
     trial = catalog.trial().scoped(EMPTY)
@@ -94,6 +96,19 @@ def outer_join(
         return join
     # Recheck the value equalities, because hashes can collide.
     return Filter(join, physical_expression(conjunction(across)), live=required, estimate=estimate)
+
+
+def split_predicates(graph: PatternGraph, bound: frozenset[str]) -> tuple[tuple[Expr, ...], tuple[Expr, ...]]:
+    """Return the predicates for a build side that has the variables ``bound``, and those to test after the join."""
+    early: list[Expr] = []
+    late: list[Expr] = []
+    for term in graph.predicates:
+        is_early = free_variables(term) <= bound and not subqueries_in(term)
+        if is_early:
+            early.append(term if cannot_fail(term) else Lenient(term))
+        if not is_early or not cannot_fail(term):
+            late.append(term)
+    return tuple(early), tuple(late)
 
 
 def cost_per_row(inner: Operator, costs: Costs) -> float:
@@ -126,4 +141,4 @@ def _may_be_found_apart(graph: PatternGraph) -> bool:
     for relationship in graph.relationships:
         if relationship.variable in graph.arguments or relationship.shortest or relationship.hop_predicate is not None:
             return False
-    return all(cannot_fail(p) and not subqueries_in(p) for p in graph.predicates)
+    return not any(is_volatile(p) or asserts(p) or subqueries_in(p) for p in graph.predicates)

@@ -83,6 +83,7 @@ from .on_demand import (
     row_names,
     schema,
     search_start,
+    shared_hops,
     sharing,
     sort,
     subtracting,
@@ -375,12 +376,24 @@ class PhysicalPlanner:
             estimate=Estimate(groups, _cost(source) + grouping_ns),
         )
         chosen = factorised(node, aggregates, by_rows, self._catalog.scoped(context.outer))
-        if chosen is not by_rows or not self._may_shrink(node, by_rows, CARRIED_NS_MIN, context):
+        if chosen is not by_rows:
             return chosen
-        chosen = self._with_carried_keys(node, by_rows)
-        if not self._may_shrink(node, chosen, EAGER_NS_MIN, context):
-            return chosen
-        return self._shrunk(chosen, node.input, _read(keys), aggregates, context)
+        if self._may_shrink(node, by_rows, CARRIED_NS_MIN, context):
+            chosen = self._with_carried_keys(node, by_rows)
+            if self._may_shrink(node, chosen, EAGER_NS_MIN, context):
+                chosen = self._shrunk(chosen, node.input, _read(keys), aggregates, context)
+        return self._with_shared_hops(chosen, node.input, _read(evaluated), context)
+
+    def _with_shared_hops(
+        self, grouping: Operator, input: LogicalNode, required: frozenset[str], context: PlanContext
+    ) -> Operator:
+        """Return ``grouping``, with a cache around hops of its ``input`` that many rows repeat."""
+        if _cost(grouping) < EAGER_NS_MIN or context.subtracted or not self._catalog.enabled("shared_hops"):
+            return grouping
+        if not self._read_only or plan_is_volatile(input):
+            return grouping
+        catalog = self._catalog.scoped(scope_of(outer_join.match_of(input), context.outer))
+        return grouping.with_fields(input=shared_hops.with_shared_hops(grouping.children[0], required, catalog))
 
     def _may_shrink(self, node: LogicalNode, grouping: Operator, least_ns: float, context: PlanContext) -> bool:
         """Return whether eager aggregation is valid for a grouping, and the grouping costs at least ``least_ns``."""
@@ -424,9 +437,11 @@ class PhysicalPlanner:
         groups = self._groups([Variable(name) for name in node.columns], node.input, source, context)
         estimate = Estimate(groups, _cost(source) + _rows(source) * self._costs.group_row_ns)
         operator = distinct.Distinct(source, node.columns, estimate=estimate)
-        if context.limited or context.existential or not self._may_shrink(node, operator, EAGER_NS_MIN, context):
+        if context.limited or context.existential:
             return operator
-        return self._shrunk(operator, node.input, frozenset(node.columns), (), context)
+        if self._may_shrink(node, operator, EAGER_NS_MIN, context):
+            operator = self._shrunk(operator, node.input, frozenset(node.columns), (), context)
+        return self._with_shared_hops(operator, node.input, frozenset(node.columns), context)
 
     def _sort(self, node: nodes.Sort, required: frozenset[str], context: PlanContext) -> Operator:
         keys = [key.expression for key in node.keys]

@@ -8,13 +8,14 @@ some arguments have few values. It matches the pattern from those alone, and joi
                                            Match((u)-->(v)-->(t))
                                              Argument t
 
-This is the dependent join on a set of distinct values of Neumann and Kemper (2015). The build side also finds matches
-that join no outer row, so a predicate that can fail is lenient there, and is tested again after the join.
+This is the dependent join on a set of distinct values of Neumann and Kemper (2015). Predicates that can fail are
+handled as in ``outer_join``.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 from math import ceil, inf, prod
 from typing import Final
 
@@ -31,14 +32,13 @@ from ..exec.subqueries.output_slices import SLICE_ROWS
 from ..exec.subqueries.shared_join import SharedJoin
 from ..exec.trees.fold import Fold
 from ..exec.trees.semijoin import Semijoin
-from ..plan.expr import Expr, Lenient, Variable, conjunction, free_variables, subqueries_in
-from ..plan.failure import cannot_fail
+from ..plan.expr import Expr, Variable, conjunction, free_variables
 from ..plan.pattern import PatternGraph
 from ..plan.properties import asserts, graph_variables, is_volatile
 from ..syntax.ast_expr import SubqueryKind
 from .catalog import PlanningCatalog
 from .group_keys import combinations_max
-from .outer_join import cost_per_row
+from .outer_join import cost_per_row, split_predicates
 from .patterns.joins import BUILD_ROWS_MAX
 from .physical_match import plan_match
 
@@ -64,11 +64,7 @@ class OuterRows(Struct, frozen=True):
 
     def distinct(self, names: frozenset[str], catalog: PlanningCatalog) -> float:
         """Estimate an upper bound for the distinct combinations of some columns in one run."""
-        selectivity = catalog.selectivity_of(catalog.scope)
-
-        def values(name: str) -> float:
-            return selectivity.distinct(catalog.scope.resolved(Variable(name))) or inf
-
+        values = partial(values_of, catalog=catalog)
         passed = combinations_max(self.source, names - self.matched, values)
         most = min(passed * prod(map(values, sorted(names & self.matched))), prod(map(values, sorted(names))))
         return max(1.0, min(self.count, most))
@@ -80,6 +76,11 @@ class OuterRows(Struct, frozen=True):
         if self.matched:
             return self.runs <= 1.0 and len(self.matched) == 1 and isinstance(source, ArgumentScan)
         return self.runs <= 1.0 and source.is_first_scan
+
+
+def values_of(name: str, catalog: PlanningCatalog) -> float:
+    """Estimate how many values a column of the catalog's scope can have at all; infinite if that is unknown."""
+    return catalog.selectivity_of(catalog.scope).distinct(catalog.scope.resolved(Variable(name))) or inf
 
 
 def memoized(
@@ -157,16 +158,9 @@ def _join(
 ) -> tuple[Operator, float]:
     """Plan the join that shares the arguments ``shared``; also return its nanoseconds per outer row."""
     own, keys, names = graph_variables(graph), graph.arguments - shared, tuple(sorted(shared))
-    early: list[Expr] = []
-    late: list[Expr] = []
-    for term in graph.predicates:
-        is_early = free_variables(term) <= own | shared and not subqueries_in(term)
-        if is_early:
-            early.append(term if cannot_fail(term) else Lenient(term))
-        if not is_early or not cannot_fail(term):
-            late.append(term)
+    early, late = split_predicates(graph, own | shared)
     shown = (required.union(*map(free_variables, late)) & own) - available
-    part = replace(graph, predicates=tuple(early), arguments=graph.arguments & shared)
+    part = replace(graph, predicates=early, arguments=graph.arguments & shared)
     start = ArgumentScan(names, estimate=Estimate(1.0))
     found = plan_match(part, start, catalog, shown | keys, shared, physical_expression)
     assert found.estimate is not None and search.estimate is not None
@@ -187,7 +181,7 @@ def _join(
     join = SharedJoin(argument, found, tuple(sorted(keys)), tuple(sorted(shown)), shared=names, estimate=estimate)
     if not late:
         return join, row_ns
-    return Filter(join, physical_expression(conjunction(tuple(late))), live=required, estimate=estimate), row_ns
+    return Filter(join, physical_expression(conjunction(late)), live=required, estimate=estimate), row_ns
 
 
 def _row_ns(plan: Operator, existential: bool, catalog: PlanningCatalog) -> float:

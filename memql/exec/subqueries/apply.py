@@ -14,7 +14,7 @@ import numpy as np
 
 from memoradb.core.batch import Batch, concat_batches
 from memoradb.core.columns import Column, ConstantColumn, IntArray, ListColumn, take_or_null
-from memoradb.core.errors import MemQLError
+from memoradb.core.errors import MemQLError, QueryMemoryExceeded
 from memoradb.core.semantics import type_name
 from memoradb.core.weights import multiplied
 
@@ -48,6 +48,8 @@ class Apply(Operator):
     updating: bool = False
     per_row: bool = False
     independence: Independence | None = None
+    must_fit: bool = True
+    """Whether it is an error if the inner rows of a slice exceed the memory limit. Otherwise they are streamed."""
 
     @property
     def name(self) -> str:
@@ -59,6 +61,7 @@ class Apply(Operator):
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         slices = OutputSlices(self.inner, context)
+        retried = (MemQLError,) if self.must_fit else (MemQLError, QueryMemoryExceeded)
         outer = context.batches(self.outer, frame.whole() if self.updating else frame)
         for batch in unweighted(outer, context) if self.updating else outer:
             for piece in self._pieces(batch, slices, context):
@@ -70,7 +73,7 @@ class Apply(Operator):
                     continue
                 try:
                     found = list(self._joined(piece, context, stream=False))
-                except MemQLError:
+                except retried:
                     for i in range(piece.length):
                         yield from self._joined(piece.slice(i, i + 1), context, stream=True)
                     continue

@@ -460,6 +460,13 @@ def memoize(p: Pieces) -> str:
     return _with_shared_arguments(p, p.chain(*p.one(("uv", "tv", "umv"))))
 
 
+def shared_hops(p: Pieces) -> str:
+    test = p.one((p.either("c"), "c.x <> k", "c.id > b.id", "6 / c.y > 0"))
+    shown = p.one(("DISTINCT a, c", "a, count(*) AS n", "k, count(DISTINCT c) AS n", "a, b, max(c.x) AS n"))
+    hops = p.chain(*p.one(("bc", "bcd", "bca")))
+    return f"UNWIND [1, 2, 1] AS k MATCH {p.chain('a', 'b')} MATCH {hops} WHERE {test} RETURN {shown}"
+
+
 def shared_join(p: Pieces) -> str:
     return _with_shared_arguments(p, p.chain(*p.one(("uvt", "uvmt", "vut", "uv"))))
 
@@ -716,7 +723,7 @@ def semijoin_exists(p: Pieces) -> str:
 def outer_join(p: Pieces) -> str:
     """Generate an OPTIONAL MATCH correlated with the outer row by a node, a value or both."""
     if p.chance(80):
-        found, where = f"(n){p.arrow('r')}(a{p.label()})", p.simple("a")
+        found, where = f"(n){p.arrow('r')}(a{p.label()})", p.one((p.either("a"), p.simple("a"), "6 / a.y > 0"))
         if p.chance(40):
             found += f"{p.arrow()}(b{p.label()})"
         where += p.one(("", f" AND a.x {p.one(('=', '<', '<>'))} m.x", " AND a.x = n.y"))
@@ -857,6 +864,7 @@ BIASED: Final[dict[str, Biased]] = {
         smaller_end,
         run_once,
         memoize,
+        shared_hops,
         shared_join,
         hash_join,
         join_from_anchor,

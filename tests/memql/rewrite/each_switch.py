@@ -27,7 +27,7 @@ from memoradb.memql.kernels import compile as compiler
 from memoradb.memql.kernels import numeric
 from memoradb.memql.kernels.operands import TYPING
 from memoradb.memql.kernels.repeated import REPEATED
-from memoradb.memql.optimize import outer_join, search_start, sharing, subtracting
+from memoradb.memql.optimize import outer_join, physical, search_start, shared_hops, sharing, subtracting
 from memoradb.memql.optimize.patterns import lookups, repetitions
 from memoradb.memql.rewrite.switches import KERNEL, all_but
 from memoradb.memql.session import Options
@@ -128,6 +128,10 @@ def check_switch(name: str, seeds: range, monkeypatch: pytest.MonkeyPatch) -> No
     if name in ("memoize", "shared_join"):
         monkeypatch.setattr(sharing, "WORK_NS_MIN", 0.0)
         monkeypatch.setattr(sharing, "MARGIN", 0.0)
+    if name == "shared_hops":
+        monkeypatch.setattr(physical, "EAGER_NS_MIN", 0.0)
+        for threshold in ("WORK_NS_MIN", "WORK_RATIO_MIN", "ROWS_PER_VALUE_MIN"):
+            monkeypatch.setattr(shared_hops, threshold, 0.0)
     if name == "count_by_subtraction":
         monkeypatch.setattr(subtracting, "SAVED_NS_MIN", -math.inf)
     if name in ("count_by_subtraction", "multiway_intersection", "filter_adjacency"):

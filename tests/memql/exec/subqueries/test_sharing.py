@@ -11,7 +11,7 @@ from memoradb.memql.explain.lines import physical_lines
 from memoradb.memql.session import Options
 from tests import thresholds
 
-OFF = ("memoize", "shared_join")
+OFF = ("memoize", "shared_join", "shared_hops")
 WRITERS = "UNWIND [3, 4] AS d MATCH (t:Topic {id: 0})<-[:ON]-(:Note {day: d})<-[:WROTE]-(u) "
 BRANCH = "(u)-[:FOLLOWS]-(v)-[:WROTE]->(n:Note)-[:ON]->(t)"
 
@@ -124,9 +124,17 @@ def test_a_predicate_fails_only_for_a_match_of_an_outer_row(db, always, user, fa
 )
 def test_results_beyond_the_memory_limit_are_not_kept(db, always, text):
     assert set(OFF) & set(plan_of(db, text).rules)
-    assert outcome(db, text, memory_bytes_max=1_000_000, batch_rows=4_096) == outcome(
-        db, text, OFF
+    assert outcome(db, text, memory_bytes_max=1_000_000, batch_rows=4_096) == outcome(db, text, OFF)
+
+
+def test_shared_hops_need_no_more_memory_than_plain_ones(db):
+    text = (
+        "MATCH (u:User)-[:FOLLOWS]->(v) WITH u, v LIMIT 900 "
+        "MATCH (v)-[:WROTE]->(n) WHERE n.day <> v.id RETURN sum(u.id * n.day)"
     )
+    with thresholds.tiny(thresholds.under("memql.optimize.shar", "memql.optimize.physical.EAGER")):
+        assert "shared_hops" in plan_of(db, text).rules
+        assert outcome(db, text, memory_bytes_max=100_000) == outcome(db, text, OFF, memory_bytes_max=100_000)
 
 
 def test_arguments_that_never_repeat_are_compared_ever_more_rarely(db, always, monkeypatch):
