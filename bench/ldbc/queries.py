@@ -71,6 +71,7 @@ LADYBUG_DIALECT: Final = (
     (r":Post\)", ":Message {isPost: true})"),
     (r":Comment\)", ":Message {isPost: false})"),
     (r"(\w+):Comment AS", r"NOT \1.isPost AS"),
+    # Its functions have other names, its conversion to integers rounds, and its lists start at 1.
     (r"toInteger\((.*)\) AS", r"to_int64(floor(\1)) AS"),
     (r"toInteger\(", "to_int64("),
     (r"toFloat\(", "to_double("),
@@ -80,6 +81,7 @@ LADYBUG_DIALECT: Final = (
     (r"(\$\w+ [<>]=?) ([\w.]+) ([<>]=? \$\w+)", r"\1 \2 AND \2 \3"),
     (r"head\((.*)\) AS", r"\1[1] AS"),
     (r"\)\[0\]", ")[1]"),
+    # It refuses a sorted WITH without paging, lists of mixed types or of nodes, and arrows with two heads.
     (r"(ASC)(\s+WITH)", r"\1 SKIP 0\2"),
     (r"(\[\w+\.name), ([\w.]+),", r"\1, CAST(\2 AS STRING),"),
     (r"(\w+) IN \[(\w+), (\w+)\]", r"(\1 = \2 OR \1 = \3)"),

@@ -33,6 +33,8 @@ from .parameters import choose
 ENGINES: Final = {"memoradb": "MemoraDB", "duckdb": "DuckDB", "ladybug": "Ladybug"}
 LIMIT_SECONDS: Final = {"memoradb": 10.0, "duckdb": 10.0, "ladybug": 1.0}
 """Up to scale 1, averaged over two runs. DuckDB gets longer than Ladybug because its answers are the reference."""
+SCALE_MIN: Final = 0.02
+"""A smaller network has too few persons to choose the parameters from."""
 
 
 class Benchmark:
@@ -111,7 +113,7 @@ def main() -> None:
     parser.add_argument("--only", default="", help="interactive, bi, or queries such as complex5, short2 and bi6")
     parser.add_argument("--engines", default=",".join(ENGINES), help="memoradb and any of its peers")
     parser.add_argument("--rounds", type=int, default=ROUNDS)
-    parser.add_argument("--scale", type=float, default=1, help="millions of nodes, roughly; at least 0.02")
+    parser.add_argument("--scale", type=float, default=1, help="millions of nodes, roughly")
     parser.add_argument("--profile", action="store_true", help="show MemoraDB's plans and costliest functions")
     options = parser.parse_args()
     only, engines = options.only.replace(",", " ").split(), set(options.engines.split(","))
@@ -119,6 +121,8 @@ def main() -> None:
         parser.error(f"There is no suite or query {', '.join(sorted(unknown))}.")
     if not {"memoradb"} <= engines <= ENGINES.keys():
         parser.error("--engines takes memoradb, and any of duckdb and ladybug.")
+    if options.scale < SCALE_MIN:
+        parser.error(f"--scale must be at least {SCALE_MIN}.")
     require_peers(list(ENGINES))
     if options.profile:
         benchmark = Benchmark(options.scale)
