@@ -39,8 +39,7 @@ from bench.real import twins
 from bench.report import ROUNDS
 from bench.retrieval import libraries
 from bench.saved import RESULTS, load, save
-from bench.small.run import cell_name
-from bench.small.sizes import MEASURES
+from bench.small.run import MEASURES, cell_name
 from bench.small.table import CONDITIONS, STATEMENTS
 
 from . import busy, corrected, corrections, pages
