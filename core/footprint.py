@@ -119,6 +119,8 @@ def items_bytes(items: Sequence[Value]) -> int:
     kinds = set(map(type, single))
     if kinds == {float}:
         total = NUMBER_BYTES * len(single)
+    elif kinds <= _REFERENCES:
+        total = _REFERENCE_BYTES * len(single)
     elif kinds == {dict}:
         total = _maps_bytes(single)
     else:
