@@ -10,6 +10,7 @@ Start with ``values`` (the Python types of MemQL values) and ``semantics`` (how 
   ``spatial``, ``vectors``.
 - Columnar data: ``columns`` and ``batch`` flow between operators; ``arrays`` and ``growth`` are numpy helpers, and
   ``sparse`` has SciPy's routines for sparse rows. ``weights`` adds and multiplies the weights of rows.
+  ``array_sets`` replaces numpy's set functions.
   ``lazy_columns`` and ``name_sets`` encode element ids, labels and keys. ``vector_columns`` holds vectors as matrices,
   and ``packed_vectors`` holds one as bytes. ``hnsw`` wraps the libraries that find near ones.
 - Encoding: ``serde`` serialises columns and ``serde_values`` values, using the varints of ``codec``.
@@ -19,7 +20,7 @@ Start with ``values`` (the Python types of MemQL values) and ``semantics`` (how 
   text, and ``limits`` lists the documented limits. ``printable`` escapes control characters.
 - Memory: ``cache``, ``footprint`` (size estimates), ``regions`` (arrays that files can be mapped over), ``heap`` and
   ``garbage`` (allocator and collector tuning), ``tuning`` (whether the interpreter may be tuned), ``byte_sizes``,
-  ``mappings`` (the mapped files that Windows cannot remove).
+  ``mappings`` (the mapped files that Windows cannot remove), ``machine`` (what the system allows and reports).
 - Environment: ``clock`` and ``rng`` are injectable for tests; ``lock_file`` and ``forks`` lock a data directory.
   ``lazy_modules`` defers imports. ``repository`` finds a folder's git project and branch.
   ``git`` runs git, and ``git_history`` reads what a branch has and has reverted.
@@ -27,7 +28,7 @@ Start with ``values`` (the Python types of MemQL values) and ``semantics`` (how 
   ``keys`` reads users' keys and encrypts with them.
   ``model_marks`` recognises an assistant that works as a store's language model.
 - Long work: ``cancellation`` stops it; ``pieces`` iterates and sorts in steps that can be stopped. ``signals``
-  makes Ctrl-C wait for a step that must not be stopped.
+  makes Ctrl-C wait for a step that must not be stopped. ``builds`` outlive the reader that starts them.
 - Transactions: ``retry`` reruns one after a conflict; ``origin`` is its audit metadata.
   ``caller`` says who runs it, and decides what they may do; ``spaces`` is what they may see.
 """

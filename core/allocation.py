@@ -50,6 +50,11 @@ class Budget(Protocol):
     @property
     def held_bytes(self) -> int: ...
 
+    @property
+    def claimed_bytes(self) -> int: ...
+
+    def claim(self, total: int, unallocated: int) -> None: ...
+
 
 class Ledger:
     """The large values that one statement's expressions have made and that may still be in use."""
@@ -72,7 +77,7 @@ class Ledger:
     def require(self, bytes: int) -> None:
         """Raise QueryMemoryExceeded unless there is room for ``bytes`` more."""
         limit = self.budget.memory_limit
-        if self.bytes + bytes > self._due or self.total + bytes > limit:
+        if self.bytes + bytes > self._due or self.total + bytes > min(limit, self.budget.claimed_bytes):
             self.sweep()
             if self.total + bytes > limit:
                 raise QueryMemoryExceeded(
@@ -81,6 +86,8 @@ class Ledger:
                     value=limit,
                     hint="Build shorter lists and strings, or fewer of them.",
                 )
+            if self.total + bytes > self.budget.claimed_bytes:
+                self.budget.claim(self.total + bytes, bytes)
         if self.bytes + bytes > self._probed + PROBE_BYTES:
             probe(bytes)
             self._probed = self.bytes + bytes

@@ -77,6 +77,9 @@ QUERY_MEMORY_BYTES: Final = 4 << 30
 PROJECTIONS_BYTES: Final = 4 << 30
 """Maximum bytes that the projections of the graph algorithms keep in one database."""
 
+STATEMENT_ALLOWANCE_BYTES: Final = 128 << 20
+"""Bytes that any statement may hold. What it holds beyond them counts against the database's memory limit."""
+
 SPILL_SHARE: Final = 4
 """A sort, aggregation, DISTINCT or join spills to a temporary file once it holds more than 1/4 of the memory that the
 rest of its statement leaves free, or that other statements leave of the database's memory limit. Sorting its data
@@ -175,7 +178,7 @@ FRAME_BYTES_MAX: Final = 64 << 20
 """Maximum payload bytes in a frame of the wire protocol."""
 
 CONNECTIONS_MAX: Final = 4_096
-"""Maximum open connections of a serving process, over all protocols."""
+"""Maximum open connections of a serving process, over all protocols. Fewer if its limit of open files is low."""
 
 IN_FLIGHT_BYTES_MAX: Final = 512 << 20
 """Bytes of other clients' requests and unsent results at which a message of more than 64 KiB is refused."""

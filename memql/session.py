@@ -452,6 +452,7 @@ class QueryEngine:
             temporary_files=self.temporary_files,
             disk_bytes_max=options.disk_bytes_max,
             working_memory=self.storage.memory.working,
+            statement_memory=self.storage.memory.statement,
             engine=self,
             options=options,
             overlay=overlay,

@@ -7,7 +7,8 @@ A transaction reserves memory before it buffers a write. It reserves twice the s
 the data at commit. An oversized write therefore fails in its statement, before anything is logged or applied, and a
 commit never fails for lack of memory. Deletes reserve nothing, so a graph at its limit can still shrink.
 
-Sorts, aggregations and joins share what is left, and spill to disk beyond it. They never make a write fail.
+Sorts, aggregations and joins share what is left, and spill to disk beyond it. They never make a write fail. A
+statement whose values cannot spill is refused once they exceed what is left by more than its allowance.
 """
 
 from __future__ import annotations
@@ -26,9 +27,10 @@ from memoradb.core.columns import (
     ConstantColumn,
     TypedColumn,
 )
-from memoradb.core.errors import ConfigurationError, MemoryLimitExceeded
+from memoradb.core.errors import ConfigurationError, MemoryLimitExceeded, QueryMemoryExceeded
 from memoradb.core.footprint import stored_values_bytes, value_bytes
 from memoradb.core.limits import RESULT_OVERHEAD_BYTES
+from memoradb.core.machine import private_bytes
 from memoradb.core.packed_vectors import PACKABLE, pack
 from memoradb.core.temporal_columns import TemporalColumn
 from memoradb.core.vector_columns import VectorColumn
@@ -85,6 +87,8 @@ class MemoryTotal:
         self.bytes = 0
         self.working_bytes = 0
         """What operators hold that could spill; see ``WorkingMemory``."""
+        self.statement_bytes = 0
+        """What statements hold beyond their allowances; see ``StatementMemory``."""
         self.lock = threading.RLock()  # reentrant: MemoryShare.__del__ may run while the lock is held
 
 
@@ -146,6 +150,10 @@ class MemoryPool:
     def working(self) -> WorkingMemory:
         """Create an operator's part of what graphs and transactions leave."""
         return WorkingMemory(self)
+
+    def statement(self) -> StatementMemory:
+        """Create a statement's claim on what graphs and transactions leave."""
+        return StatementMemory(self)
 
     def take(self, size: int) -> None:
         """Reserve ``size`` bytes, or raise MemoryLimitExceeded."""
@@ -214,10 +222,47 @@ class WorkingMemory:
     @property
     def room_bytes(self) -> float:
         """What the operators of all other statements leave to this one."""
-        return self._pool.free_bytes + RESULT_OVERHEAD_BYTES - (self._total.working_bytes - self._bytes)
+        taken = max(self._total.working_bytes, self._total.statement_bytes)  # a statement's bytes include its sorts
+        return self._pool.free_bytes + RESULT_OVERHEAD_BYTES - (taken - self._bytes)
 
     def __del__(self) -> None:
         self.resize(0)
+
+
+class StatementMemory:
+    """The most that one statement has held beyond its allowance. It is released when it is garbage-collected."""
+
+    def __init__(self, pool: MemoryPool) -> None:
+        self._pool, self._total = pool, pool._total
+        self._bytes = 0
+
+    def grow(self, size: int, unallocated: int) -> None:
+        """Raise the claim to ``size`` bytes, of which the statement may not have allocated the last ones yet.
+
+        Raises:
+            QueryMemoryExceeded: the other statements, the graphs and the transactions leave less.
+        """
+        limit = self._pool.limit
+        with self._total.lock:
+            claimed = self._total.statement_bytes + size - self._bytes
+            if limit is not None and claimed > self._pool.free_bytes:
+                # Estimates count shared values twice, and miss deletes. Believe the system where it tells.
+                if (used := private_bytes()) is None or used + unallocated > limit:
+                    raise QueryMemoryExceeded(
+                        f"The statement needs more than the graph and other statements leave of {limit:,} bytes.",
+                        limit="memory_limit",
+                        value=limit,
+                        hint="Return or collect less at once, or open the database with a larger memory_limit.",
+                    )
+            self._total.statement_bytes, self._bytes = claimed, size
+
+    def release(self) -> None:
+        """Give up the claim."""
+        with self._total.lock:
+            self._total.statement_bytes -= self._bytes
+            self._bytes = 0
+
+    __del__ = release
 
 
 class MemoryShare:

@@ -584,7 +584,8 @@ def open_here(
     from memoradb.storage.engine import Engine
     from memoradb.storage.memory_limit import parse_limit
 
-    from .local import LocalBackend, load_costs, machine_memory
+    from .core.machine import machine_memory
+    from .local import LocalBackend, load_costs
 
     clock = clock or SystemClock()
     limit = parse_limit(memory_limit, machine_memory())

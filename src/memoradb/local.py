@@ -300,16 +300,6 @@ def _sync_procedures(background: Callable[[], Background]) -> Iterable[Procedure
     return procedures(background())
 
 
-def machine_memory() -> int | None:
-    """Return the smaller of the container's memory limit and physical memory, in bytes; None if both are unknown."""
-    found: list[int] = []
-    with suppress(OSError, ValueError):  # the file exists only on systems with control groups
-        found.append(int(Path("/sys/fs/cgroup/memory.max").read_text("utf-8")))
-    with suppress(OSError, ValueError, AttributeError):
-        found.append(os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES"))
-    return min(found, default=None)
-
-
 def load_costs(path: str | None) -> Costs:
     """Return the calibrated costs of a data directory, or the defaults if it has none."""
     if path is None or not os.path.exists(file := os.path.join(path, "costs.json")):

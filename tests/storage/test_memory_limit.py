@@ -1,11 +1,13 @@
 """Memory accounting is roughly accurate, and a write over the limit changes nothing."""
 
+from contextlib import nullcontext
+
 import numpy as np
 import pytest
 
 import memoradb
 from memoradb.core.columns import ConstantColumn, ListColumn, lift
-from memoradb.core.errors import ConfigurationError, MemoryLimitExceeded
+from memoradb.core.errors import ConfigurationError, MemoryLimitExceeded, QueryMemoryExceeded
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine
 from memoradb.storage.memory_limit import MemoryPool, parse_limit, reservation_for
@@ -166,3 +168,46 @@ def test_a_statement_spills_when_the_database_has_little_memory_left(tail, monke
             assert ("in temporary files" in result.summary.plan) == spills
             answers.append(sorted(result.rows))
     assert answers[0] == answers[1]
+
+
+UNSPILLABLE = [
+    "UNWIND range(1, $n) AS i RETURN size(collect({i: i, text: 'value ' + i}))",
+    "UNWIND range(1, $n) AS i RETURN {i: i, text: 'value ' + i} AS entry",
+    "WITH [i IN range(1, $n / 100) | range(i, i + 1000)] AS lists RETURN size(reverse(lists + [[0]])[1])",
+]
+
+
+@pytest.mark.parametrize("text", UNSPILLABLE)
+@pytest.mark.parametrize("used", [None, 10**9, 0])
+def test_values_that_cannot_spill_count_against_the_limit_unless_the_system_knows_better(monkeypatch, text, used):
+    monkeypatch.setattr("memoradb.core.limits.STATEMENT_ALLOWANCE_BYTES", 1 << 20)
+    monkeypatch.setattr("memoradb.storage.memory_limit.private_bytes", lambda: used)
+    with memoradb.open(None, memory_limit="12MB") as db:
+        with pytest.raises(QueryMemoryExceeded, match="leave of 12,000,000") if used != 0 else nullcontext():
+            db.execute(text, {"n": 80_000})
+        assert db.storage.memory._total.statement_bytes == 0
+        assert db.execute(text, {"n": 10_000}).rows
+
+
+def test_statements_share_the_limit_and_make_sorts_spill_earlier(monkeypatch):
+    monkeypatch.setattr("memoradb.storage.memory_limit.private_bytes", lambda: None)
+    pool = MemoryPool(100)
+    first, second, room = pool.statement(), pool.statement(), pool.working().room_bytes
+    first.grow(60, 0)
+    assert pool.working().room_bytes == room - 60
+    with pytest.raises(QueryMemoryExceeded):
+        second.grow(60, 0)
+    del first
+    second.grow(100, 0)
+
+
+def test_small_reads_deletes_export_and_erasure_work_at_the_limit(tmp_path):
+    with memoradb.open(tmp_path / "data") as db:
+        db.execute("UNWIND range(1, 5000) AS i CREATE (:Item {i: i})")
+        secret = db.memory.store("The safe opens with 4711.")
+        db.storage.memory.limit = 1
+        assert db.execute("MATCH (n:Item) RETURN size(collect(n))").value() == 5000
+        db.export_jsonl(tmp_path / "graph.jsonl")
+        db.execute("MATCH (n:Item) DELETE n")
+        db.memory.erase(secret.id)
+        assert db.execute("MATCH (n:Item|Memory) RETURN count(n)").value() == 0

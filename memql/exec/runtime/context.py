@@ -72,6 +72,13 @@ class WorkingMemory(Protocol):
     def room_bytes(self) -> float: ...
 
 
+class StatementMemory(Protocol):
+    """A statement's claim on the database's memory; see ``storage.memory_limit``."""
+
+    def grow(self, size: int, unallocated: int) -> None: ...
+    def release(self) -> None: ...
+
+
 class Held:
     """The memory reservation of one operator activation, released when its ``with`` block exits."""
 
@@ -174,6 +181,8 @@ class Context:
     disk_bytes_max: int | None = None
     working_memory: Callable[[], WorkingMemory] | None = None
     """Gives an operator that can spill its part of the database's memory."""
+    statement_memory: Callable[[], StatementMemory] | None = None
+    """Gives the statement its claim on the database's memory, once it has used up its allowance."""
     engine: Engine | None = None
     """The engine that runs the nested statements of procedures; see ``memql.nested``."""
     options: Options | None = None
@@ -195,6 +204,9 @@ class Context:
     rows_passed: float = field(default=0, init=False, repr=False)
     """The rows that operators have passed on under a token. Infinite after weights, which are not worth summing."""
     _held_bytes: int = field(default=0, repr=False)
+    _claim: StatementMemory | None = field(default=None, init=False, repr=False)
+    claimed_bytes: int = field(default=0, init=False, repr=False)
+    """What it may hold without calling ``claim``."""
     _disk_bytes: int = field(default=0, init=False, repr=False)
     _spills: tuple[Spill, ...] = field(default=(), init=False, repr=False)
     memo: Memo = field(default_factory=Memo, init=False, repr=False)
@@ -202,6 +214,7 @@ class Context:
 
     def __post_init__(self) -> None:
         self.kernel_rows_min, self.grouping_rows_min = _ROWS_MIN[self.kernels]
+        self.claimed_bytes = max(limits.STATEMENT_ALLOWANCE_BYTES, self._held_bytes)
         if self.cancellation is not None:
             self.memo.check = self.cancellation.check
 
@@ -333,10 +346,20 @@ class Context:
                 value=limit,
                 hint="Return fewer rows, or aggregate or limit earlier.",
             )
+        if self._held_bytes > self.claimed_bytes and bytes > 0:
+            self.claim(self._held_bytes, bytes)
         if bytes > 0 and (ledger := LEDGER.get()) is not None and ledger.bytes:
             ledger.require(0)
         if self._held_bytes % PROBE_BYTES < bytes:  # it has crossed a multiple
             probe()
+
+    def claim(self, total: int, unallocated: int) -> None:
+        """Count the statement's ``total`` bytes against the database's limit, or raise QueryMemoryExceeded."""
+        total += total >> 5  # so that a growing statement asks only now and then
+        if self.statement_memory is not None:
+            self._claim = self._claim or self.statement_memory()
+            self._claim.grow(total - limits.STATEMENT_ALLOWANCE_BYTES, unallocated)
+        self.claimed_bytes = total
 
     def release(self, bytes: int) -> None:
         """Release memory that was charged with ``hold``."""
@@ -391,6 +414,8 @@ class Context:
         for spill in self._spills:
             spill.close()
         self._spills = ()
+        if self._claim is not None:
+            self._claim.release()
         if self.own is not None:
             self.own.rollback()  # a no-op after a commit
 

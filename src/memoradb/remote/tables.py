@@ -24,10 +24,10 @@ from memoradb.core.errors import (
 )
 from memoradb.core.extras import import_extra
 from memoradb.core.limits import QUERY_MEMORY_BYTES
+from memoradb.core.machine import machine_memory
 from memoradb.core.printable import printable
 from memoradb.core.values import Value
 from memoradb.database import options_of
-from memoradb.local import machine_memory
 from memoradb.memql.options import Options
 from memoradb.memql.parameters import normalise_parameters
 from memoradb.memql.result import StatementResult, Summary

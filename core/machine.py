@@ -1,0 +1,45 @@
+"""What the system says about memory: how much this process may use, and how much it does."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator
+from contextlib import suppress
+from pathlib import Path, PurePosixPath
+
+
+def machine_memory(root: Path = Path("/")) -> int | None:
+    """Return the least of physical memory and the limits of the process's control groups, or None if unknown."""
+    found: list[int] = []
+    for file in _limit_files(root):
+        with suppress(OSError, ValueError):  # a group without a limit has no file, or the word "max"
+            found.append(int(file.read_text("utf-8")))
+    with suppress(OSError, ValueError, AttributeError):
+        found.append(os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES"))
+    return min(found, default=None)
+
+
+def _limit_files(root: Path) -> Iterator[Path]:
+    """Yield the files of the process's groups and their ancestors. In a container, its own group may be the root."""
+    try:
+        lines = (root / "proc/self/cgroup").read_text("utf-8", "surrogateescape").splitlines()
+    except OSError:
+        lines = ["0::/"]
+    for line in lines:
+        controllers, _, path = line.partition(":")[2].partition(":")
+        group = PurePosixPath(path.lstrip("/"))
+        for folder in (group, *group.parents):
+            if not controllers:  # version 2
+                yield root / "sys/fs/cgroup" / folder / "memory.max"
+            elif "memory" in controllers.split(","):
+                yield root / "sys/fs/cgroup/memory" / folder / "memory.limit_in_bytes"
+
+
+def private_bytes() -> int | None:
+    """Return the memory that the process uses apart from mapped files, or None on other systems than Linux."""
+    try:
+        lines = Path("/proc/self/status").read_bytes().splitlines()
+    except OSError:
+        return None
+    kilobytes = [int(line.split()[1]) for line in lines if line.startswith((b"RssAnon:", b"VmSwap:"))]
+    return 1_024 * sum(kilobytes) or None
