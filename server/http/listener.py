@@ -49,6 +49,8 @@ class _NotingStream(IOStream):
 
     is_background = False
     """Whether the latest request was a window's, for which no task stands back."""
+    session: object = None
+    """What ``short_query`` keeps between requests."""
     on_wait: Callable[[], None] | None = None
     """Called whenever a read has to wait for the client."""
     _was_read_wanted = False

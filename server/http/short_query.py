@@ -21,7 +21,7 @@ from tornado.httputil import (
     format_timestamp,
 )
 
-from memoradb.core.errors import MemoraDBError
+from memoradb.core.errors import AuthenticationError, MemoraDBError
 
 from ..authority import credential
 from ..endpoint import Endpoint
@@ -136,6 +136,9 @@ class ShortQuery(HTTPMessageDelegate):
         tried.task = session.task(request.timeout_ms)
         try:
             outcome = session.try_run(request, present, tried.task)
+        except AuthenticationError:  # the session was opened for an earlier request, and a new one may be admitted
+            outcome = NOT_NOW
+            self._connection.stream.session = None
         except Exception as error:
             outcome = error
         if outcome is NOT_NOW:
@@ -149,17 +152,25 @@ class ShortQuery(HTTPMessageDelegate):
         return True
 
     def _open_session(self) -> Session:
-        headers = self._headers
-        session = Session(
-            self._endpoint,
-            QueryHandler.protocol,
-            secret=credential(headers.get("Authorization", "")),
-            name=headers.get("User-Agent", ""),
-            address=self._connection.context.remote_ip,
-            options=options_in(headers),
-            needs_access=QueryHandler.needs_access,
-            database=self._database,
-        )
+        """Return the session of the connection's last request if that came from the same client, or else a new one."""
+        headers, stream = self._headers, self._connection.stream
+        authorization, name = headers.get("Authorization", ""), headers.get("User-Agent", "")
+        client = authorization, name, (options := options_in(headers)), self._database
+        if stream.session is None or stream.session[0] != client:
+            session = Session(
+                self._endpoint,
+                QueryHandler.protocol,
+                secret=credential(authorization),
+                name=name,
+                address=self._connection.context.remote_ip,
+                options=options,
+                needs_access=QueryHandler.needs_access,
+                database=self._database,
+            )
+            # Among several databases, it would keep a closed one in memory, and miss a change of its user's home.
+            stream.session = (client, session) if self._endpoint.databases is None else None
+        else:
+            session = stream.session[1]
         if session.identity is None:  # no credential is required
             check_local(headers["Host"], None)
         return session

@@ -2,9 +2,10 @@
 
 import json
 import sys
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from datetime import UTC, datetime
 from functools import partial
+from http.client import HTTPConnection
 
 import pytest
 
@@ -103,6 +104,7 @@ def test_http_answers_have_the_same_status_headers_and_bytes(config):
     headers = [
         {},
         {"Host": "elsewhere.invalid"},
+        {"Host": "localhost, localhost"},
         {"Origin": "http://localhost:1"},
         {"Origin": "http://localhost:2"},
         {"Content-Encoding": "gzip"},
@@ -123,6 +125,20 @@ def test_http_answers_have_the_same_status_headers_and_bytes(config):
         return [(got.status, got.headers.keys(), dict(got.headers, Date=""), got.body) for got in found]
 
     assert answers(True) == answers(False)
+
+
+def test_an_http_connection_may_change_its_credential_with_every_request(tmp_path):
+    with server(tmp_path) as (served, _), closing(HTTPConnection("127.0.0.1", served.config.http_port)) as connection:
+
+        def status(token):
+            connection.request("POST", "/query", b'{"query": "CREATE ()"}', {"Authorization": f"Bearer {token}"})
+            with connection.getresponse() as response:
+                response.read()
+                return response.status
+
+        assert [status("none"), status("none")] == [200, 200]
+        writer, reader = add_token(str(tmp_path), "writer"), add_token(str(tmp_path), "reader", read_only=True)
+        assert list(map(status, ["none", writer, writer, reader, writer, "none"])) == [401, 200, 200, 400, 200, 401]
 
 
 def count_calls(monkeypatch, owner, name):
@@ -159,3 +175,13 @@ def test_a_lookup_is_answered_in_its_callback_with_few_calls(tmp_path, monkeypat
             assert look_up().rows == [(7, 0)]
         eventually(lambda: len(counts) == 3)
         assert min(counts) <= calls_max
+
+
+@ways_in.every
+def test_a_transaction_outlives_a_change_of_the_catalogue_that_leaves_its_rights(tmp_path, url):
+    with server(tmp_path) as (served, _):
+        token = add_token(str(tmp_path), "reader", read_only=True)
+        with ways_in.connect(getattr(served, url), token=token) as client, client.begin() as transaction:
+            assert transaction.execute("RETURN 1").value() == 1
+            served.database.execute("CREATE ROLE other")
+            assert transaction.execute("RETURN 1").value() == 1
