@@ -68,6 +68,9 @@ if TYPE_CHECKING:
 
 BACKLOG: Final = 128
 
+KEEP_ALIVE: Final = {"TCP_KEEPIDLE": 300, "TCP_KEEPINTVL": 30, "TCP_KEEPCNT": 10}
+"""Probe a connection after five silent minutes, and end it after five more."""
+
 _log = logging.getLogger("memoradb.server")
 
 _MCP_APP: Final = "memoradb.server.mcp.app"
@@ -148,6 +151,7 @@ def listening_socket(host: str, port: int) -> socket.socket:
         listener = socket.socket(family, kind, protocol)
         if os.name == "posix":
             listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        _keep_alive(listener)
         listener.bind(address)
         listener.listen(BACKLOG)
     except OSError as error:
@@ -162,6 +166,14 @@ def listening_socket(host: str, port: int) -> socket.socket:
         raise ConfigurationError(message, hint=hint) from error
     listener.setblocking(False)
     return listener
+
+
+def _keep_alive(listener: socket.socket) -> None:
+    """Make the system end the connections of a vanished machine. Accepted sockets inherit these options."""
+    listener.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+    for name, value in KEEP_ALIVE.items():
+        with contextlib.suppress(AttributeError, OSError):  # without the option, the system's default holds
+            listener.setsockopt(socket.IPPROTO_TCP, getattr(socket, name), value)
 
 
 def listening_sockets(config: ServerConfig) -> list[socket.socket]:

@@ -44,6 +44,9 @@ DISCARD, PULL, TELEMETRY, ROUTE, LOGON, LOGOFF = 0x2F, 0x3F, 0x54, 0x66, 0x6A, 0
 RESULTS_MAX: Final = 100
 """Results of one transaction that the client has not read to their end."""
 
+SILENCE_SECONDS: Final = 60
+"""The time without a byte after which a waiting driver takes the server for frozen."""
+
 _BOOKMARK: Final = re.compile(r"memoradb:([\w.-]+):([0-9]{1,18})")
 _INVALID_BOOKMARK: Final = "Neo.ClientError.Transaction.InvalidBookmark"
 _numbers: Final = count(1)
@@ -82,6 +85,8 @@ class Conversation:
         """None until the client has signed in."""
         self._asked: str | None = None
         """The database that the session was made for, as the client calls it."""
+        self._entered: tuple[dict[str, Any], Session, Request] | None = None
+        """The argument and the result of the latest ``_enter``, for a BEGIN that the driver repeats."""
         self._transaction: _Transaction | None = None
         self._results: dict[int, Records] = {}
         self._query_id = -1
@@ -113,7 +118,8 @@ class Conversation:
                 self.is_python = "neo4j-python" in str(extra.get("bolt_agent") or extra.get("user_agent"))
                 if self._version < (5, 1):
                     await self._sign_in(extra)
-                metadata = {"server": AGENT, "connection_id": f"bolt-{next(_numbers)}", "hints": {}}
+                hints = {"connection.recv_timeout_seconds": SILENCE_SECONDS} if self.expects_keep_alive else {}
+                metadata = {"server": AGENT, "connection_id": f"bolt-{next(_numbers)}", "hints": hints}
                 if (
                     (4, 3) <= self._version < (5, 0)
                     and type(asked := extra.get("patch_bolt")) is list
@@ -137,6 +143,11 @@ class Conversation:
             case _:
                 raise RemoteProtocolError(f"The message {tag:#x} has the wrong fields, or is not allowed now.")
         await send(success(metadata))
+
+    @property
+    def expects_keep_alive(self) -> bool:
+        """Whether the driver is told to give up on a silent server."""
+        return self._version >= (4, 3)
 
     @property
     def is_routed(self) -> bool:
@@ -204,11 +215,21 @@ class Conversation:
         given = {"secret": secret, "name": name, "address": self._address, "database": database}
         session = Session(self._endpoint, "bolt", is_connection=True, needs_access=False, **given)
         self.close()
-        self.session = session
+        self.session, self._entered = session, None
         return session
 
     async def _enter(self, extra: dict[str, Any]) -> tuple[Session, Request]:
         """Return the session of the database that a message names, and a request with the message's terms."""
+        if self._entered is not None and self._entered[0] is extra and self._endpoint.databases is None:
+            _, session, request = self._entered
+            await session.enter()
+        else:
+            session, request = await self._enter_anew(extra)
+            self._entered = extra, session, request
+        self._due_ns = request.timeout_ms and self._clock.monotonic_ns() + request.timeout_ms * 1_000_000
+        return session, request
+
+    async def _enter_anew(self, extra: dict[str, Any]) -> tuple[Session, Request]:
         try:
             terms = convert(extra, _Terms)
         except ValidationError as error:
@@ -222,7 +243,6 @@ class Conversation:
         await session.enter()
         reason = (terms.tx_metadata or {}).get("reason")
         timeout_ms = max(terms.tx_timeout or 0, 0) or None
-        self._due_ns = timeout_ms and self._clock.monotonic_ns() + timeout_ms * 1_000_000
         return session, Request(
             timeout_ms=timeout_ms,
             read_only=terms.mode == "r",

@@ -15,7 +15,7 @@ from ..transport.traffic import SMALL_BYTES, Payload, Watchdog, admit, connectio
 from .answers import IGNORED, failure
 from .conversation import BEGIN, GOODBYE, RESET, Conversation
 from .eager import start_eagerly
-from .framing import HANDSHAKE_BYTES, MAGIC, Messages, chosen_version
+from .framing import END, HANDSHAKE_BYTES, MAGIC, Messages, chosen_version
 from .unpacking import unpack
 
 if TYPE_CHECKING:
@@ -23,6 +23,9 @@ if TYPE_CHECKING:
 
 AHEAD_MAX: Final = 1_000
 """Messages that may wait for their turn. Beyond them, or beyond ``SMALL_BYTES``, the socket is not read."""
+
+KEEP_ALIVE_SECONDS: Final = 10
+"""The interval of empty chunks, well within ``conversation.SILENCE_SECONDS``. The first may take twice as long."""
 
 TURN_MESSAGES: Final = 8
 """Pipelined messages after which other clients get the loop. Short reads would not yield by themselves."""
@@ -63,6 +66,9 @@ class BoltConnection(asyncio.Protocol):
         """Serves the waiting messages, once one of them could not be answered in the socket's callback."""
         self._writable = asyncio.Event()
         self._unsent = bytearray()
+        self._is_sending = False
+        """Whether the worker waits inside ``_send``, which may be in the middle of a message."""
+        self._timer: asyncio.TimerHandle | None = None
         self._reading, self._writing = Watchdog(), Watchdog()
 
     # --- asyncio callbacks
@@ -84,6 +90,8 @@ class BoltConnection(asyncio.Protocol):
         self._reading.stop()
         self.resume_writing()
         self._waiting.clear()
+        if self._timer is not None:
+            self._timer.cancel()
         self._messages.partial.abandon()
         if self._conversation is not None:
             self._conversation.close()
@@ -111,6 +119,8 @@ class BoltConnection(asyncio.Protocol):
             self._check_size(self._messages.partial)
             if self._waiting and self._worker is None and self._conversation is not None:
                 self._worker = start_eagerly(self._work(self._conversation))
+                if self._worker is not None and self._timer is None and self._conversation.expects_keep_alive:
+                    self._keep_alive(None)
             self._regulate(len(data))
         except MemoraDBError as error:
             self._refuse(error)
@@ -231,11 +241,23 @@ class BoltConnection(asyncio.Protocol):
     async def _send(self, data: bytes) -> None:
         """Collect answers, so that those to pipelined requests share a packet, and wait while the client lags."""
         self._unsent += data
+        self._is_sending = True
         if len(self._unsent) >= SMALL_BYTES:
             self._flush()
             await asyncio.sleep(0)  # a fast reader must not keep the loop to itself
         if not self._writable.is_set():
             await self._writable.wait()
+        self._is_sending = False
+
+    def _keep_alive(self, earlier_worker: object) -> None:
+        """Send empty chunks for as long as a request takes, so that the driver can tell it from a frozen server."""
+        self._timer = None
+        if self._worker is None:
+            return
+        if self._worker is earlier_worker and not self._is_sending:
+            self._unsent += END
+            self._flush()
+        self._timer = asyncio.get_running_loop().call_later(KEEP_ALIVE_SECONDS, self._keep_alive, self._worker)
 
     def _flush(self) -> None:
         if self._unsent:

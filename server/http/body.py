@@ -47,7 +47,7 @@ class BodyHandler(RequestHandler):
         self._watchdog = Watchdog()
         self._may_stall = False
         self._awaited: asyncio.Future[Any] | None = None
-        self._is_gone = False
+        self._is_gone = self._must_hang_up = False
         super().__init__(*args, **kwargs)
 
     def fail(self, error: MemoraDBError, status: int | None = None) -> None:
@@ -181,6 +181,16 @@ class BodyHandler(RequestHandler):
         self.set_status(status)
         self.set_header("Content-Type", media_type)
         self.finish(body)
+
+    def flush(self, include_footers: bool = False) -> Any:
+        if self.request.version == "HTTP/1.0" and not include_footers and "Content-Length" not in self._headers:
+            # It has no chunks, so only hanging up ends the body. Tornado would keep the connection alive if asked to.
+            self._must_hang_up |= self.request.headers.pop("Connection", None) is not None
+        sent = super().flush(include_footers)
+        if include_footers and self._must_hang_up:
+            stream = self._stream
+            sent.add_done_callback(lambda _: stream.close())
+        return sent
 
     # --- the connection
 

@@ -5,6 +5,7 @@ They count per process, because all its servers and protocols share its memory a
 
 from __future__ import annotations
 
+import sys
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from typing import TYPE_CHECKING, Final
@@ -22,6 +23,9 @@ SMALL_BYTES: Final = 64 << 10
 STEP_BYTES: Final = 256 << 10
 """Bytes by which a transfer must advance within ``STALL_SECONDS``, and bytes per write."""
 
+SPARE_FILES: Final = 256
+"""Descriptors that connections leave free. A listener accepts a hundred clients before it refuses the first."""
+
 connections: Final[set[object]] = set()
 """The open connections. Each removes itself when it closes."""
 
@@ -29,12 +33,23 @@ _held: Final[dict[int, int]] = {}
 """Bytes by id of each large payload. Every access is one atomic operation, since a finalizer cannot take a lock."""
 
 
+def connections_max() -> int:
+    """Return the limit of connections. It leaves descriptors for the database's files, and for refusing clients."""
+    if sys.platform == "win32":
+        return CONNECTIONS_MAX
+    import resource
+
+    files, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
+    if files == resource.RLIM_INFINITY:
+        return CONNECTIONS_MAX
+    return min(CONNECTIONS_MAX, max(files - SPARE_FILES, files // 4))
+
+
 def admit(connection: object) -> None:
     """Add to ``connections``, or raise ``LimitError`` if there are too many."""
-    if len(connections) >= CONNECTIONS_MAX:
-        raise LimitError(
-            f"The server has {CONNECTIONS_MAX} connections already.", limit="CONNECTIONS_MAX", value=CONNECTIONS_MAX
-        )
+    if len(connections) >= (most := connections_max()):
+        hint = "Raise its limit of open files (ulimit -n, or LimitNOFILE)." if most < CONNECTIONS_MAX else None
+        raise LimitError(f"The server has {most} connections already.", limit="CONNECTIONS_MAX", value=most, hint=hint)
     connections.add(connection)
 
 

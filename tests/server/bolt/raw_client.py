@@ -43,8 +43,8 @@ class Client:
         """Return the next message, or nothing if the server has hung up."""
         whole = b""
         with suppress(ConnectionError):
-            while size := int.from_bytes(self.file.read(2)):
-                whole += self.file.read(size)
+            while (length := self.file.read(2)) and (any(length) or not whole):  # a first empty chunk keeps alive
+                whole += self.file.read(int.from_bytes(length))
         return whole
 
     def tags(self, count):
