@@ -12,5 +12,5 @@ falls back to row-by-row scalar evaluation, which defines the semantics.
 - ``elements``: the kernels for ``id``, ``labels`` and other functions of nodes and relationships.
 - ``per_string``: evaluates string functions once per distinct string.
 - ``grouping``: groups and sorts one batch.
-- ``group_numbers``, ``integer_table``: hash tables that group across batches.
+- ``group_numbers``, ``integer_table``, ``wide_keys``: hash tables that group across batches.
 """

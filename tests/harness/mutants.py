@@ -223,7 +223,7 @@ def _words_of(text: str) -> set[str]:
 
 def try_mutants(root: Path, mutants: dict[int, Mutant], ranked: dict[str, list[str]], seconds: float) -> int:
     """Try mutants in a copy of the checkout, and print the outcomes. Return 1 if a mutant was not caught."""
-    with TemporaryDirectory() as folder:
+    with TemporaryDirectory(ignore_cleanup_errors=True) as folder:  # a killed test may leave a server writing
         copy = shutil.copytree(root, Path(folder, "checkout"), symlinks=True, ignore=_NOT_COPIED)
         (copy / FLAGS).write_bytes(bytes(max(mutants) + 1))
         trials = []
