@@ -16,7 +16,7 @@ from urllib.parse import quote_plus, unquote_plus
 
 import regex
 
-from memoradb.core.allocation import new_list, require
+from memoradb.core.allocation import SHORT_TEXT, counted, new_list, require
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.coercion import to_string
 from memoradb.core.errors import ArgumentError, ProcedureError
@@ -43,6 +43,11 @@ def java_text(value: Value) -> str:
     if isinstance(value, (DateTime, LocalDateTime, LocalTime, Time)):
         return str(value)  # unlike toString(), without seconds that are zero
     return "null" if value is None else to_string(value)
+
+
+def _charged(text: str, source: str) -> str:
+    """Count a long string that was made from a shorter one, for as long as the statement keeps it."""
+    return counted(text, len(text)) if len(text) > max(SHORT_TEXT, len(source)) else text
 
 
 def _room(length: int) -> int:
@@ -148,16 +153,20 @@ def _hexadecimal(value: int) -> str:
 
 
 function("text.join(LIST, STRING) STRING", "Strings with a delimiter.", lambda xs, d: joined([*map(java_text, xs)], d))
-function("text.repeat(STRING, INTEGER) STRING", "A string repeated.", lambda x, n: x * n if _room(len(x) * n) else "")
+function(
+    "text.repeat(STRING, INTEGER) STRING",
+    "A string repeated.",
+    lambda x, n: _charged(x * n, x) if _room(len(x) * n) else "",
+)
 function(
     "text.lpad(STRING, INTEGER, STRING) STRING",
     "Padded on the left.",
-    lambda x, n, c=" ": x.rjust(_room(n), _padding(c)),
+    lambda x, n, c=" ": _charged(x.rjust(_room(n), _padding(c)), x),
 )
 function(
     "text.rpad(STRING, INTEGER, STRING) STRING",
     "Padded on the right.",
-    lambda x, n, c=" ": x.ljust(_room(n), _padding(c)),
+    lambda x, n, c=" ": _charged(x.ljust(_room(n), _padding(c)), x),
 )
 function(
     "text.byteCount(STRING, STRING) INTEGER", "The encoded length.", lambda x, code="UTF-8": len(_encoded(x, code))

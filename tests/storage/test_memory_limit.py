@@ -171,6 +171,7 @@ def test_a_statement_spills_when_the_database_has_little_memory_left(tail, monke
 
 
 UNSPILLABLE = [
+    "RETURN size([i IN range(1, $n / 100) | apoc.text.repeat(toString(i), 10000)][0])",
     "UNWIND range(1, $n) AS i RETURN size(collect({i: i, text: 'value ' + i}))",
     "UNWIND range(1, $n) AS i RETURN {i: i, text: 'value ' + i} AS entry",
     "WITH [i IN range(1, $n / 100) | range(i, i + 1000)] AS lists RETURN size(reverse(lists + [[0]])[1])",
