@@ -46,6 +46,8 @@ class LogMirror:
         self.takes_checkpoints = False
         self._pinned = (0, self.membership)
         """The position and membership of the checkpoint that is being written."""
+        self._checkpointed = 0
+        """The position of the last one that was finished. Retention also runs after one has failed."""
 
     def restart(self, manifest: Manifest) -> None:
         """Continue after a checkpoint."""
@@ -91,10 +93,11 @@ class LogMirror:
         return state
 
     def mark(self) -> None:
+        self._checkpointed = self._pinned[0]
         self.forget(0)
 
     def forget(self, before_index: int) -> None:
-        self._say(Checkpointed(self._pinned[0], before_index))
+        self._say(Checkpointed(self._checkpointed, before_index))
 
     def sync(self) -> None:
         """Do nothing: the voter reports a commit only when its own copy is durable."""

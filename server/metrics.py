@@ -46,9 +46,15 @@ def health(endpoint: Endpoint) -> dict[str, object]:
         "version": __version__,
         "cluster": cluster,
         "position": storage.position,
+        "background": _background_health(endpoint),
         **({} if endpoint.authority.has_limits else counts),
         **({"backup": _backup_health(endpoint.backup_status())} if endpoint.backup_status else {}),
     }
+
+
+def _background_health(endpoint: Endpoint) -> dict[str, object]:
+    tasks = {failure.task for database in _covered(endpoint) for failure in database.storage.background.current()}
+    return {"state": "failing" if tasks else "ok", "failing": sorted(tasks)}
 
 
 def _backup_health(status: Status) -> dict[str, object]:
@@ -101,6 +107,7 @@ def _from_memory(endpoint: Endpoint) -> Metrics:
         **(_backup_metrics(endpoint.backup_status()) if endpoint.backup_status else {}),
         **(endpoint.certificate.metrics() if endpoint.certificate else {}),
         "healthy": int(health(endpoint)["status"] == "healthy"),
+        "background_failing": sum(len(database.storage.background.current()) for database in _covered(endpoint)),
         "model_failing": int(endpoint.models is not None and endpoint.models.are_failing(_covered(endpoint))),
         "statements": served.statements,
         "statements_running": core.running,

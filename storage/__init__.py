@@ -7,7 +7,7 @@ Start with ``engine``, which opens a database and commits transactions, and ``vi
 - ``guard`` hides the spaces that a caller may not see. ``samples`` reads the few values that notifications need.
 - ``index``, ``text`` and ``vector`` are the secondary indexes; ``vector_costs`` estimates vector searches.
 - ``log`` and ``checkpoint`` write to ``disk``; ``opening`` recovers from them, and ``history`` reads past states.
-- ``erasure`` removes elements from all times and all files.
+- ``erasure`` removes elements from all times and all files. ``background`` records the failures of background work.
 - ``memory_limit`` enforces the memory budget, ``distributions`` builds histograms, ``arrow`` converts Arrow arrays.
 """
 

@@ -36,17 +36,19 @@ from memoradb.core.errors import (
     ReadOnlyDatabase,
 )
 from memoradb.core.forks import reset_in_children
-from memoradb.core.limits import HISTORY_MEMORY_BYTES, HISTORY_VIEW_BYTES
+from memoradb.core.limits import HISTORY_MEMORY_BYTES, HISTORY_VIEW_BYTES, SEGMENT_BYTES
 from memoradb.core.lock_file import DirectoryLock
 from memoradb.core.mappings import is_blocked, unmap_unused
 from memoradb.core.origin import PROGRAM, Origin
 from memoradb.core.rng import Random, SystemRandom
 from memoradb.core.spaces import Spaces
 
+from .background import BackgroundFailures
 from .changeset import Changeset, encode
 from .changeset.origin import SALT_BYTES, salted
 from .checkpoint.checkpointer import Checkpointer, CheckpointLog
 from .checkpoint.retention import Retention
+from .disk.reserve import spare_bytes
 from .disk.vfs import Lock, RealVfs, Vfs
 from .history import Answered, History
 from .history.joined_records import JoinedRecords
@@ -136,6 +138,7 @@ class Engine:
         self.cache_listeners: list[Callable[[], None]] = []
         """Called to drop what refers to the store's values or files, when it is purged, replaced or unmapped."""
         self.path = path
+        self.background = BackgroundFailures(path)
         self.memory = MemoryPool(memory_limit, self._measure_memory)
         self.cipher = None if path is None else find_cipher(vfs, path)
         """The data key, if the store is encrypted."""
@@ -204,18 +207,21 @@ class Engine:
                 self.writer_lock,
                 self._publish_whole,
                 clock or SystemClock(),
+                self.background,
                 retention,
                 checkpointed,
                 members=members,
             )
             self.checkpointer.cipher = self.cipher
             self.checkpointer.memory = self.memory
+            assert self.space is not None
+            self.space.on_low = self.checkpointer.sweep_soon
         self._purger: Purger | None = None
         self._making_purger = threading.RLock()
         self._set_up_purger: Callable[[Purger], None] = lambda _: None
         if self._log is not None:
             self._log.expect(self.writer_lock.present)
-            self._idle = IdleWatch(self._log, self._clock)
+            self._idle = IdleWatch(self._log, self._clock, self.background)
             if isinstance(lock, DirectoryLock):
                 reset_in_children(self)
 
@@ -313,6 +319,8 @@ class Engine:
             )
             if store.requests is None:  # the checkpoint is of a release without one, whose clients may still retry
                 store.requests = engine.history.requests_since(clock.now_ns() // 1_000 - RETRIES_US)
+            if engine.checkpointer is not None and spare_bytes(vfs, path) < SEGMENT_BYTES:
+                engine.checkpointer.sweep()  # now, because the first write may need the room
         except BaseException:
             lock.release()
             raise
@@ -365,6 +373,7 @@ class Engine:
 
     def _start_builder(self, store: GraphStore) -> None:
         store.builder = IndexBuilder(store, self.writer_lock)
+        store.builder.failures = self.background
         if self.checkpointer is not None:
             store.builder.on_built = self.checkpointer.index_built
         store.builder.resume()
@@ -433,13 +442,17 @@ class Engine:
             "log_position": self.position,
             "undo_bytes": self.store.undo.bytes,
             **self.history.metrics(),
+            **self.background.metrics(),
         }
         decoded = self.store.decoded.statistics
         found |= {"decoded_cache_bytes": decoded.bytes, "decoded_cache_hits": decoded.hits}
         found |= {"decoded_cache_misses": decoded.misses, "decoded_cache_hit_rate": decoded.hit_rate}
         found |= self.memory.metrics() | (self.space.metrics() if self.space is not None else {})
         if self.checkpointer is not None:
-            found |= {"checkpoints": self.checkpointer.count, "checkpoint_failures": self.checkpointer.failures}
+            found |= {
+                "checkpoints": self.checkpointer.count,
+                "checkpoint_failures": self.background.counts["checkpoint"],
+            }
         if (writer := self._log) is not None:
             found |= {"log_bytes": writer.bytes, "log_syncs": writer.syncs, "durable_position": writer.durable}
             found |= {"log_segments": writer.segments, "log_archived_bytes": writer.archive.compressed_bytes}
@@ -932,10 +945,12 @@ class Engine:
                 self.checkpointer.checkpoint(check)
 
     def rest(self) -> None:
-        """Expire transactions and run the idle maintenance that ``IdleWatch`` otherwise does in a thread."""
+        """Expire transactions and run the maintenance that background threads otherwise do."""
         self.expire(self._clock.monotonic_ns())
         if self._idle is not None:
             self._idle.rest()
+        if self.checkpointer is not None:
+            self.checkpointer.rest()
 
     def await_indexes(self, name: str | None, seconds: float) -> bool:
         """Wait for an index (all indexes if ``name`` is None) to come online. Return False on timeout.

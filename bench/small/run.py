@@ -17,7 +17,7 @@ from typing import Final
 from bench.against.runner import Stores, Workload
 from bench.report import Row, alternate, publish
 
-from . import sizes
+from . import aged_history, sizes
 from .aged_slots import deleted_slots, ids_out_of_order
 from .checking import checking
 from .sizes import RUNS, milliseconds
@@ -25,9 +25,11 @@ from .table import CONDITIONS, RATIO_MAX, STATEMENTS, Case, Databases, Statement
 
 PEOPLE: Final = 20_000
 
-MEASURES: Final = sizes.MEASURES | {
-    measure.__name__: measure for measure in (ids_out_of_order, deleted_slots, checking)
-}
+MEASURES: Final = (
+    sizes.MEASURES
+    | aged_history.MEASURES
+    | {measure.__name__: measure for measure in (ids_out_of_order, deleted_slots, checking)}
+)
 
 
 def _sample(databases: Databases, statement: Statement, case: Case) -> float:

@@ -12,6 +12,7 @@ from functools import partial
 
 from memoradb.consensus.log_store import HARD_STATE
 from memoradb.core.errors import DiskFull, StorageError
+from memoradb.storage.background import BackgroundFailures
 from memoradb.storage.log.maintenance import SEGMENTS_WAITING_MAX
 from memoradb.storage.log.writer import LogWriter
 
@@ -38,6 +39,7 @@ class QueuedLog:
         self.is_lent = False
         """Whether the engine may be rewriting full segments, which then must be neither compressed nor removed."""
         writer.gathers = True
+        self._failures = BackgroundFailures()
         writer.on_due = self._tend_soon
 
     # --- as a LogStore
@@ -129,5 +131,9 @@ class QueuedLog:
             self._writer.forget(self._horizon)
         self._writer.tend(0 if self._rested == self.appended else SEGMENTS_WAITING_MAX)
 
-    def _tended(self, _: StorageError | None) -> None:
-        self._is_tending = False  # the next write reports an error that matters
+    def _tended(self, error: StorageError | None) -> None:
+        self._is_tending = False
+        if error is None:
+            self._failures.succeeded("log")
+        else:
+            self._failures.failed("log", error)

@@ -23,6 +23,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: The disk is nearly full.
+      - alert: MemoraDBBackgroundFailing
+        expr: memoradb_background_failing > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Checkpoints, merges, index builds, retention or purges keep failing.
       - alert: MemoraDBCertificateExpiring
         expr: memoradb_certificate_remaining_seconds < clamp_max(memoradb_certificate_age_seconds / 4, 14 * 86400)
         for: 5m

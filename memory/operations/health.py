@@ -38,6 +38,7 @@ def health(call: Call) -> Health:
     folder = HookFolder(storage.path)
     write_problem = storage.failure or _room_problem(storage) or folder.write_problem()
     problems = [write_problem, folder.capture_problem(), _clock_problem(call, now)]
+    problems += [failure.message for failure in storage.background.current()]
     captured = folder.read(CAPTURED_AT)
     last = at_instant(int(captured) * SECOND_NS, 0) if captured.isdecimal() else None
     late = folder.count_late(now - LATE_DAYS * DAY_SECONDS)

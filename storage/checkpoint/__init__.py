@@ -5,6 +5,6 @@ Start with ``checkpointer``, which schedules and writes checkpoints while transa
 - ``contents`` converts a store to sections and back; ``opener`` opens a checkpoint as a store.
 - ``container`` is the file format of a section; ``packed`` is its compressed form for older checkpoints.
 - ``manifest`` lists a checkpoint's files, and verifies and garbage-collects them; ``files`` writes and maps them.
-- ``retention`` decides how much history is kept.
+- ``retention`` decides how much history is kept, and ``thinning`` which checkpoints; ``inventory`` removes the rest.
 - ``beginning`` finds the checkpoint at which history begins.
 """

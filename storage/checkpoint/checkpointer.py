@@ -9,7 +9,8 @@
     forget    delete checkpoints, files and log segments that the retention policy no longer needs
 
 The work is done in small steps that yield the GIL. A crash at any point leaves the previous checkpoint intact, plus
-orphaned files that the next checkpoint deletes.
+orphaned files. A *sweep* is the last step alone, and needs no free space. It runs after opening, on a timer and when
+the disk is nearly full.
 
 The size of the log and the cost of replaying it trigger a checkpoint. It runs in a background thread after ``start``,
 otherwise in the committing thread.
@@ -25,7 +26,6 @@ import threading
 import time
 from collections.abc import Callable, Generator
 from contextlib import AbstractContextManager, contextmanager, suppress
-from itertools import pairwise
 from typing import TYPE_CHECKING, Final, Protocol
 
 from memoradb.core import limits
@@ -34,24 +34,17 @@ from memoradb.core.clock import Clock
 from memoradb.core.errors import ConsensusError, CorruptionError, SnapshotTooOld, StorageError
 from memoradb.core.heap import give_back_freed_memory
 
+from ..background import BackgroundFailures
 from ..disk.vfs import Vfs
 from ..log.place import LogPlace, place_before
 from ..log.segment import segment_numbers
 from ..properties.reclaim import reclaim
 from .contents import Pin, dump, installing
 from .files import Written, write_checkpoint
-from .manifest import (
-    DENSE_FORMAT,
-    FORMAT,
-    KEPT,
-    Manifest,
-    collect,
-    manifest_numbers,
-    newest_manifests,
-    pack_cold,
-    readable_manifests,
-)
-from .retention import HistoryPoint, Retention
+from .inventory import Inventory
+from .manifest import DENSE_FORMAT, FORMAT, KEPT, Manifest, newest_manifests, read_manifest, verify_checkpoint
+from .retention import HistoryPoint, Retention, SteadyTime
+from .thinning import OLD_MAX, Summary, thinned
 
 if TYPE_CHECKING:
     from ..disk.cipher import Cipher
@@ -83,9 +76,13 @@ SHORT_TAIL_BYTES: Final = 1 << 18
 SHORT_TAIL_REPLAY_NS: Final = 250_000_000
 """The limits of that tail. Most of the estimated time is for loading indexes, as the first search would anyway."""
 SPACING_BYTES: Final = 64 << 20
-"""Bytes of log between old checkpoints that are retained. Bounds the replay needed to read a past state."""
+"""Minimum bytes of log between old checkpoints that are retained; see ``thinning``."""
 SPACING_TRANSACTIONS: Final = 50_000
 """Transactions between old checkpoints that are retained, if reached before ``SPACING_BYTES``."""
+FIRST_SWEEP_NS: Final = 1_000_000_000
+"""Nanoseconds from opening to the first sweep, so that it does not slow the first statements."""
+SWEEP_NS: Final = 60_000_000_000
+"""Nanoseconds between sweeps, unless the history is shorter."""
 
 
 class CheckpointLog(Protocol):
@@ -125,6 +122,7 @@ class Checkpointer:
         lock: AbstractContextManager[object],
         publish: Callable[[GraphStore, int], None],
         clock: Clock,
+        failures: BackgroundFailures,
         retention: Retention | None = None,
         checkpointed: int | None = None,
         pause: Callable[[float], None] = time.sleep,
@@ -140,6 +138,7 @@ class Checkpointer:
             lock: the writer lock.
             publish: waits until a store's position is committed and makes it visible to readers.
             clock: used to determine the age of checkpoints.
+            failures: where background work reports.
             retention: how much history to keep; None keeps all of it.
             checkpointed: position of the latest checkpoint, or None if there is none.
             pause: sleeps for a number of seconds.
@@ -179,7 +178,14 @@ class Checkpointer:
         self._time_at_last_us = 0
         self._shipping: Shipping | None = None
         self.count = 0
-        self.failures = 0
+        self._failures = failures
+        self._inventory = Inventory(vfs, path)
+        self._time = SteadyTime(clock)
+        self._sweep_at_ns = clock.monotonic_ns() + FIRST_SWEEP_NS
+        self._usable = checkpointed
+        """Position of the latest checkpoint that this process has opened or written."""
+        self._verified = 0
+        """Number of the latest checkpoint that this process has written or verified."""
 
     @property
     def _log_bytes(self) -> int:
@@ -194,7 +200,7 @@ class Checkpointer:
         store.folds_elsewhere = self._store.folds_elsewhere
         self._store = store
         if checkpointed is not None:
-            self._checkpointed = self._position_at_last = checkpointed
+            self._checkpointed = self._position_at_last = self._usable = checkpointed
             self._bytes_at_last = self._bytes_counted = self._writer.bytes
             self._log_bytes_known, self._replay_ns = None, 0
 
@@ -248,7 +254,7 @@ class Checkpointer:
     def touch(self) -> None:
         """After a commit, write a checkpoint if one is due, or wake the background thread to do so.
 
-        A failed checkpoint does not affect the commit. It is counted and retried after another interval of log growth.
+        A failed checkpoint does not affect the commit. It is reported, and retried after the next sweep.
         """
         if self._thread is not None:
             if self.due() or self._store.is_fold_due:
@@ -268,12 +274,36 @@ class Checkpointer:
 
     def _try(self) -> None:
         try:
-            self.checkpoint()
-        except (StorageError, SnapshotTooOld, ConsensusError):
-            self.failures += 1
+            self.checkpoint(borrows=False)
+        except Exception as error:
+            self._failures.failed("checkpoint", error)
             self._replay_ns, self._lacks_index = 0, False
             self._bytes_at_last = self._writer.bytes
             self._position_at_last = self._store.position
+            if not isinstance(error, StorageError | SnapshotTooOld | ConsensusError):
+                raise
+
+    def sweep_soon(self) -> None:
+        """Make a sweep due, because the disk is nearly full."""
+        self._sweep_at_ns = self._clock.monotonic_ns()
+        self._wanted.set()
+
+    def rest(self) -> None:
+        """If it is time, sweep, and retry the work that has failed."""
+        now_ns = self._clock.monotonic_ns()
+        if now_ns < self._sweep_at_ns:
+            return
+        duration_ns = SWEEP_NS if self.retention.duration_us is None else self.retention.duration_us * 1_000
+        self._sweep_at_ns = now_ns + min(SWEEP_NS, max(FIRST_SWEEP_NS, duration_ns))
+        self.sweep()
+        if self._failures.is_failing("checkpoint"):
+            self._try()
+        if self._failures.is_failing("merge"):
+            self._merge()
+
+    def _merge(self) -> None:
+        with self._working, self._failures.watching("merge"):
+            self._fold(at_rest=False)
 
     def start(self) -> None:
         """Start the background thread that writes checkpoints and compacts adjacency."""
@@ -285,15 +315,19 @@ class Checkpointer:
 
     def _run(self) -> None:
         while True:
-            self._wanted.wait()
-            self._wanted.clear()
+            is_wanted = self._wanted.wait(max(0, self._sweep_at_ns - self._clock.monotonic_ns()) / 1e9)
+            if is_wanted:
+                self._wanted.clear()
             if self._stopping.is_set():
                 return
-            if self._is_urgent or self.due():
-                self._try()
-            else:
-                with self._working:
-                    self._fold(at_rest=False)
+            # Each task has reported its exception, which must end neither the thread nor the other task.
+            with suppress(Exception):
+                self.rest()
+            with suppress(Exception):
+                if is_wanted and (self._is_urgent or self.due()):
+                    self._try()
+                elif is_wanted:
+                    self._merge()
 
     def stop(self) -> None:
         """Stop the background thread, waiting for its current work to finish."""
@@ -334,11 +368,13 @@ class Checkpointer:
         finally:
             self._working.release()
 
-    def checkpoint(self, check: Callable[[], None] = lambda: None, is_forced: bool = False) -> Manifest | None:
+    def checkpoint(
+        self, check: Callable[[], None] = lambda: None, is_forced: bool = False, borrows: bool = True
+    ) -> Manifest | None:
         """Durably checkpoint the latest state and return its manifest, or None if nothing has changed.
 
         ``check`` may raise to abandon the checkpoint before its manifest is written. With ``is_forced``, one is written
-        even without changes.
+        even without changes. One that a user has asked for ``borrows`` from the disk's reserve; see ``spare_bytes``.
 
         Raises:
             DiskFull: there is no space; the log still holds all data.
@@ -353,6 +389,9 @@ class Checkpointer:
             self._pack(check)
             self._reclaim(check)
             if self._checkpointed == self._store.position and not (is_short or is_forced or self._lacks_index):
+                if not self.retention.is_all and self._shipping is None:
+                    self._forget()
+                self._failures.succeeded("checkpoint")
                 return None
             self._fold(at_rest=True)
             with self._lock:
@@ -368,35 +407,45 @@ class Checkpointer:
                 self._writer.sync()
                 self._publish(pin.store, pin.snapshot.position)
                 log_bytes = self._log_bytes + bytes_then - self._bytes_counted
-                written = self._write(pin, point, members, log_bytes, check)
+                written = self._write(pin, point, members, log_bytes, check, borrows)
                 self._writer.check_in_place()
+                for step in installing(pin, written.sections, is_short):
+                    with self._lock:
+                        step()
+                    self.give_way()
             except BaseException:
                 with self._lock:
                     pin.release()
                     self._replay_ns += replay_ns
                     self._lacks_index |= lacked_index
+                self._remove_partial_files()
                 raise
-            for step in installing(pin, written.sections, is_short):
-                with self._lock:
-                    step()
-                self.give_way()
             if self._shipping is not None:
                 self._shipping.ship(written.manifest)
             self._checkpointed = pin.snapshot.position
             self._bytes_at_last = self._bytes_counted = bytes_then
             self._position_at_last = self._checkpointed
+            self._usable, self._verified = written.manifest.position, written.manifest.number
             self._log_bytes_known = written.manifest.log_bytes
             self._time_at_last_us = written.manifest.time_us
             self.count += 1
             self._writer.mark()
             if self._shipping is not None:
                 self._shipping.wake()
-            self._forget()
+            if not self._has_backlog():
+                self._forget()
+            self._failures.succeeded("checkpoint")
             give_back_freed_memory()  # the deltas and arrays that files have replaced
             return written.manifest
 
     def _write(
-        self, pin: Pin, point: LogPlace | GroupState, members: str, log_bytes: int, check: Callable[[], None]
+        self,
+        pin: Pin,
+        point: LogPlace | GroupState,
+        members: str,
+        log_bytes: int,
+        check: Callable[[], None],
+        borrows: bool,
     ) -> Written:
         snapshot = pin.snapshot
         if isinstance(point, LogPlace):
@@ -427,11 +476,12 @@ class Checkpointer:
             members=members,
             cipher=self.cipher,
             format=pin.format,
+            borrows=borrows,
         )
 
     def give_way(self) -> None:
         """In background mode, sleep for about as long as the last step ran, so other threads get the GIL."""
-        if self._thread is None:
+        if self._thread is None or self._stopping.is_set():
             return
         now = self._clock.monotonic_ns()
         if not 0 <= now - self._rested < WORK_NS:
@@ -492,57 +542,75 @@ class Checkpointer:
             with self._lock:
                 store.refresh()
 
+    # --- removing
+
+    def sweep(self) -> None:
+        """Apply retention and remove orphaned files, without a new checkpoint. A disk error is reported, not raised."""
+        if self._shipping is not None:  # the directory is a cache, and reading its old files would fetch them
+            return
+        with suppress(StorageError), self._failures.watching("retention"):
+            if self._has_backlog():
+                self._inventory.read(self.give_way)  # without keeping checkpoints waiting
+            with self._working:
+                if self._writer.takes_checkpoints:
+                    self._forget()
+
+    def _has_backlog(self) -> bool:
+        """Return whether the background thread has yet to read the many checkpoints that an earlier release kept."""
+        return self._thread is not None and self._shipping is None and self._inventory.count_unread() > 2 * OLD_MAX
+
+    def _remove_partial_files(self) -> None:
+        """Remove what a failed checkpoint has written. If that fails too, the next sweep does it."""
+        with suppress(StorageError):
+            self._writer.check_in_place()
+            if self._writer.takes_checkpoints:
+                self._inventory.collect(self._inventory.read())
+
     def _forget(self) -> None:
         """Delete what the retention policy no longer needs, and compress files used only for history."""
-        manifests = readable_manifests(self._vfs, self._path)
+        self._writer.check_in_place()  # the directory may now be another process's
+        checkpoints = self._inventory.read(self.give_way)
+        if not checkpoints or checkpoints[-1].position != self._usable:
+            # Recovery has skipped the newest checkpoint, and so needs the older ones and their log.
+            self._inventory.collect(checkpoints)
+            return
         first = min(segment_numbers(self._vfs.list(f"{self._path}/log")), default=1)
-        horizon = self._horizon([manifest for manifest in manifests if manifest.place.segment >= first])
-        kept = self._kept(manifests, horizon)
+        horizon = self._horizon([checkpoint for checkpoint in checkpoints if checkpoint.segment >= first])
+        kept = thinned(checkpoints, horizon, self.retention, _distance)
         if self._shipping is not None:
-            kept |= {m.number for m in manifests if horizon <= m.position == self._shipping.opened_at}
-        newest = manifest_numbers(self._vfs, self._path)[-KEPT:]  # keep damaged ones too, for diagnosis
-        collect(self._vfs, self._path, {*kept, *newest})
-        sizes = [sum(file.size for file in manifest.files) for manifest in manifests[-KEPT:]]
-        if sizes and sizes[0] > 2 * sizes[-1]:  # the next checkpoint replaces this fallback, even without a commit
+            kept |= {c.number for c in checkpoints if horizon <= c.position == self._shipping.opened_at}
+        if any(c.position == horizon and c.segment > first for c in checkpoints):
+            self._verify(checkpoints[-1].number)
+        self._inventory.collect(checkpoints, kept)
+        sizes = [sum(checkpoint.sizes) for checkpoint in checkpoints[-KEPT:]]
+        if sizes[0] > 2 * sizes[-1]:  # the next checkpoint replaces this fallback, even without a commit
             self._checkpointed = None
         if not self.retention.is_all:
             self._writer.forget(horizon)
         # Encrypted files do not compress, and shipped ones might have to be fetched first.
         if self.cipher is None and self._shipping is None:
-            pack_cold(self._vfs, self._path, sorted(kept), self.give_way)
+            self._inventory.pack_cold([c for c in checkpoints if c.number in kept], self.give_way)
 
-    def _horizon(self, manifests: list[Manifest]) -> int:
+    def _verify(self, number: int) -> None:
+        """Before log is removed, make sure that the checkpoint which replaces it is intact and durable."""
+        if number != self._verified and not self.retention.is_all:
+            if damage := verify_checkpoint(self._vfs, self._path, read_manifest(self._vfs, self._path, number)):
+                raise damage[0]
+            self._vfs.sync_directory(f"{self._path}/metadata")
+            self._verified = number
+
+    def _horizon(self, checkpoints: list[Summary]) -> int:
         """Return the oldest position to keep readable: 0 for the whole log, otherwise a checkpoint's position."""
         end = self._log_bytes + self._writer.bytes - self._bytes_counted
-        points = [HistoryPoint(m.position, m.time_us, end - m.log_bytes) for m in manifests]
-        is_whole = self._writer.is_whole and not any(m.is_foreign for m in manifests)
+        points = [HistoryPoint(c.position, c.time_us, end - c.log_bytes) for c in checkpoints]
+        is_whole = self._writer.is_whole and not any(c.is_foreign for c in checkpoints)
         if is_whole:
             points.insert(0, HistoryPoint(0, 0, end))
-        found = self.retention.horizon(points, self._clock.now_ns() // 1_000)
-        return found if found or is_whole or not manifests else manifests[0].position
-
-    @staticmethod
-    def _kept(manifests: list[Manifest], horizon: int) -> set[int]:
-        """Return the numbers of the checkpoints to keep.
-
-        These are the newest two, plus enough older ones from ``horizon`` on to bound the replay for any past state.
-        """
-        kept = {m.number for m in manifests[-KEPT:]}
-        last: Manifest | None = None
-        for manifest, following in pairwise(manifests[: 1 - KEPT]):
-            if manifest.position == following.position and not manifest.is_foreign:
-                continue  # the same state, before space was reclaimed
-            if manifest.position < horizon:
-                continue
-            far = last is None or (
-                manifest.log_bytes - last.log_bytes >= SPACING_BYTES
-                or manifest.transaction - last.transaction >= SPACING_TRANSACTIONS
-            )
-            if manifest.position == horizon > 0 or (far and (last is not None or _is_far_from_start(manifest))):
-                kept.add(manifest.number)
-                last = manifest
-        return kept
+        found = self.retention.horizon(points, self._time.now_us(self.retention.duration_us or 0))
+        return found if found or is_whole or not checkpoints else checkpoints[0].position
 
 
-def _is_far_from_start(manifest: Manifest) -> bool:
-    return manifest.log_bytes >= SPACING_BYTES or manifest.transaction >= SPACING_TRANSACTIONS
+def _distance(earlier: Summary, later: Summary) -> float:
+    """Return the log between two checkpoints, in spacings."""
+    by_bytes = (later.log_bytes - earlier.log_bytes) / SPACING_BYTES
+    return max(by_bytes, (later.transaction - earlier.transaction) / SPACING_TRANSACTIONS)

@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from memoradb.core.errors import CorruptionError
 
 from ..disk.data_file import DataFile
+from ..disk.reserve import check_room
 from ..disk.section import Section
 from ..disk.vfs import Vfs
 from ..log.groups import GroupState
@@ -48,16 +49,18 @@ def write_checkpoint(
     cipher: Cipher | None = None,
     replaces: Manifest | None = None,
     format: int = FORMAT,
+    borrows: bool = True,
 ) -> Written:
     """Write the sections that are not on disk yet, then the manifest. ``rest`` is called between steps.
 
-    A checkpoint that ``replaces`` another takes its number and its place in the log.
+    A checkpoint that ``replaces`` another takes its number and its place in the log. For ``borrows``, see
+    ``spare_bytes``.
     """
     number = (manifest_numbers(vfs, directory) or [0])[-1] + 1
     found: dict[str, Section] = {}
     changed: set[str] = set()
     for section in sections:
-        written = _write_section(vfs, directory, section, changed, rest, cipher)
+        written = _write_section(vfs, directory, section, changed, rest, cipher, borrows)
         found[written.name] = written
         rest()
     files = [section.file for section in found.values() if section.file is not None]
@@ -74,7 +77,13 @@ def write_checkpoint(
 
 
 def _write_section(
-    vfs: Vfs, directory: str, section: Section, changed: set[str], rest: Callable[[], None], cipher: Cipher | None
+    vfs: Vfs,
+    directory: str,
+    section: Section,
+    changed: set[str],
+    rest: Callable[[], None],
+    cipher: Cipher | None,
+    borrows: bool,
 ) -> Section:
     """Write a section unless its file already exists, and return the file-backed section."""
     if section.file is not None and vfs.exists(f"{directory}/{section.file.path}"):
@@ -88,6 +97,7 @@ def _write_section(
     folder = f"{directory}/{path.rpartition('/')[0]}"
     vfs.make_directory(folder)
     if not holds(vfs, f"{directory}/{path}", encoded.hash):
+        check_room(vfs, directory, encoded.size, borrows)
         vfs.write_parts(f"{directory}/{path}", encoded.blocks(), sync_directory=False)
     changed.add(folder)  # even an existing file may be left from a failure, with an unsynced directory entry
     about = section.metadata

@@ -9,7 +9,7 @@ compressed.
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Any
 
@@ -24,7 +24,7 @@ from ..disk.holds import held_files
 from ..disk.vfs import Vfs, unless_in_use
 from ..log.groups import GroupState
 from ..log.place import LogPlace
-from .packed import ColdCache, PackedBytes, cold_cache, pack
+from .packed import ColdCache, PackedBytes, cold_cache
 
 FORMAT = 4
 DENSE_FORMAT = 3
@@ -172,9 +172,12 @@ def map_data(vfs: Vfs, path: str, cold: ColdCache) -> memoryview | PackedBytes:
         if vfs.exists(path):
             raise
     packed = path + PACKED
-    if not vfs.exists(packed):
-        raise CorruptionError(f"{path} is missing.", file=path)
-    return PackedBytes(vfs.map(packed), packed, cold)
+    try:
+        return PackedBytes(vfs.map(packed), packed, cold)
+    except StorageError:
+        if vfs.exists(packed):  # asked afterwards, because thinning may remove it at any moment
+            raise
+    raise CorruptionError(f"{path} is missing.", file=path)
 
 
 def verify_checkpoint(vfs: Vfs, directory: str, manifest: Manifest) -> list[CorruptionError]:
@@ -199,54 +202,41 @@ def verify_checkpoint(vfs: Vfs, directory: str, manifest: Manifest) -> list[Corr
 # --- garbage collection
 
 
-def collect(vfs: Vfs, directory: str, keep: Collection[int]) -> None:
+def collect(vfs: Vfs, directory: str, keep: Collection[int], known: Mapping[int, Sequence[str]] | None = None) -> None:
     """Remove the manifests whose numbers are not in ``keep``, and the data files that are then unreferenced.
 
     Held and unrecognised files stay, and those in use are left to the next call. Manifests are removed durably before
-    any data file, so a crash leaves only orphaned files, which the next call removes.
+    any data file, so a crash leaves only orphaned files, which the next call removes. For ``known``, see ``orphans``.
     """
     for number in [number for number in manifest_numbers(vfs, directory) if number not in keep]:
         with unless_in_use():
             vfs.remove(f"{directory}/metadata/{manifest_name(number)}")
     vfs.sync_directory(f"{directory}/metadata")
     with suppress(CorruptionError):  # a damaged manifest may reference any file, so keep them all until it is removed
-        for path in orphans(vfs, directory, held_files(vfs, directory)):
+        for path in orphans(vfs, directory, held_files(vfs, directory), known):
             with unless_in_use():
                 vfs.remove(path)
 
 
-def orphans(vfs: Vfs, directory: str, held: set[str]) -> list[str]:
+def orphans(vfs: Vfs, directory: str, held: set[str], known: Mapping[int, Sequence[str]] | None = None) -> list[str]:
     """Return the paths of the data files that are neither ``held`` nor named by a manifest.
+
+    ``known`` has the files of the manifests that the caller has just read, by number.
 
     Raises:
         CorruptionError: a manifest is damaged.
     """
-    manifests = [read_manifest(vfs, directory, number) for number in manifest_numbers(vfs, directory)]
-    named = {file.path for manifest in manifests for file in manifest.files} | held
+    named = set(held)
+    for number in manifest_numbers(vfs, directory):
+        if known and number in known:
+            named.update(known[number])
+        else:
+            named.update(file.path for file in read_manifest(vfs, directory, number).files)
     return [
         f"{directory}/{folder}/{name}"
         for folder in FOLDERS
-        for name in filter(DATA_FILE.fullmatch, vfs.list(f"{directory}/{folder}"))
+        for name in vfs.list(f"{directory}/{folder}")
         # A holder may still be receiving its file.
         if f"{folder}/{name.partition('.')[0]}.bin" not in (held if name.endswith(".tmp") else named)
+        and DATA_FILE.fullmatch(name)
     ]
-
-
-def pack_cold(vfs: Vfs, directory: str, numbers: Sequence[int], rest: Callable[[], None] = lambda: None) -> int:
-    """Compress the files that only checkpoints older than the newest ``KEPT`` use; return their number.
-
-    Each compressed file is durable before the original is removed.
-    """
-    manifests = [read_manifest(vfs, directory, number) for number in sorted(numbers)]
-    warm = {file.path for manifest in manifests[-KEPT:] for file in manifest.files} | held_files(vfs, directory)
-    cold = {file.path for manifest in manifests[:-KEPT] for file in manifest.files} - warm
-    count = 0
-    for path in sorted(cold):
-        whole = f"{directory}/{path}"
-        if vfs.exists(whole):
-            with unless_in_use():
-                vfs.write_atomically(whole + PACKED, pack(vfs.map(whole), rest))
-                vfs.remove(whole)
-                count += 1
-            rest()
-    return count

@@ -13,6 +13,7 @@ from typing import Final
 from msgspec import Struct
 
 from memoradb.core.byte_sizes import parse_byte_size
+from memoradb.core.clock import Clock
 from memoradb.core.errors import ConfigurationError
 
 _SECONDS: Final = {"s": 1, "m": 60, "min": 60, "h": 3_600, "d": 86_400, "w": 604_800}
@@ -87,6 +88,25 @@ class Retention(Struct, frozen=True):
             fitting = [point.position for point in points if point.log_bytes <= self.bytes]
             return min(fitting, default=max((point.position for point in points), default=0))
         return 0
+
+
+class SteadyTime:
+    """The time by which history expires. A clock that jumps ahead must not expire what was written a moment ago."""
+
+    def __init__(self, clock: Clock) -> None:
+        self._clock = clock
+        self._since_ns = clock.monotonic_ns()
+        self._previous_ns = self._current_ns = clock.now_ns() - self._since_ns
+        """The least lead of the wall clock over the monotonic one, in the periods before and after ``_since_ns``."""
+
+    def now_us(self, period_us: int) -> int:
+        """Return microseconds since 1970, without the jumps ahead that have not yet lasted for a whole period."""
+        monotonic_ns = self._clock.monotonic_ns()
+        lead_ns = self._clock.now_ns() - monotonic_ns
+        self._current_ns = min(self._current_ns, lead_ns)
+        if monotonic_ns - self._since_ns >= period_us * 1_000:
+            self._previous_ns, self._current_ns, self._since_ns = self._current_ns, lead_ns, monotonic_ns
+        return (monotonic_ns + min(self._previous_ns, self._current_ns)) // 1_000
 
 
 def _unknown(setting: object) -> ConfigurationError:

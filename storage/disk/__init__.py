@@ -6,6 +6,7 @@ Start with ``vfs``: the ``Vfs`` protocol, through which the engine does all its 
 - ``section`` defines the named groups of arrays that checkpoints write and load lazily.
 - ``cipher`` encrypts payloads and files.
 - ``holds`` lets any process keep files from being removed.
+- ``reserve`` keeps the last free bytes of a disk for deletes.
 - ``bundle`` stores many small sections in one file.
 - ``file_format`` reports files of an unsupported format version.
 """

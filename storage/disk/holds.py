@@ -60,7 +60,7 @@ class Hold:
             raise
 
     def release(self) -> None:
-        """End the hold; idempotent. The next checkpoint removes what only the hold has kept."""
+        """End the hold; idempotent. The next checkpoint or sweep removes what only the hold has kept."""
         file, self._file = self._file, None
         if file is not None:
             with suppress(StorageError):

@@ -10,7 +10,6 @@ One purge serves all pending erasures. Every step may be repeated, so after a cr
 
 from __future__ import annotations
 
-import logging
 import threading
 from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext
@@ -22,6 +21,7 @@ from memoradb.core.cancellation import uninterrupted
 from memoradb.core.errors import MemoraDBError, ReadOnlyDatabase, StorageError
 from memoradb.core.mappings import is_blocked
 
+from ..background import reason_of
 from ..checkpoint.beginning import PAST, UNPURGED
 from ..checkpoint.manifest import manifest_numbers
 from ..disk.purged import forget_purged, read_purged, write_purged
@@ -39,8 +39,6 @@ RETRY_SECONDS: Final = (0.5, 300.0)
 PATIENCE_SECONDS: Final = 3.0
 """How long a purge waits for open transactions, which end with WriteConflict when the store is replaced."""
 _SLICE_SECONDS: Final = 0.01
-
-_log: Final = logging.getLogger("memoradb.storage")
 
 
 class PurgedLog(Protocol):
@@ -158,13 +156,14 @@ class Purger:
                     return
 
     def attempt(self) -> bool:
-        """Like ``run``, but keep the reason of a failure and return False."""
+        """Like ``run``, but report a failure and return False."""
         try:
             self.run()
-        except MemoraDBError as error:
-            if self.failure != error.message:
-                _log.warning("Erased data is still on the disk: %s", error.message)
-            self.failure = error.message
+        except Exception as error:
+            self.failure = reason_of(error)
+            self._engine.background.failed("purge", error)
+            if not isinstance(error, MemoraDBError) and threading.current_thread() is not self._thread:
+                raise
             return False
         return True
 
@@ -187,6 +186,7 @@ class Purger:
                     write_purged(engine.vfs, engine.path, number)
                 self._purged, self._scrubbed, self.failure = number, None, None
                 self.afterwards()
+            self._engine.background.succeeded("purge")
 
     def _drop_caches(self) -> None:
         """Drop whatever was cached from the files, here and in the layers above."""

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Final
 from memoradb.core.errors import CorruptionError, ForeignDirectory
 
 from ..disk.holds import remove_unless_held
+from ..disk.reserve import check_room
 from ..disk.vfs import Vfs, unless_in_use
 from .place import segments
 from .record import decode
@@ -83,6 +84,7 @@ class Archive:
         self._in_use.discard(number)
         path = f"{self._directory}/{segment_name(number)}"
         if (packed := self._compressed(number, path)) is not None:
+            check_room(self._vfs, self._directory, len(packed), borrows=True)
             self._in_use.add(number)
             with unless_in_use():
                 self._vfs.write_atomically(path, packed)

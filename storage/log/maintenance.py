@@ -11,10 +11,14 @@ from typing import Final
 from memoradb.core.clock import Clock
 from memoradb.core.errors import StorageError
 
+from ..background import BackgroundFailures
 from .writer import LogWriter
 
 IDLE_NS: Final = 100_000_000
 """Nanoseconds without a commit after which the log is idle. Also about what a crash loses in relaxed mode."""
+
+RETRY_SECONDS: Final = 60.0
+"""Seconds after which failed maintenance is retried, if no commit comes first."""
 
 SEGMENTS_WAITING_MAX: Final = 4
 """Maximum number of full segments whose compression is deferred until the log is idle."""
@@ -23,7 +27,7 @@ SEGMENTS_WAITING_MAX: Final = 4
 class IdleWatch:
     """Schedules the maintenance of one log. ``rest`` does the work; ``start`` runs it in a background thread."""
 
-    def __init__(self, writer: LogWriter, clock: Clock) -> None:
+    def __init__(self, writer: LogWriter, clock: Clock, failures: BackgroundFailures | None = None) -> None:
         self._writer = writer
         self._clock = clock
         self._touched = threading.Event()
@@ -31,8 +35,7 @@ class IdleWatch:
         self._stopping = False
         self._last_ns = clock.monotonic_ns()
         self._thread: threading.Thread | None = None
-        self.failures = 0
-        """Number of maintenance errors, such as a full disk, that were not reported to a client."""
+        self.failures = failures or BackgroundFailures()
 
     def touch(self) -> None:
         """Record a commit, which restarts the idle timer."""
@@ -56,16 +59,20 @@ class IdleWatch:
         """
         writer = self._writer
         idle = self._clock.monotonic_ns() - self._last_ns >= IDLE_NS
+        has_failed = False
         if (idle or writer.is_relaxed) and writer.durable < writer.appended:
             writer.sync()
         try:
             writer.tend(SEGMENTS_WAITING_MAX if patient and not idle else 0)
-        except StorageError:
+        except StorageError as error:
             if writer.is_failed:
                 raise
-            self.failures += 1  # retried later, at the latest when a commit needs the segment
+            has_failed = True  # retried later, at the latest when a commit needs the segment
+            self.failures.failed("log", error)
         if idle:
             writer.mark()
+        if idle and not has_failed:  # only an idle log has tried all of its work
+            self.failures.succeeded("log")
         return idle
 
     def start(self) -> None:
@@ -76,7 +83,7 @@ class IdleWatch:
 
     def _run(self) -> None:
         while True:
-            self._touched.wait()
+            self._touched.wait(RETRY_SECONDS if self.failures.is_failing("log") else None)
             self._due.wait(IDLE_NS / 1e9)
             if self._stopping:
                 return
@@ -84,10 +91,10 @@ class IdleWatch:
             self._touched.clear()
             try:
                 idle = self.rest(patient=True)
-            except StorageError:
+            except Exception as error:
+                self.failures.failed("log", error)
                 if self._writer.is_failed:
                     return  # the writer reports the failure to the next committer
-                self.failures += 1
                 idle = False
             if not idle:
                 self._touched.set()

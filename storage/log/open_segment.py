@@ -50,6 +50,8 @@ class OpenSegment:
     ) -> None:
         """Start segment ``number``. If the disk is full, raise DiskFull without changing anything."""
         header = SegmentHeader(number, self._database, sequence, crc, 0, states)
+        # On a nearly full disk, small segments let deletes use the reserve bit by bit.
+        size = min(size, max(1, self._supply.room_bytes // SEGMENT_BYTES_FIRST) * SEGMENT_BYTES_FIRST)
         size = max(min(size, SEGMENT_BYTES), padded(header.size + needed))
         blank = self._supply.take(number, size)
         header = SegmentHeader(number, self._database, sequence, crc, blank.size, states)

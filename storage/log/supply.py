@@ -14,6 +14,7 @@ from msgspec import Struct
 
 from memoradb.core.errors import StorageError
 
+from ..disk.reserve import spare_bytes
 from ..disk.vfs import File, Vfs, unless_in_use
 from .segment import segment_name
 
@@ -47,14 +48,20 @@ class SegmentSupply:
         """Whether a preallocated segment is available."""
         return self._blank is not None
 
+    @property
+    def room_bytes(self) -> int:
+        """The size of the largest segment that leaves the disk's reserve alone."""
+        return spare_bytes(self._vfs, self._directory)
+
     def prepare(self, number: int, size: int) -> None:
-        """Preallocate segment ``number`` unless one is already available.
+        """Preallocate segment ``number`` unless one is already available, or it would use the reserve.
 
         Raises:
             StorageError: the disk is full or failed; the partial file is removed.
         """
         with self._lock:
-            if self._blank is None and number > self._taken:  # the log may have started it in the meantime
+            # The log may have started it in the meantime.
+            if self._blank is None and number > self._taken and size <= self.room_bytes:
                 self._blank = self._make(number, size, STEP_BYTES)
 
     def take(self, number: int, size: int) -> Blank:

@@ -12,17 +12,19 @@ from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext, suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
+from weakref import ref
 
 from memoradb.core.cancellation import CURRENT, Cancellation, before_wait, check_cancelled
 from memoradb.core.clock import SystemClock
-from memoradb.core.errors import Cancelled, SnapshotTooOld
+from memoradb.core.errors import Cancelled, SnapshotTooOld, StorageError
 from memoradb.core.heap import give_back_freed_memory
 
+from ..background import BackgroundFailures, Task
 from ..index.declared import POSTPONED
 from ..index.index import Index
 from ..index.populating import ONLINE_ROWS_MIN, PopulatingIndex
 from ..index.rebuilt import RebuiltIndex
-from .search_indexes import is_vector, segment, vector_index
+from .search_indexes import is_vector, vector_index
 
 if TYPE_CHECKING:
     from .graph_store import GraphStore
@@ -74,8 +76,7 @@ class IndexBuilder:
         self._rows_min = rows_min
         self._threads: dict[Index, threading.Thread] = {}
         """The running builds. Guarded by ``_completed``."""
-        self._failing: set[str] = set()
-        """The vector indexes whose last attempt at a graph failed. Only the first failure in a row is logged."""
+        self.failures = BackgroundFailures()
         self._stopping = threading.Event()
         self._completed = threading.Condition()
         self.pace: Callable[[int], None] = lambda _: None
@@ -151,17 +152,25 @@ class IndexBuilder:
         except Cancelled:
             return False
         except Exception as error:  # the library may raise anything
-            if name not in self._failing:
-                self._failing.add(name)
-                segment.warn_of_scans(f"Building the graph of index `{name}` failed", error)
+            self._report("vector_graph", index, error)
             return False
         if has_linked:
-            self._failing.discard(name)
+            self.failures.succeeded("vector_graph", name)
             if not index.is_due(head.position):
                 give_back_freed_memory()  # the previous image and the library's working copy
         if index.unsaved_rows >= UNSAVED_ROWS_MAX:
             self.on_built()
         return True
+
+    def _report(self, task: Task, index: Index, error: Exception) -> None:
+        """Report a failed build for as long as its index exists, without keeping the index or the store alive."""
+        weak_builder, weak_index = ref(self), ref(index)
+
+        def matters() -> bool:
+            builder, failed = weak_builder(), weak_index()
+            return builder is not None and failed is not None and builder._is_wanted(failed)
+
+        self.failures.failed(task, error, index.definition.name, matters)
 
     def cancel(self) -> None:
         """Cancel unfinished builds without waiting for their threads, and start no more."""
@@ -221,6 +230,8 @@ class IndexBuilder:
         except Exception as error:
             # The index stays FAILED until the database is reopened or the index is dropped and recreated.
             index.fail(repr(error))
+        if index.failure and self._is_wanted(index):
+            self._report("index", index, StorageError(index.failure))
         return not index.failure
 
     def _build(self, index: PopulatingIndex, snapshot: Snapshot) -> None:

@@ -8,16 +8,15 @@ the log rejects the commit atomically.
 from __future__ import annotations
 
 import threading
+from collections.abc import Callable
 from typing import Final
 
 from memoradb.core.errors import DiskFull
 from memoradb.core.limits import DISK_RESERVE_BYTES
 
 from ..changeset import Changeset
+from ..disk.reserve import reserve_bytes
 from ..disk.vfs import Vfs
-
-RESERVE_FRACTION: Final = 1 / 8
-"""Upper bound on the reserve, as a fraction of the disk's capacity."""
 
 LOOK_BYTES_MAX: Final = 4 << 20
 """Maximum number of bytes written between two checks of free space."""
@@ -32,6 +31,8 @@ class DiskSpace:
         self._reserve = reserve
         self.is_low = False
         """Whether the last check found too little space for a write."""
+        self.on_low: Callable[[], None] = lambda: None
+        """Called when space becomes low. It must not block."""
         self._unasked = 0
         """Bytes that may be written before the next check."""
         self._lock = threading.Lock()
@@ -39,8 +40,7 @@ class DiskSpace:
     @property
     def reserve(self) -> int:
         """Bytes that only deletes may use."""
-        total = self._vfs.total_bytes(self._path)
-        return self._reserve if total is None else min(self._reserve, int(total * RESERVE_FRACTION))
+        return reserve_bytes(self._vfs, self._path, self._reserve)
 
     def free(self) -> int | None:
         """Return the free bytes on the disk, or None if unknown."""
@@ -68,7 +68,9 @@ class DiskSpace:
             reserve = self.reserve
             spare = free - reserve - size
             self._unasked = max(0, min(spare // 4, LOOK_BYTES_MAX))
-            self.is_low = spare < 0
+            was_low, self.is_low = self.is_low, spare < 0
+        if self.is_low and not was_low:
+            self.on_low()
         if self.is_low and not only_deletes(changeset):
             raise DiskFull(
                 f"Only {free:,} bytes are free on the disk of {self._path}, and {reserve:,} are kept for "

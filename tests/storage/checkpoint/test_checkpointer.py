@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from contextlib import closing
 from pathlib import Path
 from typing import Any
+from unittest import mock
 
 import numpy as np
 import pytest
@@ -217,6 +218,19 @@ def test_a_checkpoint_that_fails_leaves_all_of_its_work_to_the_next(small_chunks
     assert load(open_checkpoint(vfs, PATH, read_manifest(vfs, PATH, 2))).state_hash() == engine.store.state_hash()
 
 
+def test_a_checkpoint_that_fails_after_its_manifest_leaves_its_chunks_dirty(small_chunks: None) -> None:
+    engine = open_engine(vfs := MemoryVfs())
+    commit(engine, lambda v: v.create_nodes(9, ["A"], {"x": lift(list(range(9)))}))
+    engine.checkpoint()
+    commit(engine, lambda v: v.set_property(Element.NODE, slots(2), "x", lift([77])))
+    expected = engine.store.state_hash()
+    with mock.patch("memoradb.storage.checkpoint.checkpointer.installing", side_effect=MemoryError):
+        with pytest.raises(MemoryError):
+            engine.checkpoint()
+    engine.close()
+    assert open_engine(vfs).store.state_hash() == expected
+
+
 def old_checkpoints(vfs: MemoryVfs, engine: Engine, count: int, patch: pytest.MonkeyPatch) -> list[bytes]:
     patch.setattr("memoradb.storage.checkpoint.checkpointer.SPACING_TRANSACTIONS", 2)
     hashes = []
@@ -317,7 +331,7 @@ def test_a_thread_writes_checkpoints_while_writers_and_readers_go_on(
     for thread in readers:
         thread.join()
     assert not wrong and read
-    assert engine.checkpointer.count >= 3 and engine.checkpointer.failures == 0
+    assert engine.checkpointer.count >= 3 and engine.metrics()["checkpoint_failures"] == 0
     expected = engine.snapshot().state_hash()
     engine.close()
     again = Engine.open(path, background=False)

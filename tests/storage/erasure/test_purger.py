@@ -179,7 +179,7 @@ def test_a_purge_that_fails_is_tried_again_after_longer_and_longer_pauses_and_lo
     eventually(lambda: not purger.is_due)
     purger.finish()
     assert (pauses, purger.failure) == ([3, 6, 12, 24, 30], None)
-    assert [record.args for record in caplog.records] == [("It is full.",), ("It is gone.",)]
+    assert caplog.messages == [f"/db: Erased data is still on the disk: It is {why}." for why in ("full", "gone")]
 
 
 def test_a_started_purger_takes_up_each_later_erasure_by_itself():

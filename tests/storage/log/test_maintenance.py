@@ -113,10 +113,10 @@ def test_what_fails_in_the_background_is_counted_and_tried_again(monkeypatch: py
         writer.append(b"text " * 100)
     vfs.faults.capacity_bytes = vfs.used_bytes()
     watch.rest()
-    assert watch.failures == 1 and not any(header.compressed for header, _ in segments(vfs, "/log"))
+    assert watch.failures.counts["log"] == 1 and not any(header.compressed for header, _ in segments(vfs, "/log"))
     vfs.faults.capacity_bytes = None
     watch.rest()
-    assert watch.failures == 1 and writer.archive.compressed_bytes
+    assert watch.failures.counts["log"] == 1 and writer.archive.compressed_bytes
 
 
 def test_a_sync_that_fails_in_the_background_stops_the_writer() -> None:
