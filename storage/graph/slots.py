@@ -3,16 +3,14 @@
 An id is assigned when an element is created and is never reused. A slot is the element's dense position in apply order.
 The engine works with slots internally and uses ids in the log and in results.
 
-Ids and slots mostly advance together, so the mapping is run-length encoded at 16 bytes per run. An id that is reserved
-but unused, or committed out of order, starts a new run.
+Ids and slots mostly advance together, so the mapping is run-length encoded; see ``runs``. Slots are never reused
+either, and ``limits.SLOTS_MAX`` bounds them.
 """
 
 from __future__ import annotations
 
-import bisect
 import threading
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, field
 from functools import partial
 from itertools import pairwise
 from typing import Any, Final
@@ -29,78 +27,9 @@ from memoradb.core.regions import CHUNK_ROWS, is_region
 from memoradb.core.values import Value
 
 from ..disk.section import ReadLater, Section, assembled, chunk_slice, chunks_of, place
+from .runs import Runs
 
-
-@dataclass(frozen=True, slots=True)
-class Runs:
-    """An immutable run-length encoding of the mapping from slots to ids."""
-
-    slots: IntArray
-    """The first slot of each run, ascending."""
-    ids: IntArray
-    """The first id of each run."""
-    order: IntArray | None = None
-    """The permutation that sorts the runs by id, or None if they are already sorted."""
-
-    plain: bool = field(init=False)
-    """Whether every id equals its slot."""
-
-    def __post_init__(self) -> None:
-        object.__setattr__(self, "plain", not len(self.slots) or (len(self.slots) == 1 and int(self.ids[0]) == 0))
-
-    def ids_of(self, slots: IntArray) -> IntArray:
-        """Map existing slots to ids."""
-        if self.plain:
-            return np.asarray(slots, np.int64)
-        if len(slots) == 1:  # the common case in writes
-            return np.array((self.id_of(slots.item(0)),), np.int64)
-        run = self.slots.searchsorted(slots, "right") - 1
-        return slots + (self.ids.take(run) - self.slots.take(run))
-
-    def id_of(self, slot: int) -> int:
-        """Return the id of an existing slot."""
-        if self.plain:
-            return slot
-        at = bisect.bisect(self.slots.data, slot) - 1
-        return slot + self.ids.item(at) - self.slots.item(at)
-
-    def slots_of(self, ids: IntArray, count: int) -> IntArray:
-        """Map ids to slots in a table of ``count`` elements. Unknown ids map to -1."""
-        if self.plain:
-            return np.where((ids >= 0) & (ids < count), ids, -1)
-        place = self.ids.searchsorted(ids, "right", self.order) - 1
-        run = place if self.order is None else self.order.take(place, mode="clip")
-        starts = self.slots.take(run, mode="clip")
-        found = starts + (ids - self.ids.take(run, mode="clip"))
-        stops = np.where(run < len(self.slots) - 1, self.slots.take(run + 1, mode="clip"), count)
-        return np.where((place >= 0) & (found < stops), found, -1)
-
-    def slot_of(self, identity: int, count: int) -> int:
-        """Return the slot of an id, or -1 if it is unknown."""
-        if self.plain:
-            return identity if 0 <= identity < count else -1
-        ids, slots = self.ids, self.slots
-        order = range(len(ids)) if self.order is None else self.order.data
-        place = bisect.bisect(order, identity, key=ids.item) - 1
-        if place < 0:
-            return -1
-        run = order[place]
-        slot = slots.item(run) + identity - ids.item(run)
-        stop = slots.item(run + 1) if run + 1 < len(slots) else count
-        return slot if slot < stop else -1
-
-    def extended(self, slots: IntArray, ids: IntArray) -> Runs:
-        """Return a copy with additional runs appended."""
-        all_slots, all_ids = np.concatenate([self.slots, slots]), np.concatenate([self.ids, ids])
-        if self.order is None and bool((np.diff(all_ids[max(0, len(self.ids) - 1) :]) > 0).all()):
-            return Runs(all_slots, all_ids)
-        if self.order is not None and len(ids) == 1:
-            at = bisect.bisect(self.order, int(ids[0]), key=lambda run: int(self.ids[run]))
-            return Runs(all_slots, all_ids, np.insert(self.order, at, len(self.ids)))
-        return Runs(all_slots, all_ids, np.argsort(all_ids, kind="stable"))
-
-
-NO_RUNS: Final = Runs(np.zeros(0, np.int64), np.zeros(0, np.int64))
+NO_RUNS: Final = Runs()
 
 
 class ElementTable(ReadLater):
@@ -177,21 +106,15 @@ class ElementTable(ReadLater):
     def memory_bytes(self) -> int:
         """Memory used by the id runs and the deletion bitmap."""
         runs = self.__dict__.get("runs", NO_RUNS)  # do not trigger a lazy load
-        order = () if runs.order is None else (runs.order,)
-        return array_bytes(runs.slots, runs.ids, *order) + bitmap_bytes(self.dead)
+        return runs.memory_bytes + bitmap_bytes(self.dead)
 
     # --- dump and load
 
     def dump(self, name: str, count: int) -> Section:
         """Return a checkpoint section with the ids of the first ``count`` slots."""
-        runs = self.runs
-        stop = int(np.searchsorted(runs.slots, count))
-        last = self._id_before(runs, stop, count)
-        return Section(name, {"slots": runs.slots[:stop], "ids": runs.ids[:stop]}, {"count": count, "last": last})
-
-    @staticmethod
-    def _id_before(runs: Runs, stop: int, count: int) -> int:
-        return int(runs.ids[stop - 1]) + count - 1 - int(runs.slots[stop - 1]) if stop else -1
+        slots, ids = self.runs.below(count, np.int32 if self.next_id <= np.iinfo(np.int32).max else np.int64)
+        last = self.runs.id_of(count - 1) if count else -1
+        return Section(name, {"slots": slots, "ids": ids}, {"count": count, "last": last})
 
     def load(self, section: Section, next_id: int, dead: BitMap) -> None:
         """Restore the table from a section produced by ``dump``."""

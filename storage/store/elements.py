@@ -28,7 +28,7 @@ class Elements(LabelReads, PropertyReads, RelationshipReads):
 
     def is_by_id(self, element: Element) -> bool:
         """Return whether slot order equals id order."""
-        return self.store.table(element).runs.order is None
+        return self.store.table(element).runs.is_by_id
 
     def node_count(self) -> int:
         return self.nodes_top - len(self._dead_nodes)
