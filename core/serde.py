@@ -19,6 +19,7 @@ from typing import Any, Final
 import numpy as np
 from numpy.typing import NDArray
 
+from .arrays import distinct
 from .codec import write_varint
 from .columns import Column, ConstantColumn, Kind, ListColumn, TypedColumn, lift, packed, with_packed
 from .errors import CorruptionError
@@ -79,7 +80,7 @@ def _encode_temporals(out: bytearray, column: TemporalColumn) -> None:
     if column.zones is not None:
         entries = column.zones.entries()
         ranks = column.zones.ranks()
-        used: list[int] = sorted(np.unique(arrays[-1]).tolist(), key=ranks.__getitem__)
+        used: list[int] = sorted(distinct(arrays[-1]).tolist(), key=ranks.__getitem__)
         write_varint(out, len(used))
         for code in used:
             offset, name = entries[code]

@@ -13,6 +13,7 @@ from typing import Any, Final
 import numpy as np
 from numpy.typing import NDArray
 
+from .array_sets import is_in
 from .arrays import distinct
 from .calendar import DAY_MAX, DAY_NS, DAY_SECONDS, SECOND_NS
 from .columns import IntArray
@@ -114,7 +115,7 @@ def _named_zones(column: TemporalColumn, seconds: IntArray) -> Iterator[tuple[st
             by_name.setdefault(name, []).append(code)
     if len(by_name) * ROWS_PER_ZONE > len(column):
         raise Declined
-    rows_by_name = {name: np.flatnonzero(np.isin(codes, own)) for name, own in by_name.items()}
+    rows_by_name = {name: np.flatnonzero(is_in(codes, own)) for name, own in by_name.items()}
     days = sum(len(distinct(seconds.take(rows) // DAY_SECONDS)) for rows in rows_by_name.values())
     if days * ROWS_PER_ZONE_DAY > len(column):
         raise Declined

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 import numpy as np
 from msgspec import Struct
 
+from memoradb.core.array_sets import difference_of, is_in
 from memoradb.core.cache import Cache, LruPolicy
 from memoradb.core.origin import Origin
 from memoradb.memql.changes import seen_changes
@@ -108,7 +109,7 @@ def _commits(call: Call, after: int, upto: int) -> Iterator[tuple[Commit, Seen]]
 
 def _digest(view: GraphView, commit: Commit, seen: Seen) -> Digest:
     def are_seen(ids: Any) -> Any:
-        return np.ones(len(ids), np.bool_) if seen is None else np.isin(ids, list(seen))
+        return np.ones(len(ids), np.bool_) if seen is None else is_in(ids, list(seen))
 
     changes, origin = commit.changeset, commit.changeset.origin or Origin()
     if ERASURES in dict(changes.notes):  # its other writes only repair what stays, and nothing can be undone
@@ -153,7 +154,9 @@ def _digest(view: GraphView, commit: Commit, seen: Seen) -> Digest:
         elif not texts:
             touch(links.sources, "relationships")
     emptied = [np.arange(new.first_id, new.first_id + new.count) for new in changes.new_nodes if not new.labels]
-    if are_seen(np.setdiff1d(changes.delete_nodes, np.concatenate(emptied)) if emptied else changes.delete_nodes).any():
+    if are_seen(
+        difference_of(changes.delete_nodes, np.concatenate(emptied)) if emptied else changes.delete_nodes
+    ).any():
         effects.append("deleted")
     is_operation = (origin.tool or "").startswith("memory.") and (changes.size or changes.notes)
     return Digest(

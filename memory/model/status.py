@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Final
 
+from memoradb.core.array_sets import is_in
 from memoradb.core.temporal import at_instant
 
 from ..local_time import has_passed
@@ -86,8 +87,6 @@ def may_lapse(view: GraphView) -> bool:
 
 def would_lapse(call: Call, slots: IntArray) -> BoolArray:
     """Return a mask of the memories that have lapsed if their stored status is current."""
-    import numpy as np
-
     from memoradb.core.arrays import distinct
     from memoradb.storage.view import Element
 
@@ -100,7 +99,7 @@ def would_lapse(call: Call, slots: IntArray) -> BoolArray:
     else:
         lapsed = on_side(ends, at_instant(call.now.utc_ns() + 1, 0), before=True)
     if view.nodes_with_label("Summary") and (is_summary := view.has_label(slots, "Summary")).any():
-        return lapsed | np.isin(slots, _stale_among(call, distinct(slots[is_summary])))
+        return lapsed | is_in(slots, _stale_among(call, distinct(slots[is_summary])))
     return lapsed
 
 

@@ -7,6 +7,7 @@ from typing import Final
 
 import numpy as np
 
+from memoradb.core.array_sets import union_of
 from memoradb.core.arrays import distinct
 from memoradb.core.columns import FloatArray, IntArray
 from memoradb.storage.text.scoring import Scorer, best_owners, highest
@@ -65,7 +66,7 @@ def _covering(slots: IntArray, rows: IntArray, scores: FloatArray, count: int, k
     best = _best(rows, scores, count)
     if len(best) == len(rows) or _owners(slots, best) >= k:
         return best
-    return np.union1d(best, rows.take(best_owners(slots, rows, scores, count)))
+    return union_of(best, rows.take(best_owners(slots, rows, scores, count)))
 
 
 def _best(rows: IntArray, scores: FloatArray, count: int) -> IntArray:

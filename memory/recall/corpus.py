@@ -12,6 +12,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 from numpy.typing import NDArray
 
+from memoradb.core.array_sets import intersection_of
 from memoradb.core.arrays import distinct
 from memoradb.core.columns import BoolArray, Column, IntArray
 from memoradb.storage.overlay.overlay import Overlay
@@ -143,7 +144,7 @@ class Corpus:
                 return None
             each = sorted((postings.rows for postings in self.index.postings(terms)), key=len)[:_RAREST]
             slots = [self.version.slots.take(self.index.among(rows)).astype(np.int64) for rows in each]
-            found += [reduce(np.intersect1d, slots)] if slots else []
+            found += [reduce(intersection_of, slots)] if slots else []
         return self.view.ids(Element.NODE, distinct(np.concatenate(found))).tolist()
 
     def entities(self) -> Entities:

@@ -9,6 +9,7 @@ from typing import Any, Final, TypeAlias
 import numpy as np
 from numpy.typing import NDArray
 
+from memoradb.core.array_sets import is_in
 from memoradb.core.arrays import distinct
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import BoolArray, Column, IntArray, Kind, TypedColumn
@@ -104,4 +105,4 @@ def _in_session(corpus: Corpus, rows: IntArray, wanted: set[str]) -> BoolArray:
     sessions = sessions_of(corpus, rows)
     known = distinct(sessions.compress(sessions >= 0))
     names = corpus.view.property(Element.NODE, known, "id").values()
-    return np.isin(sessions, known.compress([other in wanted for other in names]))
+    return is_in(sessions, known.compress([other in wanted for other in names]))

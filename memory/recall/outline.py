@@ -7,6 +7,8 @@ from typing import Any, Final, NamedTuple
 
 import numpy as np
 
+from memoradb.core.array_sets import is_in
+from memoradb.core.arrays import distinct
 from memoradb.core.columns import IntArray
 from memoradb.core.pieces import checked
 from memoradb.storage.view import Direction, Element, GraphView
@@ -42,7 +44,7 @@ def outline(call: Call, corpus: Corpus, filters: list[Filter], session: int, sou
     members = _of_one_file(corpus, members, source)
     places, slots = with_replacements(view, members)
     rows = passing(corpus.rows_of(slots)[1], [*filters, lambda rows: ~have_lapsed(corpus, call, rows)])
-    is_given = np.isin(slots, corpus.version.slots.take(rows)) & are_admitted(view, slots)
+    is_given = is_in(slots, corpus.version.slots.take(rows)) & are_admitted(view, slots)
     places, slots = places.compress(is_given), slots.compress(is_given)
 
     name = view.item(Element.NODE, session, "id")
@@ -89,7 +91,7 @@ def _of_one_file(corpus: Corpus, members: IntArray, source: object) -> IntArray:
 
 def _in_order(corpus: Corpus, members: IntArray) -> IntArray:
     """Sort items by their positions. Those of earlier releases have none, and were stored in order."""
-    members = np.unique(members)
+    members = distinct(members)
     ids, positions = (corpus.view.property(Element.NODE, members, key).values() for key in ("id", "position"))
     numbers = np.array([position if type(position) is int else -1 for position in positions], np.int64)
     return members.take(np.lexsort((np.array(ids, np.str_), numbers)))
@@ -101,7 +103,7 @@ def with_replacements(view: GraphView, members: IntArray) -> tuple[IntArray, Int
     while len(slots[-1]) and len(slots) <= _REPLACEMENTS_MAX:
         later = view.expand(slots[-1], ("SUPERSEDES",), Direction.IN)
         nodes, first = np.unique(later.node, return_index=True)
-        is_new = ~np.isin(nodes, np.concatenate(slots))
+        is_new = ~is_in(nodes, np.concatenate(slots))
         places.append(places[-1].take(later.source_position.take(first)).compress(is_new))
         slots.append(nodes.compress(is_new))
     order = np.concatenate(places).argsort(kind="stable")

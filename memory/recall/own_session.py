@@ -9,8 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Final
 
-import numpy as np
-
+from memoradb.core.array_sets import is_in
 from memoradb.core.columns import BoolArray, IntArray
 from memoradb.core.temporal import at_instant
 from memoradb.storage.view import Element
@@ -43,7 +42,7 @@ def outside_session(call: Call, corpus: Corpus, session: str, compacted_ns: int 
         return []
 
     def is_outside(rows: IntArray) -> BoolArray:
-        found = ~np.isin(sessions_of(corpus, rows), slots)
+        found = ~is_in(sessions_of(corpus, rows), slots)
         if compacted_ns is not None:
             found |= on_side(corpus.property(rows, "at"), at_instant(compacted_ns, 0), before=True)
         return found

@@ -14,6 +14,7 @@ from typing import Final
 
 import numpy as np
 
+from memoradb.core.array_sets import is_in
 from memoradb.core.columns import BoolArray, IntArray
 from memoradb.storage.text.analyzer import analyzer
 from memoradb.storage.view import Element
@@ -126,7 +127,7 @@ def add_named_rules(
     def may_stand(rows: IntArray) -> BoolArray:
         found = corpus.view.ids(Element.NODE, corpus.version.slots.take(workspace.standing(corpus, rows)))
         approved = [row[4] for row in call.rows(statement, nodes=found.tolist())]
-        return np.isin(corpus.view.ids(Element.NODE, corpus.version.slots.take(rows)), approved)
+        return is_in(corpus.view.ids(Element.NODE, corpus.version.slots.take(rows)), approved)
 
     rules = whole(call, chosen, "")
     later = later_words(call, corpus, rules, may_stand)

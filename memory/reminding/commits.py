@@ -11,6 +11,8 @@ from typing import Final
 import numpy as np
 from msgspec.structs import replace
 
+from memoradb.core.array_sets import is_in
+from memoradb.core.arrays import distinct
 from memoradb.core.columns import IntArray
 
 from ..call import Call
@@ -46,7 +48,7 @@ def current_commits(
         return clear, weak
     # Search again, since such a commit may have outscored the one that took its place.
     slots = corpus.version.slots.take(rows).astype(np.int64)
-    rows = rows.compress(~np.isin(slots, list(branch.lacking(np.unique(slots)))))
+    rows = rows.compress(~is_in(slots, list(branch.lacking(distinct(slots)))))
     return Commits(call, corpus, rows).matching(text, thresholds, projects) if len(rows) else ([], [])
 
 

@@ -9,6 +9,7 @@ from typing import Final
 import numpy as np
 from numpy.typing import NDArray
 
+from memoradb.core.array_sets import is_in
 from memoradb.core.columns import BoolArray, IntArray
 from memoradb.core.repository import SHARED_BRANCHES
 from memoradb.storage.view import Element
@@ -77,7 +78,7 @@ class EarlierThreads:
         """Yield the threads of some dates, newest first."""
         turns = self.finder.turns
         calendar = Calendar(self._corpus, self._call.now, turns.of_row >= 0)
-        is_dated = np.isin(np.arange(turns.count), turns.of_row.take(calendar.within(dates)))
+        is_dated = is_in(np.arange(turns.count), turns.of_row.take(calendar.within(dates)))
         return (thread.ending() for thread in self.finder.latest(is_dated))
 
     def solving(self, error: str) -> Iterator[Thread]:

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import numpy as np
 from msgspec.structs import replace
 
+from memoradb.core.array_sets import is_in
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.repository import Place
 from memoradb.storage.view import Element
@@ -98,7 +99,7 @@ class Workspace(NamedTuple):
             holds[here] = corpus.admits(Audience.REPOSITORY_REMINDER, rows.take(here), is_match=True)
         if self.left_out:
             slots = corpus.view.slots_of_ids(Element.NODE, np.array(self.left_out, np.int64))
-            holds &= ~np.isin(corpus.version.slots.take(rows), slots)
+            holds &= ~is_in(corpus.version.slots.take(rows), slots)
         return holds
 
     def standing(self, corpus: Corpus, rows: IntArray) -> IntArray:

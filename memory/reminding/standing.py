@@ -14,6 +14,7 @@ from typing import Any, Final, NamedTuple
 import numpy as np
 from msgspec.structs import replace
 
+from memoradb.core.array_sets import is_in
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.storage.view import Direction, Element
 
@@ -137,9 +138,7 @@ class Standing:
         for part in parts:
             rules += (memory for memory in part.memories if memory.type == "preference" or is_directive(memory.content))
         slots = self._corpus.version.slots
-        return later_words(
-            self._call, self._corpus, rules, lambda rows: np.isin(slots.take(rows), self._standing_slots)
-        )
+        return later_words(self._call, self._corpus, rules, lambda rows: is_in(slots.take(rows), self._standing_slots))
 
     def pinned(self) -> Part:
         """Return the pinned memories. One that is outdated is marked, since only its user may unpin it."""
@@ -242,7 +241,7 @@ class Standing:
             due = set(places.tolist())
             current = {place: memory for place, memory in current.items() if place in due}
         unread = places.compress(~is_read)
-        further = self._ids(unread.compress(~np.isin(unread, list(current))))
+        further = self._ids(unread.compress(~is_in(unread, list(current))))
         self._is_free[places] = self._is_free[list(current)] = False
         important = {memory.id for place, memory in current.items() if self._is_important[place]}
         spare = {memory.id for place, memory in current.items() if is_spare is not None and is_spare[place]}
@@ -363,7 +362,7 @@ class Standing:
         return found.take(self._rows)
 
     def _among(self, nodes: Iterable[Any]) -> BoolArray:
-        return np.isin(self._nodes, list(nodes))
+        return is_in(self._nodes, list(nodes))
 
 
 def _tells_identity(names: set[str], text: str, speaker: str) -> bool:

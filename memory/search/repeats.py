@@ -11,6 +11,7 @@ from typing import Any, Final
 
 import numpy as np
 
+from memoradb.core.array_sets import intersection_of, union_of
 from memoradb.core.columns import FloatArray, IntArray
 from memoradb.core.pieces import checked
 from memoradb.core.temporal import DateTime, at_instant
@@ -90,7 +91,7 @@ def repetitions(call: Call, id: str, *, by_number: bool = False) -> list[int]:
         if corrected and not by_number and any(map(str.isdigit, corrected.value)):
             corrected = None
         values = numbers_in(whole.terms).union(corrected.value if corrected else ())
-        for other, text, asked in _passages(corpus, np.intersect1d(rows, _worth_reading(corpus, version, values))):
+        for other, text, asked in _passages(corpus, intersection_of(rows, _worth_reading(corpus, version, values))):
             is_old = corrected and corrected.is_stated_in(text, asked, rarity)
             if is_old or whole.is_revealed_by(text, asked, rarity, by_number=by_number):
                 nodes.add(other)
@@ -103,7 +104,7 @@ def _worth_reading(corpus: Corpus, text: str, values: Terms) -> IntArray:
     rows, shares = _sharing(corpus, terms)
     is_short = corpus.version.columns["stop"].take(rows) <= SHORT_MAX
     with_value, _ = _sharing(corpus, values | numbers_in(terms))
-    return np.union1d(rows.compress(is_short | (shares >= _READ_MIN)), with_value)
+    return union_of(rows.compress(is_short | (shares >= _READ_MIN)), with_value)
 
 
 def _sharing(corpus: Corpus, terms: Collection[str]) -> tuple[IntArray, FloatArray]:

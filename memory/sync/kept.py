@@ -13,9 +13,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final
 
-import numpy as np
 from msgspec.structs import replace
 
+from memoradb.core.array_sets import is_in
 from memoradb.core.values import Value
 from memoradb.storage.erasure import receipts
 
@@ -37,7 +37,7 @@ def announce(call: Call, state: State) -> bool:
         if store == state.store or store in state.machines:  # else it is of another group
             erased, _ = receipts.ids_of(receipts.erasures(_notes(call)))
             known = state.confirmed.get(store, {})
-            counts = {_KEPT: len(nodes), _ERASED_AGAIN: int(np.isin(nodes, erased).sum())}
+            counts = {_KEPT: len(nodes), _ERASED_AGAIN: int(is_in(nodes, erased).sum())}
             state.confirmed[store] = merged(known, counts)
             is_news |= state.confirmed[store] != known
     for store in state.machines:
@@ -61,7 +61,7 @@ def _has_erased_kept(call: Call, state: State) -> bool:
         return False
     erased, _ = receipts.ids_of(receipts.erasures(_notes(call)))
     if nodes := [node for span in spans for node in span.nodes]:
-        return bool(np.isin(nodes, erased).all())
+        return bool(is_in(nodes, erased).all())
     # Releases up to 0.3.0 do not mark what they keep, so any later erasure is taken for the one that was asked for.
     return all(span.last is not None and span.last < receipts.latest(_notes(call)) for span in spans)
 

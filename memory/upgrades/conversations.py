@@ -15,6 +15,7 @@ from typing import Any, Final
 import numpy as np
 from pyroaring import BitMap
 
+from memoradb.core.array_sets import is_in
 from memoradb.core.arrays import distinct
 from memoradb.core.columns import BoolArray, IntArray
 from memoradb.core.pieces import checked
@@ -178,7 +179,7 @@ def _sessions(view: GraphView, wanted: IntArray) -> Iterator[tuple[int, list[Old
     members = view.expand(sessions, ("IN_SESSION",), Direction.IN)
     order = np.lexsort((members.node, members.source_position))
     slots, owners = members.node.take(order), sessions.take(members.source_position.take(order))
-    is_read = _near(np.isin(slots, wanted))
+    is_read = _near(is_in(slots, wanted))
     is_read[is_read] = are_spoken(view, slots.compress(is_read))
     messages = _read(view, slots.compress(is_read))
     for session, pairs in groupby(zip(owners.compress(is_read).tolist(), messages, strict=True), lambda pair: pair[0]):

@@ -10,6 +10,7 @@ from collections.abc import Collection
 
 import numpy as np
 
+from memoradb.core.array_sets import is_in
 from memoradb.core.columns import BoolArray, IntArray
 from memoradb.core.folders import is_absolute, is_within
 
@@ -25,6 +26,6 @@ def were_captured_in(corpus: Corpus, rows: IntArray, projects: Collection[str], 
 
     def name_one_of(names: set[str]) -> BoolArray:
         is_named = np.fromiter((isinstance(name, str) and name in names for name in noted), np.bool_, len(noted))
-        return np.isin(sessions, sessions.compress(is_named))
+        return is_in(sessions, sessions.compress(is_named))
 
     return name_one_of(own) | ~name_one_of(folders)

@@ -9,6 +9,8 @@ from typing import Any
 
 import numpy as np
 
+from memoradb.core.array_sets import is_in
+from memoradb.core.arrays import distinct
 from memoradb.core.columns import Column, IntArray, Kind, TypedColumn
 from memoradb.core.errors import EntityNotFound
 from memoradb.core.pieces import paced
@@ -64,9 +66,9 @@ def real(element: Value) -> Any:
 
 def between(context: Context, nodes: list[NodeRef]) -> list[RelationshipRef]:
     """Return the relationships with both ends among some nodes."""
-    inside = np.unique(slots(node.slot for node in nodes))
+    inside = distinct(slots(node.slot for node in nodes))
     found = context.view.expand(inside, None, Direction.OUT)
-    return [*map(RelationshipRef, found.relationship[np.isin(found.node, inside)].tolist())]
+    return [*map(RelationshipRef, found.relationship[is_in(found.node, inside)].tolist())]
 
 
 def has_properties(value: Value) -> bool:

@@ -9,6 +9,7 @@ from typing import Final
 import numpy as np
 from pyroaring import BitMap
 
+from memoradb.core.array_sets import is_in
 from memoradb.core.arrays import distinct, slots_of
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import IntArray
@@ -78,7 +79,7 @@ def _count(context: Context, labels: list[str] | None = None, config: Map | None
     each = [slots(view.nodes_with_label(label)) for label in labels or view.labels()]
     if not types or not each:
         return sum(map(len, each))
-    nodes = np.unique(np.concatenate(each))
+    nodes = distinct(np.concatenate(each))
     return int(np.count_nonzero(sum(view.degrees(nodes, *step) for step in steps("|".join(types)))))
 
 
@@ -122,7 +123,7 @@ def _outgoing(view: GraphView, nodes: IntArray, types: Sequence[str]) -> IntArra
     if len(nodes) * len(types) < view.relationship_count():  # expanding looks at each node for each type
         return np.sort(view.expand(nodes, types, Direction.OUT).relationship)
     links = view.relationships(types)
-    return links[np.isin(view.endpoints(links)[0], nodes)]
+    return links[is_in(view.endpoints(links)[0], nodes)]
 
 
 def _labels(view: GraphView, nodes: IntArray) -> list[str]:
@@ -142,7 +143,7 @@ def _connections(view: GraphView, links: IntArray, samples: dict[str, BitMap]) -
                 continue
             check_cancelled()
             starts = slots_of(sample & having)
-            ends = all_ends[np.isin(all_starts, starts)]
+            ends = all_ends[is_in(all_starts, starts)]
             count, out, into = len(starts), len(ends), int(view.degrees(starts, [type], Direction.IN).sum())
             entries = {"count": count, "left": out // count, "right": into // count, "out": out, "in": into}
             yield label, type, entries | {"array": out > count, "other": _labels(view, distinct(ends))}

@@ -10,6 +10,7 @@ from typing import Final
 
 import numpy as np
 
+from memoradb.core.array_sets import difference_of
 from memoradb.core.columns import BoolArray, IntArray, Kind, TypedColumn
 from memoradb.core.errors import ArgumentError
 from memoradb.core.values import NodeRef, PathRef, RelationshipRef, Value
@@ -271,7 +272,7 @@ class _SubgraphBatches:
             return None
         owners, nodes = found
         if option(config, "optional", "BOOLEAN"):
-            empty = np.setdiff1d(np.arange(len(piece)), owners)
+            empty = difference_of(np.arange(len(piece)), owners)
             owners, nodes = np.concatenate([owners, empty]), np.concatenate([nodes, np.full(len(empty), -1)])
         order = np.argsort(owners, kind="stable")
         is_null = nodes[order] < 0
@@ -385,7 +386,7 @@ def _hops(context: Context, node: NodeRef, text: str | None, distance: int) -> l
     frontier = seen
     while text and len(levels) < distance and len(frontier):
         context.check()
-        frontier = np.setdiff1d(np.concatenate([context.view.far_ends(frontier, *step) for step in steps(text)]), seen)
+        frontier = difference_of(np.concatenate([context.view.far_ends(frontier, *step) for step in steps(text)]), seen)
         seen = np.concatenate([seen, frontier])
         levels.append([*map(NodeRef, frontier.tolist())])
     return levels

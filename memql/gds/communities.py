@@ -9,6 +9,8 @@ from typing import Final
 
 import numpy as np
 
+from memoradb.core.array_sets import is_in
+from memoradb.core.arrays import distinct
 from memoradb.core.columns import Kind, TypedColumn
 from memoradb.core.errors import ArgumentError
 
@@ -38,7 +40,7 @@ def _names(run: Run, groups: Array) -> Array:
     seeds, least = _seeds(run), np.full(len(groups), np.iinfo(np.int64).max)
     np.minimum.at(least, groups, run.graph.ids if seeds is None else seeds)
     if seeds is not None:  # of the groups into which a seed has split, only the first keeps its name
-        used = np.unique(groups)
+        used = distinct(groups)
         later = np.delete(used, np.unique(least[used], return_index=True)[1])
         least[later] = seeds.max() + 1 + np.arange(len(later))
     return least[groups]
@@ -214,7 +216,7 @@ def label_propagation(run: Run) -> Results:
         rounds, has_moved = rounds + 1, _sweep(run, links, groups, run.graph.out_weights, 0.0)
     results = _grouped(run, "community", groups) | {"ranIterations": rounds, "didConverge": not has_moved}
     if seeds is not None and not run.options["consecutiveIds"]:  # the seeds themselves have spread
-        results["communityId"] = np.unique(seeds)[groups][np.isin(run.graph.ids, np.asarray(results["nodeId"]))]
+        results["communityId"] = distinct(seeds)[groups][is_in(run.graph.ids, np.asarray(results["nodeId"]))]
     return results
 
 

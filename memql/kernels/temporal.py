@@ -11,6 +11,7 @@ from typing import Any
 
 import numpy as np
 
+from memoradb.core.array_sets import is_in
 from memoradb.core.columns import BoolArray, Column, ConstantColumn, Kind, TypedColumn, concat, lift
 from memoradb.core.temporal_columns import KINDS, TemporalColumn, comparable_arrays
 
@@ -81,4 +82,4 @@ def in_values(a: TemporalColumn, values: Sequence[Any]) -> Column | None:
     if not isinstance(wanted, TemporalColumn) or wanted.kind != a.kind or wanted.mask is not None:
         return None
     codes = column_codes(concat([a, wanted]))
-    return TypedColumn(Kind.BOOLEAN, np.isin(codes[: len(a)], codes[len(a) :]), a.mask)
+    return TypedColumn(Kind.BOOLEAN, is_in(codes[: len(a)], codes[len(a) :]), a.mask)

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
 
+from memoradb.core.arrays import distinct
 from memoradb.core.caller import Action
 from memoradb.core.columns import IntArray
 from memoradb.core.errors import ArgumentError, ConfigurationError, DeadlineExceeded
@@ -49,7 +50,7 @@ def erase(context: Context, elements: Any, reason: str | None = None) -> Rows:
         raise ArgumentError("There is nothing to erase: the selection is empty.")
     named = [named_element(one, context, past, "db.erase") for one in listed]
     nodes, relationships = (
-        _delete(context, element, np.unique(np.array([id for kind, id in named if kind is element], np.int64)))
+        _delete(context, element, distinct(np.array([id for kind, id in named if kind is element], np.int64)))
         for element in Element
     )
     who = Origin(context.writer.principal(), reason=reason)  # which checks the reason's length

@@ -9,6 +9,7 @@ import numpy as np
 from msgspec import Struct, json
 from msgspec.structs import replace
 
+from memoradb.core.array_sets import difference_of
 from memoradb.core.columns import IntArray
 from memoradb.core.errors import WriteConflict
 from memoradb.core.values import Value
@@ -114,8 +115,8 @@ def receipt(notes: Mapping[str, Value], new: Erasure, reused: Erased) -> tuple[E
     """
     number = latest(notes) + 1
     earlier_nodes, earlier_relationships = ids_of(erasures(notes))
-    nodes = np.setdiff1d(new.nodes, np.setdiff1d(earlier_nodes, list(reused.nodes)))
-    relationships = np.setdiff1d(new.relationships, np.setdiff1d(earlier_relationships, list(reused.relationships)))
+    nodes = difference_of(new.nodes, difference_of(earlier_nodes, list(reused.nodes)))
+    relationships = difference_of(new.relationships, difference_of(earlier_relationships, list(reused.relationships)))
     if not len(nodes) and not len(relationships):
         return None
     note = [new.time_us, new.principal, new.reason, *(ids.astype("<i8").tobytes() for ids in (nodes, relationships))]

@@ -12,6 +12,7 @@ from collections.abc import Iterator, Mapping, Sequence, Set
 import numpy as np
 from msgspec.structs import replace
 
+from memoradb.core.array_sets import union_of
 from memoradb.core.columns import BoolArray, Column, IntArray
 from memoradb.core.origin import FINGERPRINT, PARTIAL_ANSWER, Origin
 from memoradb.core.payloads import contents
@@ -94,7 +95,7 @@ def _runs(
 
 
 def _deleted(ids: IntArray, created: Sequence[NewNodes | NewRelationships], gone: frozenset[int]) -> IntArray:
-    return np.union1d(ids, np.array([id for new in created for id in gone.intersection(_range(new))], np.int64))
+    return union_of(ids, np.array([id for new in created for id in gone.intersection(_range(new))], np.int64))
 
 
 def _among(ids: Sequence[int], gone: Set[int]) -> BoolArray:

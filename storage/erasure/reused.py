@@ -11,8 +11,7 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from typing import Protocol
 
-import numpy as np
-
+from memoradb.core.array_sets import intersection_of
 from memoradb.core.errors import HistoryUnavailable
 from memoradb.core.values import Value
 
@@ -69,8 +68,8 @@ class ErasedIds:
 def reused_among(history: History, state: Snapshot, wanted: Erasure, check: Callable[[], None]) -> Erased:
     """Return the elements that a receipt names although they came later. Usually it reads no history."""
     nodes, relationships = ids_of(erasures(state.notes))
-    named_nodes = frozenset(np.intersect1d(wanted.nodes, nodes).tolist())
-    named_relationships = frozenset(np.intersect1d(wanted.relationships, relationships).tolist())
+    named_nodes = frozenset(intersection_of(wanted.nodes, nodes).tolist())
+    named_relationships = frozenset(intersection_of(wanted.relationships, relationships).tolist())
     if not (named_nodes or named_relationships):
         return NONE_ERASED
     erased = ErasedIds(history, state)

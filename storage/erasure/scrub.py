@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from memoradb.core.array_sets import union_of
 from memoradb.core.errors import StorageError
 from memoradb.core.mappings import is_blocked, unmap_unused
 
@@ -40,7 +41,7 @@ def erased(store: GraphStore, after: int = 0) -> Erased:
     nodes = nodes[head.slots_of_ids(Element.NODE, nodes) < 0]
     relationships = relationships[head.slots_of_ids(Element.RELATIONSHIP, relationships) < 0]
     # A concurrent transaction may have added and deleted a relationship that the erasing one never saw.
-    relationships = np.union1d(relationships, store.attached(nodes, store.relationships.count))
+    relationships = union_of(relationships, store.attached(nodes, store.relationships.count))
     return Erased(frozenset(nodes.tolist()), frozenset(relationships.tolist()))
 
 

@@ -9,11 +9,12 @@ import numpy as np
 from numpy.typing import NDArray
 from pyroaring import BitMap
 
+from memoradb.core.array_sets import is_in
 from memoradb.core.arrays import slots_of
 from memoradb.core.columns import BoolArray, IntArray
 
 LOOKUPS_MAX: Final = 300
-"""Looking up this many slots takes 55 us, and ``np.isin`` takes at least 60 us for a hundred."""
+"""Looking up this many slots takes 55 us, about the fixed cost of a table in ``is_in``."""
 
 
 def bitmap_of(slots: NDArray[Any]) -> BitMap:
@@ -49,9 +50,9 @@ def contained(slots: IntArray, bitmap: BitMap) -> BoolArray:
         return np.zeros(len(slots), np.bool_)
     if len(slots) < LOOKUPS_MAX:
         return looked_up(slots, bitmap)
-    if len(bitmap) > 16 * len(slots):
+    if len(bitmap) > len(slots):
         bitmap = bitmap & bitmap_of(slots)
-    return np.isin(slots, slots_of(bitmap))
+    return is_in(slots, slots_of(bitmap))
 
 
 def looked_up(slots: IntArray, bitmap: BitMap) -> BoolArray:

@@ -12,6 +12,7 @@ from typing import Any, Final
 import numpy as np
 from numpy.typing import NDArray
 
+from memoradb.core.array_sets import is_in
 from memoradb.core.arrays import run_starts
 from memoradb.core.footprint import ENTRY_BYTES, array_bytes
 from memoradb.core.growth import grown
@@ -19,7 +20,7 @@ from memoradb.core.growth import grown
 from .csr import DENSE_ROWS_MAX, NO_SLOTS, Int32Array
 
 LOOKUPS_MAX: Final = 1_024
-"""The dictionary lookups that take as long as the fixed cost of ``np.isin``."""
+"""The dictionary lookups that take as long as the fixed cost of a table in ``is_in``."""
 
 
 class Chains:
@@ -117,7 +118,7 @@ class Chains:
         if len(keys) <= len(head) + LOOKUPS_MAX:
             return _looked_up(head, keys)
         edges = np.full(len(keys), -1, np.int32)
-        listed = np.flatnonzero(np.isin(keys, np.fromiter(head.copy(), np.int64)))
+        listed = np.flatnonzero(is_in(keys, np.fromiter(head.copy(), np.int64)))
         edges[listed] = _looked_up(head, keys.take(listed))
         return edges
 

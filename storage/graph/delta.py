@@ -5,6 +5,7 @@ from __future__ import annotations
 import numpy as np
 from pyroaring import BitMap
 
+from memoradb.core.array_sets import is_in
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import IntArray, ragged_positions
 from memoradb.core.footprint import array_bytes
@@ -140,7 +141,7 @@ class Delta:
         """Find the edges of each source up to its ``newest`` by one scan. Return (source position, edge) arrays."""
         nodes, firsts, which = np.unique(sources, return_index=True, return_inverse=True)
         near = (self.source if outgoing else self.target)[: int(newest.max()) + 1]
-        edges = np.flatnonzero(np.isin(near, nodes))
+        edges = np.flatnonzero(is_in(near, nodes))
         owners = nodes.searchsorted(near.take(edges))
         is_older = edges <= newest.take(firsts).take(owners)
         edges, owners = edges.compress(is_older), owners.compress(is_older)

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
+from memoradb.core.array_sets import is_in
 from memoradb.core.columns import BoolArray, Column, ConstantColumn, IntArray, packed_values
 from memoradb.core.packed_vectors import Packed
 from memoradb.core.semantics import equivalence_key
@@ -144,7 +145,7 @@ def _coverage(store: GraphStore, definition: IndexDefinition, slots: IntArray) -
                 covered |= contained(slots, store.labels[label])
     else:
         codes = [store.type_codes[t] for t in definition.labels if t in store.type_codes]
-        covered = np.isin(store.relationships.type_code.take(slots), codes)
+        covered = is_in(store.relationships.type_code.take(slots), codes)
         covered &= ~contained(slots, store.relationships.dead)
     return covered
 
@@ -205,7 +206,7 @@ def covered_of(store: GraphStore, definition: IndexDefinition, slots: IntArray) 
     if definition.element is Element.NODE:
         return slots
     codes = [store.type_codes[t] for t in definition.labels if t in store.type_codes]
-    return slots.compress(np.isin(store.relationships.type_code.take(slots), codes))
+    return slots.compress(is_in(store.relationships.type_code.take(slots), codes))
 
 
 def _differ(old: Row, new: Row) -> bool:

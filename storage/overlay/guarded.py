@@ -8,6 +8,7 @@ import numpy as np
 from msgspec.structs import replace
 from pyroaring import BitMap
 
+from memoradb.core.array_sets import union_of
 from memoradb.core.arrays import slots_of
 from memoradb.core.caller import outside_spaces
 from memoradb.core.columns import Column, ConstantColumn, IntArray, lift
@@ -64,7 +65,7 @@ class GuardedOverlay(Overlay):
         hidden = bitmap_of(plain.expand(deleted, None, Direction.BOTH).relationship) & self.base.deleted_relationships
         if not hidden:
             return changeset
-        ids = np.union1d(changeset.delete_relationships, plain.ids(Element.RELATIONSHIP, slots_of(hidden)))
+        ids = union_of(changeset.delete_relationships, plain.ids(Element.RELATIONSHIP, slots_of(hidden)))
         return replace(changeset, delete_relationships=ids)
 
     def _check_spaces(self) -> None:

@@ -16,6 +16,7 @@ import numpy as np
 from msgspec import Struct, field
 from pyroaring import BitMap
 
+from memoradb.core.array_sets import union_of
 from memoradb.core.arrays import slots_of
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import Column, IntArray
@@ -330,7 +331,7 @@ def _rows(slots: IntArray, columns: list[Column]) -> dict[int, tuple[Value, ...]
 def _merged(known: IntArray, dirty: BitMap, own: IntArray) -> IntArray:
     if len(known) and dirty:
         known = known.compress(~contained(known, dirty))
-    return np.union1d(known, own) if len(known) and len(own) else known if len(known) else own
+    return union_of(known, own) if len(known) and len(own) else known if len(known) else own
 
 
 def _best(parts: Sequence[Scored], k: int | None) -> Scored:

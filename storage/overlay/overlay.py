@@ -10,6 +10,7 @@ import numpy as np
 from msgspec.structs import replace
 from pyroaring import BitMap
 
+from memoradb.core.array_sets import union_of
 from memoradb.core.arrays import slots_of
 from memoradb.core.columns import (
     Column,
@@ -270,7 +271,7 @@ class Overlay(OverlayView):
         from ..erasure.receipts import NONE_ERASED, receipt
 
         attached = self.base.store.attached(erasure.nodes, self.base.relationships_top)
-        erasure = replace(erasure, relationships=np.union1d(erasure.relationships, attached))
+        erasure = replace(erasure, relationships=union_of(erasure.relationships, attached))
         if (found := receipt(self.base.notes | self.changes.notes, erasure, reused or NONE_ERASED)) is None:
             return None
         for name, note in found[1].items():

@@ -17,6 +17,7 @@ import numpy as np
 from msgspec import Struct
 from numpy.typing import NDArray
 
+from memoradb.core.array_sets import is_in
 from memoradb.core.arrays import distinct, is_run
 from memoradb.core.columns import (
     BoolArray,
@@ -129,7 +130,7 @@ class Overwrites:
             column = _merged(column, rows, patch.values.take(found.take(rows).astype(np.int64)))
         tail = self._tail(patch.upto)
         if len(tail):
-            rows = np.flatnonzero(np.isin(slots, tail))
+            rows = np.flatnonzero(is_in(slots, tail))
             column = replaced(column, self._items(zip(rows.tolist(), slots.take(rows).tolist(), strict=True), position))
         return column
 

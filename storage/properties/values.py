@@ -21,6 +21,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 from numpy.typing import NDArray
 
+from memoradb.core.array_sets import is_in
 from memoradb.core.arrays import all_true, is_run
 from memoradb.core.columns import (
     BoolArray,
@@ -223,7 +224,7 @@ class Values(ReadLater):
             return plain
         missing = ~there if beyond is None else ~there & ~beyond
         if len(slots) > max(len(state.misfits), MISFIT_SEARCH_MIN):
-            missing &= np.isin(slots, np.fromiter(state.misfits.copy(), np.int64))
+            missing &= is_in(slots, np.fromiter(state.misfits.copy(), np.int64))
         found = ((i, state.misfits.get(int(slots[i]))) for i in np.flatnonzero(missing).tolist())
         return replaced(plain, {i: value for i, value in found if value is not None})
 

@@ -16,6 +16,7 @@ from msgspec import Struct, field
 from msgspec.structs import replace
 from pyroaring import BitMap
 
+from memoradb.core.array_sets import is_in
 from memoradb.core.arrays import distinct, slots_of
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import BoolArray, Column, ConstantColumn, IntArray, ListColumn, lift
@@ -347,7 +348,7 @@ def _touched(store: GraphStore, changeset: Changeset, definition: IndexDefinitio
     covered: dict[int, bool] = {}
     for chunk in chunks:
         ids = np.arange(chunk.first_id, chunk.first_id + chunk.count)
-        as_created = ~np.isin(ids, changed)
+        as_created = ~is_in(ids, changed)
         if chunk.covered and as_created.any():
             kept = np.flatnonzero(as_created)
             parts.append(Rows(ids.take(kept), [column.take(kept) for column in chunk.columns]))

@@ -12,6 +12,7 @@ import numpy as np
 from numpy.typing import NDArray
 from pyroaring import BitMap
 
+from memoradb.core.array_sets import is_in
 from memoradb.core.arrays import all_true, distinct, slots_of
 from memoradb.core.columns import BoolArray, IntArray
 
@@ -64,7 +65,7 @@ class RelationshipReads(Pinned):
         slots = np.arange(self.relationships_top)
         if types is not None:
             codes = [self.store.type_codes[t] for t in types if t in self._adjacency]
-            slots = slots.compress(np.isin(self.store.relationships.type_code[: self.relationships_top], codes))
+            slots = slots.compress(is_in(self.store.relationships.type_code[: self.relationships_top], codes))
         return self._without_dead(slots)
 
     def _without_dead(self, slots: IntArray) -> IntArray:
@@ -240,7 +241,7 @@ class RelationshipReads(Pinned):
             return np.zeros(0, np.int64)
         if len(loops) >= len(sources):  # the caller's own test is less work than listing the loops
             return np.arange(len(sources))
-        return np.flatnonzero(np.isin(sources, self.endpoints(slots_of(loops))[0]))
+        return np.flatnonzero(is_in(sources, self.endpoints(slots_of(loops))[0]))
 
     def degree_max(self, types: Sequence[str] | None, direction: Direction) -> int | None:
         total = 0

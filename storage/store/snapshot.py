@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, overload
 import numpy as np
 from pyroaring import BitMap
 
+from memoradb.core.array_sets import is_in
 from memoradb.core.arrays import slots_of
 from memoradb.core.columns import BoolArray, IntArray
 from memoradb.core.errors import EntityNotFound
@@ -201,7 +202,7 @@ class Snapshot(Elements, TextSearches):
         """Return a mask of the elements with one of the index's labels or types in this snapshot."""
         if definition.element is Element.RELATIONSHIP:
             codes = [self.store.type_codes[t] for t in definition.labels if t in self._adjacency]
-            return np.isin(self.store.relationships.type_code.take(slots), codes) & self._alive(slots)
+            return is_in(self.store.relationships.type_code.take(slots), codes) & self._alive(slots)
         covered = np.zeros(len(slots), np.bool_)
         for label in definition.labels:
             covered |= self.has_label(slots, label)

@@ -16,7 +16,7 @@ import numpy as np
 from numpy.typing import NDArray
 from pyroaring import BitMap
 
-from memoradb.core.arrays import slots_of
+from memoradb.core.arrays import distinct, slots_of
 from memoradb.core.columns import (
     ConstantColumn,
     IntArray,
@@ -60,14 +60,14 @@ def _blocks(snapshot: Snapshot, element: Element) -> Iterator[tuple[IntArray, In
     """Yield (ids, slots) of the live elements of each non-empty block, in id order."""
     top = snapshot.nodes_top if element is Element.NODE else snapshot.relationships_top
     dead = snapshot.deleted_nodes if element is Element.NODE else snapshot.deleted_relationships
-    ordered = None if snapshot.is_by_id(element) else np.argsort(snapshot.ids(element, np.arange(top)), kind="stable")
+    living, ordered = BitMap(range(top)) - dead, None
+    if not snapshot.is_by_id(element):
+        slots = slots_of(living)
+        ordered = slots.take(snapshot.ids(element, slots).argsort(kind="stable"))
     held_ids, held_slots = np.zeros(0, np.int64), np.zeros(0, np.int64)
-    for start in range(0, top, BLOCK):
-        slots = np.arange(start, min(start + BLOCK, top)) if ordered is None else ordered[start : start + BLOCK]
+    for start in range(0, len(living), BLOCK):
+        slots = slots_of(living[start : start + BLOCK]) if ordered is None else ordered[start : start + BLOCK]
         ids = snapshot.ids(element, slots)
-        if dead.intersect(bitmap_of(slots)):
-            alive = ~np.isin(slots, np.asarray((dead & bitmap_of(slots)).to_array(), np.int64))
-            ids, slots = ids.compress(alive), slots.compress(alive)
         held_ids, held_slots = np.concatenate([held_ids, ids]), np.concatenate([held_slots, slots])
         while len(held_ids) and held_ids[0] // BLOCK != held_ids[-1] // BLOCK:
             cut = int(np.searchsorted(held_ids, (held_ids[0] // BLOCK + 1) * BLOCK))
@@ -90,7 +90,7 @@ def _node_parts(snapshot: Snapshot, ids: IntArray, slots: IntArray) -> Iterator[
 def _relationship_parts(snapshot: Snapshot, ids: IntArray, slots: IntArray) -> Iterator[bytes]:
     codes = snapshot.type_codes(slots)
     sources, targets = (snapshot.ids(Element.NODE, ends) for ends in snapshot.endpoints(slots))
-    for name, code in sorted(snapshot.type_names(np.unique(codes)).items()):
+    for name, code in sorted(snapshot.type_names(distinct(codes)).items()):
         of_type = codes == code
         yield encode(name)
         for array in (ids, sources, targets):

@@ -14,6 +14,7 @@ from typing import Any, Final
 import numpy as np
 from msgspec import Struct
 
+from memoradb.core.array_sets import is_in
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.core.footprint import ENTRY_BYTES
@@ -168,7 +169,7 @@ class Corpus:
         """Return the corpus's rows that have one of a few values in a column. Cached; do not modify the result."""
         found = self._selected.get((column, values))
         if found is None:
-            mask = np.isin(self.version.columns[column], values, kind="sort")
+            mask = is_in(self.version.columns[column], values)
             found = self._selected[column, values] = self.rows(mask)
             self._selected_bytes += found.nbytes + 4 * ENTRY_BYTES
         return found

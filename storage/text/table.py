@@ -14,6 +14,7 @@ from typing import Final
 import numpy as np
 from msgspec import Struct
 
+from memoradb.core.array_sets import is_in
 from memoradb.core.columns import BoolArray, IntArray, ListColumn
 from memoradb.core.footprint import array_bytes
 from memoradb.core.growth import grown
@@ -206,7 +207,7 @@ class Table:
         copy, version = Table(self.fields), self.at(position)
         alive = version.alive()
         if slots is not None:
-            alive &= np.isin(version.slots, slots)
+            alive &= is_in(version.slots, slots)
         for whole in version.segments:
             segment = whole.below(version.count)
             if (kept := alive[segment.first : segment.stop]).any():

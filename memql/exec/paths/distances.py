@@ -10,6 +10,7 @@ from math import inf
 
 import numpy as np
 
+from memoradb.core.array_sets import is_in
 from memoradb.core.arrays import distinct
 from memoradb.core.batch import Batch
 from memoradb.core.columns import BoolArray, IntArray
@@ -120,8 +121,8 @@ class Distances:
     def _avoids(self, moves: Walks, prefix: Walks) -> BoolArray:
         keep = np.ones(len(moves), np.bool_)
         if self.automaton.trail:
-            keep &= ~np.isin(moves.relationships, prefix.relationships).any(1)
+            keep &= ~is_in(moves.relationships, prefix.relationships).any(1)
         if self.automaton.distinct_nodes:
             closes = self.automaton.may_close and prefix.nodes[0, 0] == self.ends[0]
-            keep &= ~np.isin(moves.nodes[:, :-1], prefix.nodes[0, int(closes) :]).any(1)
+            keep &= ~is_in(moves.nodes[:, :-1], prefix.nodes[0, int(closes) :]).any(1)
         return keep

@@ -16,6 +16,7 @@ from typing import Final
 import numpy as np
 from msgspec import Struct
 
+from memoradb.core.array_sets import intersection_of
 from memoradb.core.batch import Batch, concat_batches
 from memoradb.core.columns import BoolArray, Column, IntArray, Kind, RaggedColumn, TypedColumn
 from memoradb.core.footprint import batch_bytes
@@ -325,7 +326,7 @@ def relationships_apart(left: Column, right: Column, positions: IntArray, rows: 
     first_owner, first = _members(left, positions)
     second_owner, second = _members(right, rows)
     apart = np.ones(len(positions), np.bool_)
-    common = np.intersect1d(first_owner << 32 | first, second_owner << 32 | second)
+    common = intersection_of(first_owner << 32 | first, second_owner << 32 | second)
     apart[common >> 32] = False
     return apart
 

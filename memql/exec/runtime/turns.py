@@ -12,6 +12,7 @@ from typing import Final
 
 import numpy as np
 
+from memoradb.core.array_sets import is_in
 from memoradb.core.batch import Batch
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import Column, ConstantColumn, IntArray, Kind, StringColumn, TypedColumn
@@ -36,7 +37,7 @@ def turns(batch: Batch, written: Set[str], read: Set[str]) -> Iterable[Batch]:
         codes = 2 * column.data + (column.kind == Kind.NODE)
         if column.mask is not None:
             codes = np.where(column.mask, -1 - np.arange(batch.length), codes)
-        if name in written or np.isin(codes, parts[: len(written)]).any():
+        if name in written or is_in(codes, parts[: len(written)]).any():
             parts.append(codes)
     if np.diff(np.sort(np.concatenate(parts))).all():
         return (batch,)

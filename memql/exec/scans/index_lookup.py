@@ -10,6 +10,7 @@ from typing import Final, TypeAlias
 import numpy as np
 from msgspec import Struct
 
+from memoradb.core.array_sets import intersection_of
 from memoradb.core.arrays import distinct
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import IntArray
@@ -150,7 +151,7 @@ class Lookup(Search, frozen=True):
         found: list[IntArray] = []
         for conditions in self._conditions(values):
             check_cancelled()
-            found.append(reduce(np.intersect1d, [view.index_search(self.index, c) for c in checked(conditions)]))
+            found.append(reduce(intersection_of, [view.index_search(self.index, c) for c in checked(conditions)]))
         return _united(found)
 
     def pairs(self, columns: Sequence[Sequence[Value]], rows: int, view: GraphView) -> Pairs:

@@ -8,6 +8,7 @@ from typing import Final
 
 import numpy as np
 
+from memoradb.core.array_sets import is_in
 from memoradb.core.batch import Batch, concat_batches
 from memoradb.core.columns import IntArray, Kind, TypedColumn
 from memoradb.storage.graph.bitmaps import bitmap_of
@@ -141,7 +142,7 @@ class SearchAmong(Operator):
 
 def _ranked_rows(slots: IntArray, hits: Hits) -> tuple[IntArray, IntArray]:
     """Return the positions of the ``slots`` that are hits, best first, and the position of each in ``hits``."""
-    rows, by_slot = np.flatnonzero(np.isin(slots, hits.slots)), hits.slots.argsort()
+    rows, by_slot = np.flatnonzero(is_in(slots, hits.slots)), hits.slots.argsort()
     ranks = by_slot[hits.slots.searchsorted(slots[rows], sorter=by_slot)]
     order = ranks.argsort(kind="stable")
     return rows[order], ranks[order]

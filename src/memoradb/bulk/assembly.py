@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 
 import numpy as np
 
+from memoradb.core.array_sets import difference_of
 from memoradb.core.columns import Column, IntArray, Kind, ListColumn, TypedColumn, lift
 
 from .bad_rows import BadRow
@@ -103,7 +104,7 @@ class Assembly:
         rows = np.flatnonzero(np.any(given, axis=0))
         if self._key is not None:
             owners = keys[self._key]
-            rows = np.setdiff1d(rows, self._owners.repeated(owners))
+            rows = difference_of(rows, self._owners.repeated(owners))
             self._owners.add(owners, np.zeros(len(owners), np.int64))
         return rows
 

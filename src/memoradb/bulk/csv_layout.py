@@ -11,6 +11,7 @@ from typing import Final
 
 import numpy as np
 
+from memoradb.core.array_sets import is_in
 from memoradb.core.csv_records import Dialect, after_last_record, records
 from memoradb.core.errors import ArgumentError
 
@@ -243,7 +244,7 @@ def _is_padded(data: bytes, dialect: Dialect) -> bool:
     if dialect.delimiter == " " or b" " not in data:
         return False
     raw = np.frombuffer(b"\n%b\n" % data, np.uint8)
-    is_edge = np.isin(np.arange(256), (10, 13, ord(dialect.delimiter)))
+    is_edge = is_in(np.arange(256), (10, 13, ord(dialect.delimiter)))
     spaces = np.flatnonzero(raw == 32)
     spaces = spaces.compress(is_edge.take(raw.take(spaces - 1)) | is_edge.take(raw.take(spaces + 1)))
     if dialect.quote and len(spaces):

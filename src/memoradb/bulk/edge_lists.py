@@ -10,6 +10,8 @@ from typing import Final
 
 import numpy as np
 
+from memoradb.core.arrays import distinct
+
 from . import tables
 from .assembly import with_ids
 from .bad_rows import BadRow
@@ -97,7 +99,7 @@ def _distinct_endpoints(headers: Sequence[Header], read: Reader) -> dict[str, Ke
             complete = np.flatnonzero(~(rows.starts[1].blanks() | rows.ends[1].blanks()))
             for space, keys in (rows.starts, rows.ends):
                 keys = keys if len(complete) == rows.count else keys.take(complete)
-                ids = keys.items if keys.numbers is None else np.unique(keys.numbers).tolist()
+                ids = keys.items if keys.numbers is None else distinct(keys.numbers).tolist()
                 found.setdefault(space, {}).update(dict.fromkeys(ids))
     return {space: _as_numbers(list(ids)) for space, ids in found.items()}
 
@@ -107,4 +109,4 @@ def _as_numbers(ids: list[Key | None]) -> Keys:
     texts = (id for id in ids if isinstance(id, str))
     if not all(map(_PANDAS_INTEGER.fullmatch, texts)):
         return Keys(None, ids)
-    return Keys(np.unique(np.array([int(id[:-2]) if isinstance(id, str) else id for id in ids], np.int64)))
+    return Keys(distinct(np.array([int(id[:-2]) if isinstance(id, str) else id for id in ids], np.int64)))

@@ -18,6 +18,7 @@ from typing import Any, Final
 import numpy as np
 
 from memoradb.core import signals
+from memoradb.core.array_sets import is_in
 from memoradb.core.codec import digest
 from memoradb.core.columns import Column, IntArray
 from memoradb.core.errors import ArgumentError, ConfigurationError, ConstraintError, EntityNotFound
@@ -257,7 +258,7 @@ class GraphImport:
         typeless = np.zeros(rows.count, np.bool_)
         if untyped and rows.count:
             codes = np.zeros(rows.count, np.int64) if rows.types.codes is None else rows.types.codes
-            typeless = np.isin(codes, untyped)
+            typeless = is_in(codes, untyped)
         if wrong.any() or typeless.any():
             left_out = np.flatnonzero(wrong | typeless).tolist()
             good = np.flatnonzero(~(wrong | typeless))

@@ -8,6 +8,8 @@ from typing import Protocol, TypeVar
 
 import numpy as np
 
+from memoradb.core.array_sets import difference_of
+from memoradb.core.arrays import distinct
 from memoradb.core.columns import Column, IntArray
 
 from .bad_rows import BadRow
@@ -34,7 +36,7 @@ class Choice:
             if count:
                 yield self.options[0], None
             return
-        used = np.unique(self.codes).tolist()
+        used = distinct(self.codes).tolist()
         for code in used:
             yield self.options[code], None if len(used) == 1 else np.flatnonzero(self.codes == code)
 
@@ -115,7 +117,7 @@ def without(rows: R, wrong: Mapping[int, str]) -> R:
     """Return the part with the rows in ``wrong`` moved to ``bad``, each with its reason."""
     if not wrong:
         return rows
-    good = np.setdiff1d(np.arange(rows.count), np.fromiter(wrong, np.int64, len(wrong)))
+    good = difference_of(np.arange(rows.count), np.fromiter(wrong, np.int64, len(wrong)))
     taken = rows.take(good)
     taken.bad = [*rows.bad, *(rows.describe(row, reason) for row, reason in wrong.items())]
     return taken

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 import numpy as np
 
+from memoradb.core.array_sets import difference_of
 from memoradb.core.columns import Column, IntArray, ListColumn, lift
 from memoradb.core.errors import ArgumentError, MemoraDBError
 from memoradb.core.packed_vectors import FLOAT32_LIST, VECTOR, Layout
@@ -188,7 +189,7 @@ def _part(
     count = batch.num_rows
     if not wrong:
         return assembly.rows(count, columns, keys, choices, describe, bytes, bad)
-    good = np.setdiff1d(np.arange(count), np.fromiter(wrong, np.int64, len(wrong)))
+    good = difference_of(np.arange(count), np.fromiter(wrong, np.int64, len(wrong)))
     bad += (describe(row, reason) for row, reason in sorted(wrong.items()))
     return assembly.rows(
         len(good),

@@ -19,6 +19,8 @@ from pyarrow import parquet
 
 from memoradb.backup.repository import Overtaken
 from memoradb.backup.target import Target
+from memoradb.core.array_sets import is_in
+from memoradb.core.arrays import distinct
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import IntArray
 from memoradb.core.spaces import Spaces
@@ -74,11 +76,11 @@ class _Table:
     def note(self, slot: Slot, array: Any) -> None:
         """Take some values of a column into account."""
         if slot.part:
-            distinct = set(items_of(array).unique().to_pylist())
-            if distinct <= {0}:
+            present = set(items_of(array).unique().to_pylist())
+            if present <= {0}:
                 return
             if slot.part == "zone":
-                self.zones.setdefault(slot._replace(part=""), set()).update(distinct)
+                self.zones.setdefault(slot._replace(part=""), set()).update(present)
         (nan, large), known = flags_of(array), self.flags.get(slot, (False, False))
         self.flags[slot] = nan or known[0], large or known[1]
 
@@ -198,7 +200,7 @@ class _Export:
         found: set[int] = set()
         for first in range(0, top, BATCH_IDS):
             ids = self._view.ids(element, np.arange(first, min(top, first + BATCH_IDS)))
-            found.update(np.unique(ids // BATCH_IDS).tolist())
+            found.update(distinct(ids // BATCH_IDS).tolist())
         return sorted(found)
 
     def _members(self, element: Element, batch: int) -> Iterator[tuple[str, IntArray]]:
@@ -212,10 +214,10 @@ class _Export:
             codes, types = self._view.coded_types(slots)
             sets = [(name,) for name in types]
         by_name: dict[str, list[int]] = {}
-        for code in np.unique(codes).tolist():
+        for code in distinct(codes).tolist():
             for name in sets[code] or ("",):
                 by_name.setdefault(name, []).append(code)
-        return ((name, slots[np.isin(codes, some)]) for name, some in by_name.items())
+        return ((name, slots[is_in(codes, some)]) for name, some in by_name.items())
 
     def _read(self, table: _Table, slots: IntArray) -> tuple[list[Any], dict[Slot, Any]]:
         """Return the columns that every such table has, and those of the properties."""
