@@ -9,12 +9,14 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Mapping
+from functools import partial
 from typing import Final
 
 import numpy as np
 from pyroaring import BitMap
 
 from memoradb.core.arrays import slots_of
+from memoradb.core.builds import build_shared
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import IntArray
 from memoradb.core.limits import DELTA_EDGES_MAX
@@ -90,13 +92,15 @@ class CombinedAdjacency:
         self._table = table
         self._lock = threading.Lock()
         self._combined: _Combined | None = None
+        self._finished: _Combined | None = None
+        """The result of a build, until a reader takes it. The reader that started it may have been cancelled."""
         self._spent_edges = 0
         """What visits to each type have cost so far, in relationships that could have been combined instead."""
 
     @property
     def memory_bytes(self) -> int:
         """Memory used by the adjacency, if it has been built."""
-        combined = self._combined
+        combined = self._combined or self._finished
         return 0 if combined is None else combined.adjacency.state.memory_bytes
 
     def states(
@@ -129,9 +133,14 @@ class CombinedAdjacency:
 
     def _built(self, by_type: Mapping[str, AdjacencyState], top: int, deleted: BitMap) -> _Combined | None:
         """Build the adjacency, if the visits so far have paid for it and enough types would share it."""
-        if self._spent_edges < top + BUILD_EDGES_MIN:
-            return None
+        if self._finished is None and self._spent_edges >= top + BUILD_EDGES_MIN:
+            build_shared(partial(self._build, by_type, top, deleted), top)
+        finished, self._finished = self._finished, None
+        return finished
+
+    def _build(self, by_type: Mapping[str, AdjacencyState], top: int, deleted: BitMap) -> None:
         self._spent_edges = 0
         large = max((top - len(deleted)) // LARGE_SHARE, DELTA_EDGES_MAX)
         separate = {name: code for code, (name, state) in enumerate(by_type.items()) if state.size > large}
-        return _Combined(self._table, separate, top, deleted) if len(by_type) - len(separate) >= TYPES_MIN else None
+        if len(by_type) - len(separate) >= TYPES_MIN:
+            self._finished = _Combined(self._table, separate, top, deleted)

@@ -21,7 +21,9 @@ from msgspec import Struct, field
 from numpy.typing import NDArray
 from pyroaring import BitMap
 
-from memoradb.core.arrays import slots_of
+from memoradb.core.array_sets import is_in
+from memoradb.core.arrays import run_starts, slots_of
+from memoradb.core.builds import build_shared
 from memoradb.core.calendar import DAY_SECONDS, SECOND_NS
 from memoradb.core.columns import BoolArray, Column, Dictionary, IntArray, Kind, StringColumn, TypedColumn
 from memoradb.core.footprint import ENTRY_BYTES, array_bytes, weighed
@@ -229,7 +231,7 @@ class Run:
 
     def without(self, slots: IntArray) -> Run | None:
         """Return a run without ``slots``, or None if it would be empty."""
-        kept = np.flatnonzero(~np.isin(self.slots, slots))
+        kept = np.flatnonzero(~is_in(self.slots, slots))
         return self._with(self.keys.take(kept), self.slots.take(kept)) if len(kept) else None
 
     def _with(self, keys: NDArray[Any], slots: NDArray[Any]) -> Run:
@@ -351,19 +353,20 @@ class StringRun(Run):
         return super().memory_bytes + (0 if names is None else names.slots.nbytes + ENTRY_BYTES * len(names.codes))
 
     def _sorted(self) -> _Names:
-        found = self._names
-        if found is None:
-            edges = np.flatnonzero(self.keys[1:] != self.keys[:-1]) + 1
-            starts = np.concatenate([np.zeros(1, np.int64), edges])
-            counts = np.diff(starts, append=len(self))
-            codes = self.keys.take(starts).tolist()
-            strings = list(map(self.dictionary.string, weighed(codes)))
-            order = paced_sorted(list(range(len(strings))), strings.__getitem__, ITEMS)
-            places = np.array(order, np.int64)
-            begins = np.concatenate([np.zeros(1, np.int64), np.cumsum(counts.take(places))])
-            slots = self.slots.take(_ranges(starts.take(places), counts.take(places)))
-            found = self._names = _Names([codes[i] for i in order], begins.tolist(), slots)
-        return found
+        while self._names is None:
+            build_shared(self._sort, len(self))
+        return self._names
+
+    def _sort(self) -> None:
+        starts = run_starts(self.keys)
+        counts = np.diff(starts, append=len(self))
+        codes = self.keys.take(starts).tolist()
+        strings = list(map(self.dictionary.string, weighed(codes)))
+        order = paced_sorted(list(range(len(strings))), strings.__getitem__, ITEMS)
+        places = np.array(order, np.int64)
+        begins = np.concatenate([np.zeros(1, np.int64), np.cumsum(counts.take(places))])
+        slots = self.slots.take(_ranges(starts.take(places), counts.take(places)))
+        self._names = _Names([codes[i] for i in order], begins.tolist(), slots)
 
 
 def _ranges(starts: NDArray[Any], counts: NDArray[Any]) -> IntArray:

@@ -16,6 +16,7 @@ import numpy as np
 from pyroaring import BitMap
 
 from memoradb.core.arrays import slots_of
+from memoradb.core.builds import build_shared
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import IntArray
 from memoradb.core.footprint import ENTRY_BYTES
@@ -166,6 +167,13 @@ class Postings:
 
     def _sorted(self) -> tuple[int, SortedKeys]:
         """Bring ``_order`` up to date and return it. If readers race, each result is valid for its length."""
+        logged = len(self._log)
+        while (found := self._order)[0] < logged:
+            # Inserting a key costs about as much as sorting ``FRESH_PART`` of them.
+            build_shared(self._sort, min((logged - found[0]) * FRESH_PART, len(self.held)))
+        return found
+
+    def _sort(self) -> None:
         known, order = self._order
         logged = len(self._log)
         if logged > known:
@@ -174,7 +182,6 @@ class Postings:
             else:
                 order = SortedKeys.of(_in_order(list(self.held.copy()), order.order_of), order.order_of)
             self._order = logged, order
-        return logged, order
 
 
 def _in_order(keys: list[Any], order_of: Callable[[Any], Any]) -> list[Any]:

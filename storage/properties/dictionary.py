@@ -16,6 +16,7 @@ from typing import Any, Final, overload
 import numpy as np
 from numpy.typing import NDArray
 
+from memoradb.core.builds import build_shared
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import IntArray, ListColumn
 from memoradb.core.footprint import ENTRY_BYTES
@@ -309,7 +310,6 @@ class StringDictionary:
             fresh.append(string)  # append first, so that a reader that sees the code finds the string
             lookup.codes[string] = found
             self._string_bytes += sys.getsizeof(string)
-            self._ranks = None
         return found
 
     def look_up(self, strings: list[Any]) -> LookedUp:
@@ -363,14 +363,17 @@ class StringDictionary:
         return list(map(lookup.codes.get, strings, map(found.get, strings, repeat(-1))))
 
     def ranks(self) -> IntArray:
-        found = self._ranks
-        if found is None or len(found) != len(self._strings):
-            strings = list(self.strings())
-            order = paced_sorted(list(range(len(strings))), strings.__getitem__, ITEMS)
-            found = np.empty(len(order), np.int64)
-            found[np.array(order, np.int64)] = np.arange(len(order))
-            self._ranks = found
+        count = len(self._strings)
+        while (found := self._ranks) is None or len(found) < count:
+            build_shared(self._rank, count)
         return found
+
+    def _rank(self) -> None:
+        strings = list(self.strings())
+        order = paced_sorted(list(range(len(strings))), strings.__getitem__, ITEMS)
+        ranks = np.empty(len(order), np.int64)
+        ranks[np.array(order, np.int64)] = np.arange(len(order))
+        self._ranks = ranks
 
     # --- dump and load
 

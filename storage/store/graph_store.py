@@ -20,8 +20,10 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 from pyroaring import BitMap
 
+from memoradb.core.array_sets import is_in
 from memoradb.core.arrays import slots_of
-from memoradb.core.cancellation import CURRENT, before_wait
+from memoradb.core.builds import await_build
+from memoradb.core.cancellation import CURRENT
 from memoradb.core.columns import Column, ConstantColumn, IntArray
 from memoradb.core.errors import StorageError, TransactionError
 from memoradb.core.footprint import bitmap_bytes
@@ -283,7 +285,7 @@ class GraphStore:
     def attached(self, nodes: IntArray, top: int) -> IntArray:
         """Return the ids of all relationships that the nodes with these ids ever had, among the first ``top`` slots."""
         slots, table = self.nodes.slots_of(nodes), self.relationships
-        return table.ids_of(np.flatnonzero(np.isin(table.source[:top], slots) | np.isin(table.target[:top], slots)))
+        return table.ids_of(np.flatnonzero(is_in(table.source[:top], slots) | is_in(table.target[:top], slots)))
 
     def type_code(self, type: str) -> int:
         """Return the code of a relationship type, assigning one on first use."""
@@ -401,8 +403,7 @@ class GraphStore:
         if self.builder is None or CURRENT.get() is None:
             build()
         else:
-            before_wait()
-            self.builder.await_build(build)
+            await_build(build)
 
     def filled_index(self, definition: IndexDefinition, position: int, rows: Rows | None = None) -> Index:
         """Build a complete index. Failures are handled as in ``make_index``."""
@@ -433,7 +434,7 @@ class GraphStore:
             return slots_of(covered)
         table = self.relationships
         codes = [self.type_codes[type] for type in definition.labels if type in self.type_codes]
-        slots = np.flatnonzero(np.isin(table.type_code[: table.count], codes))
+        slots = np.flatnonzero(is_in(table.type_code[: table.count], codes))
         return slots.compress(~mask_of(table.dead, table.count).take(slots)) if len(table.dead) else slots
 
     def indexed_values(self, definition: IndexDefinition) -> Rows:

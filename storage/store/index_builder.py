@@ -14,7 +14,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 from weakref import ref
 
-from memoradb.core.cancellation import CURRENT, Cancellation, before_wait, check_cancelled
+from memoradb.core.cancellation import CURRENT, Cancellation, check_cancelled
 from memoradb.core.clock import SystemClock
 from memoradb.core.errors import Cancelled, SnapshotTooOld, StorageError
 from memoradb.core.heap import give_back_freed_memory
@@ -70,7 +70,6 @@ class IndexBuilder:
     def __init__(
         self, store: GraphStore, write_lock: AbstractContextManager[Any], rows_min: int = ONLINE_ROWS_MIN
     ) -> None:
-        self._deferred: dict[Callable[[], None], tuple[threading.Event, list[BaseException]]] = {}
         self._store = store
         self._write_lock = write_lock
         self._rows_min = rows_min
@@ -188,32 +187,6 @@ class IndexBuilder:
         self._join()
         if any(is_vector(index) and index.unsaved_rows for index in self._store.indexes.values()):
             self.on_built()
-
-    def await_build(self, build: Callable[[], None]) -> None:
-        """Run ``build`` in a thread, unless it is running already, and wait for it.
-
-        Cancellation ends only the wait. Otherwise statements with a short time limit would never get their index.
-        """
-        before_wait()
-        done, errors = found = self._deferred.setdefault(build, mine := (threading.Event(), []))
-
-        def run() -> None:
-            try:
-                build()
-            except BaseException as error:
-                errors.append(error)
-            del self._deferred[build]
-            done.set()
-
-        if found is mine:
-            try:
-                threading.Thread(target=run, name="memoradb-rebuild", daemon=True).start()
-            except RuntimeError:  # no thread can be started
-                run()
-        while not done.wait(0.002):
-            check_cancelled()
-        if errors:
-            raise errors[0]
 
     def wait(self, done: Callable[[], bool], seconds: float) -> bool:
         """Wait up to ``seconds`` for ``done``, checking it whenever a build ends. Return its last result."""

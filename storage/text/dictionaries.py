@@ -11,6 +11,7 @@ from typing import Final
 import numpy as np
 from numpy.typing import NDArray
 
+from memoradb.core.builds import build_shared
 from memoradb.core.footprint import ENTRY_BYTES, value_bytes
 from memoradb.core.pieces import ITEMS, paced_sorted, slices
 from memoradb.core.semantics import equivalence_key
@@ -46,11 +47,15 @@ class Vocabulary(dict[str, int]):
 
     def with_prefix(self, prefix: str) -> list[str]:
         """Return the terms that start with ``prefix``."""
+        if len(self.terms) - len(self._sorted) > UNSORTED_MAX:
+            build_shared(self._sort, len(self.terms))
         known = self._sorted
-        if len(self.terms) - len(known) > UNSORTED_MAX:
-            known = self._sorted = paced_sorted(known + self.terms[len(known) :], str, ITEMS)
         found = known[bisect_left(known, prefix) : bisect_right(known, prefix, key=lambda term: term[: len(prefix)])]
         return found + [term for term in self.terms[len(known) :] if term.startswith(prefix)]
+
+    def _sort(self) -> None:
+        known = self._sorted
+        self._sorted = paced_sorted(known + self.terms[len(known) :], str, ITEMS)
 
     def near(self, words: Iterable[str], edits_max: int) -> dict[str, int]:
         """Return the terms within some edits of a word, with their number. Swapping two neighbours is one edit."""

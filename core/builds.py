@@ -1,0 +1,53 @@
+"""Builds of shared structures that a reader starts, and that go on if its statement is cancelled.
+
+Otherwise each statement with a short time limit would start the same build again, and none would ever finish.
+"""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Callable
+from typing import Final
+
+from .cancellation import CURRENT, before_wait, check_cancelled
+
+DETACHED_ITEMS_MIN: Final = 50_000
+"""The size from which a structure is built in a thread. Sorting fewer strings takes less than 0.2 seconds."""
+
+_running: dict[Callable[[], None], tuple[threading.Event, list[BaseException]]] = {}
+
+
+def await_build(build: Callable[[], None]) -> None:
+    """Run ``build`` in a thread, unless it is running already, and wait for it. Cancellation ends only the wait."""
+    before_wait()
+    mine = threading.Event(), list[BaseException]()
+    done, errors = found = _running.setdefault(build, mine)
+
+    def run() -> None:
+        try:
+            build()
+        except BaseException as error:
+            errors.append(error)
+        del _running[build]
+        done.set()
+
+    if found is mine:
+        try:
+            threading.Thread(target=run, name="memoradb-rebuild", daemon=True).start()
+        except RuntimeError:  # no thread can be started
+            run()
+    while not done.wait(0.002):
+        check_cancelled()
+    if errors:
+        raise errors[0]
+
+
+def build_shared(build: Callable[[], None], items: int) -> None:
+    """Run ``build``, which stores its own result, by ``await_build`` if a cancellation could lose much work.
+
+    The caller may join a build that has started earlier, and so must check that the result is recent enough.
+    """
+    if items < DETACHED_ITEMS_MIN or CURRENT.get() is None:
+        build()
+    else:
+        await_build(build)
