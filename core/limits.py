@@ -195,6 +195,9 @@ RESULT_IDLE_SECONDS: Final = 600
 STALL_SECONDS: Final = 30
 """Seconds in which a request or result must end or advance by 256 KiB. Otherwise its connection is closed."""
 
+SLOTS_MAX: Final = 2_000_000_000
+"""Maximum nodes, and maximum relationships, that are ever created in one database. Deleted ones count too."""
+
 QUERY_TIMEOUT_MS: Final = 120_000
 """Default timeout, in milliseconds, of a statement run through a server."""
 

@@ -11,10 +11,12 @@ from collections.abc import Mapping
 import numpy as np
 from pyroaring import BitMap
 
+from memoradb.core.array_sets import is_in
 from memoradb.core.arrays import distinct, slots_of
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import Column, IntArray
-from memoradb.core.errors import WriteConflict
+from memoradb.core.errors import LimitError, WriteConflict
+from memoradb.core.limits import SLOTS_MAX
 
 from ..changeset import Changeset, NewNodes, NewRelationships
 from ..graph.bitmaps import bitmap_of
@@ -205,10 +207,28 @@ def check(store: GraphStore, changeset: Changeset) -> None:
     Raises:
         ConstraintError: it violates a constraint.
         WriteConflict: a concurrent commit deleted an endpoint, or connected a node that is being deleted.
+        LimitError: the slots are used up.
     """
+    if store.nodes.next_id > SLOTS_MAX or store.relationships.next_id > SLOTS_MAX:  # each slot has reserved an id
+        _check_slots("nodes", store.nodes.count, sum(new.count for new in changeset.new_nodes))
+        _check_slots("relationships", store.relationships.count, sum(new.count for new in changeset.new_relationships))
     if changeset.new_relationships or len(changeset.delete_nodes):
         _check_ends(store, changeset)
     check_constraints(store, changeset)
+
+
+def _check_slots(what: str, used: int, wanted: int) -> None:
+    """Refuse slots beyond the limit. Endpoints and adjacency hold them as int32, which would wrap around at 2**31.
+
+    The room between the two is for the provisional slots of open transactions.
+    """
+    if wanted and used + wanted > SLOTS_MAX:
+        raise LimitError(
+            f"This database has created {used:,} {what}, including deleted ones, and cannot create {wanted:,} more.",
+            limit="SLOTS_MAX",
+            value=SLOTS_MAX,
+            hint="Export the graph and import it into a new database, where deleted elements no longer count.",
+        )
 
 
 def _end_is_gone() -> WriteConflict:
@@ -255,8 +275,8 @@ def _leaves_dangling(store: GraphStore, changeset: Changeset) -> bool:
         slots = table.slots_of(gone)
         stays = np.ones(table.count, np.bool_)
         stays[slots.compress(slots >= 0)] = stays[slots_of(table.dead)] = False
-        return any(np.isin(ends, nodes).any() for ends in head.endpoints(np.flatnonzero(stays)))
+        return any(is_in(ends, nodes).any() for ends in head.endpoints(np.flatnonzero(stays)))
     found = table.ids_of(head.expand(nodes, None, Direction.BOTH).relationship)
     if len(gone) <= DELETED_IN_SET_MAX:
         return not set(gone.tolist()).issuperset(found.tolist())
-    return not np.isin(found, gone).all()
+    return not is_in(found, gone).all()

@@ -1,13 +1,21 @@
 """Ids and slots."""
 
+from functools import partial
+
 import numpy as np
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from pyroaring import BitMap
 
+import memoradb
+from memoradb.core.errors import LimitError
 from memoradb.storage.checkpoint.container import decode_section
 from memoradb.storage.disk.section import Section
+from memoradb.storage.graph import runs
 from memoradb.storage.graph.slots import ElementTable, RelationshipTable
+from memoradb.storage.store import apply
+from tests.memql.work import peak_bytes
 from tests.storage.internals import encode_section
 
 
@@ -41,8 +49,67 @@ def test_ids_that_are_slots_take_no_memory_and_a_hole_begins_a_run() -> None:
     table = ElementTable()
     for first in (0, 100, 200, 301):
         table.append(np.arange(first, first + 100))
-    assert table.runs.slots.tolist() == [0, 300] and table.runs.ids.tolist() == [0, 301]
+    assert [part.tolist() for part in table.runs.below(400, np.int64)] == [[0, 300], [0, 301]]
     assert table.slots_of(np.array([299, 300, 301, 400, 401])).tolist() == [299, -1, 300, 399, -1]
+
+
+@pytest.mark.parametrize("delay", [0, 3, 1_000])
+@pytest.mark.parametrize("first", [0, 1 << 40])
+def test_runs_in_several_levels_map_both_ways_for_every_reader(delay, first, monkeypatch) -> None:
+    monkeypatch.setattr(runs, "LEVEL_RUNS_MIN", 2)
+    monkeypatch.setattr(runs, "LEVEL_RATIO", 2)
+    random = np.random.default_rng(0)
+    ids = np.flatnonzero(random.random(300) < 0.7)
+    ids = first + ids[np.argsort(ids + delay * random.random(len(ids)))]
+    table, seen = ElementTable(), []
+    while table.count < len(ids):
+        table.append(ids[table.count : table.count + random.integers(1, 6)])
+        seen.append((table.runs, table.count))
+    asked = first + np.arange(-1, 302)
+    for held, count in seen:
+        loaded = ElementTable()
+        loaded.load(filed([table.dump("nodes/elements", count)])[0], table.next_id, BitMap())
+        slots = {id: slot for slot, id in enumerate(ids[:count].tolist())}
+        expected = [slots.get(id, -1) for id in asked.tolist()]
+        for mapping in (held, loaded.runs):
+            assert mapping.slots_of(asked, count).tolist() == expected
+            assert [mapping.slot_of(id, count) for id in asked.tolist()] == expected
+            assert mapping.ids_of(np.arange(count)).tolist() == list(map(mapping.id_of, range(count))) == list(slots)
+            assert mapping.is_by_id == (sorted(slots) == list(slots))
+
+
+@pytest.mark.parametrize("is_very_late", [False, True])
+def test_an_id_out_of_order_does_not_copy_the_earlier_runs(is_very_late) -> None:
+    def commit(table, first):
+        for id in range(first, first + 600):
+            assert table.append_one(id ^ 1) == table.slot_of(id ^ 1)
+
+    peaks = []
+    for count in (20_000, 400_000):
+        table = ElementTable()
+        table.append(np.arange(600, count) ^ 1)
+        peaks.append(peak_bytes(partial(commit, table, 0 if is_very_late else count)))
+    assert peaks[1] < 1.5 * peaks[0]
+
+
+@pytest.mark.parametrize("create", ["CREATE (x:New)", "MATCH (a:A) CREATE (a)-[x:R]->(a)"])
+def test_a_commit_beyond_the_last_slot_is_refused_and_other_writes_go_on(create, tmp_path, monkeypatch) -> None:
+    monkeypatch.setattr(apply, "SLOTS_MAX", 10)
+    with memoradb.open(tmp_path / "db") as db:
+        db.execute("CREATE (a:A)-[:R]->(a)")
+        with pytest.raises(LimitError, match="cannot create 10 more"):
+            db.execute(f"UNWIND range(1, 10) AS i {create}")
+        db.execute(f"UNWIND range(1, 8) AS i {create}")
+        late = db.begin()
+        late.execute(create)
+        db.execute(create)
+        with pytest.raises(LimitError, match="SLOTS_MAX"):
+            late.commit()
+        db.execute("MATCH (n:New) DELETE n")
+        db.execute("MATCH ()-[r]->() DELETE r")
+        with pytest.raises(LimitError, match="including deleted"):
+            db.execute(create)
+        assert len(db.execute("MATCH (n) SET n.x = 1 RETURN n").rows) == 1
 
 
 def test_reserved_ids_are_never_given_again() -> None:
