@@ -7,12 +7,16 @@ It verifies:
 - the internal consistency of the latest graph (see ``integrity``);
 - that normal recovery, which starts at the newest checkpoint, produces the same graph.
 
+A check of the latest state reads only the newest intact checkpoint and the log after it.
+
 Damage is reported, never repaired. Segments after a damaged one are scanned for further damage but not applied.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from functools import partial
+from typing import Final, TypeAlias
 
 from msgspec import Struct, field
 
@@ -40,6 +44,15 @@ from ..store.graph_store import GraphStore
 from .directory import UNLOCKED, find_cipher, read_directory
 from .integrity import inconsistencies
 from .recovery import recover
+
+CheckProgress: TypeAlias = Callable[[str, float], None]
+"""Receives what is being checked, and an estimate of the fraction that is done."""
+
+_CHECKPOINTS, _LOG, _GRAPH, _OPENING = range(4)
+"""The phases of a check, which count equally towards its progress."""
+
+_REPORTED_RECORDS: Final = 1_000
+"""Log records between two reports of progress."""
 
 
 class Problem(Struct, frozen=True):
@@ -71,6 +84,8 @@ class Report(Struct):
     """The audit hash over all committed entries, in hexadecimal."""
     is_locked: bool = True
     """Whether the directory was locked against writers during the check."""
+    is_latest_only: bool = False
+    """Whether older checkpoints and their part of the log were left out."""
     problems: list[Problem] = field(default_factory=list)
 
     @property
@@ -95,6 +110,7 @@ class Report(Struct):
             "state_hash": self.state_hash,
             "audit": self.audit,
             "locked": self.is_locked,
+            "latest_only": self.is_latest_only,
             "problems": problems,
         }
 
@@ -109,6 +125,8 @@ class Report(Struct):
             f"  graph: {self.nodes:,} nodes, {self.relationships:,} relationships, {self.indexes} indexes, "
             f"state {self.state_hash}",
         ]
+        if self.is_latest_only:
+            lines.append("  Only the latest state was checked, not the history.")
         if not self.is_locked:
             lines.append(f"  {UNLOCKED}")
         lines += [f"  ! {p.file} at byte {p.offset_bytes}: {p.message}" for p in self.problems]
@@ -122,8 +140,10 @@ class Report(Struct):
             self.problems.append(Problem(self.path, 0, error.message))
 
 
-def check(path: str, vfs: Vfs | None = None) -> Report:
+def check(path: str, vfs: Vfs | None = None, *, latest: bool = False, progress: CheckProgress | None = None) -> Report:
     """Verify the closed database at ``path``. The report notes if the directory could not be locked.
+
+    With ``latest``, verify only what the latest state is made from.
 
     Raises:
         ConfigurationError: it is encrypted, and the key is wrong or missing.
@@ -134,7 +154,7 @@ def check(path: str, vfs: Vfs | None = None) -> Report:
     vfs = vfs or RealVfs()
     uuid, lock = read_directory(vfs, path)
     try:
-        report = Check(vfs, path, uuid).run()
+        report = Check(vfs, path, uuid, latest, progress).run()
     finally:
         unmap_unused(path)
         if lock is not None:
@@ -146,11 +166,15 @@ def check(path: str, vfs: Vfs | None = None) -> Report:
 class Check:
     """The state of one verification pass over a database."""
 
-    def __init__(self, vfs: Vfs, path: str, uuid: str) -> None:
+    def __init__(
+        self, vfs: Vfs, path: str, uuid: str, latest: bool = False, progress: CheckProgress | None = None
+    ) -> None:
         self._vfs = vfs
         self._path = path
         self._uuid = uuid
-        self._report = Report(path)
+        self._report = Report(path, is_latest_only=latest)
+        self._latest = latest
+        self._progress = progress
         self._cipher = find_cipher(vfs, path)
 
     def run(self) -> Report:
@@ -165,10 +189,17 @@ class Check:
         if store is not None:
             whole = self._replay(store, place, superblock, {manifest.position: manifest for manifest in manifests})
             self._describe(store)
-            if whole:
+            if whole and not self._latest:
                 self._check_opening(store)
-        self._check_past(f"{self._path}/{PAST}")
+        if not self._latest:
+            self._check_past(f"{self._path}/{PAST}")
         return report
+
+    def _advance(self, phase: int, what: str, share: float) -> None:
+        """Report that a share of one phase is done."""
+        if self._progress is not None:
+            last = _GRAPH if self._latest else _OPENING
+            self._progress(what, (phase + share) / (last + 1))
 
     def _check_past(self, path: str) -> None:
         try:
@@ -184,9 +215,11 @@ class Check:
     # --- checkpoints
 
     def _checkpoints(self) -> list[Manifest]:
-        """Verify all checkpoints and return the intact ones, ordered by position."""
+        """Verify the checkpoints and return the intact ones, ordered by position."""
         found: list[Manifest] = []
-        for number in manifest_numbers(self._vfs, self._path):
+        numbers = manifest_numbers(self._vfs, self._path)
+        for done, number in enumerate(reversed(numbers) if self._latest else numbers):
+            self._advance(_CHECKPOINTS, f"checkpoint {number}", done / len(numbers))
             try:
                 manifest = read_manifest(self._vfs, self._path, number)
                 if manifest.database != self._uuid:
@@ -201,10 +234,14 @@ class Check:
             if not damaged:
                 self._report.checkpoints += 1
                 found.append(manifest)
+                if self._latest:
+                    break
         return sorted(found, key=lambda manifest: manifest.position)
 
     def _start(self, manifests: list[Manifest]) -> tuple[GraphStore | None, LogPlace]:
         """Choose where replay starts: the start of the log or, if that is gone, the oldest usable checkpoint."""
+        if self._latest and manifests:
+            return self._load(manifests[-1]), manifests[-1].place
         first = min(segment_numbers(self._vfs.list(f"{self._path}/log")), default=1)
         first = max([first, *(m.place.segment for m in manifests if m.is_foreign)])  # it replaces all before it
         if first == 1 and not any(manifest.is_foreign for manifest in manifests):
@@ -254,9 +291,13 @@ class Check:
         if store.position in manifests:
             self._compare(store, place.audit, manifests[store.position])
         whole = True
+        expected = max(manifests, default=0) - store.position  # few records follow the last checkpoint
         try:
             # The reader verifies every record but yields only the entries that were not truncated.
             for record in reader.records():
+                if report.records % _REPORTED_RECORDS == 0:
+                    share = report.records / max(expected, report.records + _REPORTED_RECORDS)
+                    self._advance(_LOG, f"log record {record.index:,}", share)
                 report.records += 1
                 report.transactions = record.transaction
                 # A member's checkpoint may lie after the place where reading starts.
@@ -306,7 +347,7 @@ class Check:
         report.relationships = store.statistics.relationships()
         report.indexes = len(store.indexes)
         report.state_hash = store.state_hash().hex()
-        for sentence in inconsistencies(store):
+        for sentence in inconsistencies(store, partial(self._advance, _GRAPH)):
             report.problems.append(Problem(self._path, 0, sentence))
 
     def _check_opening(self, store: GraphStore) -> None:
@@ -316,7 +357,7 @@ class Check:
             if opened.state_hash() != store.state_hash():
                 message = f"Opening, by the checkpoint at position {checkpoint}, comes to another graph than the log."
                 self._report.problems.append(Problem(f"{self._path}/metadata", 0, message))
-            for sentence in inconsistencies(opened):
+            for sentence in inconsistencies(opened, partial(self._advance, _OPENING)):
                 message = f"As opened, by the checkpoint at position {checkpoint}: {sentence}"
                 self._report.problems.append(Problem(f"{self._path}/metadata", 0, message))
         except MemoraDBError as error:

@@ -6,7 +6,7 @@ are protected by checksums, so a mismatch indicates a bug or faulty memory.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 import numpy as np
 from pyroaring import BitMap
@@ -16,20 +16,26 @@ from memoradb.core.columns import Column, IntArray
 from memoradb.core.semantics import is_equal_to_itself
 
 from ..graph.bitmaps import bitmap_of, mask_of
-from ..index.composite_index import CompositeIndex
+from ..index.composite_index import CompositeIndex, Key, key_of
 from ..index.index import Index
+from ..index.postings import LISTED_MAX
 from ..index.range_index import RangeIndex
 from ..store.graph_store import GraphStore
 from ..text.fulltext import FulltextIndex
 from ..view import Element
 
 
-def inconsistencies(store: GraphStore) -> Iterator[str]:
-    """Yield a message for each inconsistency. The store must not change during the check."""
+def inconsistencies(store: GraphStore, progress: Callable[[str, float], None] = lambda *_: None) -> Iterator[str]:
+    """Yield a message for each inconsistency. The store must not change during the check.
+
+    ``progress`` receives the name of each step, and the fraction of the steps before it.
+    """
+    progress("graph", 0.0)
     yield from _elements(store)
     yield from _counts(store)
     yield from _adjacency(store)
-    for name, index in store.indexes.items():
+    for done, (name, index) in enumerate(store.indexes.items(), 1):
+        progress(f"index {name}", done / (1 + len(store.indexes)))
         for fault in _index(store, index):
             yield f"Index `{name}` {fault}."
 
@@ -147,11 +153,16 @@ def _size(index: Index) -> int:
 
 
 def _sought(index: RangeIndex | CompositeIndex, slots: IntArray, values: list[Column], position: int) -> Iterator[str]:
-    """Check that seeking each element's values finds that element."""
+    """Check that seeking each element's values finds that element. A common value is sought only once."""
+    common: dict[Key, BitMap] = {}
     for slot, *row in zip(slots.tolist(), *(column.values() for column in values), strict=True):
         if not all(map(is_equal_to_itself, row)):
             continue
-        found = index.seek(row[0], position) if isinstance(index, RangeIndex) else index.seek(row, position)
+        found = common.get(key_of(row)) if common else None
+        if found is None:
+            found = index.seek(row[0], position) if isinstance(index, RangeIndex) else index.seek(row, position)
+            if len(found) > LISTED_MAX:
+                common[key_of(row)] = BitMap(found)
         if slot not in found:
             yield f"does not find the element in place {slot} by its value {row[0] if len(row) == 1 else row!r}"
             return

@@ -265,7 +265,8 @@ def sample(name: str, data: str, tests: bool) -> None:
     type=click.Path(file_okay=False),
     help="Copy the verifiable data to this directory, which must be new or empty, and outside --data.",
 )
-def check(data: str, as_json: bool, target: str | None) -> None:
+@click.option("--latest", is_flag=True, help="Check only the latest state: the newest checkpoint and the log after it.")
+def check(data: str, as_json: bool, target: str | None, latest: bool) -> None:
     """Verify a database's files, or salvage a damaged database.
 
     Checks all checksums, the log's hash chain, all indexes and counts, and that the log and checkpoints agree. With
@@ -282,10 +283,17 @@ def check(data: str, as_json: bool, target: str | None) -> None:
     from memoradb.storage.opening.check import check as check_database
     from memoradb.storage.opening.salvage import salvage
 
+    from .progress import progress
+
+    if latest and target is not None:
+        raise click.UsageError("--latest does not go with --salvage, which always reads the history.")
     dismiss(data)
     try:
-        report = check_database(data) if target is None else salvage(data, target)
-        if target is not None:
+        if target is None:
+            with progress("Checking", quiet_seconds=10) as advance:
+                report = check_database(data, latest=latest, progress=advance)
+        else:
+            report = salvage(data, target)
             Register(RealVfs(), data).hand_down(target)
     except MemoraDBError as error:
         click.echo(str(error), err=True)

@@ -10,14 +10,18 @@ from contextlib import AbstractContextManager, contextmanager, nullcontext
 import click
 
 import memoradb
+from memoradb.core.clock import SystemClock
 from memoradb.core.printable import printable
 from memoradb.database import Database
 from memoradb.sample import people
 
 
 @contextmanager
-def progress(title: str) -> Iterator[Callable[[str, float], None]]:
-    """Yield a progress callback that takes the current phase and the fraction complete."""
+def progress(title: str, quiet_seconds: float = 0) -> Iterator[Callable[[str, float], None]]:
+    """Yield a progress callback that takes the current phase and the fraction complete.
+
+    Without a terminal, nothing is printed for the first ``quiet_seconds``.
+    """
     if sys.stderr.isatty():
         from rich.console import Console
         from rich.markup import escape
@@ -30,11 +34,13 @@ def progress(title: str) -> Iterator[Callable[[str, float], None]]:
             )
         return
     shown = -1
+    clock = SystemClock()
+    quiet_until_ns = clock.monotonic_ns() + int(quiet_seconds * 1e9)
 
     def line(what: str, share: float) -> None:
         nonlocal shown
         tenth = int(share * 10)
-        if shown < tenth:
+        if shown < tenth and clock.monotonic_ns() >= quiet_until_ns:
             shown = tenth
             click.echo(printable(f"{title}: {shown * 10} % ({what})", keep=""), err=True)
 

@@ -9,8 +9,10 @@ from memoradb.core.columns import ListColumn, lift
 from memoradb.core.errors import ForeignDirectory
 from memoradb.core.temporal import Date, LocalDateTime, LocalTime, Time, at_instant
 from memoradb.core.values import Value
+from memoradb.storage.checkpoint.manifest import manifest_name, manifest_numbers
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.opening.check import check
+from memoradb.storage.opening.integrity import inconsistencies
 from memoradb.storage.view import Element, IndexDefinition, IndexKind
 from tests.storage.workload import PATH, commit, open_engine, run_until_failure, states
 
@@ -24,6 +26,44 @@ def test_a_sound_database_is_described() -> None:
     assert report.state_hash == states()[-1].hex()
     assert vfs.files() == before  # the check is read-only
     assert report.to_dict()["ok"] is True and "no problem found" in report.text()
+
+
+@pytest.mark.parametrize("damaged", [0, -1])
+def test_a_check_of_the_latest_state_reads_only_what_that_needs(damaged: int) -> None:
+    vfs = MemoryVfs()
+    run_until_failure(vfs)
+    vfs.overwrite(f"{PATH}/metadata/{manifest_name(manifest_numbers(vfs, PATH)[damaged])}", b"damaged")
+    report = check(PATH, vfs, latest=True)
+    assert report.ok == (damaged == 0) and not check(PATH, vfs).ok
+    assert report.state_hash == states()[-1].hex() and report.records < 10 and report.checkpoints == 1
+    assert "not the history" in report.text()
+
+
+@pytest.mark.parametrize("latest", [False, True])
+def test_progress_only_advances(latest: bool) -> None:
+    vfs, shares = MemoryVfs(), []
+    run_until_failure(vfs)
+    assert check(PATH, vfs, latest=latest, progress=lambda _, share: shares.append(share)).ok
+    assert shares == sorted(shares) and shares[0] == 0 and 0.5 < shares[-1] < 1
+
+
+@pytest.mark.parametrize("keys", [("x",), ("x", "y")])
+@pytest.mark.parametrize("value", ["done", 1.5, True, [1, 2], Date(1)])
+def test_a_common_value_is_sought_once_and_a_missing_holder_is_noticed(keys, value, monkeypatch) -> None:
+    engine = open_engine(MemoryVfs())
+    commit(engine, lambda view: view.create_index(IndexDefinition("i", IndexKind.RANGE, Element.NODE, ("A",), keys)))
+    commit(engine, lambda view: view.create_nodes(200, ["A"], dict.fromkeys(keys, lift([value] * 200))))
+    index = engine.store.indexes["i"]
+    seek, sought = index.seek, []
+
+    def without_the_last(*arguments):
+        sought.append(arguments)
+        return seek(*arguments)[:-1]
+
+    monkeypatch.setattr(index, "seek", without_the_last)
+    (problem,) = inconsistencies(engine.store)
+    assert "place 199" in problem and len(sought) == 1
+    engine.close()
 
 
 @pytest.mark.parametrize("kind", [IndexKind.EXISTENCE, IndexKind.TYPE, IndexKind.UNIQUE])
