@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Final
 
-from memoradb.core.array_sets import is_in
 from memoradb.core.temporal import at_instant
 
 from ..local_time import has_passed
@@ -87,6 +86,7 @@ def may_lapse(view: GraphView) -> bool:
 
 def would_lapse(call: Call, slots: IntArray) -> BoolArray:
     """Return a mask of the memories that have lapsed if their stored status is current."""
+    from memoradb.core.array_sets import is_in
     from memoradb.core.arrays import distinct
     from memoradb.storage.view import Element
 
