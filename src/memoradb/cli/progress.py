@@ -10,7 +10,6 @@ from contextlib import AbstractContextManager, contextmanager, nullcontext
 import click
 
 import memoradb
-from memoradb.core.clock import SystemClock
 from memoradb.core.printable import printable
 from memoradb.database import Database
 from memoradb.sample import people
@@ -34,13 +33,12 @@ def progress(title: str, quiet_seconds: float = 0) -> Iterator[Callable[[str, fl
             )
         return
     shown = -1
-    clock = SystemClock()
-    quiet_until_ns = clock.monotonic_ns() + int(quiet_seconds * 1e9)
+    started = time.monotonic()
 
     def line(what: str, share: float) -> None:
         nonlocal shown
         tenth = int(share * 10)
-        if shown < tenth and clock.monotonic_ns() >= quiet_until_ns:
+        if shown < tenth and time.monotonic() - started >= quiet_seconds:
             shown = tenth
             click.echo(printable(f"{title}: {shown * 10} % ({what})", keep=""), err=True)
 
