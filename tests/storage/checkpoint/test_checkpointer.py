@@ -224,9 +224,9 @@ def test_a_checkpoint_that_fails_after_its_manifest_leaves_its_chunks_dirty(smal
     engine.checkpoint()
     commit(engine, lambda v: v.set_property(Element.NODE, slots(2), "x", lift([77])))
     expected = engine.store.state_hash()
-    with mock.patch("memoradb.storage.checkpoint.checkpointer.installing", side_effect=MemoryError):
-        with pytest.raises(MemoryError):
-            engine.checkpoint()
+    failing = mock.patch("memoradb.storage.checkpoint.checkpointer.installing", side_effect=MemoryError)
+    with failing, pytest.raises(MemoryError):
+        engine.checkpoint()
     engine.close()
     assert open_engine(vfs).store.state_hash() == expected
 
