@@ -37,7 +37,7 @@ def _paths(run: Run, targets: Array, totals: Array, walks: Callable[[], tuple[Ar
     ids, walks = run.graph.ids, cache(walks)
     return {
         "index": np.arange(len(targets)),
-        "sourceNode": lambda: np.repeat(ids[run.nodes("sourceNode")], len(targets)),
+        "sourceNode": np.repeat(ids[run.nodes("sourceNode")], len(targets)),
         "targetNode": ids[targets],
         "totalCost": totals,
         "nodeIds": lambda: RaggedColumn(walks()[0], column_of(ids[walks()[1]])),
