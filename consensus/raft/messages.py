@@ -16,8 +16,10 @@ from .membership import Configuration
 NOBODY: Final = 0
 """The id that stands for "no member"."""
 
-FORMAT: Final = 5
+FORMAT: Final = 6
 """The latest format that this version supports; see ``consensus.codec``."""
+SPLIT_IDS_FORMAT: Final = 6
+"""The first format in which all members can read checkpoints that keep the ids in several files."""
 SPARSE_CHECKPOINT_FORMAT: Final = 5
 """The first format in which all members can read checkpoints with sparse adjacency and columns."""
 UPGRADES_FORMAT: Final = 5

@@ -30,7 +30,7 @@ from ..store.search_indexes import is_fulltext, is_vector
 from ..store.snapshot import Snapshot
 from ..view import ERASURES, Element, IndexDefinition, IndexKind, definition_from_value, definition_to_value
 from .adjacency import AdjacencyPin, load_adjacency
-from .manifest import DENSE_FORMAT, FORMAT
+from .manifest import DENSE_FORMAT, FORMAT, UNSPLIT_IDS_FORMAT
 
 _FOLDERS: Final = {Element.NODE: "nodes", Element.RELATIONSHIP: "edges"}
 _ROWS: Final = "edges/rows"
@@ -72,7 +72,7 @@ def dump(pin: Pin) -> Iterator[Section]:
     tops = {Element.NODE: snapshot.nodes_top, Element.RELATIONSHIP: snapshot.relationships_top}
     dead = {Element.NODE: snapshot.deleted_nodes, Element.RELATIONSHIP: snapshot.deleted_relationships}
     for element, folder in _FOLDERS.items():
-        yield store.table(element).dump(f"{folder}/elements", tops[element])
+        yield from store.table(element).dump(f"{folder}/elements", tops[element], pin.format > UNSPLIT_IDS_FORMAT)
         yield Section(f"{folder}/state", {"dead": _bits(dead[element])}, {"next_id": pin.next_ids[element]})
     yield from store.relationships.dump_rows(_ROWS, snapshot.relationships_top)
     for columns in pin.columns:
@@ -101,6 +101,8 @@ def installing(pin: Pin, sections: Mapping[str, Section], is_short: bool = False
     low), values that are normally kept in memory for speed are released too.
     """
     store = pin.store
+    for element, folder in _FOLDERS.items():
+        yield partial(store.table(element).reuse_parts, sections, f"{folder}/elements")
     for columns in pin.columns:
         yield from columns.installing(sections, store.decoded if is_short else None)
     rows = [sections[f"{_ROWS}-{chunk}"] for chunk in chunks_of(pin.snapshot.relationships_top)]
@@ -138,7 +140,7 @@ def _load(sections: dict[str, Section], postpones: bool = False) -> GraphStore:
     types = sections["edges/types"].metadata
     for element, folder in _FOLDERS.items():
         state, table = sections[f"{folder}/state"], store.table(element)
-        table.load(sections[f"{folder}/elements"], state.metadata["next_id"], _bitmap(state.arrays["dead"]))
+        table.load(sections, f"{folder}/elements", state.metadata["next_id"], _bitmap(state.arrays["dead"]))
         if isinstance(table, RelationshipTable):
             rows = [sections[f"{_ROWS}-{chunk}"] for chunk in chunks_of(table.count)]
             table.load_rows(rows, types["code"])

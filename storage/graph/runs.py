@@ -152,11 +152,16 @@ class Runs:
             last = levels.pop().joined(last)
         return Runs((*levels, last), is_by_id)
 
-    def below(self, count: int, dtype: DTypeLike) -> tuple[IntArray, IntArray]:
-        """Return the first slot and id of each run that starts below the slot ``count``. They must fit ``dtype``."""
-        slots, ids = [np.zeros(0, np.int64)], [np.zeros(0, np.int64)]
+    def count_below(self, slot: int) -> int:
+        """Return the number of runs that start below a slot."""
+        return sum(int(level.slots.searchsorted(slot)) for level in self._levels)
+
+    def between(self, first: int, stop: int, dtype: DTypeLike) -> tuple[IntArray, IntArray]:
+        """Return the first slot and id of the runs numbered ``first`` to ``stop``. They must fit ``dtype``."""
+        slots, ids, passed = [np.zeros(0, np.int64)], [np.zeros(0, np.int64)], 0
         for level in self._levels:
-            stop = level.slots.searchsorted(count)
-            slots.append(level.slots[:stop])
-            ids.append(level.ids[:stop])
+            part = slice(max(first - passed, 0), max(stop - passed, 0))
+            slots.append(level.slots[part])
+            ids.append(level.ids[part])
+            passed += len(level.slots)
         return np.concatenate(slots, dtype=dtype), np.concatenate(ids, dtype=dtype)

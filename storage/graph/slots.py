@@ -10,7 +10,7 @@ either, and ``limits.SLOTS_MAX`` bounds them.
 from __future__ import annotations
 
 import threading
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 from itertools import pairwise
 from typing import Any, Final
@@ -31,6 +31,9 @@ from .runs import Runs
 
 NO_RUNS: Final = Runs()
 
+PART_RUNS_MIN: Final = 1 << 15
+"""The fewest runs that get a checkpoint file of their own. Writing as many takes about a millisecond."""
+
 
 class ElementTable(ReadLater):
     """The ids, slots and deletions of nodes or relationships. Single writer; ``reserve`` is thread-safe."""
@@ -45,6 +48,8 @@ class ElementTable(ReadLater):
         self._reserving = threading.Lock()
         self._next_in_run = 0
         self.runs = NO_RUNS
+        self._parts: dict[str, Section] = {}
+        """The sections of the last checkpoint that hold the earlier runs, by name."""
 
     def reserve(self, count: int) -> int:
         """Reserve ``count`` consecutive ids and return the first. Ids are never reused."""
@@ -110,17 +115,56 @@ class ElementTable(ReadLater):
 
     # --- dump and load
 
-    def dump(self, name: str, count: int) -> Section:
-        """Return a checkpoint section with the ids of the first ``count`` slots."""
-        slots, ids = self.runs.below(count, np.int32 if self.next_id <= np.iinfo(np.int32).max else np.int64)
-        last = self.runs.id_of(count - 1) if count else -1
-        return Section(name, {"slots": slots, "ids": ids}, {"count": count, "last": last})
+    def dump(self, name: str, count: int, is_split: bool = True) -> list[Section]:
+        """Return the checkpoint sections with the ids of the first ``count`` slots.
 
-    def load(self, section: Section, next_id: int, dead: BitMap) -> None:
-        """Restore the table from a section produced by ``dump``."""
-        self.count, self.next_id, self.dead = section.metadata["count"], next_id, dead
-        self._next_in_run = section.metadata["last"] + 1
-        self.read_later(runs=lambda: NO_RUNS.extended(section.arrays["slots"], section.arrays["ids"]))
+        The section ``name`` has the latest runs. If ``is_split``, it names *parts* with the earlier ones, which later
+        checkpoints reuse.
+        """
+        runs, dtype = self.runs, np.int32 if self.next_id <= np.iinfo(np.int32).max else np.int64
+
+        def arrays(first: int, stop: int) -> dict[str, IntArray]:
+            slots, ids = runs.between(first, stop, dtype)
+            return {"slots": slots, "ids": ids}
+
+        total = runs.count_below(count)
+        bounds = _part_bounds(total) if is_split else [0]
+        parts = []
+        for first, stop in pairwise(bounds):
+            part_name = f"{name}-{first}-{stop}"
+            parts.append(self._parts.get(part_name) or Section(part_name, arrays(first, stop)))
+        metadata: dict[str, Any] = {"count": count, "last": runs.id_of(count - 1) if count else -1}
+        if parts:
+            metadata["parts"] = [part.name for part in parts]
+        return [*parts, Section(name, arrays(bounds[-1], total), metadata)]
+
+    def reuse_parts(self, sections: Mapping[str, Section], name: str) -> None:
+        """Remember the parts among the written sections of ``dump``, for the next checkpoint."""
+        self._parts = {part: sections[part] for part in sections[name].metadata.get("parts", ())}
+
+    def load(self, sections: Mapping[str, Section], name: str, next_id: int, dead: BitMap) -> None:
+        """Restore the table from the sections of ``dump``."""
+        latest = sections[name]
+        self.count, self.next_id, self.dead = latest.metadata["count"], next_id, dead
+        self._next_in_run = latest.metadata["last"] + 1
+        self.reuse_parts(sections, name)
+        self.read_later(runs=partial(_read_runs, [*self._parts.values(), latest]))
+
+
+def _part_bounds(runs: int) -> list[int]:
+    """Divide runs into parts whose sizes are falling powers of two, and return the boundaries.
+
+    As with the digits of a binary counter, there are few parts, and the large ones rarely change.
+    """
+    bounds = [0]
+    while (left := runs - bounds[-1]) >= PART_RUNS_MIN:
+        bounds.append(bounds[-1] + (1 << (left.bit_length() - 1)))
+    return bounds
+
+
+def _read_runs(sections: Sequence[Section]) -> Runs:
+    slots = np.concatenate([section.arrays["slots"] for section in sections])
+    return NO_RUNS.extended(slots, np.concatenate([section.arrays["ids"] for section in sections]))
 
 
 CODE_TYPES: Final = (np.uint8, np.uint16, np.int32)

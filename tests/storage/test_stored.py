@@ -38,7 +38,12 @@ def test_a_database_of_an_earlier_version_has_all_that_it_had(name, tmp_path):
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "sample"),
-    [("145c3a2-types", sample_types), ("sparse-closed", sample_types), (sample_aged.NAME, sample_aged)],
+    [
+        ("145c3a2-types", sample_types),
+        ("sparse-closed", sample_types),
+        (sample_aged.NAME, sample_aged),
+        ("split-aged", sample_aged),
+    ],
 )
 def test_a_graph_with_a_long_history_has_every_state_that_it_had(name, sample, tmp_path):
     expected = unpack(name, tmp_path)
@@ -154,7 +159,7 @@ def test_a_member_with_users_keeps_their_passwords_tokens_and_spaces(tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("cluster_format", "checkpoint_format"), [(4, 3), (5, 4)])
+@pytest.mark.parametrize(("cluster_format", "checkpoint_format"), [(4, 3), (5, 4), (6, 5)])
 def test_a_member_of_a_later_format_keeps_them_and_its_kind_of_checkpoint(cluster_format, checkpoint_format, tmp_path):
     check_member_with_users(f"format{cluster_format}-member", tmp_path)
     newest = max((tmp_path / "db/metadata").glob("snapshot-*.json"))

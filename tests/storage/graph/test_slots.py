@@ -9,14 +9,18 @@ from hypothesis import strategies as st
 from pyroaring import BitMap
 
 import memoradb
+from bench.small.aged_slots import commit_out_of_order
 from memoradb.core.errors import LimitError
 from memoradb.storage.checkpoint.container import decode_section
+from memoradb.storage.checkpoint.manifest import UNSPLIT_IDS_FORMAT
 from memoradb.storage.disk.section import Section
 from memoradb.storage.graph import runs
 from memoradb.storage.graph.slots import ElementTable, RelationshipTable
 from memoradb.storage.store import apply
 from tests.memql.work import peak_bytes
 from tests.storage.internals import encode_section
+
+PART_RUNS_MIN = "memoradb.storage.graph.slots.PART_RUNS_MIN"
 
 
 @given(st.permutations(range(30)), st.lists(st.integers(1, 8), max_size=6))
@@ -30,8 +34,7 @@ def test_ids_and_slots_are_each_other_s_inverse_also_after_loading(ids: list[int
             )
             given_ids += part
     loaded = ElementTable()
-    section = decode_section(memoryview(encode_section(table.dump("nodes/elements", table.count))), "f")
-    loaded.load(section, table.next_id, BitMap())
+    load_ids(loaded, table, table.count)
     asked = np.array([*range(-2, 35)], np.int64)
     for one in (table, loaded):
         expected = [given_ids.index(i) if i in given_ids else -1 for i in asked.tolist()]
@@ -49,7 +52,7 @@ def test_ids_that_are_slots_take_no_memory_and_a_hole_begins_a_run() -> None:
     table = ElementTable()
     for first in (0, 100, 200, 301):
         table.append(np.arange(first, first + 100))
-    assert [part.tolist() for part in table.runs.below(400, np.int64)] == [[0, 300], [0, 301]]
+    assert [part.tolist() for part in table.runs.between(0, 2, np.int64)] == [[0, 300], [0, 301]]
     assert table.slots_of(np.array([299, 300, 301, 400, 401])).tolist() == [299, -1, 300, 399, -1]
 
 
@@ -58,6 +61,7 @@ def test_ids_that_are_slots_take_no_memory_and_a_hole_begins_a_run() -> None:
 def test_runs_in_several_levels_map_both_ways_for_every_reader(delay, first, monkeypatch) -> None:
     monkeypatch.setattr(runs, "LEVEL_RUNS_MIN", 2)
     monkeypatch.setattr(runs, "LEVEL_RATIO", 2)
+    monkeypatch.setattr(PART_RUNS_MIN, 4)
     random = np.random.default_rng(0)
     ids = np.flatnonzero(random.random(300) < 0.7)
     ids = first + ids[np.argsort(ids + delay * random.random(len(ids)))]
@@ -68,7 +72,7 @@ def test_runs_in_several_levels_map_both_ways_for_every_reader(delay, first, mon
     asked = first + np.arange(-1, 302)
     for held, count in seen:
         loaded = ElementTable()
-        loaded.load(filed([table.dump("nodes/elements", count)])[0], table.next_id, BitMap())
+        load_ids(loaded, table, count)
         slots = {id: slot for slot, id in enumerate(ids[:count].tolist())}
         expected = [slots.get(id, -1) for id in asked.tolist()]
         for mapping in (held, loaded.runs):
@@ -123,11 +127,43 @@ def filed(sections: list[Section]) -> list[Section]:
     return [decode_section(memoryview(encode_section(s)), "f") for s in sections]
 
 
+def load_ids(target, table, count):
+    sections = {section.name: section for section in filed(table.dump("ids", count))}
+    target.load(sections, "ids", table.next_id, BitMap())
+
+
+@pytest.mark.parametrize("key", [None, "a key for this test"])
+def test_a_checkpoint_writes_only_the_latest_runs_also_after_reopening(key, tmp_path, monkeypatch):
+    monkeypatch.setattr(PART_RUNS_MIN, 16)
+    written, between = [], runs.Runs.between
+
+    def counted(self, first, stop, dtype):
+        written.append(stop - first)
+        return between(self, first, stop, dtype)
+
+    def runs_written(db, pairs):
+        written.clear()
+        for _ in range(pairs):
+            commit_out_of_order(db)
+        db.checkpoint()
+        return sum(written)
+
+    monkeypatch.setattr(runs.Runs, "between", counted)
+    with memoradb.open(tmp_path / "db", key=key) as db:
+        assert [runs_written(db, 48), runs_written(db, 1)] == [96, 2]
+    with memoradb.open(tmp_path / "db", key=key) as db:
+        assert runs_written(db, 1) == 4
+        db.storage.checkpointer.format = lambda: UNSPLIT_IDS_FORMAT  # as in a cluster before `finalize`
+        assert runs_written(db, 1) == 102 == max(written)
+    with memoradb.open(tmp_path / "db", key=key) as db:
+        assert db.execute("MATCH (n) RETURN id(n) AS id ORDER BY id").column("id") == list(range(102))
+
+
 def test_a_loaded_relationship_table_reads_each_column_on_its_own() -> None:
     table = RelationshipTable()
     table.extend(np.array([0, 1]), 2, np.array([5, 6]), np.array([7, 8]))
     loaded = RelationshipTable()
-    loaded.load(filed([table.dump("edges/elements", 2)])[0], 2, BitMap())
+    load_ids(loaded, table, 2)
     rows = filed(table.dump_rows("edges/rows", 2))
     loaded.load_rows(rows, "|u1")
     assert loaded.type_code.tolist() == [2, 2] and "source" not in vars(loaded) and "runs" not in vars(loaded)
@@ -144,7 +180,7 @@ def test_type_codes_take_a_byte_until_there_are_more_types() -> None:
         assert table.type_code.dtype == (np.uint8 if code < 256 else np.uint16 if code < 65_536 else np.int32)
     assert table.type_code[:4].tolist() == [0, 255, 256, 70_000]
     loaded = RelationshipTable()
-    loaded.load(filed([table.dump("edges/elements", 4)])[0], 4, BitMap())
+    load_ids(loaded, table, 4)
     loaded.load_rows(filed(table.dump_rows("edges/rows", 4)), table.type_code.dtype.str)
     assert loaded.type_code.tolist() == [0, 255, 256, 70_000]
 
