@@ -41,11 +41,10 @@ from . import attempts, driver
 from .carried import earlier_deletions, referenced, settled
 from .exec.rows.eager import Eager
 from .exec.runtime.context import Context, batch_bytes
-from .exec.runtime.operator import Frame, Operator
+from .exec.runtime.operator import Frame, Operator, argument_frame
 from .exec.runtime.profile import Profile
 from .exec.runtime.spill import Place
 from .exec.runtime.traversal import unweighted
-from .exec.subqueries.expressions import argument_frame
 from .exec.subqueries.in_transactions import STAGE_OUTPUT, InTransactions
 from .execution import Execution
 from .kernels.compile import compile_expression

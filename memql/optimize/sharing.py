@@ -25,11 +25,11 @@ from msgspec.structs import replace
 from memoradb.core import limits
 
 from ..exec.rows.filter import Filter
+from ..exec.rows.shared_join import SharedJoin
 from ..exec.runtime.operator import Alternative, Estimate, Operator
 from ..exec.scans.node_scan import ArgumentScan
 from ..exec.subqueries.memoize import Memoize
 from ..exec.subqueries.output_slices import SLICE_ROWS
-from ..exec.subqueries.shared_join import SharedJoin
 from ..exec.trees.fold import Fold
 from ..exec.trees.semijoin import Semijoin
 from ..plan.expr import Expr, Variable, conjunction, free_variables

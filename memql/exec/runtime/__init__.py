@@ -1,6 +1,7 @@
 """Infrastructure shared by all operators. Start with ``operator``, then ``context``.
 
 - ``operator``: the operator protocol and frames.
+- ``arguments``: which argument rows of a frame are the same.
 - ``context``: per-statement state, cancellation and memory accounting.
 - ``calls``: the interfaces through which procedures run nested statements.
 - ``deferred_errors``: row-at-a-time error semantics for batches.

@@ -131,6 +131,12 @@ class Frame(Struct):
         return Frame(Batch({}, 1), 1)
 
 
+def argument_frame(batch: Batch, names: tuple[str, ...]) -> Frame:
+    """Build a frame from the named columns of ``batch``, with one argument row per batch row."""
+    row = None if batch.length == 1 else np.arange(batch.length)
+    return Frame(Batch({n: batch.columns[n] for n in names}, batch.length, row), batch.length)
+
+
 class Operator(Struct, eq=False, kw_only=True):
     """An immutable physical operator. The fields that hold operators are its children."""
 

@@ -6,6 +6,6 @@
 - ``in_transactions``: subqueries that commit in batches.
 - ``expressions``: EXISTS, COUNT and COLLECT subqueries.
 - ``uncorrelated``: inner plans that run once and whose result is cached.
-- ``memoize`` and ``shared_join``: inner plans, and their patterns, that run once for all equal ``arguments``.
+- ``memoize``: inner plans that run once for all equal arguments.
 - ``output_slices``: chooses how many outer rows to process at a time.
 """

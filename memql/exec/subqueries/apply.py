@@ -24,10 +24,9 @@ from ...plan.nodes import ApplyKind
 from ...plan.printer import show, show_variable
 from ..runtime.context import Context, batch_bytes
 from ..runtime.deferred_errors import prefixed
-from ..runtime.operator import ColumnUse, Frame, Operator
+from ..runtime.operator import ColumnUse, Frame, Operator, argument_frame
 from ..runtime.traversal import unweighted
 from ..runtime.turns import holds_elements, single_rows
-from .expressions import argument_frame
 from .independence import Independence
 from .output_slices import OutputSlices
 

@@ -16,8 +16,7 @@ from ...kernels.compile import Evaluator, compile_expression
 from ...plan.expr import Expr
 from ...plan.printer import show
 from ..runtime.context import Context
-from ..runtime.operator import Frame, Operator
-from .expressions import argument_frame
+from ..runtime.operator import Frame, Operator, argument_frame
 
 Names: TypeAlias = tuple[tuple[str, ...], ...]
 """The labels or types of one row, for each ``$(...)`` of a pattern."""

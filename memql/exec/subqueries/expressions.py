@@ -30,19 +30,13 @@ from memoradb.core.values import Value
 from ...aggregates.sums import Count
 from ...plan.expr import Subquery
 from ...syntax.ast_expr import SubqueryKind
-from ..runtime.operator import Frame, Operator
+from ..runtime.operator import Frame, Operator, argument_frame
 from ..runtime.traversal import unweighted
 from .output_slices import OutputSlices
 from .uncorrelated import Once
 
 if TYPE_CHECKING:
     from ..runtime.context import Context
-
-
-def argument_frame(batch: Batch, names: tuple[str, ...]) -> Frame:
-    """Build a frame from the named columns of ``batch``, with one argument row per batch row."""
-    row = None if batch.length == 1 else np.arange(batch.length)
-    return Frame(Batch({n: batch.columns[n] for n in names}, batch.length, row), batch.length)
 
 
 def compile_subquery(expr: Subquery) -> Callable[[Batch, Context], Column]:

@@ -18,11 +18,11 @@ from memoradb.core.errors import MemQLError, QueryMemoryExceeded
 
 from ...plan.printer import show_variable
 from ...syntax.ast_expr import SubqueryKind
+from ..runtime.arguments import among_known, distinct_arguments
 from ..runtime.context import Context, batch_bytes
-from ..runtime.operator import Frame, Operator
+from ..runtime.operator import Frame, Operator, argument_frame
 from ..runtime.traversal import degree_slices
-from .arguments import among_known, distinct_arguments
-from .expressions import argument_frame, count_rows, has_rows
+from .expressions import count_rows, has_rows
 
 NEW_SHARE_MAX: Final = 0.9
 """If a larger fraction of a frame's rows have a new argument, buffering their results costs more than it saves."""

@@ -24,10 +24,9 @@ from ...plan.expr import Expr, MapOf, Property, Variable
 from ...plan.nodes import NewNode, NewRelationship, UpdateItem
 from ...plan.printer import show_variable
 from ..runtime.context import Context
-from ..runtime.operator import Frame, Operator
+from ..runtime.operator import Frame, Operator, argument_frame
 from ..runtime.traversal import element_slots
 from ..runtime.turns import holds_elements, single_rows
-from ..subqueries.expressions import argument_frame
 from .merge_keys import KeyColumns, KeyWrites, Place, hashable, numbered, zipped
 from .merge_reads import Lookup, looking_up, lookups_of
 from .update import Creation, Effect, apply_items, compile_items, end_slots, in_pieces, row_by_row, update_turns

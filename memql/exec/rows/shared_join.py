@@ -9,11 +9,10 @@ from memoradb.core.batch import Batch
 from memoradb.core.columns import IntArray, node_column
 
 from ...plan.printer import show_variable
-from ..rows.hash_join import HashJoin, Kept
+from ..runtime.arguments import among_known, distinct_arguments
 from ..runtime.context import Context
-from ..runtime.operator import Frame
-from .arguments import among_known, distinct_arguments
-from .expressions import argument_frame
+from ..runtime.operator import Frame, argument_frame
+from .hash_join import HashJoin, Kept
 
 _GROUP: Final = " group"
 """The temporary column with the number of each row's distinct argument. It is joined like the slot of a node."""
