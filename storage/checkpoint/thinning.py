@@ -8,7 +8,6 @@ opening, backups and garbage collection list them all.
 from __future__ import annotations
 
 import math
-import sys
 from array import array
 from collections.abc import Callable, Sequence
 from itertools import pairwise
@@ -24,8 +23,9 @@ LOG_SHARE: Final = 1 / 2
 counted uncompressed, and a log of small commits compresses better than a column does."""
 SMALL_BYTES: Final = 1 << 20
 """What it may add in any case. A manifest's count of log bytes omits what was replayed after a crash."""
-OLD_MAX: Final = 32
-"""The most old checkpoints. Up to 65,536 spacings of history, no gap is then longer than the history after it."""
+OLD_MAX: Final = 12
+"""The most old checkpoints, unless ``HISTORY_STEPS`` needs more. A backup reads them back, and each adds about 3 % to a
+small incremental one (``bench small --only old_checkpoints``)."""
 HISTORY_STEPS: Final = 8
 """A limited history ends at a checkpoint, so it keeps one for each of this many parts, whatever their size."""
 
@@ -108,12 +108,12 @@ def _spread(chain: list[Summary], retention: Retention, distance: Callable[[Summ
             return math.inf
         before, after = chain[at - 1], chain[at + 1]
         if _is_step(before, after, retention):
-            return sys.float_info.max
+            return math.inf
         return distance(before, after) / (1 + max(0, distance(after, chain[-1])))
 
     losses = [loss(at) for at in range(len(chain))]
-    while len(chain) - 2 > OLD_MAX:
-        at = losses.index(min(losses))
+    while len(chain) - 2 > OLD_MAX and (least := min(losses)) < math.inf:
+        at = losses.index(least)
         del chain[at], losses[at]
         losses[at - 1], losses[at] = loss(at - 1), loss(at)
     return chain

@@ -38,7 +38,7 @@ def test_number_bytes_and_replay_are_bounded(size: int, every: int) -> None:
     end = kept[-1].log_bytes
     assert len(kept) <= OLD_MAX + KEPT and size * (len(kept) - KEPT) <= LOG_SHARE * end
     for earlier, later in pairwise([Summary(), *kept]):
-        assert later.log_bytes - earlier.log_bytes <= max(size / LOG_SHARE + 7 * MB, end - later.log_bytes)
+        assert later.log_bytes - earlier.log_bytes <= max(size / LOG_SHARE + 7 * MB, 2 * (end - later.log_bytes))
 
 
 @pytest.mark.parametrize("size", [1, 9_000 * MB])
