@@ -186,9 +186,8 @@ class Preparation(Struct):
                 unpinned += tuple(name for name in pinned if name not in prepared.plan.dynamic_labels)
                 key = repr(wanted | dict.fromkeys(unpinned))
             variant += "\ud800" + key  # no statement contains a lone surrogate
-            prepared = plans.by_text.get(text + variant, version)
-            if prepared is None:
-                prepared = self._by_fingerprint(text, view, past, version, given, variant, unpinned)
+            cached = plans.by_text.get(text + variant, version)
+            prepared = cached or self._by_fingerprint(text, view, past, version, given, variant, unpinned)
         return prepared
 
     def _as_it_would_run(

@@ -475,7 +475,7 @@ class Session:
         self, request: Request, present: Callable[[StatementResult], T], task: Task, may_use: bool
     ) -> T:
         if (outcome := self.try_run(request, present, task)) is not NOT_NOW:
-            return await outcome if isinstance(outcome, Pending) else outcome
+            return cast("T", await outcome) if isinstance(outcome, Pending) else outcome
         if command := parse_administration(request.text, request.parameters):
             self._admit(needs_access=False)
             if command.kind == "use" and self._endpoint.databases is not None:
