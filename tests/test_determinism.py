@@ -106,6 +106,7 @@ EXCEPTIONS: Final[dict[tuple[str, str], str]] = {
     ("core/local_paths.py", "os"): "Compares folders by identity; computes no database state.",
     ("core/local_paths.py", "urllib"): "Decodes the escapes of an address; uses no network.",
     ("core/own_store.py", "os"): "Names the default directory; computes no database state.",
+    ("core/machine.py", "os"): "Reads the size of memory for a default limit; computes no database state.",
     ("core/mappings.py", "os"): "Spells the paths of mapped files alike; computes no database state.",
     ("core/repository.py", "os"): "Names a caller's project, which is then an argument; computes no database state.",
     ("core/repository.py", "open"): "Reads git's files for the same purpose.",
