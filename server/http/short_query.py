@@ -73,7 +73,7 @@ class ShortQuery(HTTPMessageDelegate):
         if path is None or not self._take_headers(headers):
             self._routed = Routes.start_request(self._routes, self._server_connection, self._connection)
             return self._routed.headers_received(start_line, headers)
-        self._start_line, self._all_headers, self._database = start_line, headers, path[1] or ""
+        self._start_line, self._all_headers, self._database_name = start_line, headers, path[1] or ""
         self._connection.stream.is_background = False
         self._connection.stream.on_wait = self._watch  # a body that has come with its headers needs no timer
         return None
@@ -155,7 +155,7 @@ class ShortQuery(HTTPMessageDelegate):
         """Return the session of the connection's last request if that came from the same client, or else a new one."""
         headers, stream = self._headers, self._connection.stream
         authorization, name = headers.get("Authorization", ""), headers.get("User-Agent", "")
-        client = authorization, name, (options := options_in(headers)), self._database
+        client = authorization, name, (options := options_in(headers)), self._database_name
         if stream.session is None or stream.session[0] != client:
             session = Session(
                 self._endpoint,
@@ -165,7 +165,7 @@ class ShortQuery(HTTPMessageDelegate):
                 address=self._connection.context.remote_ip,
                 options=options,
                 needs_access=QueryHandler.needs_access,
-                database=self._database,
+                database=self._database_name,
             )
             # Among several databases, it would keep a closed one in memory, and miss a change of its user's home.
             stream.session = (client, session) if self._endpoint.databases is None else None
