@@ -32,13 +32,17 @@ UNITS: Final = {
 }
 """For each unit: the field that holds it, and its size in that field."""
 
-_REMAINDERS: Final = {
+WHOLE_REMAINDERS: Final = {
     "quartersOfYear": ("quarters", 4),
     "monthsOfQuarter": ("months", 3),
     "monthsOfYear": ("months", 12),
     "daysOfWeek": ("days", 7),
     "minutesOfHour": ("minutes", 60),
     "secondsOfMinute": ("seconds", 60),
+}
+"""Those of ``_REMAINDERS`` that count seconds or larger units."""
+
+_REMAINDERS: Final = WHOLE_REMAINDERS | {
     "millisecondsOfSecond": ("milliseconds", 1000),
     "microsecondsOfSecond": ("microseconds", 1_000_000),
     "nanosecondsOfSecond": ("nanoseconds", SECOND_NS),

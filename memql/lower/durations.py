@@ -9,6 +9,7 @@ from typing import Final
 from msgspec import UNSET
 
 from memoradb.core.calendar import DAY_SECONDS, SECOND_NS
+from memoradb.core.duration_columns import WHOLE_REMAINDERS
 from memoradb.core.errors import ArithmeticOverflow
 from memoradb.core.temporal_parts import canonical_name
 
@@ -55,15 +56,6 @@ _UNITS: Final = {
 
 _PER_SECOND: Final = {"milliseconds": 1000, "microseconds": 1_000_000, "nanoseconds": SECOND_NS}
 
-_REMAINDERS: Final = {
-    "quartersOfYear": ("quarters", 4),
-    "monthsOfQuarter": ("months", 3),
-    "monthsOfYear": ("months", 12),
-    "daysOfWeek": ("days", 7),
-    "minutesOfHour": ("minutes", 60),
-    "secondsOfMinute": ("seconds", 60),
-}
-
 
 def _parts(duration: Term) -> dict[str, Int]:
     """Return the arguments of ``duration_of``, in their order."""
@@ -82,8 +74,8 @@ def _component(duration: Term, key: Term) -> Term:
     name = canonical_name(known(key, "A component"))
     if name in _UNITS:
         return _in_unit(duration, name)
-    if name in _REMAINDERS:
-        unit, cycle = _REMAINDERS[name]
+    if name in WHOLE_REMAINDERS:
+        unit, cycle = WHOLE_REMAINDERS[name]
         return _in_unit(duration, unit).rest(cycle)
     if (per_second := _PER_SECOND.get(name.removesuffix("OfSecond"))) is None:
         return NULL
