@@ -543,6 +543,10 @@ class GraphView(Protocol):
 
     # --- scalar readers, for compiled statements. They hold the store's arrays, so none may outlive its statement.
 
+    def item_list(self, element: Element, slots: list[int], key: str) -> list[Value]:
+        """Return ``item`` for each of a few slots."""
+        ...
+
     def property_reader(self, element: Element, key: str) -> Callable[[int], Value]:
         """Return a quicker form of ``item``, for reading one property of several elements."""
         ...

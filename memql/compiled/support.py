@@ -96,7 +96,7 @@ class Run(Struct):
         if len(slots) >= GATHERED_MIN:
             column = view.property(element, np.fromiter(slots, np.int64, len(slots)), key)
             return column.values() if type(column) in _SCALAR_COLUMNS else materialise(column, view, _limited_meter())
-        return self.values(list(map(view.property_reader(element, key), slots))) if slots else []
+        return self.values(view.item_list(element, slots, key)) if slots else []
 
 
 def _limited_meter() -> Meter:

@@ -155,9 +155,10 @@ class Packer:
 
     def _column(self, values: Sequence[Any]) -> list[Iterable[bytes]]:
         """Return sequences whose items, taken together, encode each value."""
-        if len(values) <= _FEW:
-            return [list(map(self.pack, values))]
         kinds = set(map(type, values))
+        if len(values) <= _FEW:
+            pack = _PLAIN.get(kinds.pop(), self.pack) if len(kinds) == 1 else self.pack
+            return [list(map(pack, values))]
         if kinds == {str}:
             raw = list(map(str.encode, values))
             return [map(_TEXT.__getitem__, map(len, raw)), raw]

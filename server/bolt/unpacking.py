@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import struct
 from collections.abc import Callable
+from itertools import repeat
 from typing import Any, Final
 
 import numpy as np
@@ -54,7 +55,7 @@ def unpack(message: bytes, is_python: bool = False) -> tuple[int, list[Any]]:
         return message[1], []
     reader = _Reader(message, is_python)
     try:
-        fields = [reader.value(-2) for _ in range(message[0] & 15)]  # the map of parameters is no level of theirs
+        fields = list(map(reader.value, repeat(-2, message[0] & 15)))  # the map of parameters is no level of theirs
     except (IndexError, struct.error):
         raise malformed("it ends inside a value") from None
     except UnicodeDecodeError:
@@ -111,7 +112,13 @@ class _Reader:
                 return floats["value"].tolist()
             return [self.value(depth) for _ in range(size)]
         if kind == 0xA0:
-            return {self._key(): self.value(depth) for _ in range(size)}
+            entries = {}
+            for _ in range(size):
+                if (marker := self._data[self.at]) >> 4 != 8 and not 0xD0 <= marker <= 0xD2:
+                    raise malformed("the key of a map is no string")
+                key = self.value(0)
+                entries[key] = self.value(depth)
+            return entries
         tag, self.at = chr(self._data[self.at]), self.at + 1
         fields = [self.value(depth) for _ in range(size)]
         if tag in "NRrP":
@@ -122,11 +129,6 @@ class _Reader:
         if self._is_python and fields[-1] == "UTC":
             fields[-1] = 0
         return make(*fields)
-
-    def _key(self) -> str:
-        if self._data[self.at] >> 4 != 8 and not 0xD0 <= self._data[self.at] <= 0xD2:
-            raise malformed("the key of a map is no string")
-        return self.value(0)
 
 
 def _days(days: int) -> int:

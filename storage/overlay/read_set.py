@@ -87,6 +87,11 @@ class SlotSet:
         self.add_one = self._set.add
         """Adds a single slot, without a Python call."""
 
+    def add_few(self, slots: list[int]) -> None:
+        """Add slots that are too few to be worth an array."""
+        for slot in slots:
+            self.add_one(slot)
+
     def add(self, slots: IntArray) -> None:
         """Add slots, in any order."""
         if len(slots) >= RUN_ROWS_MIN and is_run(slots):

@@ -283,6 +283,10 @@ class Recorder(TextSearches):
 
     # --- scalar readers
 
+    def item_list(self, element: Element, slots: list[int], key: str) -> list[Value]:
+        self._reads.properties[element, key].add_few(slots)
+        return self._overlay.item_list(element, slots, key)
+
     def property_reader(self, element: Element, key: str) -> Callable[[int], Value]:
         return _recording(self._overlay.property_reader(element, key), self._reads.properties[element, key])
 

@@ -476,6 +476,10 @@ class OverlayView(TextSearches):
 
     # --- scalar readers. They look at the changes with each call, since a statement writes between its reads.
 
+    def item_list(self, element: Element, slots: list[int], key: str) -> list[Value]:
+        view = self.base if self.changes.is_untouched else self
+        return list(map(view.property_reader(element, key), slots))
+
     def property_reader(self, element: Element, key: str) -> Callable[[int], Value]:
         changes, stored = self.changes, self.base.property_reader(element, key)
         top = changes.chunks(element).base

@@ -64,6 +64,9 @@ class PropertyReads(Pinned):
             self.check_undo()
         return value
 
+    def item_list(self, element: Element, slots: list[int], key: str) -> list[Value]:
+        return list(map(self.property_reader(element, key), slots))
+
     def property_reader(self, element: Element, key: str) -> Callable[[int], Value]:
         column = self.store.columns[element].get(key)
         if column is None:

@@ -112,14 +112,16 @@ class Since:
             for type, starts, ends in self.head.by_type(np.concatenate([gone, self.created_relationships]))
         }
 
-    @cached_property
-    def write_set(self) -> WriteSet:
-        """The combined write set of all commits between the snapshots."""
-        ends = self.head.endpoints(self.created_relationships)
+    def write_set(self, with_connected: bool) -> WriteSet:
+        """Return the combined write set of these commits. The connected nodes matter only to one who deletes nodes."""
+        connected = _NONE
+        if with_connected:
+            ends = self.head.endpoints(self.created_relationships)
+            connected = below(bitmap_of(np.concatenate(ends)), self.base.nodes_top)
         return WriteSet(
             self.written(Element.NODE) | self.relabelled_nodes(),
             self.deleted(Element.NODE),
-            below(bitmap_of(np.concatenate(ends)), self.base.nodes_top),
+            connected,
             self.written(Element.RELATIONSHIP) | self.deleted(Element.RELATIONSHIP),
         )
 
@@ -153,7 +155,7 @@ def validate(own: WriteSet, reads: ReadSet | None, since: Since) -> None:
     Raises:
         WriteConflict: a concurrent commit changed data that the transaction wrote or read.
     """
-    element = own.conflict_with(since.write_set)
+    element = own.conflict_with(since.write_set(with_connected=bool(own.deleted)))
     if element is not None:
         raise WriteConflict(
             f"Another transaction changed the same {element.value.lower()} first.", hint="Run the transaction again."
@@ -174,7 +176,7 @@ def _elements_differ(reads: ReadSet, since: Since) -> bool:
     for element in Element:
         gone = since.deleted(element)
         whole = reads.elements[element]
-        if whole.intersect(since.written(element)) or whole.intersect(gone) or reads.seen[element].intersect(gone):
+        if (whole and whole.intersect(since.written(element) | gone)) or reads.seen[element].intersect(gone):
             return True
     for (element, key), slots in reads.properties.items():
         if slots.meets(since.written(element, key)) or slots.meets(since.deleted(element)):
@@ -191,7 +193,7 @@ def _have_come(since: Since, element: Element, ids: set[int]) -> bool:
 
 def _labels_differ(reads: ReadSet, since: Since) -> bool:
     gone = since.deleted(Element.NODE)
-    if reads.all_labels.intersect(since.relabelled_nodes()) or reads.all_labels.intersect(gone):
+    if reads.all_labels and reads.all_labels.intersect(since.relabelled_nodes() | gone):
         return True
     if any(since.relabelled.get(label) for label in reads.scanned_labels):
         return True
@@ -397,7 +399,7 @@ def check_commit(store: GraphStore, transaction: Transaction, changeset: Changes
 
 def _clashed(transaction: Transaction, since: Since) -> Elements:
     """Return the elements that concurrent commits have changed, and whose properties the transaction relies on."""
-    own, theirs = transaction.overlay.write_set().written(), since.write_set.written()
+    own, theirs = transaction.overlay.write_set().written(), since.write_set(with_connected=False).written()
     found = {element: own[element] & theirs[element] for element in Element}
     if (reads := transaction.reads) is not None:
         for element in Element:

@@ -35,6 +35,7 @@ def check(view):
         assert (
             list(map(view.property_reader(element, key), slots.tolist())) == view.property(element, slots, key).values()
         )
+        assert view.item_list(element, slots.tolist(), key) == view.property(element, slots, key).values()
         assert [view.id_of(element, slot) for slot in slots.tolist()] == view.ids(element, slots).tolist()
     for label in "ABC":
         assert list(map(view.label_reader(label), nodes.tolist())) == view.has_label(nodes, label).tolist()

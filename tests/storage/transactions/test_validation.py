@@ -1,9 +1,12 @@
 """A transaction that has followed relationships conflicts with a change to just those: by node, type and direction."""
 
+from contextlib import nullcontext
+
 import pytest
 
 import memoradb
 from memoradb.core.errors import WriteConflict
+from memoradb.storage.view import Element
 
 NODES = "MATCH (read:Read), (other:Other), (third:Third)"
 CHANGES = {
@@ -32,3 +35,15 @@ def test_a_commit_fails_exactly_if_the_relationships_that_it_has_read_have_chang
         else:
             with pytest.raises(WriteConflict):
                 transaction.commit()
+
+
+@pytest.mark.parametrize("changed", range(3))
+def test_a_commit_fails_exactly_if_one_of_a_few_properties_that_it_has_read_has_changed(changed):
+    with memoradb.open() as db:
+        db.execute("UNWIND range(0, 2) AS i CREATE ({x: i})")
+        transaction = db.storage.begin()
+        read = transaction.view.item_list(Element.NODE, [0, 2], "x")
+        transaction.view.set_item(Element.NODE, (changed + 1) % 3, "sum", sum(read))
+        db.execute("MATCH (n {x: $x}) SET n.x = 9", {"x": changed})
+        with pytest.raises(WriteConflict) if changed in read else nullcontext():
+            transaction.commit()
