@@ -76,8 +76,14 @@ def thinned(
         if checkpoint.position == horizon > 0:
             needed.add(checkpoint.number)
             chain = [checkpoint]
-        elif checkpoint.position > horizon and distance(last, checkpoint) >= 1:
-            if _is_step(last, checkpoint, retention) or _is_worth_its_size(last, checkpoint, present):
+        elif checkpoint.position > horizon:
+            is_spaced = distance(last, checkpoint) >= 1
+            if _is_step(last, checkpoint, retention):
+                # However little is written, some checkpoint must grow old enough for a duration to end at.
+                is_kept = is_spaced or retention.duration_us is not None
+            else:
+                is_kept = is_spaced and _is_worth_its_size(last, checkpoint, present)
+            if is_kept:
                 chain.append(checkpoint)
     if len(chain) - 1 > OLD_MAX:
         chain = _spread([*chain, checkpoints[-KEPT]], retention, distance)

@@ -13,6 +13,8 @@ import pytest
 import memoradb
 from memoradb.core.calendar import DAY_NS
 from memoradb.core.clock import ManualClock
+from memoradb.storage.checkpoint.manifest import KEPT
+from memoradb.storage.checkpoint.thinning import HISTORY_STEPS
 from tests import campaigns
 from tests.memql.work import calls
 from tests.server import ways_in
@@ -54,8 +56,11 @@ def measured(database, folder):
     found["memory of the graph"] = database.storage.store.memory_bytes
     found["threads"] = threading.active_count()
     found["open files"] = psutil.Process().num_fds()
-    sizes = [size for path in folder.rglob("*") if (size := size_of(path)) is not None]
-    return found | {"files": len(sizes), "bytes on disk": sum(sizes)}
+    sizes = {path: size for path in folder.rglob("*") if (size := size_of(path)) is not None}
+    # The log's segments double up to a fixed size and are removed whole, so their number shows whether it grows.
+    segments = [size for path, size in sizes.items() if path.parent.name == "log"]
+    found["log segments"] = len(segments)
+    return found | {"files": len(sizes), "bytes beside the log": sum(sizes.values()) - sum(segments)}
 
 
 def size_of(path):
@@ -88,7 +93,11 @@ def test_nothing_grows_with_age(tmp_path, monkeypatch):
         print(f"{name}: {history[0][name]:,}, then {middle:,.0f}, then {last:,.0f}")
         if name == "memory blocks":  # of the whole process, so a share of them would hide a leak
             allowed = middle + 1_500 + third * replaced
-        elif name in ("memory of the graph", "bytes on disk"):
+        elif name == "log segments":  # the open one, the one before it, and one that is prepared
+            allowed = 3
+        elif name == "bytes beside the log":
+            allowed = 1.25 * middle + (HISTORY_STEPS + KEPT) * BYTES_PER_DELETED * third * replaced
+        elif name == "memory of the graph":
             allowed = 1.25 * middle + BYTES_PER_DELETED * third * replaced
         else:
             allowed = 1.25 * middle + 2

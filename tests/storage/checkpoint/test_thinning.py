@@ -10,10 +10,13 @@ import memoradb
 from bench.small.aged_history import single_updates
 from memoradb.backup.folder import Folder
 from memoradb.backup.restore import restore
+from memoradb.core.calendar import DAY_NS
+from memoradb.core.clock import ManualClock
 from memoradb.storage.checkpoint import checkpointer, inventory, thinning
-from memoradb.storage.checkpoint.manifest import KEPT, manifest_numbers
+from memoradb.storage.checkpoint.manifest import KEPT, manifest_numbers, readable_manifests
 from memoradb.storage.checkpoint.retention import Retention
 from memoradb.storage.checkpoint.thinning import HISTORY_STEPS, LOG_SHARE, OLD_MAX, Summary, thinned
+from memoradb.storage.disk.vfs import RealVfs
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from tests.storage.workload import PATH, commit, open_engine
 
@@ -46,6 +49,19 @@ def test_number_bytes_and_replay_are_bounded(size: int, every: int) -> None:
 def test_a_limited_history_keeps_checkpoints_at_which_it_can_end(retention: Retention, size: int) -> None:
     positions = [0, *(checkpoint.position for checkpoint in survivors(800, size, retention))]
     assert max(later - earlier for earlier, later in pairwise(positions)) <= 800 / HISTORY_STEPS
+
+
+@pytest.mark.parametrize("days_apart", [1, 3, 10])
+def test_a_duration_expires_however_little_is_written_between_checkpoints(days_apart, tmp_path) -> None:
+    clock, days = ManualClock(20_000 * DAY_NS), []
+    with memoradb.open(tmp_path, clock=clock, history="16d") as db:
+        for _ in range(40 // days_apart):
+            db.execute("CREATE (:Note)")
+            db.checkpoint()
+            days.append(clock.now_ns() // DAY_NS)
+            clock.advance(days_apart * DAY_NS)
+        oldest = readable_manifests(RealVfs(), str(tmp_path))[0]
+    assert 16 - days_apart <= days[-1] - oldest.time_us * 1_000 // DAY_NS <= 18 + days_apart
 
 
 def test_single_updates_leave_few_copies_of_their_column(tmp_path, monkeypatch) -> None:
