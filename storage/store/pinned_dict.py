@@ -88,8 +88,9 @@ class LabelSets(PinnedDict[BitMap]):
     def of_node(self, slot: int) -> tuple[str, ...]:
         """Return the labels of a node."""
         pages, found = self._pages, []
+        is_only_page = len(pages) == 1
         for page in pages:
-            if len(pages) == 1 or slot in page.union:
+            if is_only_page or slot in page.union:
                 for name, members in page.items():
                     if slot in members:
                         found.append(name)
