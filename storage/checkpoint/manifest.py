@@ -95,8 +95,14 @@ def manifest_name(number: int) -> str:
 
 def manifest_numbers(vfs: Vfs, directory: str) -> list[int]:
     """Return the numbers of all manifests in ascending order."""
-    found = (_MANIFEST.fullmatch(name) for name in vfs.list(f"{directory}/metadata"))
-    return sorted(int(match.group(1)) for match in found if match)
+    return sorted(newest_numbers(vfs, directory))
+
+
+def newest_numbers(vfs: Vfs, directory: str) -> Iterator[int]:
+    """Return them newest first and lazily, since opening needs one of the thousands that earlier releases kept."""
+    names = sorted(vfs.list(f"{directory}/metadata"))
+    names.sort(key=len)  # a number with more digits is larger
+    return (int(match[1]) for match in map(_MANIFEST.fullmatch, reversed(names)) if match)
 
 
 def read_manifest(vfs: Vfs, directory: str, number: int) -> Manifest:
@@ -131,7 +137,7 @@ def readable_manifests(vfs: Vfs, directory: str) -> list[Manifest]:
 
 def newest_manifests(vfs: Vfs, directory: str) -> Iterator[Manifest]:
     """Lazily yield the intact manifests, newest first."""
-    for number in reversed(manifest_numbers(vfs, directory)):
+    for number in newest_numbers(vfs, directory):
         try:
             yield read_manifest(vfs, directory, number)
         except CorruptionError:

@@ -7,7 +7,7 @@ from typing import TypeAlias
 
 from memoradb.core.errors import CorruptionError, ForeignDirectory
 
-from ..checkpoint.manifest import manifest_numbers, read_manifest
+from ..checkpoint.manifest import newest_numbers, read_manifest
 from ..checkpoint.opener import open_store
 from ..disk.vfs import Vfs
 from ..log.place import START, LogPlace, segments
@@ -105,7 +105,7 @@ def _checkpointed(vfs: Vfs, path: str, uuid: str, postpones: bool) -> tuple[Grap
 
     Damaged checkpoints are skipped, since replay from an earlier point gives the same result.
     """
-    for number in reversed(manifest_numbers(vfs, path)):
+    for number in newest_numbers(vfs, path):
         try:
             manifest = read_manifest(vfs, path, number)
             if manifest.database != uuid:
