@@ -51,7 +51,7 @@ def contained(slots: IntArray, bitmap: BitMap) -> BoolArray:
     if len(slots) < LOOKUPS_MAX:
         return looked_up(slots, bitmap)
     if len(bitmap) > len(slots):
-        bitmap = bitmap & bitmap_of(slots)
+        bitmap = bitmap & bitmap_of(slots.astype(np.uint32))  # -1 becomes a slot that is never used
     return is_in(slots, slots_of(bitmap))
 
 
