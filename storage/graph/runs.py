@@ -142,12 +142,12 @@ class Runs:
         return -1
 
     def extended(self, slots: IntArray, ids: IntArray) -> Runs:
-        """Return a mapping with additional runs, given by the first slot and id of each."""
+        """Return a mapping with additional runs, given by the first slot and id of each. It keeps the arrays."""
         if not len(slots):
             return self
         levels = list(self._levels)
         is_by_id = self.is_by_id and is_ascending(ids) and (not levels or levels[-1].ids.item(-1) < ids.item(0))
-        last = _Level(slots.astype(np.int64), ids.astype(np.int64), ids.item(ids.argmin()))
+        last = _Level(np.asarray(slots, np.int64), np.asarray(ids, np.int64), ids.item(ids.argmin()))
         while levels and len(levels[-1].slots) <= max(LEVEL_RUNS_MIN, LEVEL_RATIO * len(last.slots)):
             last = levels.pop().joined(last)
         return Runs((*levels, last), is_by_id)

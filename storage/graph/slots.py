@@ -163,8 +163,9 @@ def _part_bounds(runs: int) -> list[int]:
 
 
 def _read_runs(sections: Sequence[Section]) -> Runs:
-    slots = np.concatenate([section.arrays["slots"] for section in sections])
-    return NO_RUNS.extended(slots, np.concatenate([section.arrays["ids"] for section in sections]))
+    slots = np.concatenate([section.arrays["slots"] for section in sections], dtype=np.int64)
+    ids = np.concatenate([section.arrays["ids"] for section in sections], dtype=np.int64)
+    return NO_RUNS.extended(slots, ids)
 
 
 CODE_TYPES: Final = (np.uint8, np.uint16, np.int32)
