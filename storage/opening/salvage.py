@@ -29,6 +29,7 @@ from ..checkpoint.manifest import (
     PACKED,
     Manifest,
     manifest_numbers,
+    newest_numbers,
     read_manifest,
     verify_checkpoint,
     write_manifest,
@@ -247,7 +248,7 @@ class _Salvage:
         raise CorruptionError(f"Nothing in {self._source} says whose it is.", file=f"{self._source}/{IDENTITY}")
 
     def _claims(self) -> Iterator[str]:
-        for number in reversed(manifest_numbers(self._vfs, self._source)):
+        for number in newest_numbers(self._vfs, self._source):
             try:
                 yield read_manifest(self._vfs, self._source, number).database
             except StorageError:

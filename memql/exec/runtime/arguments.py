@@ -22,8 +22,7 @@ _PLAIN_TYPES: Final = frozenset((str, int, type(None)))
 
 def distinct_arguments(rows: Batch) -> tuple[IntArray, Batch]:
     """Return each row's position among the distinct rows, and those rows in the order of their first appearance."""
-    parts = [part for column in rows.columns.values() for part in _codes(column)]
-    numbers, first = numbered(firsts(*combined_codes(parts, rows.length)))
+    numbers, first = numbered(_first_equal_rows(rows))
     distinct = Batch(rows.columns, rows.length)
     return numbers, distinct if len(first) == rows.length else distinct.take(first)
 
@@ -32,12 +31,16 @@ def among_known(known: Batch | None, distinct: Batch) -> tuple[IntArray, Batch]:
     """Append the new rows of ``distinct`` to ``known``; return the position of each of its rows, and the result."""
     if known is None:
         return np.arange(distinct.length), distinct
-    both = concat_batches((known, distinct))
-    parts = [part for column in both.columns.values() for part in _codes(column)]
-    positions = firsts(*combined_codes(parts, both.length))[known.length :]
+    positions = _first_equal_rows(concat_batches((known, distinct)))[known.length :]
     new = np.flatnonzero(positions >= known.length)
     positions[new] = known.length + np.arange(len(new))
     return positions, concat_batches((known, distinct.take(new))) if len(new) else known
+
+
+def _first_equal_rows(rows: Batch) -> IntArray:
+    """Return, for each row, the position of the first row with the same arguments."""
+    parts = [part for column in rows.columns.values() for part in _codes(column)]
+    return firsts(*combined_codes(parts, rows.length))
 
 
 def _codes(column: Column) -> list[IntArray]:
