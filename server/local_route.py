@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from contextlib import nullcontext
 from functools import partial
-from typing import TypeVar, cast
+from typing import Any, TypeVar, cast
 
 from memoradb.core.caller import Caller
 from memoradb.core.origin import Origin
@@ -23,7 +23,7 @@ from .short_statements import Usage
 from .syncing import Pending
 from .transport.runs import is_short
 from .workers import Workers
-from .writes import Write, has_changes, identified, identify, is_quick_to_identify
+from .writes import Write, identified, identify, is_quick_to_identify
 
 T = TypeVar("T")
 
@@ -90,21 +90,21 @@ class LocalRoute:
         return present(result) if is_short(result) else await self._workers.run(task, partial(present, result))
 
     async def begin(self, caller: Caller, request: Request, task: Task) -> None:
-        def begin() -> Transaction:
-            isolation = cast(Isolation, request.isolation)
-            return cast(Transaction, self._engine.begin(isolation, request.timeout_ms, caller.origin, caller.spaces))
-
+        isolation = cast(Isolation, request.isolation)
+        begin: Callable[[], Any] = partial(
+            self._engine.begin, isolation, request.timeout_ms, caller.origin, caller.spaces
+        )
         self._core.transactions.begin(request.owner, request.transaction, begin, request.idle_ms)
 
     async def commit(self, caller: Caller, request: Request, task: Task) -> Committed:
         transactions, name, origin = self._core.transactions, request.transaction, request.origin
+        is_repeat = False
         if request.has_id:
             origin = await identified(caller, request, task, self._workers)
-        is_repeat = request.has_id and not caller.is_read_only and transactions.find(request.owner, name) is None
+            is_repeat = not caller.is_read_only and transactions.find(request.owner, name) is None
         transaction = None if is_repeat else transactions.end(request.owner, name)
-        if transaction is not None and transaction.is_open and not has_changes(transaction):
-            if transaction.overlay.base.position <= self._engine.storage.position:  # it needs neither lock nor disk
-                return transaction.commit()
+        if transaction is not None and (committed := transaction.try_commit_reads()) is not None:
+            return committed
         origin = signed(caller, origin, transaction and transaction.origin)
         return await self._write(task, origin, request.options).commit(transaction)
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from typing import Final
-from weakref import WeakKeyDictionary
 
 from msgspec.structs import astuple
 
@@ -54,7 +53,6 @@ class ShortStatements:
 
     def __init__(self) -> None:
         self._usages: dict[str, Usage] = {}
-        self._transactions_ns: WeakKeyDictionary[Transaction, int] = WeakKeyDictionary()
 
     def get(self, text: str) -> Usage | None:
         """Return the usage of a statement if it is short."""
@@ -77,8 +75,8 @@ class ShortStatements:
                     self._usages.clear()
                 self._usages[text] = Usage(not plan.read_only, min(used_ns, LOOP_BUDGET_NS))
         if inside is not None:
-            self._transactions_ns[inside] = self._transactions_ns.get(inside, 0) + used_ns
+            inside.used_ns += used_ns
 
     def is_small(self, transaction: Transaction) -> bool:
         """Return whether a transaction has done so little that its commit is short too."""
-        return self._transactions_ns.get(transaction, 0) < LOOP_BUDGET_NS and are_few(transaction.overlay.counters)
+        return transaction.used_ns < LOOP_BUDGET_NS and are_few(transaction.overlay.counters)

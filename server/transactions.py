@@ -7,9 +7,10 @@ statement at a time. Each owner's bookkeeping runs on one event loop; statements
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Generator, Hashable
-from contextlib import contextmanager
+from collections.abc import Callable, Hashable
+from contextlib import AbstractContextManager
 from dataclasses import dataclass
+from functools import partial
 from typing import Final, NamedTuple
 
 from memoradb.core.errors import (
@@ -46,9 +47,18 @@ class _Open:
     """An open transaction. Its idle ``timer`` runs between statements."""
 
     storage: Transaction
-    idle_ms: int | None
+    start_timer: Callable[[], asyncio.TimerHandle] | None = None
     timer: asyncio.TimerHandle | None = None
     is_busy: bool = False
+
+    def __enter__(self) -> Transaction:
+        self.is_busy = True
+        return self.storage
+
+    def __exit__(self, *_: object) -> None:
+        self.is_busy = False
+        if self.start_timer is not None:
+            self.timer = self.start_timer()
 
 
 class OpenTransactions:
@@ -79,9 +89,12 @@ class OpenTransactions:
         if len(owned) >= value:
             hint = "Commit or roll back those that are not needed."
             raise LimitError(f"This client has {value} open transactions.", limit=limit, value=value, hint=hint)
-        owned[name] = _Open(begin(), idle_ms)
+        opened = owned[name] = _Open(begin())
         self._open[owner] = owned
-        self._start_timer(owner, name)
+        if idle_ms is not None:
+            call_later = asyncio.get_running_loop().call_later
+            opened.start_timer = partial(call_later, idle_ms / 1e3, lambda: self.end(owner, name).rollback())
+            opened.timer = opened.start_timer()
 
     def has(self, owner: Owner) -> bool:
         """Return whether an owner has an open transaction."""
@@ -92,27 +105,21 @@ class OpenTransactions:
         found = self._open.get(owner, {}).get(name)
         return None if found is None else found.storage
 
-    @contextmanager
-    def use(self, owner: Owner, name: Hashable) -> Generator[Transaction]:
-        """Reserve a transaction for one statement.
+    def use(self, owner: Owner, name: Hashable) -> AbstractContextManager[Transaction]:
+        """Reserve a transaction for one statement, in a ``with`` block.
 
         Raises:
             TransactionClosed: the owner has no such transaction.
             TransactionError: another statement is running in it.
         """
-        found = self._take(owner, name)
-        found.is_busy = True
-        try:
-            yield found.storage
-        finally:
-            found.is_busy = False
-            self._start_timer(owner, name)
+        return self._take(owner, name)
 
     def end(self, owner: Owner, name: Hashable) -> Transaction:
         """Unregister a transaction and return it for the caller to commit or roll back. Raises like ``use``."""
         found = self._take(owner, name)
-        del self._open[owner][name]
-        if not self._open[owner]:
+        owned = self._open[owner]
+        del owned[name]
+        if not owned:
             del self._open[owner]
         return found.storage
 
@@ -121,6 +128,7 @@ class OpenTransactions:
         for found in self._open.pop(owner, {}).values():
             if found.timer is not None:
                 found.timer.cancel()
+            found.start_timer = None  # a statement may still be running
             found.storage.rollback()
 
     def roll_back_endpoint(self, endpoint: Hashable) -> None:
@@ -140,9 +148,3 @@ class OpenTransactions:
         if found.timer is not None:
             found.timer.cancel()
         return found
-
-    def _start_timer(self, owner: Owner, name: Hashable) -> None:
-        found = self._open.get(owner, {}).get(name)
-        if found is not None and found.idle_ms is not None:
-            loop = asyncio.get_running_loop()
-            found.timer = loop.call_later(found.idle_ms / 1e3, lambda: self.end(owner, name).rollback())

@@ -87,12 +87,6 @@ def _fingerprint(given: object) -> str:
     return FINGERPRINT + blake2b(text.encode(), digest_size=8).hexdigest()
 
 
-def has_changes(transaction: Transaction) -> bool:
-    """Return whether an open transaction has anything to commit."""
-    overlay = transaction.overlay
-    return overlay.counters != Counters() or not overlay.changeset().is_empty
-
-
 class Write:
     """One attempt at a write. Its errors are as ``Attempts`` expects them. A leader adds the waits for its majority."""
 
@@ -160,7 +154,7 @@ class Write:
         return committed
 
     def _submit(self, transaction: Transaction, wait: bool) -> Committed:
-        if has_changes(transaction):
+        if transaction.has_changes:
             transaction.origin = self._origin  # its request id would put even a reader into the log
         return transaction.commit(wait)
 

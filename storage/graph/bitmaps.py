@@ -66,4 +66,6 @@ def below(slots: BitMap, top: int) -> BitMap:
     >>> below(BitMap([1, 5]), 5)
     BitMap([1])
     """
-    return slots if not len(slots) or slots.max() < top else slots & BitMap(range(top))
+    if not len(slots) or slots.max() < top:
+        return slots
+    return BitMap() if slots.min() >= top else slots & BitMap(range(top))

@@ -20,6 +20,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Generator, Iterator, Sequence
 from contextlib import contextmanager
+from functools import cached_property
 from typing import Any, Final, Literal, TypeAlias
 
 import numpy as np
@@ -124,11 +125,11 @@ class ReadSet:
 
     def __init__(self) -> None:
         self.properties: defaultdict[tuple[Element, str], SlotSet] = defaultdict(SlotSet)
-        self.elements: dict[Element, BitMap] = {Element.NODE: BitMap(), Element.RELATIONSHIP: BitMap()}
+        self.elements: defaultdict[Element, BitMap] = defaultdict(BitMap)
         """Elements whose entire property map was read."""
-        self.seen: dict[Element, BitMap] = {Element.NODE: BitMap(), Element.RELATIONSHIP: BitMap()}
+        self.seen: defaultdict[Element, BitMap] = defaultdict(BitMap)
         """Elements whose existence was checked."""
-        self.absent: dict[Element, set[int]] = {Element.NODE: set(), Element.RELATIONSHIP: set()}
+        self.absent: defaultdict[Element, set[int]] = defaultdict(set)
         """Ids that were looked up and not found."""
         self.labels: defaultdict[str, SlotSet] = defaultdict(SlotSet)
         """Maps each label to the nodes that were tested for it."""
@@ -142,13 +143,16 @@ class ReadSet:
         """Expanded nodes, keyed by (type or None for any, outgoing)."""
         self.links: defaultdict[LinkShape, set[tuple[object, ...]]] = defaultdict(set)
         """The ``link_keys`` of the relationships that were looked up."""
-        self.linked = SlotSet()
-        """The given nodes of those lookups."""
         self._is_covered = False
         self.indexes: dict[Place, IndexReads] = {}
         self.facts: set[Fact] = set()
         self.names: set[Names] = set()
         self.schema_read = False
+
+    @cached_property
+    def linked(self) -> SlotSet:
+        """The given nodes of the lookups in ``links``."""
+        return SlotSet()
 
     # --- specific elements
 

@@ -9,7 +9,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING, Final
+from functools import cached_property
+from operator import attrgetter
+from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
 from numpy.typing import NDArray
@@ -53,6 +55,11 @@ SCORE_MARGIN: Final = 1e-6
 """Tolerance for rounding: a vector's score varies slightly with the batch in which it is computed."""
 
 
+def _forwarded(name: str) -> Any:
+    """Return a property for a method of the overlay. It costs no Python call, and nothing when a transaction begins."""
+    return property(attrgetter(f"_overlay.{name}"))
+
+
 class Recorder(TextSearches):
     """A ``GraphWriter`` that forwards to an overlay and records each read."""
 
@@ -62,34 +69,37 @@ class Recorder(TextSearches):
         self._overlay = overlay
         self._reads = reads
         self._definition = overlay.index_definition  # if it finds none, the overlay's search raises the error
-        # Writes, immutable data and planner hints need no recording, so bind the overlay's methods directly.
-        self.create_node = overlay.create_node
-        self.create_nodes = overlay.create_nodes
-        self.create_relationships = overlay.create_relationships
-        self.create_relationship = overlay.create_relationship
-        self.set_item = overlay.set_item
-        self.set_property = overlay.set_property
-        self.add_labels = overlay.add_labels
-        self.remove_labels = overlay.remove_labels
-        self.delete_relationships = overlay.delete_relationships
-        self.check_deletes = overlay.check_deletes
-        self.put_note = overlay.put_note
-        self.record_erasure, self.deleted_ids = overlay.record_erasure, overlay.deleted_ids
-        self.principal = overlay.principal
-        self.put_origin = overlay.put_origin
-        self.statement_counters = overlay.statement_counters
-        self.savepoint = overlay.savepoint
-        self.rollback_to = overlay.rollback_to
-        self.nested = overlay.nested
-        self.relationship_type = overlay.relationship_type
-        self.coded_types = overlay.coded_types
-        self.endpoints = overlay.endpoints
-        self.relationship_at = overlay.relationship_at
-        self.ids, self.id_of = overlay.ids, overlay.id_of
-        self.element_id = overlay.element_id
-        self.index_state = overlay.index_state
-        self.index_value_after = overlay.index_value_after
-        self.index_size = overlay.index_size
+
+    # Writes, immutable data and planner hints need no recording.
+    create_node = _forwarded("create_node")
+    create_nodes = _forwarded("create_nodes")
+    create_relationships = _forwarded("create_relationships")
+    create_relationship = _forwarded("create_relationship")
+    set_item = _forwarded("set_item")
+    set_property = _forwarded("set_property")
+    add_labels = _forwarded("add_labels")
+    remove_labels = _forwarded("remove_labels")
+    delete_relationships = _forwarded("delete_relationships")
+    check_deletes = _forwarded("check_deletes")
+    put_note = _forwarded("put_note")
+    record_erasure = _forwarded("record_erasure")
+    deleted_ids = _forwarded("deleted_ids")
+    principal = _forwarded("principal")
+    put_origin = _forwarded("put_origin")
+    statement_counters = _forwarded("statement_counters")
+    savepoint = _forwarded("savepoint")
+    rollback_to = _forwarded("rollback_to")
+    nested = _forwarded("nested")
+    relationship_type = _forwarded("relationship_type")
+    coded_types = _forwarded("coded_types")
+    endpoints = _forwarded("endpoints")
+    relationship_at = _forwarded("relationship_at")
+    ids = _forwarded("ids")
+    id_of = _forwarded("id_of")
+    element_id = _forwarded("element_id")
+    index_state = _forwarded("index_state")
+    index_value_after = _forwarded("index_value_after")
+    index_size = _forwarded("index_size")
 
     @property
     def overlay(self) -> Overlay:
@@ -384,9 +394,7 @@ class Recorder(TextSearches):
         definition = self._definition(name)
         if definition is not None and len(found.slots) == k > 0:
             # Vectors that score below the last hit cannot change the result.
-            score = similarity.Similarity(definition, len(query)).scorer(query)
-            least = float(found.scores[-1]) - SCORE_MARGIN
-            self._reads.index_test(definition, lambda values: (got := score(values[0])) is not None and got >= least)
+            self._reads.index_test(definition, _ScoresAtLeast(definition, query, found.scores.item(-1) - SCORE_MARGIN))
         else:
             self._index_scan(name)
         return found
@@ -406,6 +414,21 @@ class Recorder(TextSearches):
         definition = self._definition(name)
         if definition is not None:
             self._reads.index_scan(definition)
+
+
+class _ScoresAtLeast:
+    """Tests whether an indexed vector reaches a score. Most transactions never ask, so the query is prepared late."""
+
+    def __init__(self, definition: IndexDefinition, query: Sequence[float], least: float) -> None:
+        self._definition, self._query, self._least = definition, list(query), least
+
+    @cached_property
+    def _score(self) -> Callable[[Value], float | None]:
+        return similarity.Similarity(self._definition, len(self._query)).scorer(self._query)
+
+    def __call__(self, values: Sequence[Value]) -> bool:
+        score = self._score(values[0])
+        return score is not None and score >= self._least
 
 
 def _recording(read: Callable[[int], Value], slots: SlotSet) -> Callable[[int], Value]:

@@ -103,6 +103,8 @@ class Transaction:
     """Takes the turns of an explicit transaction."""
     is_fresh = False
     """Whether it is an explicit transaction whose client has seen nothing of it, so that its snapshot can change."""
+    used_ns = 0
+    """The time that a server has spent on its statements, from which it estimates the cost of the commit."""
 
     def __init__(self, engine: Engine, snapshot: Snapshot) -> None:
         self._engine = engine
@@ -169,6 +171,23 @@ class Transaction:
         """
         self.check_open()
         return self._engine.commit(self, wait)
+
+    @property
+    def has_changes(self) -> bool:
+        """Whether there is anything to commit."""
+        overlay = self.overlay
+        return overlay.changes.counters != Counters() or not overlay.changeset().is_empty
+
+    def try_commit_reads(self) -> Committed | None:
+        """Commit if it has only read published data, which needs no validation, lock or disk. Otherwise return None."""
+        if not self.is_open or self.has_changes:
+            return None
+        base = self.overlay.base
+        if base.position > base.store.snapshot().position:
+            return None
+        self.check_committable()
+        self.end()
+        return Committed(base.position, None, Counters())
 
     def _closed(self) -> MemoraDBError:
         """Build the error for using a closed transaction."""

@@ -59,6 +59,8 @@ class Since:
         store, found = self.base.store, {}
         for column, slots in self._undo.since(self.base.position):
             found.setdefault(column, []).extend(slots)
+        if not found:
+            return {}
         names = {c: (element, key) for element, columns in store.columns.items() for key, c in columns.copy().items()}
         return {names[column]: BitMap(slots) for column, slots in found.items()}
 
@@ -173,10 +175,11 @@ def validate(own: WriteSet, reads: ReadSet | None, since: Since) -> None:
 
 
 def _elements_differ(reads: ReadSet, since: Since) -> bool:
-    for element in Element:
-        gone = since.deleted(element)
-        whole = reads.elements[element]
-        if (whole and whole.intersect(since.written(element) | gone)) or reads.seen[element].intersect(gone):
+    for element, whole in reads.elements.items():
+        if whole.intersect(since.written(element) | since.deleted(element)):
+            return True
+    for element, seen in reads.seen.items():
+        if seen.intersect(since.deleted(element)):
             return True
     for (element, key), slots in reads.properties.items():
         if slots.meets(since.written(element, key)) or slots.meets(since.deleted(element)):
