@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Awaitable, Callable
-from dataclasses import dataclass
 from functools import partial
 from itertools import count
 from typing import Any, Final
@@ -28,9 +27,10 @@ from ..authority import FORBIDDEN, Password, Secret
 from ..databases import SYSTEM
 from ..endpoint import Endpoint
 from ..options import DEFAULT_OPTIONS, RequestOptions
-from ..request import Request
+from ..request import NOT_NOW, NotNow, Request
 from ..scheduler import Task
 from ..session import Session
+from ..syncing import Pending
 from . import routing
 from .answers import AGENT, success, summary
 from .framing import Version
@@ -63,8 +63,7 @@ class _Terms(Struct, frozen=True):
     tx_metadata: dict[str, Any] | None = None
 
 
-@dataclass(slots=True)
-class _Transaction:
+class _Transaction(Struct):
     request: Request
     """What its statements have in common."""
     wishes: dict[str, Any]
@@ -96,8 +95,8 @@ class Conversation:
         self._due_ns: int | None = None
         """When the client's own time limit for its latest transaction ends."""
 
-    async def answer(self, tag: int, fields: list[Any], send: Callable[[bytes], Awaitable[None]]) -> None:
-        """Carry out a request, and send its records and its SUCCESS.
+    async def answer(self, tag: int, fields: list[Any], send: Callable[[bytes], Awaitable[None]]) -> bytes:
+        """Carry out a request, send its records, and return its SUCCESS.
 
         Raises:
             RemoteProtocolError: the request is malformed or out of place, so the connection must close.
@@ -142,7 +141,7 @@ class Conversation:
                 self.session, metadata = None, {}
             case _:
                 raise RemoteProtocolError(f"The message {tag:#x} has the wrong fields, or is not allowed now.")
-        await send(success(metadata))
+        return success(metadata)
 
     @property
     def expects_keep_alive(self) -> bool:
@@ -317,19 +316,41 @@ class Conversation:
             records.keep(result)
             return summary(result, self._version, wishes, records.packer.has_vectors)
 
-        async def statement() -> dict[str, Any]:
-            try:
-                ending = await self._statement(session, request, present, records.task)
-                return ending | {"db": self._name(session)} | ({} if inside else self._bookmark(session))
-            finally:
-                if inside is None:
-                    session.leave()
-
         self._query_id += 1
         self._results[self._query_id] = records
-        await records.start(statement())
+        outcome = NOT_NOW if self._is_interrupted else session.try_run(request, present, records.task)
+        if isinstance(outcome, dict):
+            records.start_ended(self._ending(session, outcome, inside))
+        else:
+            await records.start(self._wait_for(outcome, session, request, present, records.task))
         waited_ms = (self._clock.monotonic_ns() - records.task.arrived_ns) // 1_000_000
         return {"fields": records.columns, "t_first": waited_ms} | ({"qid": self._query_id} if inside else {})
+
+    async def _wait_for(
+        self,
+        outcome: Pending[dict[str, Any]] | NotNow,
+        session: Session,
+        request: Request,
+        present: Callable[[StatementResult], dict[str, Any]],
+        task: Task,
+    ) -> dict[str, Any]:
+        """Finish a statement that could not be answered at once, and return its ``_ending``."""
+        inside = self._transaction
+        try:
+            metadata = await (self._statement(session, request, present, task) if outcome is NOT_NOW else outcome)
+        except BaseException:
+            if inside is None:
+                session.leave()
+            raise
+        return self._ending(session, metadata, inside)
+
+    def _ending(self, session: Session, metadata: dict[str, Any], inside: _Transaction | None) -> dict[str, Any]:
+        """Complete the metadata after a statement's last record. Outside a transaction, leave its database."""
+        metadata["db"] = self._name(session)
+        if inside is None:
+            metadata |= self._bookmark(session)
+            session.leave()
+        return metadata
 
     async def _statement(
         self, session: Session, request: Request, present: Callable[[StatementResult], Any], task: Task

@@ -114,8 +114,11 @@ class BoltConnection(asyncio.Protocol):
                 rest = self._greet(rest)
             if rest is None:
                 return self.close()
+            waiting_before = len(self._waiting)
             for message in self._messages.split(rest):
                 self._arrive(message)
+            if len(self._waiting) > waiting_before and self._is_signed_in:
+                self._reading.stop()  # each message has its own time to arrive
             self._check_size(self._messages.partial)
             if self._waiting and self._worker is None and self._conversation is not None:
                 self._worker = start_eagerly(self._work(self._conversation))
@@ -170,8 +173,6 @@ class BoltConnection(asyncio.Protocol):
             self._conversation.interrupt()
         self._waiting.append(message)
         self._waiting_bytes += len(message) if isinstance(message, bytes) else message.size
-        if self._is_signed_in:
-            self._reading.stop()
 
     def _regulate(self, moved: int = 0) -> None:
         """Stop reading while the client is far ahead. Otherwise expect it to sign in, and to finish its message."""
@@ -227,7 +228,11 @@ class BoltConnection(asyncio.Protocol):
             else:
                 self._regulate()  # so that a RESET or a hang-up is noticed
                 tag, fields = await conversation.session.decode(lambda: unpack(message.take(), conversation.is_python))
-            await conversation.answer(tag, fields, self._send)
+            answer = await conversation.answer(tag, fields, self._send)
+            if self._writable.is_set() and len(self._unsent) + len(answer) < SMALL_BYTES:
+                self._unsent += answer
+            else:
+                await self._send(answer)
         except MemoraDBError as error:
             if isinstance(error, RemoteProtocolError) or conversation.session is None:
                 return self._refuse(error)

@@ -110,8 +110,10 @@ class Packer:
         return b"".join([_LIST[len(items)], *map(self.pack, paced(items))])
 
     def _map(self, entries: dict[str, Any]) -> bytes:
-        pairs = entries.items() if len(entries) <= _FEW else paced(entries.items())
-        return b"".join([_MAP[len(entries)], *map(self.pack, chain.from_iterable(pairs))])
+        parts = [_MAP[len(entries)]]
+        for key, value in entries.items() if len(entries) <= _FEW else paced(entries.items()):
+            parts += _text(key), _PLAIN.get(type(value), self.pack)(value)
+        return b"".join(parts)
 
     def _node(self, node: Node) -> bytes:
         if node.id >= 0 and not self._nodes:
@@ -147,7 +149,10 @@ class Packer:
     def records(self, columns: Sequence[Sequence[Any]]) -> list[bytes]:
         """Return a RECORD message for each row, in chunks."""
         head = b"\xb1\x71" + _LIST[len(columns)]
-        parts = chain.from_iterable(map(self._column, columns))
+        if len(columns[0]) <= _FEW:
+            parts = [[_PLAIN.get(type(value), self.pack)(value) for value in values] for values in columns]
+        else:
+            parts = chain.from_iterable(map(self._column, columns))
         bodies = list(map(b"".join, zip(repeat(head), *parts)))
         if max(sizes := list(map(len, bodies))) > CHUNK_BYTES_MAX:
             return list(map(chunked, bodies))
@@ -156,9 +161,6 @@ class Packer:
     def _column(self, values: Sequence[Any]) -> list[Iterable[bytes]]:
         """Return sequences whose items, taken together, encode each value."""
         kinds = set(map(type, values))
-        if len(values) <= _FEW:
-            pack = _PLAIN.get(kinds.pop(), self.pack) if len(kinds) == 1 else self.pack
-            return [list(map(pack, values))]
         if kinds == {str}:
             raw = list(map(str.encode, values))
             return [map(_TEXT.__getitem__, map(len, raw)), raw]

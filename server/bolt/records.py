@@ -106,6 +106,10 @@ class Records(ResultStream[_Run]):
         self._raise_error()
         self._purged_at_start = self.purged
 
+    def start_ended(self, ending: dict[str, Any]) -> None:
+        """Like ``start``, for a statement that has already succeeded."""
+        self.ending, self._purged_at_start = ending, self.purged
+
     async def take(self, count: int, send: Send | None) -> bool:
         """Send the next records, or all for -1. Without ``send``, skip them. Return whether more follow."""
         if count < 0 and send is None:  # the statement goes on, since it may yet fail
@@ -139,7 +143,8 @@ class Records(ResultStream[_Run]):
     def close(self) -> None:
         """Cancel the statement, and free the records."""
         self._is_discarding, self._error = True, None
-        self.task.cancel()
+        if self._running is not None:
+            self.task.cancel()
         self._drop()
 
     async def wait_closed(self) -> None:
