@@ -1,4 +1,4 @@
-"""Run a statement on the engine, in all its variants, and on the reference interpreter."""
+"""Fixtures that run a statement on the engine and on the reference interpreter, or plan it on a small graph."""
 
 from contextlib import ExitStack, closing, nullcontext
 from functools import cache
@@ -8,6 +8,7 @@ import pytest
 from memoradb.fuzz.examine import MODES, examine
 from memoradb.fuzz.oracles.engine import Bench
 from memoradb.fuzz.strategies.queries import Query
+from tests.memql.small_plans import PEOPLE, SmallPlans
 
 
 @pytest.fixture(scope="module")
@@ -29,3 +30,10 @@ def agreed_rows():
                 return [tuple(row) for row in bench.database.execute(text).rows]
 
         yield rows
+
+
+@pytest.fixture(scope="module")
+def people():
+    """Plans statements on the graph ``PEOPLE``, which no test may change."""
+    with closing(SmallPlans(PEOPLE)) as plans:
+        yield plans
