@@ -3,6 +3,7 @@
 import asyncio
 import threading
 from contextlib import asynccontextmanager
+from unittest.mock import AsyncMock, Mock
 
 import pytest
 
@@ -214,3 +215,24 @@ def test_the_commits_that_arrive_during_a_sync_share_the_next_in_the_same_thread
             assert syncing_threads == [syncing_threads[0]] * 2 and core.running == 0
 
     asyncio.run(run())
+
+
+@pytest.mark.parametrize(
+    "obstacle",
+    [
+        {},
+        {"transaction.is_open": False},
+        {"transaction.try_commit_turn.return_value": False},
+        {"short.is_small.return_value": False},
+        {"database.storage.store.is_settled": False},
+        {"database.storage.store.position": on_loop.VALIDATED_COMMITS_MAX + 1},
+        {"database.storage.writer_lock.try_acquire.return_value": False},
+    ],
+    ids=str,
+)
+def test_a_commit_stays_on_the_loop_only_if_nothing_can_delay_it(obstacle):
+    core, workers, commit = Mock(), Mock(run=AsyncMock()), Mock()
+    core.database.storage.store.position = core.transaction.overlay.base.position = 0
+    core.configure_mock(**obstacle)
+    asyncio.run(on_loop.OnLoop(core, workers).commit(core.transaction, Mock(), commit, waits=False))
+    assert (commit.called, workers.run.called) == (not obstacle, bool(obstacle))

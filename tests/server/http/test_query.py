@@ -195,3 +195,8 @@ def test_pipelined_requests_are_answered_in_order_wherever_their_bytes_are_split
             while answers.count(b'"summary"') < 30 and (piece := client.recv(1 << 16)):
                 answers += piece
         assert re.findall(rb'"rows":\[\[(\d+)', answers) == [b"%d" % number for number in range(30)]
+
+
+def test_an_unknown_field_is_not_blamed_for_another_fault(served: Served) -> None:
+    answer = served.query("RETURN 1 / 0", params={})
+    assert b"zero" in answer.body and b"no field" not in answer.body

@@ -15,7 +15,7 @@ from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
 from memoradb.server.mcp.app import _tool
 from memoradb.server.mcp.catalogue import tools_of
-from memoradb.server.mcp.core_tools import INSTRUCTIONS
+from memoradb.server.mcp.core_tools import INSTRUCTIONS, brief, outside_sections
 from memoradb.server.mcp.relay import Client
 from tests.memory.distilling.sessions import texts, typed
 from tests.ports import free_port
@@ -212,3 +212,16 @@ def test_an_assistant_fetches_whole_batches_of_a_named_project():
     with serve(mcp=True, mcp_tools="core") as served, memoradb.connect(served.http_url) as db:
         typed(db, *(f"{text} {text}" for text in texts(70)))
         talk(served.mcp_url, work)
+
+
+SECTION = {"heading": "Release\nSteps:", "items": [{"id": "item", "content": "Tag it."}]}
+
+
+@pytest.mark.parametrize(
+    ("id", "content", "is_kept"),
+    [("item", "Tag it.", False), ("lead", "Steps:", False), ("other", "Fridays only.", True)],
+)
+def test_a_text_that_a_section_shows_is_not_repeated(id, content, is_kept):
+    result = {"id": id, "content": content}
+    assert ("content" in brief(result | {"section": SECTION}, ())) is is_kept
+    assert outside_sections([SECTION | {"id": "section"}, result]) == ([0, 1] if is_kept else [0])

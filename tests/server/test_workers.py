@@ -1,0 +1,54 @@
+"""How many of a client's tasks start. The threads are scripted, and never finish."""
+
+import asyncio
+from unittest.mock import Mock
+
+import pytest
+
+from memoradb.server import workers
+
+
+def a_task(**state):
+    return Mock(**{"client": "ada", "is_long": False, "is_waiting": False, "thread": 1} | state)
+
+
+@pytest.fixture
+def started(monkeypatch):
+    threads = Mock()
+    monkeypatch.setattr(workers, "ThreadPoolExecutor", Mock(return_value=threads))
+    monkeypatch.setattr(workers, "LEASE_NS", 10**15)
+
+    async def count(tasks):
+        pool = workers.Workers(Mock(), Mock())
+        running = [asyncio.create_task(pool.run(task, Mock())) for task in tasks]
+        await asyncio.sleep(0)
+        assert not any(call.done() for call in running)
+        return threads.submit.call_count
+
+    return lambda *tasks: asyncio.run(count(tasks))
+
+
+@pytest.mark.parametrize(("state", "count"), [({}, 1), ({"is_long": True}, 2), ({"is_waiting": True}, 2)])
+def test_a_long_or_waiting_task_gives_up_its_place(started, monkeypatch, state, count):
+    monkeypatch.setattr(workers, "ROOM", 1)
+    assert started(a_task(**state), a_task(), a_task()) == count
+
+
+def test_a_task_loses_its_place_when_its_lease_is_over(started, monkeypatch):
+    monkeypatch.setattr(workers, "ROOM", 1)
+    monkeypatch.setattr(workers, "LEASE_NS", 0)
+    assert started(a_task(), a_task()) == 2
+
+
+@pytest.mark.parametrize(
+    ("state", "count"),
+    [
+        ({}, 1),
+        ({"is_waiting": True}, 2),
+        ({"is_waiting": True, "thread": None}, 1),
+        ({"is_waiting": True, "client": "bo"}, 2),
+    ],
+)
+def test_a_client_gets_a_further_thread_for_each_of_its_own_that_waits(started, monkeypatch, state, count):
+    monkeypatch.setattr(workers, "CLIENT_THREADS_MAX", 1)
+    assert started(a_task(**state), a_task(), a_task()) == count
