@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
@@ -219,3 +220,29 @@ def same_at_every_bound(
     found = [sorted(run(make(), graph, *names, frame=frame(), bound=b), key=repr) for b in BOUNDS]
     assert all(f == found[0] for f in found)
     return found[0]
+
+
+def linked(*pairs: tuple[int, int]) -> SimpleGraph:
+    """Return a graph with a relationship of the type T for each pair of slots."""
+    return SimpleGraph([((), {})] * (max(map(max, pairs)) + 1), [("T", *pair) for pair in pairs])
+
+
+class Watched:
+    """Wraps a view, and counts how often each of its methods is used."""
+
+    def __init__(self, view: Any) -> None:
+        self._view = view
+        self.uses: Counter[str] = Counter()
+
+    def __getattr__(self, name: str) -> Any:
+        self.uses[name] += 1
+        return getattr(self._view, name)
+
+
+class Given(Operator):
+    """An input that yields fixed batches."""
+
+    batches: list[Batch]
+
+    def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
+        yield from self.batches

@@ -1,5 +1,7 @@
 """Grouping follows equivalence and sorting follows orderability for every column encoding."""
 
+from unittest.mock import Mock
+
 import numpy as np
 import pytest
 from hypothesis import given
@@ -7,6 +9,7 @@ from hypothesis import strategies as st
 
 from memoradb.core.columns import Kind, TypedColumn, concat, lift
 from memoradb.core.semantics import equivalence_key, order_key
+from memoradb.memql.kernels import grouping
 from memoradb.memql.kernels.grouping import (
     SORTED_PLAINLY,
     group_rows,
@@ -100,3 +103,11 @@ def test_the_first_of_very_many_rows_are_found_among_the_best_of_ranges(count, t
     random = np.random.default_rng(count)
     keys = [(TypedColumn(Kind.INTEGER, random.integers(0, room, 5_000)), room == top) for room in (top, 50)]
     assert least_positions(keys, count).tolist() == sort_positions(keys, None)[:count].tolist()
+
+
+@pytest.mark.parametrize(("rows", "kind", "sorted_rows"), [(9, int, 9), (9, str, 2), (grouping.SORTED_PLAINLY, int, 2)])
+def test_only_few_typed_rows_are_all_sorted_to_find_the_least(monkeypatch, rows, kind, sorted_rows):
+    monkeypatch.setattr(grouping, "sort_positions", sort := Mock(wraps=grouping.sort_positions))
+    assert grouping.least_positions([(lift(list(map(kind, range(rows)))), False)], 2).tolist() == [0, 1]
+    ((column, _),) = sort.call_args.args[0]
+    assert len(column) == sorted_rows

@@ -195,3 +195,17 @@ def test_a_path_of_one_node_and_of_an_optional_one():
     assert evaluated(PathOf(("a",)), "auto", GRAPH, a=nodes) == [PathRef((1,), ()), None]
     two = {"a": nodes, "r": lift([RelationshipRef(0), RelationshipRef(1)]), "b": lift([NodeRef(0), NodeRef(1)])}
     assert evaluated(PathOf(("a", "r", "b")), "auto", GRAPH, **two) == [PathRef((1, 0), (0,)), None]
+
+
+@pytest.mark.parametrize(
+    ("last", "is_ragged", "kernels", "is_typed"),
+    [(0, True, "always", True), (0, True, "never", False), (None, True, "always", False), (0, False, "always", False)],
+)
+def test_reduce_works_by_columns_on_ragged_lists_without_nulls(last, is_ragged, kernels, is_typed):
+    items = RaggedColumn(
+        np.array([0, 2, 3, 3]), lift([1, 2, 4]), np.array([False, False, True]) if last is None else None
+    )
+    batch = Batch({"items": items if is_ragged else ListColumn(items.values()), "zero": lift([0] * 3)}, 3)
+    total = Reduce("sum", Variable("zero"), "item", Variable("items"), Call("+", (Variable("sum"), Variable("item"))))
+    found = compile_expression(total)(batch, a_context(None, kernels=kernels))
+    assert found.values() == [3, 4, last] and isinstance(found, TypedColumn) is is_typed

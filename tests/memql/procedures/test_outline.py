@@ -13,3 +13,10 @@ def test_a_name_cannot_forge_hide_or_crowd_out_text(name: str) -> None:
         lines = "\n".join(database.execute("CALL db.schema.outline()").column("line")).splitlines()
     assert len(lines) == 8
     assert all(line.isprintable() and line.count("`") % 2 == 0 and len(line) < 2_000 for line in lines)
+
+
+def test_a_node_without_labels_and_properties_gets_no_line():
+    with memoradb.open() as db:
+        db.execute("CREATE (), (:A)")
+        shown = str(db.execute("CALL db.schema.outline()").rows)
+    assert "(:A) 1 nodes" in shown and "() 1 nodes" not in shown

@@ -5,9 +5,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+import memoradb
 from memoradb.core.errors import TypeMismatch
 from memoradb.core.values import NodeRef, RelationshipRef
-from memoradb.memql.exec.paths.expand import Expand, ExpandInto, ProjectEndpoints
+from memoradb.memql.exec.paths.expand import FIRST_PART_MIN, Expand, ExpandInto, ProjectEndpoints
 from memoradb.memql.exec.paths.path_search import PathSearch
 from memoradb.memql.exec.paths.var_expand import VarLengthExpand
 from memoradb.memql.exec.runtime.traversal import degree_slices
@@ -15,7 +16,7 @@ from memoradb.memql.exec.scans.node_scan import ArgumentScan, NodeScan
 from memoradb.memql.plan.nodes import PathHop, PathStep, SearchedPath
 from memoradb.memql.plan.pattern import Length
 from memoradb.storage.view import Direction
-from tests.memql.exec.simple_graph import SimpleGraph, a_frame, run, same_at_every_bound
+from tests.memql.exec.simple_graph import SimpleGraph, a_context, a_frame, linked, run, same_at_every_bound
 
 NODES = 5
 nodes = st.lists(st.sampled_from([(), ("A",), ("A", "B"), ("B",)]), min_size=NODES, max_size=NODES)
@@ -175,3 +176,57 @@ def test_degree_slices_cover_all_sources_and_keep_the_bound(degrees, bound):
     slices = list(degree_slices(np.array(degrees, np.int64), bound))
     assert [i for a, b in slices for i in range(a, b)] == list(range(len(degrees)))
     assert all(b - a == 1 or sum(degrees[a:b]) <= bound for a, b in slices)
+
+
+@pytest.fixture(scope="module")
+def hub():
+    with memoradb.open() as db:
+        db.execute("CREATE (a) WITH a UNWIND range(1, 40) AS i CREATE (a)-[:T]->(), (a)-[:U]->()")
+        yield db.storage.snapshot()
+
+
+@pytest.mark.parametrize("rows", [1, 2])
+@pytest.mark.parametrize(("types", "degree"), [(("T",), 40), ((), 80)])
+def test_a_consumer_that_is_never_satisfied_gets_all_parts_of_a_hub(hub, rows, types, degree):
+    hop = (ArgumentScan(), "a", "r", "b", types, Direction.OUT)
+    for operator in (Expand(*hop), VarLengthExpand(*hop, 1, 1)):
+        assert len(run(operator, hub, "b", frame=a_frame(a=[NodeRef(0)] * rows).asked(1))) == rows * degree
+
+
+def test_a_satisfied_consumer_gets_only_the_first_part_of_a_hub(hub):
+    frame = a_frame(a=[NodeRef(0)]).asked(1)
+    batches = Expand(ArgumentScan(), "a", "r", "b", ("T",), Direction.OUT).run(frame, a_context(hub))
+    assert next(batches).length == FIRST_PART_MIN
+    frame.demand.satisfied[:] = True
+    assert not list(batches)
+
+
+def test_a_demand_does_not_change_the_order_of_the_rows():
+    graph = linked(*[(0, 1)] * 40, *[(1, 2)] * 40, *[(2, 0)] * 40)
+    found = run(Expand(scan(), "a", "r", None, (), Direction.OUT), graph, "r", frame=a_frame().asked(20))
+    assert [relationship.slot for _, relationship in found] == list(range(120))
+
+
+@pytest.mark.parametrize(
+    "fields",
+    [
+        {"types": ()},
+        {"types": ("T", "U")},
+        {"relationship": "r"},
+        {"target": None},
+        {"unique": ("q",)},
+        {"direction": Direction.BOTH},
+    ],
+)
+def test_far_ends_stand_in_only_for_a_plain_directed_hop_of_one_type(fields):
+    plain = Expand(scan(), "a", None, "b", ("T",), Direction.OUT)
+    assert plain.can_use_far_ends and not plain.with_fields(**fields).can_use_far_ends
+
+
+@pytest.mark.parametrize(
+    ("rows", "relationship", "live", "columns"), [(2, None, "", "b"), (1, "r", "", "br"), (1, None, "a", "ab")]
+)
+def test_a_hop_keeps_the_argument_rows_and_the_live_columns(rows, relationship, live, columns):
+    operator = Expand(ArgumentScan(), "a", relationship, "b", ("T",), Direction.OUT, live=frozenset(live))
+    (batch,) = operator.run(a_frame(a=[NodeRef(0)] * rows), a_context(linked((0, 1))))
+    assert (batch.rows().tolist(), set(batch.columns)) == (list(range(rows)), set(columns))

@@ -1,8 +1,17 @@
 """Path searches follow exactly the hops that the pattern, the row and the transaction allow."""
 
+from unittest.mock import Mock
+
+import numpy as np
 import pytest
 
 import memoradb
+from memoradb.core.columns import ConstantColumn, lift
+from memoradb.core.values import RelationshipRef
+from memoradb.memql.exec.paths.hops import Hops, is_uniform, some_moves
+from memoradb.storage.view import Direction
+from tests.memql.exec.simple_graph import a_context, a_frame, linked
+from tests.memql.work import peak_bytes
 
 
 @pytest.fixture(scope="module")
@@ -56,3 +65,51 @@ def test_each_row_has_its_own_bound_on_the_length(chain):
     query = """UNWIND [1, 2] AS most MATCH p = (:Start)-[*]->() WHERE length(p) <= most
         RETURN most, count(*) ORDER BY most"""
     assert chain.execute(query).rows == [(1, 1), (2, 2)]
+
+
+FIRST = np.array([0])
+
+
+def parallel_hops(count, used=(0,), **options):
+    rows = a_frame(r=list(map(RelationshipRef, used))).argument
+    return Hops(None, Direction.OUT, rows, a_context(linked(*[(0, 1)] * count), 3), **options)
+
+
+@pytest.mark.parametrize(
+    ("values", "expected"),
+    [
+        ([999, 999], True),
+        ([1, 2], False),
+        ([0, None], False),
+        ([0.0, -0.0], False),
+        (["a"] * 2, True),
+        ([1, 1.0], False),
+    ],
+)
+def test_a_column_is_uniform_only_if_no_expression_can_tell_its_rows_apart(values, expected):
+    assert is_uniform(lift(values)) is expected
+
+
+def test_a_constant_is_uniform_without_being_listed():
+    assert peak_bytes(lambda: is_uniform(ConstantColumn(1, 100_000))) < 100_000
+
+
+@pytest.mark.parametrize(("used", "allowed"), [((0, 0), [1]), ((0, 1), [0, 1])])
+def test_the_relaxed_hops_keep_only_a_restriction_that_all_rows_share(used, allowed):
+    (moves,) = parallel_hops(2, used, avoided=("r",)).relaxed().moves(FIRST, FIRST)
+    assert moves.relationship.tolist() == allowed
+
+
+@pytest.mark.parametrize(("size", "sizes"), [(None, [3, 1]), (2, [2, 2])])
+def test_moves_come_in_chunks(size, sizes):
+    assert [len(moves.node) for moves in parallel_hops(4).moves(FIRST, FIRST, size)] == sizes
+
+
+def test_a_condition_is_not_evaluated_when_no_hop_is_left():
+    test = Mock(reads=(), reads_ends=False)
+    assert not list(parallel_hops(1, avoided=("r",), test=test).moves(FIRST, FIRST)) and not test.holds.called
+
+
+def test_moves_that_all_pass_are_not_copied():
+    (moves,) = parallel_hops(2).moves(FIRST, FIRST)
+    assert some_moves(moves, np.arange(2)) is moves

@@ -268,3 +268,7 @@ def test_a_profile_counts_rows_with_their_weights_and_own_time():
     below, above = profile.measured(child), profile.measured(plan)
     assert below is not None and above is not None
     assert (below.rows, above.rows) == (3, 2)
+
+
+def test_a_window_without_a_limit_is_never_satisfied():
+    assert Window(1, None, Frame.top()).satisfied() is False

@@ -5,7 +5,13 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 import memoradb
+from memoradb.core.values import NodeRef
+from memoradb.memql.exec.runtime.operator import Estimate
+from memoradb.memql.exec.scans.node_scan import ArgumentScan
+from memoradb.memql.exec.trees.semijoin import Semijoin
+from memoradb.memql.plan.tree import TreeNode
 from memoradb.memql.session import Options
+from tests.memql.exec.simple_graph import Given, a_frame, linked, run
 
 ARROWS = ("-[:R]->", "<-[:R]-", "-[:R]-", "-[:S]->", "-->", "--")
 ENDS = ("", ":A", ":A {x: 1}", ":B WHERE {} .x > 0", ":A:B")
@@ -102,3 +108,20 @@ def test_an_uncorrelated_subquery_that_fails_does_so_only_where_a_row_asks():
     assert [tuple(r) for r in database.execute(query, {"items": [True, True]}).rows] == [(True,), (True,)]
     with pytest.raises(memoradb.MemoraDBError, match="zero"):
         database.execute(query, {"items": [True, False]})
+
+
+@pytest.mark.parametrize(
+    ("search", "whole", "uses_set"),
+    [
+        (Estimate(1, 2), Estimate(1, 1), True),
+        (Estimate(1, 1), Estimate(1, 2), False),
+        (None, Estimate(1, 2), True),
+        (Estimate(1, 1), None, True),
+    ],
+)
+def test_the_costs_choose_between_search_and_set_if_both_are_known(search, whole, uses_set):
+    frame = a_frame(a=[NodeRef(0)])
+    operator = Semijoin(
+        ArgumentScan(), Given([], estimate=search), TreeNode("a"), Given([frame.argument], estimate=whole)
+    )
+    assert bool(run(operator, linked((0, 1)), frame=frame)) is uses_set
