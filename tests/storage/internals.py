@@ -1,6 +1,9 @@
 """Access to storage internals that only tests need."""
 
+from dataclasses import replace
+
 from memoradb.storage.checkpoint.container import EncodedSection
+from memoradb.storage.disk.data_file import DataFile
 from memoradb.storage.disk.section import Section
 from memoradb.storage.vector.vector_index import VectorIndex
 
@@ -14,3 +17,12 @@ def search_mode(index: VectorIndex) -> str:
     """Return ``hnsw`` if the index has an HNSW graph, otherwise ``exact``."""
     index.settle()
     return "hnsw" if any(segment.graph for segment in index._encoded.segments) else "exact"
+
+
+def as_written(sections) -> list[Section]:
+    """Give each section a file as large as its arrays, unless it has one from an earlier checkpoint."""
+    found = []
+    for section in sections:
+        size = sum(array.nbytes for array in section.arrays.values())
+        found.append(section if section.file else replace(section, file=DataFile(section.name, "", size, "")))
+    return found

@@ -8,10 +8,14 @@ from pyroaring import BitMap
 
 from memoradb.core.columns import IntArray
 from memoradb.storage.checkpoint.container import decode_section
-from memoradb.storage.graph.adjacency import Adjacency, fresh_section
+from memoradb.storage.graph.adjacency import FEW_EDGES, FEW_SOURCES, Adjacency, AdjacencyState, fresh_section
 from memoradb.storage.graph.csr import Csr
 from memoradb.storage.graph.delta import Delta
+from memoradb.storage.graph.row_gather import gather_rows_slowly
+from tests.memql.work import peak_bytes
+from tests.storage.graphs import star
 from tests.storage.internals import encode_section
+from tests.storage.work import calls_to
 
 NODES = 12
 edges = st.lists(st.tuples(st.integers(0, NODES - 1), st.integers(0, NODES - 1)), max_size=40)
@@ -220,3 +224,77 @@ def test_the_base_of_a_rare_type_is_not_folded_again_without_changes() -> None:
     state = adjacency.state
     adjacency.fold(100_000)
     assert adjacency.state is state
+
+
+def with_base(size, added=0, nodes=0):
+    """Return an adjacency in which node 0 has ``size`` relationships in the base, and ``added`` in the delta."""
+    made = Adjacency()
+    made.append(*star(size).T, np.arange(size))
+    made.fold(nodes)
+    made.append(*star(added).T, np.arange(size, size + added))
+    return made
+
+
+@pytest.mark.parametrize(
+    ("size", "added", "sources", "is_listed"),
+    [
+        (3, 3, FEW_SOURCES, True),
+        (3, 3, FEW_SOURCES + 1, False),
+        (FEW_EDGES + 1, 3, 1, False),
+        (3, FEW_EDGES + 1, 1, False),
+    ],
+)
+def test_only_few_relationships_of_few_nodes_are_followed_with_lists(size, added, sources, is_listed):
+    assert (with_base(size, added).state.follow_few(np.arange(sources), True) is not None) == is_listed
+
+
+def test_following_one_hub_does_not_sort_its_base_again():
+    state = with_base(20_000, 1).state
+    assert peak_bytes(lambda: state.follow(np.array([0]), True)) < 64 * 20_000
+
+
+def test_a_part_of_one_row_is_sliced_and_not_gathered():
+    part = with_base(9).state.outgoing.part
+    assert [calls_to(gather_rows_slowly, part, np.arange(sources), 1, 3) for sources in (1, 2)] == [0, 1]
+
+
+@pytest.mark.parametrize(
+    ("size", "added", "when_busy", "at_rest"),
+    [(10, 5, False, True), (10, 11, True, True), (1_000, 11, False, False), (1_000, 51, True, True)],
+)
+def test_a_merge_is_due_for_a_large_delta_or_one_that_burdens_readers(monkeypatch, size, added, when_busy, at_rest):
+    made = with_base(size, added)
+    monkeypatch.setattr("memoradb.storage.graph.adjacency.EARLY_FOLD_MIN", 10)
+    monkeypatch.setattr("memoradb.storage.graph.adjacency.DELTA_EDGES_MAX", 50)
+    assert (made.is_due(), made.is_due(at_rest=True)) == (when_busy, at_rest)
+
+
+def test_a_dense_base_is_wasteful_only_among_many_nodes():
+    assert [with_base(10).is_wasteful(nodes) for nodes in (100, 1_000)] == [False, True]
+
+
+def test_a_sparse_base_becomes_dense_once_its_type_is_common():
+    made = with_base(3, 100, nodes=200)
+    assert made.state.is_sparse
+    made.fold(200)
+    assert not made.state.is_sparse
+    assert made.state.follow(np.array([1, 3]), False)[2].tolist() == [0, 3, 2, 5]
+
+
+def test_a_section_is_reused_only_for_the_same_name_and_base():
+    made = with_base(5)
+    section = made.dump("a", made.state)
+    made.installed(made.state, section)
+    assert made.dump("a", made.state) is section
+    assert made.dump("b", made.state).name == "b"
+    assert made.dump("a", AdjacencyState()).metadata["count"] == 0
+
+
+def test_a_base_is_mapped_once_and_only_from_a_section_that_holds_it():
+    made = with_base(5)
+    section = made.dump("a", made.state)
+    made.installed(made.state, section)
+    mapped = made.state
+    made.installed(mapped, section)
+    made.installed(mapped, Adjacency().dump("a", AdjacencyState()))
+    assert made.state is mapped

@@ -19,6 +19,7 @@ from memoradb.storage.graph.slots import ElementTable, RelationshipTable
 from memoradb.storage.store import apply
 from tests.memql.work import peak_bytes
 from tests.storage.internals import encode_section
+from tests.storage.work import calls_to
 
 PART_RUNS_MIN = "memoradb.storage.graph.slots.PART_RUNS_MIN"
 
@@ -198,3 +199,10 @@ def test_one_relationship_gets_its_slot_as_many_do(ends: list[tuple[int, int, in
         assert getattr(apart, name)[:count].tolist() == getattr(together, name)[:count].tolist()
         assert getattr(apart, name).dtype == getattr(together, name).dtype
     assert [apart.slot_of(id) for id in range(count + 5)] == apart.slots_of(np.arange(count + 5)).tolist()
+
+
+@pytest.mark.parametrize(("count", "sorts"), [(0, 0), (1, 0), (2, 1)])
+def test_grouping_by_type_sorts_only_several_relationships(count, sorts):
+    relationships = RelationshipTable()
+    relationships.extend(np.arange(2), 0, np.arange(2), np.arange(2))
+    assert calls_to(np.ndarray.argsort, list, relationships.by_type_code(np.arange(count))) == sorts

@@ -7,18 +7,22 @@ import numpy as np
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
+from pyroaring import BitMap
 
 from memoradb.core.columns import ConstantColumn, ListColumn, lift
+from memoradb.core.pieces import paced_sorted
 from memoradb.core.semantics import equals
 from memoradb.core.temporal import Date, DateTime, LocalDateTime, LocalTime, at_instant
 from memoradb.core.values import Value
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.index import range_index
 from memoradb.storage.index.condition import Keys, between
-from memoradb.storage.index.frozen import Frozen, Run, run_of
+from memoradb.storage.index.frozen import Frozen, Run, StringRun, are_gone, run_of
+from memoradb.storage.index.interval import NOT_NULL, Interval
 from memoradb.storage.index.range_index import RangeIndex
 from memoradb.storage.properties.dictionary import StringDictionary
 from memoradb.storage.view import Element, IndexDefinition, IndexKind, RangeBound
+from tests.storage.work import calls_to
 from tests.storage.workload import commit, index, open_engine
 
 DEFINITION = IndexDefinition("i", IndexKind.RANGE, Element.NODE, ("A",), ("x",))
@@ -247,3 +251,19 @@ def test_a_run_of_utc_datetimes_tells_the_same_instant_in_other_zones_apart(zone
     assert made.seek_all([bound.value] * 4, 1)[1].tolist() == ([] if zone else [2] * 4)
     for low, high in ((bound, None), (None, bound)):
         assert made.range(low, high, 1).tolist() == [slot for slot, v in held.items() if between(v, low, high)]
+
+
+@pytest.mark.parametrize(("count", "gone", "expected"), [(3, [], 3), (3, [3], 4), (10, [], None), (8, [8, 9], None)])
+def test_the_value_after_some_entries_is_a_live_one(count, gone, expected):
+    assert Run(np.arange(10), np.arange(10)).value_after(NOT_NULL, False, count, BitMap(gone)) == expected
+
+
+def test_a_range_looks_for_tombstones_only_if_there_are_any():
+    within = Run(np.arange(10), np.arange(10)).within
+    assert [calls_to(are_gone, within, NOT_NULL, BitMap(gone)) for gone in ([], [1])] == [0, 1]
+
+
+@pytest.mark.parametrize(("bound", "sorts"), [(1, 0), ("a", 1)])
+def test_strings_are_sorted_only_for_a_range_of_strings(bound, sorts):
+    strings = StringRun(np.arange(2), np.arange(2), StringDictionary(["b", "a"]))
+    assert calls_to(paced_sorted, strings.within, Interval.between(RangeBound(bound, True), None), BitMap()) == sorts

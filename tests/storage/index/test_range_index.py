@@ -8,14 +8,16 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from memoradb.core.columns import ListColumn, lift
-from memoradb.core.semantics import equals
+from memoradb.core.semantics import equals, equivalence_key
 from memoradb.core.spatial import Point
 from memoradb.core.temporal import Date
 from memoradb.core.values import Value
 from memoradb.storage.index.composite_index import CompositeIndex
 from memoradb.storage.index.condition import between
+from memoradb.storage.index.interval import Interval
 from memoradb.storage.index.range_index import RangeIndex
 from memoradb.storage.view import Element, IndexDefinition, IndexKind, RangeBound
+from tests.storage.work import calls_to
 
 DEFINITION = IndexDefinition("i", IndexKind.RANGE, Element.NODE, ("A",), ("x",))
 values = st.one_of(
@@ -137,3 +139,38 @@ def test_a_write_does_not_list_the_elements_of_a_common_value(kind: type, keys: 
     finally:
         tracemalloc.stop()
     assert len(index.holders([1] * len(keys))) == 10_001
+
+
+def holding(*items):
+    made = RangeIndex(IndexDefinition("i", IndexKind.RANGE, Element.NODE, ("A",), ("k",)))
+    for slot, item in enumerate(items):
+        made.add_one(slot, item)
+    return made
+
+
+def test_integers_and_strings_are_their_own_keys():
+    assert calls_to(equivalence_key, holding, 1, "a") == 0
+
+
+@pytest.mark.parametrize("old", [None, [None]])
+def test_an_element_that_enters_has_changed_but_leaves_no_entry_behind(old):
+    made = holding()
+    made.replace(0, old, [1], 5)
+    made.replace_all([(1, old, [1])], 5)
+    assert list(made.changed_since(4)) == made.removals.since(4) == [0, 1]
+
+
+def test_an_older_reader_gets_only_the_removed_entries_that_match():
+    made = holding("a", "b")
+    made.remove_all([0, 1], ["a", "b"], 5)
+    assert made.seek("b", 4) == made.candidates(Interval.starting_with("b"), 4).tolist() == [1]
+
+
+def test_a_range_of_lists_leaves_out_the_incomparable_ones():
+    made = holding(["b"], [1])
+    assert made.range(RangeBound(["a"], True), None, 0).tolist() == [0]
+    assert made.range(None, RangeBound([2], True), 0).tolist() == [1]
+
+
+def test_a_range_of_numbers_does_not_compare_each_key():
+    assert calls_to(between, holding(1, 2, 3).range, RangeBound(2, True), None, 0) == 0

@@ -8,7 +8,7 @@ from pyroaring import BitMap
 
 from memoradb.storage.index.range_index import RangeBound, between
 from memoradb.storage.overlay.read_set import RUN_ROWS_MIN, TESTS_MAX, ReadSet, SlotSet, index_key
-from memoradb.storage.view import Direction, Element, IndexDefinition, IndexKind
+from memoradb.storage.view import Direction, Element, IndexDefinition, IndexKind, LinkShape
 
 
 def slots(*items: int) -> np.ndarray:
@@ -83,3 +83,19 @@ def test_more_ranges_than_are_worth_keeping_are_the_whole_index() -> None:
     assert not noted.everything
     reads.index_test(definition, lambda values: False)
     assert noted.everything and len(noted.tests) == TESTS_MAX
+
+
+def test_reads_that_a_lookup_covers_are_not_recorded():
+    noted = ReadSet()
+    with noted.covered():
+        noted.expansion(np.arange(2), None, Direction.OUT)
+        noted.link_lookup(LinkShape((), Direction.OUT, False), np.arange(2), None)
+    assert not noted.expanded and not noted.links
+
+
+@pytest.mark.parametrize(("types", "expanded"), [((), None), (("T",), "T")])
+def test_too_many_lookups_are_recorded_as_an_expansion(monkeypatch, types, expanded):
+    monkeypatch.setattr("memoradb.storage.overlay.read_set.LINK_KEYS_MAX", 2)
+    noted, shape = ReadSet(), LinkShape(types, Direction.OUT, False)
+    noted.link_lookup(shape, np.arange(3), None)
+    assert list(noted.expanded) == [(expanded, True)] and not noted.links[shape]

@@ -18,6 +18,7 @@ from memoradb.storage.properties.forms import Form
 from memoradb.storage.properties.stored import ColumnPin, load_column
 from memoradb.storage.properties.undo import UndoLog
 from tests.storage.internals import encode_section
+from tests.storage.work import calls_to
 
 ZONES = (0, 3600, "Europe/Stockholm", "Europe/Berlin", "America/New_York")
 
@@ -332,3 +333,51 @@ def test_single_slots_of_a_column_with_vectors_have_their_own_values(other: Valu
     for slot, value in enumerate(model):
         column.put(slot, value, 1)
     assert [column.item(slot, 1) for slot in range(5)] == [*model, None]
+
+
+def written_singly(order) -> PropertyColumn:
+    """Return a column in which each of these slots has its own number."""
+    column = PropertyColumn()
+    for slot in order:
+        column.append_one(slot, slot)
+    return column
+
+
+@pytest.mark.parametrize(
+    ("order", "width", "listed"), [([0, 1, 2, 7, 4, 5], 8, 0), ([0, 1, 2, 7], 8, 0), ([0, 1, 9_000, 2], 2, 2)]
+)
+def test_the_window_grows_over_near_slots_until_one_is_listed(order, width, listed):
+    column = written_singly(order)
+    assert (column.layout.rows.width, column.layout.rows.listed) == (width, listed)
+    assert gathered(column, order, 0) == order
+
+
+def test_a_list_that_is_no_vector_is_not_overwritten_as_a_batch():
+    assert calls_to(PropertyColumn.put_all, written_singly([0]).put, 0, ["a"], 1) == 0
+
+
+def test_writes_that_fill_a_column_during_its_rebuild_are_all_kept():
+    column, added = written_singly([1_000]), list(range(990, 1_000))
+
+    def write():
+        for slot in added:
+            column.append_one(slot, slot)
+
+    column.rebuild(write)
+    assert gathered(column, added, 0) == added
+
+
+def test_a_column_that_waits_for_packing_keeps_its_layout():
+    column = written_singly([1_000])
+    layout = column.layout
+    column.is_surveyed, layout.values.needs_packing = False, True
+    column.append_one(999, 1)
+    assert column.layout is layout
+
+
+def test_a_rebuild_gives_up_the_slots_without_a_value():
+    column = written_singly(range(3))
+    column.overwrite(np.array([1]), ListColumn([None]))
+    for rebuilt in (reloaded(column), column):
+        rebuilt.rebuild()
+        assert list(rebuilt.owners) == [0, 2]

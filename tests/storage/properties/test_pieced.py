@@ -13,6 +13,7 @@ from memoradb.storage.properties.forms import Form
 from memoradb.storage.properties.pieced import PiecedList, decoded_cache
 from memoradb.storage.properties.pieces import encoded_pieces
 from memoradb.storage.view import Element
+from tests.memql.work import peak_bytes
 from tests.storage.workload import commit, open_engine, slots
 
 values = st.one_of(st.none(), st.integers(-5, 5), st.text("ab", max_size=3), st.lists(st.integers(0, 3), max_size=2))
@@ -92,3 +93,15 @@ def test_a_range_with_a_value_that_was_appended_is_not_all_null() -> None:
     found = pieced([1, 2], 4)
     found.extend([None, None, "a"])
     assert found.is_null_in(2, 4) and not found.is_null_in(2, 5)
+
+
+@pytest.mark.parametrize("value", [True, "text"])
+def test_a_range_is_null_unless_a_file_or_a_later_write_has_a_value_in_it(value):
+    found = pieced([value] + [None] * 11, 4)
+    found[9] = value
+    assert [found.is_null_in(start, start + 4) for start in (0, 4, 8)] == [False, True, False]
+
+
+def test_a_large_piece_is_not_copied_to_see_that_it_has_values():
+    found = pieced([letter * 50_000 for letter in "abcd"], 4)
+    assert peak_bytes(lambda: found.is_null_in(0, 4)) < 50_000

@@ -4,10 +4,13 @@ import random
 import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
+from contextlib import closing, nullcontext, suppress
+from math import inf
+from unittest import mock
 
 import numpy as np
 import pytest
+from pyroaring import BitMap
 
 from memoradb.core.columns import ListColumn
 from memoradb.core.errors import StorageError
@@ -17,7 +20,11 @@ from memoradb.storage.disk.vfs_memory import Crashed, Fault, MemoryVfs
 from memoradb.storage.opening.check import check
 from memoradb.storage.properties import key_index, layout, row_map, stored
 from memoradb.storage.properties.column import PropertyColumn
+from memoradb.storage.properties.reclaim import reclaim
+from memoradb.storage.properties.values import Values
 from memoradb.storage.view import Element
+from tests.storage.internals import as_written
+from tests.storage.work import calls_to
 from tests.storage.workload import PATH, commit, open_engine
 
 NODE = Element.NODE
@@ -255,3 +262,82 @@ def test_one_huge_misfit_among_integers_is_worth_a_rebuild():
     engine.checkpoint()
     engine.checkpoint()
     assert sum(file_sizes(engine)) < 50_000
+
+
+def column_with(items, start=0):
+    column = PropertyColumn()
+    column.append(start, ListColumn(list(items)))
+    return column
+
+
+def is_rebuilt(column, dead=(), room_bytes=inf):
+    return reclaim(column, BitMap(dead), room_bytes, nullcontext(), lambda: None)
+
+
+@pytest.mark.parametrize(("dead", "room_bytes", "expected"), [(5, inf, False), (30, inf, True), (30, 10, False)])
+def test_a_rebuild_needs_enough_waste_and_enough_memory(dead, room_bytes, expected):
+    assert is_rebuilt(column_with(range(100)), range(dead), room_bytes) == expected
+
+
+def test_the_waste_of_a_stored_column_is_reclaimed_once_there_is_memory():
+    column = column_with(range(100))
+    assert not is_rebuilt(column, range(30), room_bytes=0)
+    column.stored = stored.Stored()
+    assert is_rebuilt(column)
+
+
+def test_an_unused_column_is_not_decoded():
+    column, decode = PropertyColumn(), mock.Mock()
+    column.stored = stored.Stored(small=[b"owners", b"values"])
+    column.read_later(layout=decode)
+    assert not is_rebuilt(column) and not column.needs_packing
+    stored.ColumnPin("p", column, 0)
+    decode.assert_not_called()
+
+
+@pytest.mark.parametrize("left", [0, 1])
+def test_a_window_with_hardly_any_owners_is_rebuilt(left):
+    column = column_with(range(200))
+    column.disown(BitMap(range(left, 200)))
+    assert is_rebuilt(column) and len(column.layout.rows) == left
+
+
+def test_listed_slots_next_to_the_window_move_into_it():
+    column = column_with(range(10), start=1_000)
+    column.append(995, ListColumn([1] * 5))
+    assert is_rebuilt(column) and not column.layout.rows.listed
+
+
+@pytest.mark.parametrize("large", ["x" * 9_000, [0.1] * 1_000], ids=["misfit", "vector"])
+def test_one_large_value_among_numbers_counts_by_its_size(large):
+    column = column_with(range(100))
+    column.append_one(100, large)
+    is_rebuilt(column, [100], room_bytes=0)
+    assert column.waste.bytes >= 8_000
+
+
+def test_deleted_numbers_are_not_read_to_weigh_them():
+    assert calls_to(Values.gather, is_rebuilt, column_with(range(100)), [0]) == 0
+
+
+@pytest.mark.parametrize(("kind", "dead", "searches"), [(str, [0], 1), (str, [], 0), (int, [0], 0)])
+def test_unused_strings_are_searched_only_after_a_string_is_lost(kind, dead, searches):
+    assert calls_to(Values.unused_string_bytes, is_rebuilt, column_with(map(kind, range(100))), dead) == searches
+
+
+def test_unused_strings_are_weighed_against_the_files_and_not_the_memory():
+    column = column_with(map(str, range(100)))
+    pin = stored.ColumnPin("p", column, 0, is_dense=True)
+    pin.installed(as_written(pin.dump()))
+    column.overwrite(np.arange(40), ListColumn(["99"] * 40))
+    assert is_rebuilt(column)
+
+
+@pytest.mark.parametrize(("format", "rows"), [(DENSE_FORMAT, 100), (FORMAT, 10)])
+def test_nothing_is_reclaimed_in_the_dense_format(format, rows):
+    with closing(open_engine(MemoryVfs())) as engine:
+        engine.checkpointer.format = lambda: format
+        create(engine, 100, k=range(100))
+        delete(engine, range(10, 100))
+        engine.checkpoint()
+        assert len(engine.store.columns[NODE]["k"].layout.rows) == rows

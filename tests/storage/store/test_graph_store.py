@@ -3,10 +3,14 @@
 import pytest
 
 from memoradb.core.columns import ListColumn, lift
+from memoradb.core.errors import SnapshotTooOld
 from memoradb.core.values import Value
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine
+from memoradb.storage.properties.column import PropertyColumn
 from memoradb.storage.view import Element, IndexKind
+from tests.storage.graphs import a_graph, link, star
+from tests.storage.work import calls_to
 from tests.storage.workload import Step, commit, index, open_engine, slots
 
 
@@ -61,3 +65,31 @@ def test_the_layout_does_not_matter() -> None:
     assert changed.store.state_hash() == plain.store.state_hash()
     changed.settle()
     assert changed.store.state_hash() == plain.store.state_hash()
+
+
+def test_a_snapshot_that_is_too_old_neither_reads_properties_nor_keeps_them():
+    with a_graph(2) as db:
+        before, graph = db.storage.snapshot(), db.storage.store
+        db.execute("MATCH (n) DELETE n")
+        assert not graph.unreadable(Element.NODE)
+        graph.undo.horizon = graph.position
+        assert list(graph.unreadable(Element.NODE)) == [0, 1]
+        with pytest.raises(SnapshotTooOld):
+            before.properties(Element.NODE, 0)
+
+
+@pytest.mark.parametrize(("has_thread", "added", "left"), [(False, 20, 0), (True, 20, 20), (True, 41, 0)])
+def test_the_writer_merges_only_if_no_thread_does_or_it_lags(monkeypatch, has_thread, added, left):
+    monkeypatch.setattr("memoradb.storage.graph.adjacency.EARLY_FOLD_MIN", 10)
+    monkeypatch.setattr("memoradb.storage.store.graph_store.DELTA_EDGES_MAX", 10)
+    with a_graph(50) as db:
+        db.storage.store.folds_elsewhere = has_thread
+        link(db.storage, "T", star(added))
+        assert db.storage.snapshot().adjacency_state("T").delta.count == left
+
+
+def test_the_state_hash_reads_no_column_without_live_owners():
+    with a_graph(2) as db:
+        db.execute("CREATE (:Gone {a: 1, b: 1}), ({c: 1})")
+        db.execute("MATCH (n:Gone) DELETE n")
+        assert calls_to(PropertyColumn.gather, db.storage.snapshot().state_hash) == 1

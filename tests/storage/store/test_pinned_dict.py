@@ -32,3 +32,25 @@ def test_every_copy_keeps_its_state_with_or_without_hidden_nodes():
         assert set(labels.changed_since(copy)) >= {name for name in model if model[name] != expected.get(name)}
         visible = {name: nodes - hidden for name, nodes in sorted(expected.items()) if nodes - hidden}
         assert_agrees(VisibleLabels(copy, hidden), visible)
+
+
+def test_a_copy_has_no_changes_since_a_later_one():
+    labels = LabelSets()
+    empty = labels.pinned()
+    labels["A"] = BitMap([1])
+    assert not list(empty.changed_since(labels))
+
+
+def test_a_search_for_labels_skips_the_pages_without_the_nodes():
+    labels = LabelSets()
+    for slot, name in enumerate(NAMES):
+        labels[name] = BitMap([slot])
+    tested = []
+
+    class Watched(BitMap):
+        def intersect(self, other):
+            tested.append(other)
+            return super().intersect(other)
+
+    labels[NAMES[-1]] = Watched([500])
+    assert list(labels.among(BitMap([0]))) == ["L0"] and not tested

@@ -3,8 +3,10 @@
 import pytest
 
 import memoradb
+from memoradb.core.columns import ListColumn, TypedColumn
 from memoradb.memql.options import Options
 from memoradb.storage import engine
+from memoradb.storage.overlay import Overlay
 from memoradb.storage.properties import dictionary
 from memoradb.storage.properties.forms import codes_of
 from memoradb.storage.store.prepared import prepared
@@ -48,3 +50,12 @@ def test_a_string_that_is_added_after_the_look_up_keeps_its_code(monkeypatch, ch
     if checkpoints:
         strings.installed(list(strings.dump("s", 4)), 4)
     assert codes_of(column, strings).tolist() == [4, 1, -1, 3, 2, 4]
+
+
+def test_numbers_are_not_looked_up_in_the_dictionary_of_their_column():
+    with memoradb.open(None) as db:
+        db.execute("CREATE ({k: 'text'})")
+        view = Overlay(db.storage.snapshot())
+        view.create_nodes(50, [], {"k": ListColumn(list(range(50)))})
+        (chunk,) = prepared(db.storage.store, view.changeset()).new_nodes
+        assert isinstance(chunk.properties["k"], TypedColumn)

@@ -1,6 +1,7 @@
 """Planner statistics agree with brute-force counts."""
 
 from collections import Counter
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -14,8 +15,11 @@ from memoradb.core.columns import StringColumn, lift
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.distributions import distinct_of_sample, places_of, summary_of, summary_of_degrees
 from memoradb.storage.properties.dictionary import StringDictionary
+from memoradb.storage.store.snapshot import Snapshot
 from memoradb.storage.store.statistics import Measured, SnapshotStatistics, ViewStatistics
-from memoradb.storage.view import Direction, Element, Follows, RangeBound
+from memoradb.storage.view import LISTED_TYPES_MAX, Direction, Element, Follows, RangeBound
+from tests.storage.graphs import a_graph, link, star, unlink
+from tests.storage.work import calls_to
 from tests.storage.workload import commit, open_engine
 
 NODES = 8
@@ -247,3 +251,36 @@ def test_a_sample_of_relationships_finds_the_hub_behind_many_nodes() -> None:
         statistics, onward = database.storage.snapshot().statistics, Follows(("ON",), Direction.OUT)
         assert statistics.degree_after(("N",), Follows(("TO",), Direction.IN), onward) == 7
         assert statistics.degree_after(("N",), Follows(("TO",), Direction.OUT), onward) == 0
+
+
+def test_relationships_of_a_label_are_counted_by_type_and_without_deleted_ones():
+    with a_graph(6, T=[*star(5), (1, 2)], U=star(3)) as db:
+        db.execute("MATCH (n) WHERE id(n) = 0 SET n:Hub")
+        unlink(db.storage, [0])
+        count = db.storage.snapshot().statistics.relationships_between
+        assert [count("Hub", name, None) for name in ("T", "U", None)] == [4, 3, 7]
+
+
+def test_many_types_are_counted_together():
+    names = [f"T{number}" for number in range(LISTED_TYPES_MAX + 1)]
+    with a_graph(2) as db:
+        db.execute("CREATE (a:A), (b) WITH * UNWIND $names AS t CREATE (a)-[:$(t)]->(b)-[:$(t)]->(a)", {"names": names})
+        count = partial(db.storage.snapshot().statistics.relationships_between, "A", None, None)
+        assert calls_to(Snapshot.degrees, count) == 1 and count() == len(names)
+
+
+def test_a_type_without_live_relationships_is_not_measured():
+    with a_graph(3, T=[(0, 1), (1, 2)]) as db:
+        db.execute("MATCH (n) WHERE id(n) = 0 SET n:A")
+        unlink(db.storage, [0, 1])
+        assert calls_to(Snapshot.degrees, db.storage.snapshot().statistics.relationships_between, "A", "T", None) == 0
+
+
+@pytest.mark.parametrize("change", [lambda engine: link(engine, "T", [(0, 0)] * 4), lambda engine: unlink(engine, [1])])
+@pytest.mark.parametrize("types", [("T",), ()])
+def test_ends_are_not_sampled_from_a_base_that_is_out_of_date(change, types):
+    with a_graph(2, T=[(0, 0), (1, 1)]) as db:
+        db.execute("MATCH (n) WHERE id(n) = 0 SET n.k = 1")
+        change(db.storage)
+        view, met_by = db.storage.snapshot(), Follows(types, Direction.OUT)
+        assert view.statistics.values(None, "k", met_by=met_by) == ViewStatistics(view).values(None, "k", met_by=met_by)

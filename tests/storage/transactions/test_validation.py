@@ -2,11 +2,16 @@
 
 from contextlib import nullcontext
 
+import numpy as np
 import pytest
 
 import memoradb
 from memoradb.core.errors import WriteConflict
-from memoradb.storage.view import Element
+from memoradb.storage.store.snapshot import Snapshot
+from memoradb.storage.view import Direction, Element, LinkShape
+from tests.storage.graphs import a_graph, link, star
+from tests.storage.work import calls_to
+from tests.storage.workload import commit
 
 NODES = "MATCH (read:Read), (other:Other), (third:Third)"
 CHANGES = {
@@ -47,3 +52,29 @@ def test_a_commit_fails_exactly_if_one_of_a_few_properties_that_it_has_read_has_
         db.execute("MATCH (n {x: $x}) SET n.x = 9", {"x": changed})
         with pytest.raises(WriteConflict) if changed in read else nullcontext():
             transaction.commit()
+
+
+@pytest.mark.parametrize(
+    ("change", "conflicts"),
+    [
+        (lambda view: view.create_relationship("T", 0, 1, {}), True),
+        (lambda view: view.create_relationship("T", 0, 2, {}), False),
+        (lambda view: view.create_relationship("T", 1, 0, {}), False),
+        (lambda view: view.delete_nodes(np.array([1]), False), True),
+        (lambda view: view.delete_nodes(np.array([2]), False), False),
+    ],
+)
+def test_a_lookup_of_a_relationship_conflicts_with_its_creation_and_the_deletion_of_an_end(change, conflicts):
+    with a_graph(3) as db, db.storage.begin() as transaction:
+        transaction.reads.link_lookup(LinkShape(("T",), Direction.OUT, True), np.array([0]), np.array([1]))
+        transaction.view.create_node([], {})
+        commit(db.storage, change)
+        with pytest.raises(WriteConflict) if conflicts else nullcontext():
+            transaction.commit()
+
+
+def test_a_commit_that_has_read_no_relationships_does_not_look_at_new_ones():
+    with a_graph(3) as db, db.storage.begin() as transaction:
+        transaction.view.create_node([], {})
+        link(db.storage, "T", star(2))
+        assert calls_to(Snapshot.endpoints, transaction.commit) == 0
