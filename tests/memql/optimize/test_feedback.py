@@ -7,14 +7,17 @@ from dataclasses import replace
 from itertools import count
 
 import pytest
+from msgspec import structs
 
 import memoradb
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import Cancelled, DeadlineExceeded
 from memoradb.memql import driver
 from memoradb.memql.cost.corrections import FACTOR_MAX, corrected
-from memoradb.memql.exec.runtime.profile import Profile
+from memoradb.memql.exec.runtime.profile import Measured, Profile
 from memoradb.memql.optimize import feedback
+from memoradb.memql.optimize.plan_choice import PlanChoice
+from memoradb.memql.optimize.planner import RunState
 from memoradb.storage.store.statistics import SnapshotStatistics
 
 
@@ -175,3 +178,96 @@ def test_like_hops_with_the_same_error_are_corrected_once(db):
     plan = current(db, "MATCH (a:A)-[:T]->(b:B) RETURN a, b")
     hop = next(operator for operator in feedback._operators(plan.root) if operator.name == "Expand")
     assert feedback._corrections(plan, [(hop, 50.0)] * 2) == pytest.approx(feedback._corrections(plan, [(hop, 50.0)]))
+
+
+ONE_HOP = "MATCH (a:P)-[:R]->(b) RETURN a, b"
+MS = 1_000_000
+
+
+class ScriptedRun:
+    """The profile of a run that spends its time in an Expand, which gives ``error`` times its estimated rows."""
+
+    def __init__(self, ms, error=1, is_finished=True):
+        self._time_ns, self._error, self._is_finished = ms * MS, error, is_finished
+
+    def totals(self):
+        return feedback.ROWS_MIN, self._time_ns
+
+    def was_drained(self, operator):
+        return self._is_finished
+
+    def counted(self, operator):
+        return operator.estimate.rows * (self._error if operator.name == "Expand" else 1), 1
+
+    def measured(self, operator):
+        return Measured(0, 0, self._time_ns if operator.name == "Expand" else 0)
+
+
+def after_run(people, run, revision, rival_ms):
+    """Return the plan that is assigned after a watched run, and the rival that the watched plan had."""
+    plan = people.plan(ONE_HOP)
+    rival = rival_ms and structs.replace(plan, runs=RunState(is_final=True, usual_ns=rival_ms * MS))
+    plan = structs.replace(plan, revision=revision, runs=RunState(watched=True, rival=rival))
+    choice = PlanChoice(plan, {})
+    feedback.ran(choice, plan, {}, plan.root, run)
+    return choice.assigned({}), rival
+
+
+@pytest.mark.parametrize(
+    ("run", "revision", "rival_ms"),
+    [
+        (ScriptedRun(100), 0, None),
+        (ScriptedRun(100, error=4), 0, None),
+        (ScriptedRun(4, is_finished=False), 0, None),
+        (ScriptedRun(4, error=50), 1, None),
+        (ScriptedRun(100, error=50), feedback.REPLANS_MAX, None),
+        (ScriptedRun(4), 1, 3),
+        (ScriptedRun(90), 1, 100),
+    ],
+)
+def test_a_plan_stays_if_it_is_right_quick_or_the_last(people, run, revision, rival_ms):
+    assert after_run(people, run, revision, rival_ms)[0] is None
+
+
+@pytest.mark.parametrize(
+    "run", [ScriptedRun(150), ScriptedRun(150, error=50, is_finished=False), ScriptedRun(250, error=50)]
+)
+def test_the_rival_returns_if_the_last_plan_is_slower_or_any_is_much_slower(people, run):
+    assigned, rival = after_run(people, run, 1, 100)
+    assert assigned is rival
+
+
+@pytest.mark.parametrize(
+    ("run", "revision", "rival_ms", "quickest_ms"),
+    [
+        (ScriptedRun(4, error=50), 0, None, 4),
+        (ScriptedRun(90, error=50), 1, 100, 90),
+        (ScriptedRun(150, error=50), 1, 100, 100),
+        (ScriptedRun(90, error=50, is_finished=False), 1, 100, 100),
+    ],
+)
+def test_wrong_rows_are_learned_and_the_quickest_finished_plan_is_the_rival(
+    people, run, revision, rival_ms, quickest_ms
+):
+    assigned, _ = after_run(people, run, revision, rival_ms)
+    assert pytest.approx(50) in assigned.runs.learned.values()
+    assert assigned.runs.rival.runs.usual_ns == quickest_ms * MS
+
+
+@pytest.mark.parametrize(
+    ("text", "is_final", "ms", "is_watched"),
+    [
+        (ONE_HOP, False, 100, True),
+        (ONE_HOP, False, 4, False),
+        (ONE_HOP, True, 100, False),
+        ("MATCH (a:P) SET a.seen = true", False, 100, False),
+    ],
+)
+@pytest.mark.parametrize("is_assigned", [False, True])
+def test_only_a_slow_read_whose_plan_is_not_final_is_watched_again(people, text, is_final, ms, is_watched, is_assigned):
+    plan = structs.replace(people.plan(text), runs=RunState(is_final=is_final))
+    choice = PlanChoice(plan, {})
+    if is_assigned:
+        choice.assign({}, plan)
+    feedback.took(choice, plan, {}, ms * MS)
+    assert choice.plan_for({}, pytest.fail).runs.watched == is_watched

@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import pytest
+from msgspec.structs import replace
 
 import memoradb
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import MemQLError
 from memoradb.core.spaces import Spaces
+from memoradb.memql.exec.runtime.operator import Estimate
 from memoradb.memql.explain.lines import physical_lines
 from memoradb.memql.optimize import plan_choice
+from memoradb.memql.optimize.probes import CHEAP_NS, Probe
 
 
 @pytest.fixture(scope="module")
@@ -166,3 +169,31 @@ def test_plans_and_their_summaries_go_with_the_caches_of_the_store(db):
     plan = plan_of(db, KINDS)
     db.storage.purger._drop_caches()
     assert plan_of(db, KINDS) is not plan
+
+
+def a_plan_by_x(people, cost_ns):
+    """Return a plan whose only selectivity is the parameter x."""
+    plan = people.plan("RETURN $x", x=1)
+    root = plan.root.with_fields(estimate=Estimate(1.0, cost_ns))
+    return replace(plan, root=root, probes=(Probe("x", lambda values: values["x"], 1e-9),))
+
+
+@pytest.mark.parametrize(
+    ("cost_ns", "x", "is_reused"),
+    [
+        (10 * CHEAP_NS, 2, True),
+        (10 * CHEAP_NS, 16, False),
+        (CHEAP_NS / 20, 16, True),
+        (CHEAP_NS / 20, 64, False),
+    ],
+)
+def test_a_plan_serves_values_that_are_near_or_leave_it_cheap(people, cost_ns, x, is_reused):
+    first = a_plan_by_x(people, cost_ns)
+    other = replace(first)
+    assert plan_choice.PlanChoice(first, {"x": 1}).plan_for({"x": x}, lambda: other) is (first if is_reused else other)
+
+
+def test_the_first_plan_serves_missing_values_and_all_values_if_it_has_no_probes(people):
+    first = a_plan_by_x(people, CHEAP_NS)
+    for plan, values in ((first, {}), (replace(first, probes=()), {"x": 1})):
+        assert plan_choice.PlanChoice(plan, {}).plan_for(values, pytest.fail) is plan
