@@ -89,3 +89,30 @@ def test_a_value_that_grouping_has_dropped_is_refused(db, text):
 def test_a_chain_of_conditions_may_be_deeper_than_the_recursion_limit(db):
     chain = " OR ".join(f"n.k = {k}" for k in range(3, 1_200))
     assert db.execute(f"MATCH (n) WITH DISTINCT n.k AS k WHERE {chain} RETURN k").rows == [(3,)]
+
+
+@pytest.mark.parametrize(
+    ("text", "rows"),
+    [
+        ("MATCH (n:P) RETURN n.age, n.age + count(*) ORDER BY n.age", [(0, 4), (1, 4), (2, 5)]),
+        (
+            "MATCH (n:P) RETURN DISTINCT n.age, count(*) + n.age ORDER BY -(count(*) + n.age), n.age",
+            [(2, 5), (0, 4), (1, 4)],
+        ),
+        ("MATCH (n:P) RETURN DISTINCT n.age, count(*) + 1 ORDER BY -(count(*) + 1), n.age", [(0, 5), (1, 4), (2, 4)]),
+        (
+            "UNWIND [{a: {b: 1}}, {a: {b: 2}}] AS m RETURN DISTINCT 0 AS m, m.a.b AS b ORDER BY -m.a.b",
+            [(0, 2), (0, 1)],
+        ),
+        ("UNWIND [1, 2, 2] AS x RETURN x AS y, sum(x) AS x ORDER BY -sum(x)", [(2, 4), (1, 1)]),
+        ("UNWIND [1, 2] AS x RETURN x AS y, max(-x) AS x ORDER BY max(-x) + x", [(2, -2), (1, -1)]),
+        ("MATCH (n:P) RETURN n.age AS age, count(*) GROUP BY age ORDER BY age", [(0, 4), (1, 3), (2, 3)]),
+    ],
+)
+def test_keys_and_items_can_be_repeated_inside_larger_expressions(people, text, rows):
+    assert people.db.execute(text).rows == rows
+
+
+def test_a_subquery_draws_its_own_random_number(people):
+    text = "UNWIND range(1, 5) AS i WITH DISTINCT rand() AS x WHERE x IN COLLECT { RETURN rand() } RETURN x"
+    assert people.db.execute(text).rows == []

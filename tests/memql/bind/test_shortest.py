@@ -95,3 +95,39 @@ def test_an_exhaustive_search_can_be_cancelled(clique):
     where = "length(p) > 3 AND COUNT { CALL test.cancel() RETURN p } = 0"
     with pytest.raises(Cancelled):
         clique.execute(CLIQUE.format(where), options=Options(cancellation=cancellation))
+
+
+TO_FOUR = "MATCH p = shortestPath((a:P {id: 0})-[r:R*]->(b:P {id: 4}))"
+
+
+@pytest.mark.parametrize(
+    ("where", "lengths"),
+    [
+        ("length(p) > 2", [3]),
+        ("length(p) = 3", [3]),
+        ("all(x IN r WHERE x.w <> 3) AND length(p) <= 3", [3]),
+        ("all(x IN r WHERE x.w <> length(p) + 1)", [3]),
+        ("all(x IN r[..1] WHERE x.w = 2)", [3]),
+        ("size([x IN r WHERE x.w = 3]) < 1", [3]),
+        ("length(p) < 2 * size(r) - 2", [3]),
+    ],
+)
+def test_a_condition_that_only_resembles_a_step_test_or_a_bound_applies_to_whole_paths(people, where, lengths):
+    assert people.db.execute(f"{TO_FOUR} WHERE {where} RETURN collect(length(p))").value() == lengths
+
+
+def test_step_tests_and_an_upper_bound_need_no_test_of_whole_paths(people):
+    text = f"{TO_FOUR} WHERE all(x IN r WHERE x.w <> 3) AND length(p) <= 3 RETURN length(p)"
+    assert "Reach" in people.physical(text)
+
+
+@pytest.mark.parametrize(("length", "more"), [("2..7", ""), ("..7", "AND length(p) > 1")])
+def test_a_detour_through_the_last_node_tests_it_as_an_inner_node(length, more):
+    with memoradb.open() as db:
+        db.execute("CREATE (:A)-[:R]->(z:Z)-[:R]->()-[:R]->(z)")
+        where = f"all(n IN nodes(p)[1..-1] WHERE NOT n:Z) {more}"
+        assert db.execute(f"MATCH p = shortestPath((:A)-[*{length}]->(:Z)) WHERE {where} RETURN p").rows == []
+
+
+def test_a_node_reaches_itself_by_the_empty_path(people):
+    assert people.db.execute("MATCH p = shortestPath((a:City)-[*0..]->(b)) RETURN length(p)").rows == [(0,)]

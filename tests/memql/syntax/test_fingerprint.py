@@ -166,3 +166,8 @@ def test_an_error_points_into_its_own_text_though_the_plan_is_shared() -> None:
             position = caught.value.position
             assert position is not None
             assert text[position.offset :].startswith("n.x /")
+
+
+def test_literals_outside_patterns_and_conditions_are_not_lifted(people):
+    text = "UNWIND [{k: 5}] AS m CALL db.labels() YIELD label RETURN m"
+    assert not people.db.query_engine.prepare(text, people.db.snapshot()).literals
