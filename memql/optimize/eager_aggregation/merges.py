@@ -125,7 +125,9 @@ class _Merges:
         best, least_ns = None, rows * row_ns
         for merge in self._candidates(position):
             dropped = telling - self._implied(merge.keys)
-            if combinations_max(input, dropped, self._values) <= 1.0:
+            # No operator binds the unread variables, so `combinations_max` would take them for a constant.
+            differs_unread = _UNREAD in dropped and source_rows(self._source) > 1.0
+            if not differs_unread and combinations_max(input, dropped, self._values) <= 1.0:
                 continue
             groups = combinations_max(input, merge.keys, self._values)
             left = min(groups * comb(len(merge.used) + merge.hops, merge.hops), rows * (1.0 - DUPLICATES_MIN))
