@@ -47,11 +47,7 @@ def _mutant_is_on(number):
     return _mutant_flags[number] == {ON}
 
 def _mutant_note(number, value=True, replacement=False):
-    try:
-        differs = bool(value) != replacement
-    except (TypeError, ValueError):  # the last operand of `or` may be an array
-        differs = True
-    if differs:
+    if value is not replacement:  # an equal truth is not enough, since `or` and `and` pass on the operand itself
         _mutant_flags[number] = {AFFECTS}
     return value
 """
