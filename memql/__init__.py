@@ -9,6 +9,7 @@ plans. ``functions`` and ``procedures`` declare what queries can call, in terms 
 - ``preparation`` compiles statements and caches their plans; ``depth`` makes room for very long ones.
 - ``options`` and ``parameters`` are a statement's inputs; ``result`` and ``notifications`` are its outputs.
 - ``conditions`` decide the notifications that depend on which nodes have a label or property.
+- ``comparisons`` and ``spelling`` find strings that are stored in another spelling; ``disclosure`` limits quoting.
 - ``unknown_parts`` describes a part that a date lacks, at planning and at run time.
 - ``activity`` registers the running statements, so that they can be listed and terminated.
 - ``administration`` holds users, roles and tokens, and runs the statements about them.

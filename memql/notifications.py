@@ -86,6 +86,13 @@ class NotificationKind(Enum):
         "GENERIC",
         "An index in which the search can find nothing",
     )
+    OTHER_SPELLING = _Kind(
+        "Neo.ClientNotification.Statement.OtherSpelling",
+        "03M04",
+        "INFORMATION",
+        "GENERIC",
+        "A string that may be stored in another spelling",
+    )
     VALUES_NOT_INDEXED = _Kind(
         "Neo.ClientNotification.Statement.ValuesNotIndexed",
         "03M03",
@@ -141,6 +148,13 @@ class NotificationKind(Enum):
         "WARNING",
         "GENERIC",
         "A vector with fewer digits than its type names",
+    )
+    TEXT_TRUNCATED = _Kind(
+        "Neo.ClientNotification.Statement.TextTruncated",
+        "01004",
+        "WARNING",
+        "GENERIC",
+        "A text that is too long to embed whole",
     )
     OUTDATED_PROJECTION = _Kind(
         "Neo.ClientNotification.Procedure.OutdatedProjection",

@@ -134,7 +134,7 @@ _DECLARED: Final = (
     Setting(
         "mcp_tools",
         _SERVER.mcp_tools,
-        "The MCP tool set: standard, core, team, all or server-memory.",
+        "The MCP tool set: standard, core, team, all, query or server-memory.",
         choices=TOOL_SETS,
     ),
     Setting("mcp_read_only", _SERVER.mcp_read_only, "Offer only read-only MCP tools."),

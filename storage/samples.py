@@ -6,12 +6,18 @@ transaction does not record them.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+from functools import reduce
+from operator import length_hint, or_
 from typing import Final, Protocol, cast
 
 import numpy as np
 from msgspec import Struct
 from pyroaring import BitMap
 
+from memoradb.core.arrays import slots_of
+from memoradb.core.cancellation import check_cancelled
+from memoradb.core.columns import IntArray
 from memoradb.core.values import Value
 
 from .distributions import places_of
@@ -19,6 +25,9 @@ from .view import Element, GraphView
 
 SAMPLE_MAX: Final = 1_000
 """The most elements that are read for one notification. Beyond that, a property counts as present."""
+
+LENGTH_MAX: Final = 1 << 19
+"""The characters and list items after which ``bounded_values`` stops."""
 
 
 class SampledView(GraphView, Protocol):
@@ -43,15 +52,41 @@ def untracked(view: GraphView) -> SampledView:
 
 def sample(view: SampledView, element: Element, label: str, key: str, count: int) -> Sample:
     """Read ``key`` in at most ``count`` elements with a label or type, which are spread over those that may have it."""
-    members = view.nodes_with_label(label) if element is Element.NODE else None
-    owners = view.possible_owners(element, key, members)
-    if not owners:
-        return Sample([], True)
-    slots = np.array([owners[place] for place in places_of(len(owners), count).tolist()], np.int64)
-    if members is None:  # a type has no bitmap
-        slots = slots.compress([name == label for name in view.relationship_type(slots)])
+    slots, is_complete = sampled_slots(view, element, (label,), key, count)
     values = view.property(element, slots, key).values() if len(slots) else []
-    return Sample([value for value in values if value is not None], len(owners) <= count)
+    return Sample([value for value in values if value is not None], is_complete)
+
+
+def sampled_slots(
+    view: SampledView, element: Element, labels: Sequence[str], key: str, count: int
+) -> tuple[IntArray, bool]:
+    """Choose the elements of a sample, and tell whether they are all. They have one of ``labels``, if any are given."""
+    members = reduce(or_, map(view.nodes_with_label, labels)) if labels and element is Element.NODE else None
+    owners = view.possible_owners(element, key, members)
+    slots = spread(owners, count)
+    if labels and members is None and owners:  # a type has no bitmap
+        slots = slots.compress([name in labels for name in view.relationship_type(slots)])
+    return slots, len(owners) <= count
+
+
+def spread(slots: BitMap, count: int) -> IntArray:
+    """Return at most ``count`` of the slots, from all parts of the set."""
+    if len(slots) <= count:
+        return slots_of(slots)
+    return np.array([slots[place] for place in places_of(len(slots), count).tolist()], np.int64)
+
+
+def bounded_values(view: GraphView, element: Element, slots: IntArray, key: str) -> list[Value]:
+    """Read a property of the elements in order, with its nulls. Stop early if the values are long."""
+    values: list[Value] = []
+    length = 0
+    while len(values) < len(slots) and length < LENGTH_MAX:
+        check_cancelled()
+        # Each step reads about as many as all earlier ones, whose lengths are known.
+        piece = view.property(element, slots[len(values) : 2 * len(values) + 4], key).values()
+        length += sum(map(length_hint, piece))
+        values += piece
+    return values
 
 
 def first_value(view: SampledView, element: Element, label: str, key: str) -> Value:

@@ -43,6 +43,8 @@ def column(db, query, **more):
         "CALL db.propertyKeys()",
         "CALL db.stats()",
         "CALL db.schema.outline()",
+        "CALL db.schema.outline({examples: true})",
+        "MATCH (n:Note) WHERE n.text CONTAINS 'APPLES' RETURN n",
         "CALL db.index.fulltext.terms('texts')",
         "CALL db.index.fulltext.queryNodes('texts', 'apples s*')",
         "MATCH (n:Secrot)-[:SECROTLY]->() RETURN n.secrot",

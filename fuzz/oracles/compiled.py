@@ -13,6 +13,7 @@ from memoradb.core.errors import MemoraDBError, WriteConflict
 from memoradb.core.rng import SeededRandom
 from memoradb.memql.compiled.runner import FAILED
 from memoradb.memql.compiled.tier import FIRST_CREDIT, Engines, Tier
+from memoradb.memql.notifications import NotificationKind
 from memoradb.memql.options import Options
 from memoradb.memql.parameters import normalise_parameters
 from memoradb.memql.plan.restart import Restart
@@ -94,7 +95,8 @@ def _observed(bench: Bench, query: Query, transaction: Transaction | None, engin
                 FINISHED if compiler.runs > finished else GAVE_UP if compiler.give_ups > given_up else NOT_COMPILED
             )
             runs[outcome] += 1
-    notifications = [note.description for note in result.summary.notifications]
+    rate_limited = NotificationKind.OTHER_SPELLING.value.code
+    notifications = [note.description for note in result.summary.notifications if note.code != rate_limited]
     return bench.forms(list(result.rows())), result.summary.counters, notifications
 
 

@@ -194,6 +194,15 @@ def without_secrets(text: str, found: list[str] | None = None) -> tuple[str, int
     return text, len(own)
 
 
+def names_secret(key: str) -> bool:
+    """Return whether the name of a property says that it holds a credential.
+
+    >>> [names_secret(key) for key in ("passwordHash", "API_KEY", "pwd", "passengers", "key")]
+    [True, True, True, False, False]
+    """
+    return bool(re.search(_NAME, key) or re.fullmatch(f"(?i)(?:{_SECRET_NAME})s?", key))
+
+
 @memoized
 def safe_to_quote(text: str) -> str:
     """Return a stored text without secrets. Not for inputs, whose secrets must not stay in a cache."""

@@ -10,6 +10,7 @@ Start with ``statement.plan_statement``. Errors that do not depend on the data a
 - Expressions: ``expressions``, ``functions``, ``aggregation``, ``iteration``.
 - Schema commands: ``schema``, ``definitions``, ``index_options``.
 - Name lookup: ``scope`` for variables, ``catalog`` for everything else.
+- ``text_comparisons`` lists the strings whose spelling is checked after a run.
 - ``remarks`` produces notifications for statements that are valid but suspicious. ``empty_reads`` adds those that
   need the types and labels of variables, which ``uses`` collects.
 """

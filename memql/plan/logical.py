@@ -6,6 +6,7 @@ from msgspec import Struct
 
 from memoradb.core.caller import Action
 
+from ..comparisons import TextComparisons
 from ..notifications import Remark
 from ..syntax.ast import StatementMode
 from .expr import subqueries_in
@@ -39,6 +40,7 @@ class LogicalPlan(Struct, frozen=True):
     """The same for each of its transactions, if it ``is_batched``."""
     conditional_remarks: tuple[Remark, ...] = ()
     """The remarks whose ``condition`` has not been tested yet; see ``memql.conditions``."""
+    text_comparisons: TextComparisons | None = None
 
     @property
     def sole_call(self) -> str | None:

@@ -5,7 +5,7 @@
 - ``history``, ``indexes``, ``paths``, ``schema``, ``statistics``, ``system``, ``transactions``, ``vectors``: the other
   built-in procedures.
 - ``census``: the exact counts of labels, types and properties behind ``schema`` and ``apoc.meta``.
-- ``outline``: the text of ``db.schema.outline``.
+- ``outline``, ``examples``: the text of ``db.schema.outline``.
 - ``weighted_search``: the Dijkstra, A* and Yen algorithms behind ``paths``.
 
 To add a procedure, decorate its function with ``@procedure``. A new module must also be imported in ``builtin``.

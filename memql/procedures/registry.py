@@ -27,6 +27,7 @@ from memoradb.core.semantics import type_name
 from memoradb.core.values import INTEGER_MAX, Node, NodeRef, Relationship, RelationshipRef, Value
 from memoradb.storage.view import Element, GraphView
 
+from ..disclosure import Disclosure
 from ..exec.runtime.calls import Answers, Batching, Table
 from ..functions.registry import FAMILIES, family_of, load_family
 from ..past import CatchUp
@@ -310,6 +311,8 @@ class ProcedureRegistry:
         self.kept: dict[str, Any] = {}
         """What the procedures of a family keep between statements, by family."""
         self._reading = threading.Lock()
+        self.disclosure = Disclosure()
+        """Decides which values the examples of ``db.schema.outline``, and notifications, may show."""
         self.checkpoint: Callable[[], None] | None = None
         """The callback that implements ``db.checkpoint``."""
         self.await_indexes: Callable[[str | None, float], bool] | None = None

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+from functools import cache, partial
+from itertools import chain
 from typing import TYPE_CHECKING, Final
 
 from memoradb.core.arrays import slots_of
+from memoradb.core.errors import ArgumentError, ConfigurationError, TypeMismatch
 from memoradb.core.semantics import type_name
 from memoradb.core.values import Node, Relationship, Value
 from memoradb.storage.view import Element, GraphView
@@ -39,13 +42,40 @@ def java_class(value: Value) -> str:
     return _CLASSES.get(name := type_name(value)) or name.title().replace(" ", "")
 
 
-@procedure("db.schema.outline", outputs=[("line", "STRING")])
-def _outline(context: Context) -> Rows:
-    """Describe the labels, relationship types, properties and indexes in lines of text."""
+@procedure("db.schema.outline", inputs=[("options", "MAP?")], outputs=[("line", "STRING")], optional=1)
+def _outline(context: Context, options: Value = None) -> Rows:
+    """Describe the labels, relationship types, properties and indexes in lines of text.
+
+    `{examples: true}` adds a `SEARCH` for each full-text and vector index, and a few values of each property.
+    """
+    from .examples import Examples
     from .outline import schema_lines
 
-    view = context.view
-    return ({"line": line} for line in schema_lines(view, _of_each_label(view), _of_each_type(view, type_name)))
+    view, has_examples = context.view, _wants_examples(options or {})
+    nodes, relationships = _of_each_label(view), _of_each_type(view, type_name)
+    lines = schema_lines(view, nodes, relationships)
+    if has_examples:
+        examples = Examples(view, context.procedures.disclosure)
+        searches = examples.search_lines(cache(partial(_model_dimensions, context)))
+        lines = chain(lines, searches, examples.value_lines(nodes, relationships))
+    return ({"line": line} for line in lines)
+
+
+def _wants_examples(options: dict[str, Value]) -> bool:
+    if unknown := sorted(options.keys() - {"examples"}):
+        raise ArgumentError(f"`db.schema.outline` has no option `{unknown[0]}`.", hint="Its only option is `examples`.")
+    wanted = options.get("examples")
+    if wanted is not None and type(wanted) is not bool:
+        raise TypeMismatch(f"`examples` is true or false, not {type_name(wanted)}.")
+    return bool(wanted)
+
+
+def _model_dimensions(context: Context) -> int | None:
+    """Return the length of the vectors that ``ai.embedding`` gives, or None if there is no model that works."""
+    try:
+        return context.execute("RETURN size(ai.embedding('a question', 'question'))").values[0][0]
+    except ConfigurationError:
+        return None
 
 
 @procedure(

@@ -65,6 +65,11 @@ _WORDS: Final = {
 _WORDS_MAX: Final = 9
 
 _SQL_COMMENT: Final = re.compile(r"(?:^|\s)-- +[^\W\d]", re.MULTILINE)
+_SEARCH_FORM: Final = (
+    "SEARCH stands between the pattern of a MATCH and its WHERE: "
+    "MATCH (n:Label) SEARCH n IN (FULLTEXT INDEX name FOR 'words' LIMIT 5) SCORE AS score, "
+    "or with VECTOR INDEX name FOR a vector."
+)
 _FOREIGN: Final = {
     "SELECT": "MemQL reads with MATCH and answers with RETURN: MATCH (n:Person) RETURN n.name.",
     "UPDATE": "MemQL changes what MATCH found with SET: MATCH (n:Person) SET n.age = 30.",
@@ -234,8 +239,13 @@ def _habit(text: str, tokens: Sequence[Token], place: int, expected: set[str]) -
         return "Conversions are functions: toString(x), toInteger(x), toFloat(x), toBoolean(x), date(x)."
     if word in ("IS",) or (before is not None and before.type == "IS"):
         return "After IS come NULL, NOT NULL, :: with a type, or LABELED with a label."
+    if word == "SEARCH":
+        return _SEARCH_FORM
     if kind in ("IDENT", "FNAME"):
-        return did_you_mean_keyword(token.value, expected, _WORDS) or _FOREIGN.get(word)
+        if hint := did_you_mean_keyword(token.value, expected, _WORDS) or _FOREIGN.get(word):
+            return hint
+        # After WHERE or AND, the word has passed for a variable.
+        return _SEARCH_FORM if before is not None and before.value.upper() == "SEARCH" else None
     # An upper-case word was probably meant as a keyword, with something missing before it.
     if kind in RESERVED and "IDENT" in expected and kind != "NULL" and token.value != word:
         if closest(word, expected) is None:

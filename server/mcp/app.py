@@ -24,17 +24,17 @@ from memoradb.core.origin import Origin
 from memoradb.core.spaces import bound_to
 from memoradb.core.version import __version__
 
-from . import core_tools
 from .catalogue import (
-    INSTRUCTIONS,
+    GRAPH_TEMPLATES,
     LEARNING_PROMPT,
     PROMPTS,
     QUERY,
-    REMIND,
     RESOURCES,
     TEMPLATES,
     Resource,
     Tool,
+    callable_tools,
+    instructions_of,
     tools_of,
 )
 from .folders import Folder
@@ -61,6 +61,8 @@ class Handlers:
         self._spaces = bound_to(client.spaces, client.read_spaces)
         self._repeated = set(client.repeated)
         self._tools = {tool.name: tool for tool in tools_of(client)}
+        self._callable = callable_tools(client)
+        self._prompts, self._templates = ((), GRAPH_TEMPLATES) if client.tools == "query" else (PROMPTS, TEMPLATES)
         self.folder = Folder(client.folder)
 
     async def _session(self, context: Context, is_model: bool = True) -> Session:
@@ -122,7 +124,7 @@ class Handlers:
         from .replies import both_forms, error_text
 
         try:
-            tool, origin = find(self._tools | {REMIND.name: REMIND}, params.name), self._origin(context, params)
+            tool, origin = find(self._callable, params.name), self._origin(context, params)
             is_retry, place = self._is_retry(context), await self.folder.place(context)
             answer = await call(session, tool, arguments, place, origin, is_retry, conversation_of(params))
         except MemoraDBError as error:
@@ -145,14 +147,14 @@ class Handlers:
     @property
     def _prompt_names(self) -> list[str]:
         may_store = any(tool.operation == "store" for tool in self._tools.values())
-        return [prompt["name"] for prompt in PROMPTS if may_store or prompt is not LEARNING_PROMPT]
+        return [prompt["name"] for prompt in self._prompts if may_store or prompt is not LEARNING_PROMPT]
 
     async def list_prompts(
         self, context: Context, params: types.PaginatedRequestParams | None
     ) -> types.ListPromptsResult:
         """Handle ``prompts/list``."""
         may_learn = LEARNING_PROMPT["name"] in self._prompt_names and not await self._is_read_only(context)
-        prompts = [prompt for prompt in PROMPTS if may_learn or prompt is not LEARNING_PROMPT]
+        prompts = [prompt for prompt in self._prompts if may_learn or prompt is not LEARNING_PROMPT]
         return types.ListPromptsResult(prompts=[types.Prompt(**prompt) for prompt in prompts])
 
     async def get_prompt(self, context: Context, params: types.GetPromptRequestParams) -> types.GetPromptResult:
@@ -181,7 +183,9 @@ class Handlers:
         self, context: Context, params: types.PaginatedRequestParams | None
     ) -> types.ListResourceTemplatesResult:
         """Handle ``resources/templates/list``."""
-        found = [types.ResourceTemplate(uri_template=resource.uri, **_resource(resource)) for resource in TEMPLATES]
+        found = [
+            types.ResourceTemplate(uri_template=resource.uri, **_resource(resource)) for resource in self._templates
+        ]
         return types.ListResourceTemplatesResult(resource_templates=found)
 
     async def read_resource(
@@ -249,7 +253,7 @@ def server_of(handlers: Handlers, client: Client) -> Server[Any]:
         "memoradb",
         title="MemoraDB",
         version=__version__,
-        instructions=core_tools.INSTRUCTIONS if client.tools in ("core", "team") else INSTRUCTIONS,
+        instructions=instructions_of(client),
         on_list_tools=handlers.list_tools,
         on_call_tool=handlers.call_tool,
         on_list_prompts=handlers.list_prompts,

@@ -12,7 +12,7 @@ from memoradb.core.repository import Place
 
 from ..http.base import Handler
 from .calls import call, find, prompt_text
-from .catalogue import QUERY, REMIND, tools_of
+from .catalogue import QUERY, callable_tools
 from .relay import Client
 from .replies import both_forms
 from .resources import read_resource
@@ -47,8 +47,8 @@ class AssistantHandler(Handler):
             text = await read_resource(session, step.name)
             await session.record_question("resource", {"uri": step.name}, text)
         else:
-            offered = tools_of(Client(step.tools, self.endpoint.config.mcp_read_only))
-            tool = find({one.name: one for one in (*offered, REMIND)}, step.name)
+            offered = callable_tools(Client(step.tools, self.endpoint.config.mcp_read_only))
+            tool = find(offered, step.name)
             text, structured = both_forms(
                 await call(session, tool, step.arguments, place, Origin(), conversation=step.conversation)
             )

@@ -1,4 +1,4 @@
-"""The six tools of ``--tools core``: a few inputs of each operation, and replies with only what a model can use.
+"""The tools of ``--tools core``: a few inputs of each operation, and replies with only what a model can use.
 
 Every conversation pays for these texts, so keep them short.
 """

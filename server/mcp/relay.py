@@ -27,7 +27,10 @@ ABANDONED: Final = -32000
 SERVERS_MAX: Final = 10
 """Sudden exits of servers during one request after which the relay fails the request as their likely cause."""
 
-TOOL_SETS: Final = ("standard", "core", "team", "all", "server-memory")
+TOOL_SETS: Final = ("standard", "core", "team", "all", "query", "server-memory")
+
+QUERY_SET_RELEASE: Final = (0, 6, 0)
+"""The release that added the tool set ``query``. An earlier holder would offer all tools instead."""
 
 
 class Client(NamedTuple):

@@ -48,7 +48,7 @@ class RemoteHandlers(Handlers):
 
     async def call_tool(self, context: Context, params: types.CallToolRequestParams) -> types.CallToolResult:
         try:
-            find(self._tools | {REMIND.name: REMIND}, params.name)
+            find(self._callable, params.name)
             answer = await self._ask(
                 context, "tool", params.name, params.arguments, conversation=conversation_of(params)
             )

@@ -14,6 +14,7 @@ from memoradb.core.errors import ConfigurationError, DatabaseLocked
 from memoradb.core.hook_folder import HookFolder
 from memoradb.core.version import OLDEST_PEER, is_older
 from memoradb.server.hook.events import parse
+from memoradb.server.mcp.relay import QUERY_SET_RELEASE
 from memoradb.sharing import bulk
 from memoradb.sharing.holder import holder_of
 from memoradb.sharing.stopping import stop
@@ -22,7 +23,10 @@ from tests.end_to_end.processes import Ports, served
 from tests.released.running import LAST_RELEASE, RELEASE_0_4, RELEASES, release_environment, release_process
 from tests.waiting import eventually
 
-FALLBACKS = {"sharing.bulk.VALUE_OPTIONS": bulk.VALUE_OPTIONS_RELEASE}
+FALLBACKS = {
+    "sharing.bulk.VALUE_OPTIONS": bulk.VALUE_OPTIONS_RELEASE,
+    "server.mcp.relay.QUERY_SET_RELEASE": QUERY_SET_RELEASE,
+}
 """The code that serves only an older peer, and the first release that does not need it."""
 ORJSON = "from msgspec.json import decode as loads, encode as dumps"
 TOO_OLD = r"it is MemoraDB 0\.4\.0, but this one \(.*\) needs .* or later"

@@ -108,6 +108,7 @@ def test_every_tool_and_resource(pair):
             uri = re.sub(r"{(\w+)}", lambda name: pair.value(name[1], {}), resource.uri.replace("{offset}", "0"))
             pair.compare(resource.uri, pair.request, "POST", "/api/v1/assistant/resource", {"name": uri})
     pair.compare("prompt", pair.request, "POST", "/api/v1/assistant/prompt", {"arguments": {"topic": "Ada garden"}})
+    pair.compare_quoted_values()
     for name, tool in sorted(tools, key=lambda one: one[1].writes):
         for _ in range(TRIES):
             step = {"name": tool.name, "tools": name, "arguments": pair.value("", tool.input_schema)}

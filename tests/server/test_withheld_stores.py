@@ -151,6 +151,7 @@ def test_every_tool_and_resource(pair):
         ask("prompt", prompt["name"], {"name": prompt["name"], "arguments": arguments})
     for statement in STATEMENTS:
         ask("tool", statement, {"name": "query", "tools": "all", "arguments": {"query": statement}})
+    pair.compare_quoted_values()
     tools = [(name, tool) for name in ("all", "core") for tool in tools_of(Client(name))]
     for name, tool in sorted(tools, key=lambda pair: pair[1].writes):
         for inputs in pair.inputs(tool.input_schema):

@@ -24,6 +24,16 @@ STATEMENTS = (
     "CALL db.changes(0)",
     "SHOW INDEXES",
 )
+QUOTING = {
+    "CALL db.schema.outline({examples: true})": "'Paris'",
+    "MATCH (n:Place {town: 'PARIS'}) RETURN n": "'Paris'",
+    "MATCH (n) WHERE n.town = 'ari' RETURN count(n)": "'Paris'",
+    "MATCH ()-[r]->() WHERE r.town STARTS WITH 'PAR' RETURN r": "'Paris'",
+    "MATCH (n:Place {town: 'PARISQQX'}) RETURN n": "No value",
+    "MATCH (m:Memory) WHERE m.content CONTAINS 'QQX' RETURN m": "No value",
+    "MATCH (m) WHERE m.content STARTS WITH 'ADA' OR m.name = 'ADA' RETURN m": "No value",
+}
+"""Statements whose replies show values that they do not ask for, and what shows that they did look."""
 BY_NAME = {
     "space|spaces": ["ada", "team", "bo", ""],
     "session": ["chat"],
@@ -153,6 +163,25 @@ class Pair:
         return answer.status < 400, "" if path.endswith(
             "/transactions"
         ) and answer.status == 201 else answer.body.decode()
+
+    def compare_quoted_values(self):
+        """Ask for examples and spellings, beside places that are erased or in another space, now and in the past."""
+        create = "CREATE (n:Place {town: $town, space: $space})-[:ROAD {town: $town}]->(n) RETURN id(n)"
+        for served, town in zip(self.served, ("paris", "Parisqqx"), strict=True):
+            served.database.execute(create, {"town": "Paris", "space": "ada"})
+            if self.spaces:
+                served.database.execute(create, {"town": town, "space": "bo"})
+            created = served.database.execute(create, {"town": town, "space": "ada"})
+            served.database.execute(
+                "MATCH (n) WHERE id(n) = $id CALL db.erase(n) YIELD nodes FINISH", {"id": created.rows[0][0]}
+            )
+            served.database.execute("CALL db.awaitErasures(60)")
+        for time in ("", f"AS OF TRANSACTION {created.summary.transaction} "):
+            for statement, expected in QUOTING.items():
+                step = {"name": "query", "tools": "query", "arguments": {"query": time + statement}}
+                self.compare(statement, self.request, "POST", "/api/v1/assistant/tool", step)
+                _, reply = self.request(1, "POST", "/api/v1/assistant/tool", step)
+                assert expected in reply and "Ada" not in reply, reply
 
     def check(self, declared, share):
         assert not self.problems, "\n".join(self.problems[:8])

@@ -15,6 +15,7 @@ from memoradb.core.version import __version__
 from .contents import ALIASES, MEMORY_SECTIONS, SECTIONS
 from .groups import SectionedGroup
 from .options import (
+    ToolSetOption,
     data_option,
     format_option,
     hosts_option,
@@ -355,11 +356,12 @@ def status(data: str | None, url: str | None, token: str | None, as_json: bool, 
 @space_options
 @click.option(
     "--tools",
-    type=click.Choice(["standard", "core", "team", "all", "server-memory"]),
+    cls=ToolSetOption,
+    type=click.Choice(["standard", "core", "team", "all", "query", "server-memory"]),
     default="standard",
     show_default=True,
-    help="standard: thirteen tools, with query; core: five small tools with short replies; team: those, with "
-    "sharing; all: the standard tools and seven more, such as undo; "
+    help="standard: {standard} tools, with query; core: {core} small tools with short replies; team: those, with "
+    "sharing; all: {all} tools, such as undo; query: only that tool, for a graph of your own; "
     "server-memory: the tools of MCP's reference memory server, with the data in MEMORY_FILE_PATH.",
 )
 @click.option("--read-only", is_flag=True, help="Offer only read-only tools.")

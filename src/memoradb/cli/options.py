@@ -149,3 +149,16 @@ def scope_options(command: Any) -> Any:
         "--except", "excepted", multiple=True, metavar="FOLDER", help=f"Capture nothing in this folder {again}"
     )
     return only(excepted(command))
+
+
+class ToolSetOption(click.Option):
+    """An option in whose help ``{core}`` stands for the number of MCP tools in that set."""
+
+    def get_help_record(self, ctx: click.Context) -> tuple[str, str] | None:
+        # Only the help pays for loading the declarations of the tools.
+        from memoradb.server.mcp.catalogue import tools_of
+        from memoradb.server.mcp.relay import Client
+
+        counts = {name: len(tools_of(Client(name))) for name in ("standard", "core", "all")}
+        record = super().get_help_record(ctx)
+        return record and (record[0], record[1].format_map(counts))

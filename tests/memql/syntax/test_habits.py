@@ -13,6 +13,10 @@ import memoradb
         ("MATCH (e) WHERE e.x NOT CONTAINS 'a' RETURN e", "NOT stands before"),
         ("RETURN SUBSTR('ab', 1)", "`substring`"),
         ("MATCH (e) RETURN row_number() OVER (ORDER BY e.x)", "no window functions"),
+        ("MATCH (e) SEARCH e IN words FOR 'x' RETURN e", "SEARCH stands between"),
+        ("search e IN (FULLTEXT INDEX words FOR 'x') RETURN e", "SEARCH stands between"),
+        ("MATCH (e) WHERE e.x = 1 SEARCH e IN (VECTOR INDEX v FOR [1]) RETURN e", "SEARCH stands between"),
+        ("MATCH (e) WHERE SEARCH e IN words FOR 'x' RETURN e", "SEARCH stands between"),
         ("RETURN len('ab')", "`size`"),
     ],
 )
