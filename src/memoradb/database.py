@@ -507,7 +507,7 @@ class Database(Imports, Exports, HasMemory):
 
             return StatementLoader(self.execute, lambda: self.begin(isolation="snapshot"))
         self._check_import()
-        return BulkLoader(self.storage)
+        return BulkLoader(self.storage, self.execute)
 
     def _check_open(self) -> None:
         self.backend.check_open()

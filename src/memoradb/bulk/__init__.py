@@ -3,7 +3,7 @@
 Imports work in *parts*: columnar batches of rows, each committed as one transaction.
 
 - Single tables: ``loader`` loads Python ``columns`` or ``tables`` (``parquet``, ``arrow``), and resolves endpoints with
-  ``keys``. Without the engine, ``statement_loader`` takes its place.
+  ``endpoint_keys`` and ``keys``. Without the engine, ``statement_loader`` takes its place.
 - Whole graphs: ``graph_import`` loads the parts (``rows``) produced by ``csv``, ``table_source``, ``jsonl`` or
   ``graphml``. ``ids`` maps external ids to nodes, ``storable`` and ``bad_rows`` handle invalid rows, and ``identity``
   fingerprints files for resuming. ``unindexed`` counts the values that existing indexes leave out.

@@ -47,7 +47,10 @@ def as_ids(ids: Sequence[int], which: str) -> IntArray:
     """Convert node ids to an array. Raise ``TypeMismatch`` unless they are integers."""
     array = np.asarray(ids)
     if array.ndim != 1 or (len(array) and array.dtype.kind not in "iu"):
-        raise TypeMismatch(f"The {which} ids are integers, one for each relationship.")
+        raise TypeMismatch(
+            f"The {which} ids are integers, one for each relationship.",
+            hint='To find nodes by their keys, write import_relationships(type, frame, source="a", target="b").',
+        )
     return array.astype(np.int64)
 
 

@@ -24,6 +24,8 @@ if TYPE_CHECKING:
 PathLike: TypeAlias = "str | os.PathLike[str]"
 Frame: TypeAlias = Any
 """A data frame of pandas, Polars or another library with the Arrow C stream interface."""
+KeyColumn: TypeAlias = "str | tuple[str, str, str]"
+"""The column with the keys of a relationship's start or end nodes; see ``import_relationships``."""
 Match: TypeAlias = "Mapping[str, tuple[str, str] | str] | None"
 Texts: TypeAlias = "str | Sequence[str]"
 Report: TypeAlias = "Callable[[str, float], None] | None"
@@ -112,8 +114,8 @@ class Imports:
         label: str | None = None,
         key: str | None = None,
         type: str | None = None,
-        source: tuple[str, str, str] | None = None,
-        target: tuple[str, str, str] | None = None,
+        source: KeyColumn | None = None,
+        target: KeyColumn | None = None,
         progress: Callable[[int, int], None] | None = None,
     ) -> int:
         """Load nodes or relationships from a Parquet file and return their number.
@@ -126,8 +128,8 @@ class Imports:
             label: the label of the nodes.
             key: the property that identifies the nodes. A uniqueness constraint is created if none exists.
             type: the type of the relationships.
-            source: (label, key, column), where the column holds the ``key`` property of each start node.
-            target: (label, key, column) for the end nodes.
+            source: the column with the key of each start node, in a form that ``import_relationships`` describes.
+            target: the same for the end nodes.
             progress: called with (rows done, total rows) after each part.
 
         Each part of 250,000 nodes or a million relationships is one transaction. A failure rolls back its own part and
@@ -153,8 +155,8 @@ class Imports:
         label: str | None = None,
         key: str | None = None,
         type: str | None = None,
-        source: tuple[str, str, str] | None = None,
-        target: tuple[str, str, str] | None = None,
+        source: KeyColumn | None = None,
+        target: KeyColumn | None = None,
         progress: Callable[[int, int], None] | None = None,
     ) -> int:
         """Load nodes or relationships from Arrow data and return their number.
@@ -174,8 +176,8 @@ class Imports:
         label: str | None,
         key: str | None,
         type: str | None,
-        source: tuple[str, str, str] | None,
-        target: tuple[str, str, str] | None,
+        source: KeyColumn | None,
+        target: KeyColumn | None,
         progress: Callable[[int, int], None] | None,
     ) -> int:
         loader = self._loader()
@@ -206,11 +208,41 @@ class Imports:
     def import_relationships(
         self,
         type: str,
-        start_ids: Sequence[int],
-        end_ids: Sequence[int],
+        start_ids: Sequence[int] | Mapping[str, Sequence[Value]] | Frame,
+        end_ids: Sequence[int] | None = None,
         columns: Mapping[str, Sequence[Value]] | Frame | None = None,
+        *,
+        source: KeyColumn = "source",
+        target: KeyColumn = "target",
     ) -> int:
-        """Bulk-load relationships between nodes given by id, and return their number."""
+        """Bulk-load relationships between nodes given by key or by id, and return their number.
+
+        Args:
+            type: the type of the relationships.
+            start_ids: a data frame, or a mapping from names to lists, with a row for each relationship. Its columns
+                other than ``source`` and ``target`` become properties. With ``end_ids``, the ids of the start nodes.
+            end_ids: the ids of the end nodes.
+            columns: the properties that go with the ids.
+            source: the column with each start node's key: ``"COLUMN"``, ``"COLUMN:LABEL"`` or (label, key, column).
+                Without a key, the values are looked up in a label's unique properties. If it has none, they are looked
+                up in ``id``, ``name`` and the property with the column's name.
+            target: the same for the end nodes.
+
+        Raises:
+            ArgumentError: a column is missing, or a key is null or ambiguous.
+            EntityNotFound: a row refers to a node that does not exist.
+
+        >>> import memoradb
+        >>> db = memoradb.open(None)
+        >>> _ = db.import_nodes("Person", {"name": ["Ana", "Bo"]}, key="name")
+        >>> db.import_relationships("KNOWS", {"who": ["Ana"], "whom": ["Bo"]}, source="who", target="whom")
+        1
+        """
+        if end_ids is None and columns is None:
+            return self._loader().relationship_frame(type, start_ids, source, target)
+        names_columns = isinstance(end_ids, str) or (source, target) != ("source", "target")
+        if end_ids is None or names_columns or isinstance(start_ids, Mapping):
+            raise ConfigurationError("Give a data frame with `source=` and `target=`, or two lists of node ids.")
         return self._loader().relationship_columns(type, start_ids, end_ids, {} if columns is None else columns)
 
     # --- whole graphs

@@ -9,7 +9,8 @@ import numpy as np
 from memoradb.core.columns import Column, IntArray, Kind, TypedColumn
 from memoradb.core.errors import ArgumentError, EntityNotFound, MemoraDBError
 from memoradb.core.semantics import equivalence_key
-from memoradb.storage.view import Element, GraphView
+
+from .endpoint_keys import NodeKey
 
 TABLE_SPREAD: Final = 8
 """Maximum array entries per key for direct lookup. Sparser integer keys use binary search."""
@@ -18,11 +19,8 @@ TABLE_SPREAD: Final = 8
 class KeyLookup:
     """Maps the values of one property to node ids, for the nodes with one label."""
 
-    def __init__(self, view: GraphView, label: str, key: str) -> None:
-        self._what = f"(:{label} {{{key}}})"
-        slots = np.asarray(view.nodes_with_label(label).to_array(), np.int64)
-        values = view.property(Element.NODE, slots, key)
-        ids = view.ids(Element.NODE, slots)
+    def __init__(self, key: NodeKey, values: Column, ids: IntArray) -> None:
+        self._what = str(key)
         self._numbers: IntArray | None = None
         """The sorted keys, parallel to ``_ids``, if all keys are integers."""
         self._table: IntArray | None = None
@@ -39,19 +37,18 @@ class KeyLookup:
         else:
             self._values = values.values()
             if len(self._map()) < len(self._values):
-                raise self._ambiguous()
+                pairs = zip(self._values, ids.tolist(), strict=True)
+                raise self._ambiguous(next(value for value, id in pairs if self._map()[equivalence_key(value)] != id))
 
     def _by_number(self, numbers: IntArray) -> None:
         low, high = int(numbers.min()), int(numbers.max())
         if high - low < TABLE_SPREAD * len(numbers):
             self._low, self._table = low, np.full(high - low + 1, -1, np.int64)
             self._table[numbers - low] = self._ids
-            if int((self._table >= 0).sum()) < len(numbers):
-                raise self._ambiguous()
         order = np.argsort(numbers, kind="stable")
         self._numbers, self._ids = numbers.take(order), self._ids.take(order)
-        if (self._numbers[1:] == self._numbers[:-1]).any():
-            raise self._ambiguous()
+        if (repeats := self._numbers[1:] == self._numbers[:-1]).any():
+            raise self._ambiguous(self._numbers.item(repeats.argmax()))
 
     def _map(self) -> dict[Any, int]:
         if self._by_value is None:
@@ -75,7 +72,9 @@ class KeyLookup:
             raise EntityNotFound(
                 f"Row {first_row + row}: there is no node {self._what} for `{name}` = {keys.item(row)!r}.",
                 detail="NodeNotFound",
-                hint="Nothing of this part was loaded; the parts before it are.",
+                hint="Nothing of this part was loaded; the parts before it are."
+                if first_row
+                else "Nothing was loaded.",
             )
         return found
 
@@ -92,8 +91,8 @@ class KeyLookup:
         places[places == len(self._numbers)] = 0
         return np.where(self._numbers.take(places) == keys, self._ids.take(places), -1)
 
-    def _ambiguous(self) -> MemoraDBError:
+    def _ambiguous(self, value: object) -> MemoraDBError:
         return ArgumentError(
-            f"Several nodes {self._what} have the same value, so it does not say which one is meant.",
+            f"Several nodes {self._what} have the same value {value!r}, so it does not say which one is meant.",
             hint="Use a key that is unique.",
         )

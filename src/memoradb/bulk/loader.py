@@ -14,7 +14,7 @@ from typing import Any
 import numpy as np
 
 from memoradb.core import signals
-from memoradb.core.columns import IntArray
+from memoradb.core.columns import Column, IntArray
 from memoradb.core.errors import ArgumentError, EntityNotFound, TypeMismatch, UniqueViolation
 from memoradb.core.semantics import check_storable, equivalence_key
 from memoradb.core.values import Value
@@ -24,6 +24,7 @@ from memoradb.storage.view import Element, IndexDefinition, IndexKind
 
 from . import tables as parts
 from .columns import Columns, as_ids, check_name, named
+from .endpoint_keys import Endpoint, Execute, NodeKey, node_key_of, parse_endpoint
 from .frames import columns_of
 from .keys import KeyLookup
 from .tables import TableParts
@@ -34,8 +35,8 @@ Progress = Callable[[int, int], None] | None
 class BulkLoader:
     """Writes columns directly through the storage engine."""
 
-    def __init__(self, engine: Engine) -> None:
-        self._engine = engine
+    def __init__(self, engine: Engine, execute: Execute) -> None:
+        self._engine, self._execute = engine, execute
 
     def _settle(self) -> None:
         self._engine.settle()
@@ -138,28 +139,54 @@ class BulkLoader:
         self,
         tables: TableParts,
         type: str,
-        source: tuple[str, str, str],
-        target: tuple[str, str, str],
+        source: object,
+        target: object,
         progress: Progress,
     ) -> int:
-        """Load relationships from a table, resolving endpoints by (label, key, column), and return their number."""
+        """Load relationships from a table with the keys of their endpoints, and return their number."""
         check_name(type, "A relationship type")
-        for end in (source, target):
-            tables.require(end[2])
-        view = self._engine.snapshot()
-        starts = KeyLookup(view, source[0], source[1])
-        ends = starts if source[:2] == target[:2] else KeyLookup(view, target[0], target[1])
-        done = 0
+        start = parse_endpoint("source", source, tables.names, tables.where)
+        end = parse_endpoint("target", target, tables.names, tables.where)
+        done, lookups = 0, None
         for columns, rows in tables.parts(parts.RELATIONSHIP_PART_ROWS):
-            properties = {n: c for n, c in columns.items() if n not in (source[2], target[2])}
-            from_ids = starts.ids(columns[source[2]], source[2], done)
-            to_ids = ends.ids(columns[target[2]], target[2], done)
+            starts, ends = lookups = lookups or self._lookups(start, end, columns)
+            properties = {n: c for n, c in columns.items() if n not in (start.column, end.column)}
+            from_ids = starts.ids(columns[start.column], start.column, done)
+            to_ids = ends.ids(columns[end.column], end.column, done)
             self._create_relationships(type, from_ids, to_ids, properties, done)
             done += rows
             if progress is not None:
                 progress(done, tables.rows)
         self._settle()
         return done
+
+    def relationship_frame(self, type: str, frame: Any, source: object, target: object) -> int:
+        """Like ``relationships``, for columns in memory. All keys are looked up before anything is written."""
+        check_name(type, "A relationship type")
+        columns, rows = columns_of(frame)
+        start = parse_endpoint("source", source, list(columns), "The data frame")
+        end = parse_endpoint("target", target, list(columns), "The data frame")
+        if not rows:
+            return 0
+        starts, ends = self._lookups(start, end, columns)
+        properties = {n: c for n, c in columns.items() if n not in (start.column, end.column)}
+        from_ids = starts.ids(columns[start.column], start.column, 0)
+        to_ids = ends.ids(columns[end.column], end.column, 0)
+        return self._create_in_parts(type, from_ids, to_ids, properties)
+
+    def _lookups(self, start: Endpoint, end: Endpoint, columns: Columns) -> tuple[KeyLookup, KeyLookup]:
+        starts, ends = columns[start.column], columns[end.column]
+        start_key, end_key = node_key_of(start, starts, self._execute), node_key_of(end, ends, self._execute)
+        if start_key == end_key:
+            shared = self._lookup(start_key, [starts, ends])
+            return shared, shared
+        return self._lookup(start_key, [starts]), self._lookup(end_key, [ends])
+
+    def _lookup(self, key: NodeKey, wanted: Sequence[Column]) -> KeyLookup:
+        """Return a lookup for at least the ``wanted`` values. This one has all nodes, as a table's later parts need."""
+        view = self._engine.snapshot()
+        slots = np.asarray(view.nodes_with_label(key.label).to_array(), np.int64)
+        return KeyLookup(key, view.property(Element.NODE, slots, key.key), view.ids(Element.NODE, slots))
 
     def relationship_columns(
         self,
@@ -175,10 +202,12 @@ class BulkLoader:
         ready, rows = columns_of(columns)
         if ready and rows != len(start_ids):
             raise ArgumentError(f"{len(start_ids)} relationships but {rows} rows of properties.")
-        from_ids, to_ids = as_ids(start_ids, "start"), as_ids(end_ids, "end")
+        return self._create_in_parts(type, as_ids(start_ids, "start"), as_ids(end_ids, "end"), ready)
+
+    def _create_in_parts(self, type: str, from_ids: IntArray, to_ids: IntArray, properties: Columns) -> int:
         for start in range(0, len(from_ids), parts.RELATIONSHIP_PART_ROWS):
             stop = min(len(from_ids), start + parts.RELATIONSHIP_PART_ROWS)
-            part = {name: column.slice(start, stop) for name, column in ready.items()}
+            part = {name: column.slice(start, stop) for name, column in properties.items()}
             self._create_relationships(type, from_ids[start:stop], to_ids[start:stop], part, start)
         self._settle()
         return len(from_ids)

@@ -7,11 +7,14 @@ from typing import Any, Final
 
 import numpy as np
 
-from memoradb.core.columns import IntArray
+from memoradb.core.columns import Column, IntArray, lift
 from memoradb.core.errors import EntityNotFound
+from memoradb.core.semantics import equivalence_key
 from memoradb.memql.syntax.print_expressions import print_name
 
 from .columns import Columns
+from .endpoint_keys import Execute, NodeKey
+from .keys import KeyLookup
 from .loader import BulkLoader
 
 STATEMENT_ROWS: Final = 2_000
@@ -21,7 +24,7 @@ STATEMENT_ROWS: Final = 2_000
 class StatementLoader(BulkLoader):
     """Loads columns with statements. Each part is still one transaction."""
 
-    def __init__(self, execute: Callable[[str], object], begin: Callable[[], Any]) -> None:
+    def __init__(self, execute: Execute, begin: Callable[[], Any]) -> None:
         self._execute, self._begin = execute, begin
 
     def _settle(self) -> None:
@@ -30,7 +33,7 @@ class StatementLoader(BulkLoader):
     def _ensure_unique(self, label: str, key: str | None) -> None:
         if key is not None:
             name, label, key = map(print_name, (f"unique_{label}_{key}", label, key))
-            self._execute(f"CREATE CONSTRAINT {name} IF NOT EXISTS FOR (n:{label}) REQUIRE n.{key} IS UNIQUE")
+            self._execute(f"CREATE CONSTRAINT {name} IF NOT EXISTS FOR (n:{label}) REQUIRE n.{key} IS UNIQUE", {})
 
     def _create_nodes(self, labels: Sequence[str], columns: Columns, rows: int, first_row: int) -> IntArray:
         node = "".join(f":{print_name(label)}" for label in labels)
@@ -38,6 +41,13 @@ class StatementLoader(BulkLoader):
         with self._begin() as transaction:
             results = [transaction.execute(text, {"rows": batch}) for batch in _batches([], columns, rows)]
         return np.array([id for result in results for (id,) in result], np.int64)
+
+    def _lookup(self, key: NodeKey, wanted: Sequence[Column]) -> KeyLookup:
+        values = list({equivalence_key(value): value for column in wanted for value in column.values()}.values())
+        found: list[Any] = []
+        for start in range(0, len(values), STATEMENT_ROWS):
+            found += key.find(self._execute, values[start : start + STATEMENT_ROWS])
+        return KeyLookup(key, lift([value for value, _ in found]), np.array([id for _, id in found], np.int64))
 
     def _create_relationships(
         self, type: str, from_ids: IntArray, to_ids: IntArray, properties: Columns, first_row: int
