@@ -74,6 +74,9 @@ GROUPING_ROWS_MIN: Final = 64
 QUERY_MEMORY_BYTES: Final = 4 << 30
 """Maximum bytes that a statement may hold in sorts, groups, joins, barriers and the values of its expressions."""
 
+EMBEDDED_TEXTS_MAX: Final = 8_000  # less than a write takes in one step, so it fails before the model works in vain
+"""Maximum distinct texts for ``ai.embedding`` in one statement, or in one batch of IN TRANSACTIONS."""
+
 PROJECTIONS_BYTES: Final = 4 << 30
 """Maximum bytes that the projections of the graph algorithms keep in one database."""
 

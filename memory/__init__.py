@@ -5,7 +5,8 @@ Start with ``operations/``, which declares the public operations, and ``schema``
 Each line below imports only from those after it; ``pyproject.toml`` has the exact order.
 
 - Entry points: ``layer`` exposes the operations as procedures, ``memory`` and ``attribute`` as ``db.memory``.
-  ``functions`` registers ``ai.embed``.
+  ``functions`` registers ``ai.embed`` and ``ai.embedding``.
+  ``disclosure`` keeps memories and secrets out of the schema's examples.
 - ``operations/`` declares what users and models can call.
 - ``sync/`` merges what other stores have said.
 - ``reminding/`` chooses what hooks offer unasked, ``distilling/`` lets a language model turn sessions into facts, and

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from threading import get_ident
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from memoradb.core.caller import Action, refusal
 from memoradb.core.cancellation import CURRENT, Cancellation
@@ -34,6 +34,8 @@ class Statement(Cancellation):
     """The argument of its call of ``tx.awaitTurn``."""
     sources: KeptSources | None = None
     """What its auto-commit transaction has opened."""
+    kept: dict[object, Any] | None = None
+    """What its external functions keep for its next attempt; see ``QueryEngine.kept_for_restart``."""
 
     def __init__(
         self,
@@ -119,7 +121,7 @@ class Activity:
             statement.undo()
         if statement.sources is not None:
             statement.sources.close()
-        statement.own = None
+        statement.own = statement.kept = None
         del self.statements[statement]
 
     def current(self) -> Statement | None:

@@ -136,7 +136,7 @@ def commit_batch(
     storage: Engine, statement: Statement, restart: Restart, origin: Origin | None, work: Callable[[Transaction], T]
 ) -> tuple[T, Committed]:
     """Run ``work`` in one of the transactions of a batched statement, and commit. Repeat it if it is overtaken."""
-    statement.attempt, statement.restart = 1, restart
+    statement.attempt, statement.restart, statement.kept = 1, restart, None
     if statement.sources is not None:
         statement.sources.close()  # those of the previous batch
     while True:
@@ -206,6 +206,13 @@ def forbid_restart(statement: Statement) -> None:
     own, statement.restart = statement.own, Restart.NEVER
     if own is not None and own.is_open and not own.keep_lock():
         raise WriteConflict("Another writer took the lock before a step that cannot be repeated.")
+
+
+def release_lock(storage: Engine, statement: Statement) -> None:
+    """Let other writers go ahead while a statement waits outside the database. Its commit is validated against them."""
+    statement.restart = min(statement.restart, Restart.AFTER_CONFLICT)  # the binder cannot see a nested statement
+    if statement.own is not None:
+        storage.writer_lock.surrender()
 
 
 def check_may_commit(options: Options) -> None:

@@ -19,14 +19,14 @@ from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import closing, contextmanager
 from dataclasses import dataclass, field
 from functools import wraps
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, TypeVar
 
 from msgspec import structs
 
 from memoradb.core import mappings
 from memoradb.core.allocation import out_of_memory
 from memoradb.core.caller import Action, authorize
-from memoradb.core.cancellation import CURRENT
+from memoradb.core.cancellation import CURRENT, before_wait
 from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import (
     Cancelled,
@@ -75,6 +75,7 @@ if TYPE_CHECKING:
     from memoradb.storage.engine import Engine
     from memoradb.storage.transactions.transaction import Isolation, Transaction
 
+T = TypeVar("T")
 
 _COMPILED, _BATCH, _EXPLAIN = Engines.COMPILED, Engines.BATCH, StatementMode.EXPLAIN
 """Read for every statement. In Python 3.11, getting a member from its enum costs as much as a call."""
@@ -177,6 +178,22 @@ class QueryEngine:
 
             statement.sources = KeptSources(self.temporary_files)
         return statement.sources.open(url, statement.attempt, open_anew)
+
+    def kept_for_restart(self, owner: object, make: Callable[[], T]) -> T:
+        """Return the state that all attempts of the calling thread's statement, or of its current batch, share."""
+        if (statement := self.activity.current()) is None:
+            return make()
+        if statement.kept is None:
+            statement.kept = {}
+        if owner not in statement.kept:
+            statement.kept[owner] = make()
+        return statement.kept[owner]
+
+    def before_outside_call(self) -> None:
+        """Announce that the calling thread's statement will wait for a service, and must not keep others waiting."""
+        before_wait()
+        if (statement := self.activity.current()) is not None:
+            attempts.release_lock(self.storage, statement)
 
     def without_restart(self, function: Callable[..., object]) -> Callable[..., object]:
         """Wrap a function with an outside effect, so that a statement that has called it does not run again."""

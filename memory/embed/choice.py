@@ -28,6 +28,8 @@ WANTED: Final = "memory.embedder"
 """Name of the graph note with the user's latest ``Choice``, as JSON."""
 ACTIVE: Final = "memory.embedder.active"
 """Name of the graph note with the ``Choice`` that recall uses. It follows ``WANTED`` once the vectors are ready."""
+DIMENSIONS: Final = "memory.embedder.dimensions"
+"""Name of the graph note with the vector length that a model had when it became active, a space, and its name."""
 
 
 class Choice(msgspec.Struct, frozen=True):

@@ -33,7 +33,7 @@ class ImposedEmbedder:
         self.choice = choice
         self.error: str | None = None
         """Why the model has not worked yet."""
-        self._record: str | None = None
+        self.record: str | None = None
         """Once the model has worked, the value for the note ``WANTED``."""
         self._model: Model | None = None
         """Keeps the shared copy loaded while no database is open."""
@@ -48,9 +48,14 @@ class ImposedEmbedder:
         """Stop loading and choosing."""
         self._closed.set()
 
+    @property
+    def has_worked(self) -> bool:
+        """Whether the model has been loaded and has answered."""
+        return self._works.is_set()
+
     def is_chosen_in(self, chosen: Chosen) -> bool:
         """Return whether the model has worked, and a database wants it."""
-        return self._works.is_set() and chosen.storage.store.notes.get(WANTED) == self._record
+        return self.has_worked and chosen.storage.store.notes.get(WANTED) == self.record
 
     def impose_on(self, chosen: Chosen) -> None:
         """Choose the model in a database, in the background."""
@@ -81,7 +86,7 @@ class ImposedEmbedder:
             choice = pinned(self.choice)
             model = Model(choice)
             scale_of(model.embed_questions, model.embed_many)
-            self._model, self._record = model, msgspec.json.encode(choice).decode()
+            self._model, self.record = model, msgspec.json.encode(choice).decode()
 
     def _keep_choosing(self, chosen: Chosen) -> None:
         pause = RETRY_SECONDS
@@ -99,8 +104,8 @@ class ImposedEmbedder:
         try:
             with chosen.storage.begin_maintenance() as transaction:
                 if not self.is_chosen_in(chosen):
-                    transaction.view.put_note(WANTED, self._record)
-                    if self._record is None:
+                    transaction.view.put_note(WANTED, self.record)
+                    if self.record is None:
                         transaction.view.put_note(ACTIVE, None)
                     transaction.commit()
         except MemoraDBError:

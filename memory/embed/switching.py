@@ -17,7 +17,7 @@ from memoradb.core.columns import ConstantColumn
 from memoradb.core.packed_vectors import Packed
 from memoradb.storage.view import Element
 
-from .choice import ACTIVE, WANTED, Choice
+from .choice import ACTIVE, DIMENSIONS, WANTED, Choice
 from .index import CURRENT, NEXT, vector_index
 from .models import Model
 from .questions import Questions
@@ -30,10 +30,10 @@ class ChosenUpkeep(VectorUpkeep):
     def __init__(self, database: Database, record: str, may_load: threading.Event | None = None) -> None:
         """Until ``may_load`` is set, the thread waits, and no question gets a vector."""
         choice = msgspec.json.decode(record, type=Choice)
-        self._record, self._model = record, Model(choice)
-        super().__init__(database, self._model)
-        self._may_load, is_slow = may_load, not self._model.is_loaded
-        self.questions = Questions(self._model, self._model.embed_questions, is_slow=is_slow, may_load=may_load)
+        self._record, self.model = record, Model(choice)
+        super().__init__(database, self.model)
+        self._may_load, is_slow = may_load, not self.model.is_loaded
+        self.questions = Questions(self.model, self.model.embed_questions, is_slow=is_slow, may_load=may_load)
         self._tidied: object = None
         """The notes at the last ``_tidy``."""
         self._caught_up: object = None
@@ -49,7 +49,13 @@ class ChosenUpkeep(VectorUpkeep):
     @property
     def is_failing(self) -> bool:
         """Whether the model has failed on its last memory or question. Unlike ``error``, it ignores failed commits."""
-        return self._model.is_failing
+        return self.model.is_failing
+
+    @property
+    def recorded_dimensions(self) -> int | None:
+        """The length of the model's vectors when it became active, if the store has recorded that."""
+        dimensions, _, name = str(self._database.storage.store.notes.get(DIMENSIONS, "")).partition(" ")
+        return int(dimensions) if name == self.model.name else None
 
     def retry(self) -> None:
         """Forget the last failure, and try the skipped texts again. Any thread may call this."""
@@ -67,7 +73,7 @@ class ChosenUpkeep(VectorUpkeep):
             self._skipped, self._retries = set(), False
         if self._record not in notes:
             self._tidied = self.error = None
-            self._model.unload()
+            self.model.unload()
             return None
         self._place = CURRENT if active == self._record else NEXT
         leads = self._database.storage.leads  # a follower only loads the model, for questions
@@ -90,7 +96,7 @@ class ChosenUpkeep(VectorUpkeep):
         return pause
 
     def _embed(self, texts: dict[int, str]) -> dict[int, Packed]:
-        with self._model.background_turn():
+        with self.model.background_turn():
             return super()._embed(texts)
 
     def _notes(self) -> tuple[object, object]:
@@ -101,9 +107,11 @@ class ChosenUpkeep(VectorUpkeep):
         return self._notes()[self._place is NEXT] == self._record
 
     def _activate(self) -> None:
+        dimensions = self.model.dimensions  # before the lock, since it may ask the model
         with self._begin() as transaction:
             if self._may_write():
                 transaction.view.put_note(ACTIVE, self._record)
+                transaction.view.put_note(DIMENSIONS, f"{dimensions} {self.model.name}")
                 if (index := vector_index(transaction.view)) and index.is_provisional:
                     transaction.view.drop_index(index.name)
                 transaction.commit()
@@ -120,7 +128,7 @@ class ChosenUpkeep(VectorUpkeep):
                 view = transaction.view
                 slots = live_slots(view, snapshot.ids(node, some).tolist())
                 names = view.property(node, slots, NEXT.name).values()
-                own = slots[np.array([name == self._model.name for name in names], np.bool_)]
+                own = slots[np.array([name == self.model.name for name in names], np.bool_)]
                 done = slots if self._notes()[1] == self._record else own
                 for source, target in zip(NEXT, CURRENT, strict=True):
                     if len(own):

@@ -37,7 +37,7 @@ _INSTEAD: Final = {
     "lock warmup": "Leave it out: MemoraDB does not need it.",
     "meta.type meta.istype": "Write `apoc.meta.cypher.type`, `apoc.meta.cypher.types` or `apoc.meta.cypher.isType`.",
     "meta.data.of meta.graph.of": "Write `apoc.meta.data`, or `apoc.meta.subGraph` with `includeLabels`.",
-    "ml nlp": "Write `ai.embed`, or call the service from your program.",
+    "ml nlp": "Write `ai.embedding`, or call the service from your program.",
     "nodes.cycles": "Write MATCH p = (n)-[*]->(n).",
     "periodic.truncate": "Write MATCH (n) CALL (n) { DETACH DELETE n } IN TRANSACTIONS.",
     "periodic ttl": "Let your program or the system's scheduler send the statement.",

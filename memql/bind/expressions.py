@@ -51,6 +51,8 @@ class ExpressionBinder:
         self.parameters: set[str] = set()
         self.uses = Uses()
         self.patterns: PatternBinder | None = None
+        self.calls_external = False
+        """Whether the statement calls a function that waits for something outside the database."""
         self.actions: frozenset[Action] = frozenset()
         """Not empty if an aggregate has an effect, so that the statement counts as one that calls a procedure."""
         self._functions = FunctionBinder(self)

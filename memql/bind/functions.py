@@ -89,6 +89,7 @@ class FunctionBinder:
                 name = TO_STRING_OF_ITEM
         if name.startswith("apoc.cypher."):  # its statement may call procedures, so the caller must not be restarted
             self._expressions.actions = frozenset((Action.READ,))
+        self._expressions.calls_external |= definition.external
         return b.Call(name, tuple(arguments), expr.span), definition.result
 
     def aggregate(self, expr: e.FunctionCall, name: str, aggregation: Aggregation | None) -> Bound:

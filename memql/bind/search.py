@@ -102,6 +102,9 @@ class SearchClause:
 
     def _arm(self, arm: a.SearchArm) -> nodes.SearchArm:
         query, _ = self._statement.expressions.bind(arm.query, self._before)
+        if isinstance(query, b.Call) and query.function == "ai.embedding" and len(query.arguments) == 1:
+            # Some models embed a question unlike a document, and would silently rank worse without being told.
+            query = b.Call(query.function, (*query.arguments, b.Literal("question")), query.span)
         index = self._index(arm)
         if index.element is not self._element():
             raise SemanticError(

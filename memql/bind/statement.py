@@ -345,6 +345,7 @@ def plan_statement(
         kind = "r" if read_only else "s"
         parameters = frozenset(builder.expressions.parameters)
         notes = remarks_on_options(body)
+        restart = Restart.ANY_TIME if read_only and not builder.calls.actions else Restart.WHEN_USEFUL
         return LogicalPlan(
             root,
             columns,
@@ -355,7 +356,7 @@ def plan_statement(
             notes,
             statement.verbose,
             calls=builder.calls.actions,
-            restart=Restart.ANY_TIME if read_only and not builder.calls.actions else Restart.WHEN_USEFUL,
+            restart=Restart.AFTER_CONFLICT if builder.expressions.calls_external else restart,
         )
     if isinstance(body, a.SingleQuery):
         builder.top_clauses = body.clauses
@@ -371,6 +372,8 @@ def plan_statement(
     is_batched = builder.stages > 0 or builder.calls.only_commits(root)
     reads_files = builder.reads_files or Action.READ_FILES in builder.calls.actions
     of_calls = builder.calls.restart
+    if builder.expressions.calls_external:
+        of_calls = min(of_calls, Restart.AFTER_CONFLICT)
     if builder.expressions.actions:
         of_calls = min(of_calls, builder.calls.restart_of_any_statement())
     restart = Restart.AFTER_CONFLICT if reads_files else of_calls

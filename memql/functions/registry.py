@@ -35,6 +35,8 @@ class FunctionDefinition(Struct, frozen=True):
         volatile: the same arguments may give different results.
         aggregate: if it belongs to a family, ``evaluate`` takes the list of a group's argument lists.
         kernel: evaluates a family's function on columns, followed by the context; None leaves them to ``evaluate``.
+        external: it waits for something outside the database, so it gets whole batches: ``evaluate`` takes the
+            context and a column for each argument, and returns a column. It is never compiled or run on an event loop.
     """
 
     name: str
@@ -49,6 +51,7 @@ class FunctionDefinition(Struct, frozen=True):
     aggregate: bool = False
     description: str = ""
     kernel: Callable[..., Column | None] | None = None
+    external: bool = False
 
     @property
     def signature(self) -> str:
@@ -91,7 +94,7 @@ def load_family(family: str) -> ModuleType:
 def instead(name: str) -> str | None:
     """Return what to write instead of a family's name that is not built."""
     if name.lower().startswith(("genai.", "ai.text.")):
-        return "Statements call no hosted model. Pass its answer as a parameter, or use the built-in ai.embed(text)."
+        return "Write ai.embedding(text) for a vector. Pass the answer of any other model as a parameter."
     if name.lower().startswith("coll.") and lookup(f"apoc.{name}"):
         return f"Write `apoc.{name}`."
     if name.lower().startswith("db.cdc."):

@@ -604,6 +604,8 @@ def _call(name: str, arguments: tuple[Evaluator, ...]) -> Evaluator:
             return found
         function = definition if definition is not None else context.functions.lookup(name)
         assert function is not None, name
+        if function.external:
+            return function.evaluate(context, *columns)
         return apply_scalar(function, columns, length, context)
 
     return evaluate

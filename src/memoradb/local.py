@@ -25,6 +25,7 @@ from memoradb.core.origin import Origin
 from memoradb.core.rng import Random
 from memoradb.core.spaces import Spaces
 from memoradb.memory.activity.question_log import QuestionLog
+from memoradb.memory.disclosure import MemoryDisclosure
 from memoradb.memory.functions import register_functions
 from memoradb.memql.cost.constants import DEFAULT_COSTS, Costs
 from memoradb.memql.nested import NestedTransaction, check_import
@@ -70,16 +71,16 @@ class LocalBackend:
         self.clock, self.random = clock, random
         self.query_engine.procedures.checkpoint = engine.checkpoint
         self.query_engine.procedures.await_indexes = engine.await_indexes
+        self.query_engine.procedures.disclosure = MemoryDisclosure()
         self.closing: AbstractContextManager[object] = nullcontext()
         """A context entered around ``close``, to stop other users of the engine and notify them afterwards."""
         self._closed = False
         self._close_lock = threading.Lock()
-        register_functions(self.query_engine.functions)
         self._chosen = cache(partial(_chosen_models, engine, may_load_models)) if embedder is None else None
+        model = self._chosen or (lambda: embedder)
+        register_functions(self.query_engine.functions, model)
         self.question_log = QuestionLog(engine)
-        self.memory_layer = cache(
-            partial(_memory_layer, self.query_engine, self.question_log, self._chosen or (lambda: embedder))
-        )
+        self.memory_layer = cache(partial(_memory_layer, self.query_engine, self.question_log, model))
         self.query_engine.procedures.further["memory"] = lambda layer=self.memory_layer: layer().procedures()
         self.query_engine.procedures.further["access"] = _access_procedures
         self.query_engine.before_guard = partial(_separate_spaces, engine, self.memory_layer)

@@ -146,6 +146,7 @@ EXAMPLES: dict[str, str] = {
     "sum": "MATCH (p:Person) RETURN sum(p.age) AS x",
     # embedding
     "ai.embed": "RETURN size(ai.embed('parse a date')) AS dimensions",
+    "ai.embedding": "MATCH (c:Chunk) SET c.embedding = ai.embedding(c.text) RETURN count(c) AS chunks",
 }
 
 for _kind in ("date", "datetime", "localdatetime", "localtime", "time"):

@@ -41,7 +41,7 @@ FAMILIES = {
     "temporal": ("Temporal functions", "See [Temporal values](../expressions.md#dates-times-and-durations)."),
     "vector": ("Vectors and points", "See [Vectors](../search.md#vectors) and [Points](../expressions.md#points)."),
     "conversion": ("Conversion", "A string that cannot be parsed gives null; an unsupported type is an error."),
-    "ai": ("Embedding", "Text to vectors: see [Vectors](../search.md#vectors)."),
+    "ai": ("Embedding", "Text to vectors: see [Embed text](../search.md#embed-text)."),
 }
 
 

@@ -12,6 +12,7 @@ Rules for page authors:
 - ``bash`` blocks run in a temporary directory. If a page uses a MemoraDB port, a server is started on its database.
   Blocks of only ``curl`` commands are sent with Python's HTTP client, and JSON responses are pretty-printed.
 - A page that names ``cluster init`` starts its own servers, on ``MEMBER_PORTS``. Background jobs end with the page.
+- ``reembed english`` chooses a stand-in for that model, unless the run ``downloads``.
 - In a result, ``...`` matches anything within a line.
 - ``<!-- not run: reason -->`` skips the next block. A test limits the number of skipped blocks.
 - The ``py``, ``js`` and ``sh`` blocks on Neo4j's clients are run elsewhere: see ``tests/clients/examples.py``.
@@ -47,6 +48,7 @@ from memoradb.core.rng import SeededRandom
 from memoradb.memql.syntax.script import split_statements
 from tests.docs.doc_blocks import Block, Page, read_page
 from tests.docs.doc_rendering import json_text, result_text
+from tests.memory.embed.models import stand_in
 from tests.ports import free_port
 
 ROOT = Path(__file__).parents[2]
@@ -86,8 +88,9 @@ def steady_database(path: str | None = None) -> Database:
 class PageRun:
     """One run through a page's examples. A context manager; ``directory`` is empty and the working directory."""
 
-    def __init__(self, page: Page, directory: Path) -> None:
+    def __init__(self, page: Page, directory: Path, downloads: bool = False) -> None:
         self._page = page
+        self._downloads = downloads
         self._directory = directory
         self._parameters: dict[str, Any] = {}
         self._namespace: dict[str, Any] = {"__name__": "__example__"}
@@ -225,6 +228,9 @@ class PageRun:
         if self._ports:
             _ = self.database
         commands = self._with_ports(block.text).replace("\\\n", " ")
+        if "reembed english" in commands and not self._downloads:
+            url = self._server.enter_context(stand_in()).url
+            commands = commands.replace("reembed english", f"reembed stand-in --endpoint {url}")
         lines = [shlex.split(line, comments=True) for line in _command_lines(commands)]
         if all(words[0] == "curl" for words in lines if words):
             return "\n".join(_curl(words, self._directory) for words in lines if words)

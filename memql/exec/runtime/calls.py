@@ -6,7 +6,7 @@ import threading
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from io import BufferedReader
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import TYPE_CHECKING, Any, Protocol, TypeVar
 
 from memoradb.core.caller import Caller
 from memoradb.core.columns import Column, IntArray
@@ -18,6 +18,8 @@ if TYPE_CHECKING:
     from ...options import Options
     from ...result import StatementResult
     from .context import Context
+
+T = TypeVar("T")
 
 
 @dataclass(slots=True)
@@ -101,6 +103,10 @@ class Engine(Protocol):
     def metrics(self) -> dict[str, int | float]: ...
 
     def open_once(self, url: str, open_anew: Callable[[], BufferedReader]) -> BufferedReader: ...
+
+    def kept_for_restart(self, owner: object, make: Callable[[], T]) -> T: ...
+
+    def before_outside_call(self) -> None: ...
 
     def compiled_form(self, text: str, given: Mapping[str, Value], view: GraphView) -> Mapping[str, Value]: ...
 

@@ -20,6 +20,7 @@ if TYPE_CHECKING:
 
 LOADING_SECONDS: Final = 15
 """The longest wait for a model to load, when only its state is asked for. Until then, no error or count is known."""
+_OWN_INDEXES: Final = "SHOW VECTOR INDEXES YIELD name, labelsOrTypes WHERE labelsOrTypes <> ['Memory'] RETURN name"
 
 
 @click.command("reembed")
@@ -44,7 +45,7 @@ def command(model: str | None, data: str | None, url: str | None, token: str | N
         raise click.UsageError("Choose a model with --data on the server's machine, or `serve --embedding-model`.")
     with opened(data, url, token, creates=bool(model)) as database:
         if model:
-            choose(database, model, **settings)
+            _switch(database, model, **settings)
         progress = _awaited(database, until_ready=bool(model))
     click.echo(f"Recall uses {progress.active or 'words alone'}.")
     if progress.skipped:
@@ -57,6 +58,17 @@ def command(model: str | None, data: str | None, url: str | None, token: str | N
         click.echo("The model works in the background." if progress.waiting else f"{progress.wanted} is loading.")
         if not url:
             embed_in_background(directory(data))
+
+
+def _switch(database: Database, model: str, **settings: str) -> None:
+    """Choose a model, and name the indexes whose vectors may be from the previous one."""
+    from memoradb.memory.operations.embedding import embedder
+
+    before = database.memory.run(embedder, {}).wanted
+    choose(database, model, **settings)
+    if before and database.memory.run(embedder, {}).wanted not in (before, None):
+        for (name,) in database.execute(_OWN_INDEXES):
+            click.echo(f"If ai.embedding() made the vectors in the index `{name}`, set them again with the new model.")
 
 
 def choose(database: Database, model: str, **settings: str) -> None:

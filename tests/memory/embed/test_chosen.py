@@ -1,12 +1,9 @@
 """A store's own model: behind an endpoint on the loopback interface, or downloaded."""
 
-import json
 import re
 import shlex
 import threading
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
-from types import SimpleNamespace
 
 import numpy as np
 import pytest
@@ -16,44 +13,21 @@ import memoradb
 from memoradb.cli.memory import memory
 from memoradb.core.errors import ConfigurationError
 from memoradb.memory import model_server
-from memoradb.memory.embed import endpoint, hashed, questions, switching
+from memoradb.memory.embed import endpoint, questions, switching
 from memoradb.memory.embed.choice import SHORT_NAMES, Choice
 from memoradb.memory.embed.models import Model, pinned
 from memoradb.memory.embed.upkeep import VectorUpkeep
-from tests.memory.embed.models import SAME, downloads, known
+from tests.memory.embed.models import downloads, known, stand_in
 from tests.server.served import serve
 from tests.waiting import eventually
 
 
 @pytest.fixture
 def served(monkeypatch):
-    """An endpoint whose unrelated texts have a cosine of 0.8. ``refuse`` may return a status."""
-    state = SimpleNamespace(requests=[], pauses=[], padding=1, refuse=lambda model, input: None)
-
-    class Handler(BaseHTTPRequestHandler):
-        def do_POST(self):
-            asked = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
-            state.requests.append(asked["input"])
-            status = state.refuse(**asked)
-            vectors = hashed.embed_many([SAME.get(text, text) for text in asked["input"]])
-            vectors = np.roll(vectors, len(asked["model"]), axis=1).tolist()
-            data = [{"index": i, "embedding": v + [2] * state.padding} for i, v in enumerate(vectors)]
-            self.send_response(status or 200)
-            self.send_header("Retry-After", "7")
-            self.send_header("Location", "/elsewhere")
-            self.end_headers()
-            self.wfile.write(json.dumps([self.headers["Authorization"]] if status else {"data": data[::-1]}).encode())
-
-        def log_message(self, *_):
-            pass
-
-    monkeypatch.setattr(endpoint, "sleep", state.pauses.append)
-    monkeypatch.setattr(questions, "WAIT_SECONDS", 60)
-    with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
-        threading.Thread(target=server.serve_forever, args=(0.01,)).start()
-        state.url = f"http://127.0.0.1:{server.server_port}/v1"
+    with stand_in() as state:
+        monkeypatch.setattr(endpoint, "sleep", state.pauses.append)
+        monkeypatch.setattr(questions, "WAIT_SECONDS", 60)
         yield state
-        server.shutdown()
 
 
 def run(folder, *words):

@@ -1,0 +1,35 @@
+"""The GraphRAG guide with the real English model. ``tests/docs`` runs it with a stand-in."""
+
+import re
+
+import pytest
+
+from tests.docs.doc_blocks import read_page
+from tests.docs.doc_rendering import agrees
+from tests.docs.doc_runner import ROOT, PageRun
+from tests.memory.embed.models import GUIDE_PASSAGE, GUIDE_QUESTION, downloads
+from tests.server.served import serve
+
+GUIDE = ROOT / "docs/guides/graphrag.md"
+
+
+def test_the_question_shares_no_word_with_its_passage():
+    assert all(text in GUIDE.read_text("utf-8") for text in (GUIDE_QUESTION, GUIDE_PASSAGE))
+    assert set(re.findall(r"\w+", GUIDE_QUESTION.lower())).isdisjoint(re.findall(r"\w+", GUIDE_PASSAGE.lower()))
+
+
+@downloads
+@pytest.mark.slow
+def test_python_the_shell_mcp_and_http_find_the_passage(tmp_path, monkeypatch):
+    from huggingface_hub.constants import HF_HUB_CACHE
+
+    monkeypatch.setenv("HF_HUB_CACHE", HF_HUB_CACHE)  # the page's commands get another home folder
+    monkeypatch.chdir(tmp_path)
+    page = read_page(GUIDE)
+    with PageRun(page, tmp_path, downloads=True) as run:
+        outputs = [(block.result, run.run(block).text) for block in page.examples]
+    assert [text for shown, text in outputs if shown and not agrees(shown.text, text)] == []
+    assert "all-MiniLM-L6-v2" in outputs[0][1] and sum(GUIDE_PASSAGE in text for _, text in outputs) == 3
+    statement = GUIDE.read_text("utf-8").split('statement = """')[1].split('"""')[0]
+    with serve(path=tmp_path / "library") as served:
+        assert GUIDE_PASSAGE in served.query(statement, {"question": GUIDE_QUESTION}).body.decode()
