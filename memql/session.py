@@ -415,6 +415,7 @@ class QueryEngine:
             authorize(options.caller, Action.READ_FILES)
         if not logical.parameters <= parameters.keys():
             check_given(text, logical.parameters, given, prepared.literals)
+        compared, is_model = logical.text_comparisons if caller is None else None, options.caller.is_model
         if engines is not _BATCH and (function := self.compiler.function_for(physical, options, engines)):
             run = Run(self, view, parameters, options, overlay, caller, logical.read_only)
             if (outcome := self.compiler.run(physical, function, run, engines is not _COMPILED)) is not None:
@@ -423,6 +424,8 @@ class QueryEngine:
                 summary = Summary(text, logical.statement_type, counters, None, None, notifications)
                 result = StatementResult(logical.columns, columns, count, summary)
                 result.is_small = True
+                if compared is not None and (not count or compared.aggregates or is_model):  # a hit saves the call
+                    compared.check(result, view, parameters, is_model, self.clock, self.procedures.disclosure)
                 return result
         if engines is Engines.COMPILED:
             raise GiveUp
@@ -434,6 +437,8 @@ class QueryEngine:
         context.unchanging = logical.read_only
         try:
             result = driver.accounted(self, text, prepared, physical, context)
+            if compared is not None:
+                compared.check(result, view, parameters, is_model, self.clock, self.procedures.disclosure)
             if context.own is not None:
                 result.summary.counters = attempts.commit(context.own, result, options).counters
             return result

@@ -28,6 +28,9 @@ from .syntax.quoting import shown_string
 THOROUGH_SAMPLE: Final = 20 * SAMPLE_MAX
 """The most elements that a thorough check reads for one comparison."""
 
+INDEXED_SAMPLE: Final = SAMPLE_MAX // 10
+"""The same for a quick check of an indexed property, where a full sample would cost as much as forty lookups."""
+
 TEXTS_MAX: Final = 8
 """The strings of one list that are checked."""
 
@@ -94,23 +97,30 @@ class SpellingCheck:
     def _stored(self, comparison: TextComparison, texts: Sequence[str]) -> tuple[dict[str, int], bool]:
         """Return some strings of the property, each with an element that has it, and whether there are no others."""
         view, element, key = self._view, comparison.element, comparison.key
-        count = THOROUGH_SAMPLE if self._is_thorough else SAMPLE_MAX
+        index = self._index_on(comparison)
+        if self._is_thorough:
+            count = THOROUGH_SAMPLE
+        else:
+            count = SAMPLE_MAX if index is None else INDEXED_SAMPLE
         slots, is_complete = sampled_slots(view, element, comparison.labels, key, count)
         values = bounded_values(view, element, slots, key)
         stored = {value: slot for value, slot in zip(values, slots.tolist(), strict=False) if type(value) is str}
         if is_complete and len(values) == len(slots):
             return stored, True
-        return stored | dict(self._indexed(comparison, texts)), False
+        if index is not None:  # a sample seldom has a value that is unique
+            for text in texts:
+                for spelling in dict.fromkeys((text, text.lower(), text.upper(), text.title(), text.capitalize())):
+                    if holders := view.index_holders(index, [spelling]):
+                        stored[spelling] = holders.min()
+        return stored, False
 
-    def _indexed(self, comparison: TextComparison, texts: Sequence[str]) -> Iterator[tuple[str, int]]:
-        """Look the usual spellings up in an index, since a sample seldom has a value that is unique."""
+    def _index_on(self, comparison: TextComparison) -> str | None:
+        """Return the name of a usable range index on the property."""
         for index in self._view.indexes():
             is_on_key = index.kind.is_ordered and (index.element, index.keys) == (comparison.element, (comparison.key,))
             if is_on_key and index.labels[0] in comparison.labels and self._view.index_state(index.name).is_online:
-                for text in texts:
-                    for spelling in dict.fromkeys((text, text.lower(), text.upper(), text.title(), text.capitalize())):
-                        if holders := self._view.index_holders(index.name, [spelling]):
-                            yield spelling, holders.min()
+                return index.name
+        return None
 
     def _named(self, comparison: TextComparison, values: Iterable[str], stored: Mapping[str, int]) -> str:
         """Quote the first few values, without those that may not be shown."""

@@ -39,6 +39,7 @@ from .remarks import remarks
 from .scope import BoundVariable, Names, Scope
 from .search import SearchClause
 from .subquery import SubqueryBuilder
+from .text_comparisons import text_comparisons
 from .updates import UPDATES, WriteBuilder
 
 Columns: TypeAlias = tuple[tuple[str, str], ...]
@@ -394,4 +395,5 @@ def plan_statement(
         restart=Restart.NEVER if is_batched else restart,
         batch_restart=of_calls,
         conditional_remarks=tuple(remark for remark in found if remark.condition is not None),
+        text_comparisons=None if writes or is_batched else text_comparisons(body, builder.expressions.uses),
     )

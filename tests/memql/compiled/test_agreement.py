@@ -45,7 +45,9 @@ def outcome(db, text, given, engines, transaction=None, spaces=None):
         rows, summary = list(result.rows()), result.summary
         if not plan.logical.read_only:
             rows = without_ids([rows, list(engine.execute(WHOLE, transaction=transaction).rows())])
-        return repr(rows), summary.counters, [note.description for note in summary.notifications]
+        # The check of spellings is shared by both engines, and skips most repeated runs.
+        notes = [note.description for note in summary.notifications if not note.code.endswith("OtherSpelling")]
+        return repr(rows), summary.counters, notes
     except MemoraDBError as error:
         return str(error)
     finally:
