@@ -16,11 +16,13 @@ ENDS_MAX: Final = 12
 """Maximum label pairs listed per relationship type."""
 
 
-def schema_lines(view: GraphView, nodes: Mapping[Labels, Group], relationships: Mapping[str, Group]) -> Iterator[str]:
+def schema_lines(
+    view: GraphView, nodes: Mapping[Labels, Group], relationships: Mapping[str, Group], keys_max: int | None = None
+) -> Iterator[str]:
     """Describe labels, relationship types and indexes, given the census of each label and type."""
     yield "# Nodes"
     for labels, group in nodes.items():
-        yield f"({''.join(map(with_colon, labels))}) {group.count} nodes {_properties(group)}"
+        yield f"({''.join(map(with_colon, labels))}) {group.count} nodes {_properties(group, keys_max)}"
     yield "\n# Relationships"
     pairs_by_type = label_pairs(view)
     for type in view.relationship_types():
@@ -32,7 +34,7 @@ def schema_lines(view: GraphView, nodes: Mapping[Labels, Group], relationships: 
     if with_properties:
         yield "\n# Relationship properties"
     for type in with_properties:
-        yield f"[{with_colon(type)}] {_properties(relationships[type])}"
+        yield f"[{with_colon(type)}] {_properties(relationships[type], keys_max)}"
     yield "\n# Indexes"
     for index in view.indexes():
         of = "|".join(shown_name(print_map_key(label)) for label in index.labels)
@@ -45,8 +47,10 @@ def with_colon(name: str) -> str:
     return f":{shown_name(print_map_key(name))}"
 
 
-def _properties(group: Group) -> str:
+def _properties(group: Group, keys_max: int | None) -> str:
     entries = []
-    for key, types in sorted(group.properties.items()):
+    for key, types in sorted(group.properties.items())[:keys_max]:
         entries.append(f"{shown_name(print_property_key(key))}: {'|'.join(sorted(types))}")
+    if left_out := len(group.properties) - len(entries):
+        entries.append(f"and {left_out:,} more in db.schema.outline()")
     return f"{{{', '.join(entries)}}}"

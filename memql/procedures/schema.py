@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator, Sequence
 from functools import cache, partial
-from itertools import chain
 from typing import TYPE_CHECKING, Final
+
+from pyroaring import BitMap
 
 from memoradb.core.arrays import slots_of
 from memoradb.core.errors import ArgumentError, ConfigurationError, TypeMismatch
@@ -18,6 +20,9 @@ from .registry import Rows, procedure
 
 if TYPE_CHECKING:
     from ..exec.runtime.context import Context
+
+NAMES_MAX: Final = 100
+"""The labels, and the keys of each, in an outline with examples. A thousand of both outlast a model's time limit."""
 
 _PROPERTY: Final = [("propertyName", "STRING?"), ("propertyTypes", "LIST?"), ("mandatory", "BOOLEAN")]
 _CLASSES: Final = {
@@ -48,17 +53,31 @@ def _outline(context: Context, options: Value = None) -> Rows:
 
     `{examples: true}` adds a `SEARCH` for each full-text and vector index, and a few values of each property.
     """
+    from .outline import schema_lines
+
+    view = context.view
+    if _wants_examples(options or {}):
+        lines = _lines_with_examples(context)
+    else:
+        lines = schema_lines(view, _of_each_label(view), _of_each_type(view, type_name))
+    return ({"line": line} for line in lines)
+
+
+def _lines_with_examples(context: Context) -> Iterator[str]:
     from .examples import Examples
     from .outline import schema_lines
 
-    view, has_examples = context.view, _wants_examples(options or {})
-    nodes, relationships = _of_each_label(view), _of_each_type(view, type_name)
-    lines = schema_lines(view, nodes, relationships)
-    if has_examples:
-        examples = Examples(view, context.procedures.disclosure)
-        searches = examples.search_lines(cache(partial(_model_dimensions, context)))
-        lines = chain(lines, searches, examples.value_lines(nodes, relationships))
-    return ({"line": line} for line in lines)
+    view = context.view
+    labels = sorted(view.labels(), key=lambda label: -len(view.nodes_with_label(label)))
+    if len(labels) > NAMES_MAX:
+        yield f"These are the {NAMES_MAX} largest of {len(labels):,} labels. CALL db.schema.outline() has all."
+        nodes = _of_labels(view, labels[:NAMES_MAX])
+    else:
+        nodes = _of_each_label(view)
+    relationships, examples = _of_each_type(view, type_name), Examples(view, context.procedures.disclosure)
+    yield from schema_lines(view, nodes, relationships, NAMES_MAX)
+    yield from examples.search_lines(cache(partial(_model_dimensions, context)))
+    yield from examples.value_lines(nodes, relationships)
 
 
 def _wants_examples(options: dict[str, Value]) -> bool:
@@ -140,6 +159,13 @@ def _of_each_label(view: GraphView) -> dict[Labels, Group]:
     if () in of_sets and of_sets[()].properties:
         groups[()] = of_sets[()]
     return groups
+
+
+def _of_labels(view: GraphView, labels: Sequence[str]) -> dict[Labels, Group]:
+    """Take the census of some labels, without reading other nodes."""
+    slots = slots_of(BitMap().union(*map(view.nodes_with_label, labels)))
+    groups = per_label(census(view, Element.NODE, slots, by_labels(view), type_name))
+    return {(label,): groups[label] for label in sorted(labels)}
 
 
 def _of_each_type(view: GraphView, name_type: TypeNamer) -> dict[str, Group]:

@@ -90,3 +90,11 @@ def test_the_values_that_are_read_are_bounded_in_a_wide_and_large_graph(db, monk
     monkeypatch.setattr(examples, "bounded_values", lambda *given: sizes.append(len(given[2])) or read(*given))
     assert section(db, "Example values")[-1].startswith("1,401 more properties")
     assert (len(sizes), max(sizes)) == (examples.PROPERTIES_MAX, SAMPLE_MAX)
+
+
+def test_a_graph_with_very_many_names_says_what_is_left_out(db):
+    db.execute("UNWIND range(1, 150) AS i CREATE (:$('L' + i))")
+    db.execute("CREATE (:Z), (n:Z) SET n = $row", {"row": {f"k{number}": 1 for number in range(130)}})
+    assert outline(db).startswith("These are the 100 largest of 151 labels.")
+    nodes = section(db, "Nodes")
+    assert len(nodes) == 100 and nodes[-1].startswith("(:Z) 2 nodes") and "and 30 more" in nodes[-1]
