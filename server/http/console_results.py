@@ -14,7 +14,7 @@ from memoradb.core.cancellation import check_cancelled
 from memoradb.core.printable import printable
 from memoradb.core.spans import truncated
 from memoradb.core.values import Node, Path, Relationship, Value
-from memoradb.display.captions import caption
+from memoradb.display.captions import caption, caption_keys
 from memoradb.display.graphs import Graph
 from memoradb.display.notation import cell, property_notation
 from memoradb.display.picture import drawable
@@ -29,31 +29,41 @@ CELL_CHARACTERS: Final = 4_000
 TABLE_CHARACTERS: Final = 1_000_000
 """What the console shows of a result. An export has all of it."""
 
+NODES_MAX: Final = 300
+RELATIONSHIPS_MAX: Final = 900
+"""What the console can draw. It starts with a part, since drawing more must not run the statement again."""
+
 
 def shown(result: StatementResult) -> dict[str, Any]:
     """Return the first rows as text, the graph that they contain, and the summary."""
     rows: list[list[str | None]] = []
     graph, room, numeric = Graph(), TABLE_CHARACTERS, set(range(len(result.columns)))
     beside: dict[int, dict[str, str]] = {}
+    is_clipped = False
     for row in islice(result.rows(), ROWS_MAX):
         check_cancelled()
         if (node := next((value for value in row if isinstance(value, Node)), None)) is not None:
             numbers = zip(result.columns, row, strict=True)
             beside.setdefault(node.id, {name: cell(one) for name, one in numbers if type(one) in (int, float)})
-        values = [_clipped(value, iter(range(CELL_CHARACTERS // 2))) for value in row]
+        budgets = [iter(range(CELL_CHARACTERS // 2)) for _ in row]
+        values = list(map(_clipped, row, budgets))
+        is_clipped |= any(next(budget, None) is None for budget in budgets)
         graph.add(values)
         numeric = {i for i in numeric if row[i] is None or type(row[i]) in (int, float)}
         rows.append([None if value is None else truncated(cell(value), CELL_CHARACTERS) for value in values])
         if (room := room - sum(map(len, filter(None, rows[-1])))) < 0:
             break
-    nodes, edges = drawable(graph)
+    nodes, edges = drawable(graph, NODES_MAX, RELATIONSHIPS_MAX)
+    keys = caption_keys(nodes.values())
     return {
         "columns": [{"name": name, "numeric": i in numeric} for i, name in enumerate(result.columns)],
         "rows": rows,
         "graph": {
-            "nodes": [_node(node) | {"columns": beside.get(id, {})} for id, node in nodes.items()],
+            "nodes": [_node(node, keys[id]) | {"columns": beside.get(id, {})} for id, node in nodes.items()],
             "edges": [{"id": str(e.id), "from": str(e.start), "to": str(e.end), "label": e.type} for e in edges],
-            "partial": len(nodes) < len(graph.nodes) or len(edges) < len(graph.relationships),
+            "total_nodes": len(graph.nodes),
+            "total_edges": len(graph.relationships),
+            "is_clipped": is_clipped,
         },
         "summary": summary_value(result),
     }
@@ -75,12 +85,13 @@ def _clipped(value: Value, budget: Iterator[int]) -> Value:
     return value
 
 
-def _node(node: Node) -> dict[str, Any]:
+def _node(node: Node, caption_key: str | None) -> dict[str, Any]:
     check_cancelled()
     texts = {key: truncated(property_notation(one, key), PREVIEW_CHARACTERS) for key, one in node.properties.items()}
     return {
         "id": str(node.id),
-        "label": truncated(caption(node), PREVIEW_CHARACTERS),
+        "label": truncated(caption(node, caption_key), PREVIEW_CHARACTERS),
+        "key": caption_key,
         "group": ":".join(node.labels) or "No label",
         "properties": [
             [key, printable(text), truncated(caption(node, key), PREVIEW_CHARACTERS)] for key, text in texts.items()

@@ -41,7 +41,6 @@ def main() -> None:
         page.emulate_media(color_scheme="dark")
         page.goto(f"{link}console?query={quote(QUERY)}")
         page.get_by_role("button", name="Run Ctrl Enter").click()
-        page.get_by_role("button", name="Graph", exact=True).click()
         draw(page, "console")
 
 

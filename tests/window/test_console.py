@@ -78,9 +78,10 @@ def test_a_graph_grows_in_steps_and_a_statement_can_be_cancelled(db, window, axe
     expect(editor(page)).to_contain_text("DELETE")
     button(page, "Hub 1").click()
     button(page, "Graph").click()
+    expect(page.locator(".edges path")).to_have_count(1)  # its loop is among the result's nodes
     button(page, "Hub").press("Enter")
     button(page, "Show more").click()
-    expect(page.get_by_text("18 of 2,000 relationships shown")).to_be_visible()
+    expect(page.get_by_text("19 of 2,000 relationships shown")).to_be_visible()
     axe(page)
     button(page, "Hide what it opened").click()
     expect(button(page, "Leaf")).to_have_count(0)
@@ -189,3 +190,50 @@ def test_an_ordinary_graph_has_a_diagram_captions_a_full_screen_and_charts(db, w
     expect(page.get_by_role("img", name="o.items by o.day").locator("circle")).to_have_count(6)
     axe(page)
     assert page.evaluate("document.documentElement.scrollWidth") <= width
+
+
+AIRPORTS = """
+UNWIND range(0, 349) AS i CREATE (a:Airport {id: i, country: 'SE', code: 'A' + i})
+WITH collect(a) AS airports UNWIND range(1, 349) AS i
+WITH airports[(i - 1) / 3] AS a, airports[i] AS b CREATE (a)-[:ROUTE]->(b)
+"""
+
+
+def test_returned_nodes_are_connected_counted_and_fit_a_laptop(db, window) -> None:
+    db.execute(AIRPORTS)
+    page = window("console")
+    page.set_viewport_size({"width": 1366, "height": 768})
+    run(page, "MATCH (n:Airport) WHERE n.closed IS NULL RETURN n ORDER BY n.id")
+    drawn, lines = page.locator(".drawn"), page.locator(".edges path")
+    expect(drawn).to_contain_text("100 of 350 nodes drawn, with 99 relationships.")
+    expect(lines).to_have_count(99)
+    expect(button(page, "A7")).to_be_visible()
+    expect(page.locator(".problem")).to_contain_text("closed")
+    box = page.get_by_role("group", name="The result as a graph").bounding_box()
+    assert 700 < box["y"] + box["height"] <= 768
+    button(page, "Draw more").click()
+    button(page, "Draw more").click()
+    expect(drawn).to_contain_text("300 of 350 nodes drawn, with 299 relationships. To see others")
+    page.get_by_role("checkbox", name="Connect").uncheck()
+    expect(lines).to_have_count(0)
+
+    run(page, "MATCH (n:Airport) WHERE n.id < 4 OPTIONAL MATCH (n)-[r]->({id: 1}) RETURN n, r")
+    expect(lines).to_have_count(1)
+    page.get_by_role("checkbox", name="Connect").check()
+    expect(lines).to_have_count(3)
+
+
+@pytest.mark.parametrize(
+    ("properties", "key"),
+    [
+        ("id: i, country: 'SE', city: 'Town ' + i", "city"),
+        ("id: randomUUID(), city: 'Town ' + i", "city"),
+        ("name: 'main', path: 'file ' + i", "path"),
+        ("id: i, country: 'SE'", "id"),
+        ("code: 'A' + i, title: 'A title that is too long to be drawn ' + i", "title"),
+    ],
+)
+def test_captions_tell_nodes_apart(ask, properties, key) -> None:
+    for written in (properties, ", ".join(reversed(properties.split(", ")))):
+        (result,) = ask("run", f"UNWIND range(1, 5) AS i CREATE (n:Thing {{{written}}}) RETURN n").json()["results"]
+        assert {node["key"] for node in result["graph"]["nodes"]} == {key}

@@ -14,7 +14,7 @@ import numpy as np
 from memoradb.core.spans import truncated
 from memoradb.core.values import Node, Relationship
 
-from .captions import caption
+from .captions import caption, caption_keys
 from .graphs import Graph
 from .notation import cell
 from .tables import PREVIEW_CHARACTERS
@@ -32,10 +32,10 @@ _ARROW: Final = (
 )
 
 
-def drawable(graph: Graph) -> tuple[dict[int, Node], list[Relationship]]:
+def drawable(graph: Graph, nodes_max: int, relationships_max: int) -> tuple[dict[int, Node], list[Relationship]]:
     """Return as many of a graph's first elements as a picture can hold."""
-    nodes = dict(islice(graph.nodes.items(), NODES_MAX))
-    return nodes, [e for e in graph.relationships.values() if e.start in nodes and e.end in nodes][:RELATIONSHIPS_MAX]
+    nodes = dict(islice(graph.nodes.items(), nodes_max))
+    return nodes, [e for e in graph.relationships.values() if e.start in nodes and e.end in nodes][:relationships_max]
 
 
 class Picture(str):
@@ -47,7 +47,8 @@ class Picture(str):
 
 def picture(graph: Graph, captions: Mapping[str, str]) -> str:
     """Return a picture of the first elements of a graph. Colours stand for labels, and tooltips show properties."""
-    nodes, edges = drawable(graph)
+    nodes, edges = drawable(graph, NODES_MAX, RELATIONSHIPS_MAX)
+    automatic = caption_keys(nodes.values())
     places = _layout(list(nodes), edges)
     colours = dict(zip(dict.fromkeys(node.labels for node in nodes.values()), cycle(_COLOURS)))
     shapes = list(_arrows(edges, places))
@@ -57,6 +58,8 @@ def picture(graph: Graph, captions: Mapping[str, str]) -> str:
             f'<circle cx="{at.real:.0f}" cy="{at.imag:.0f}" r="{_RADIUS}" fill="{fill}">{_tip(node)}</circle>'
         )
         key = next((captions[label] for label in node.labels if label in captions), None)
+        if key not in node.properties:
+            key = automatic[id]
         shapes.append(_text(at + (_RADIUS + 14) * 1j, caption(node, key), 12))
     width = round(max(at.real for at in places.values())) + _MARGIN
     height = round(max(at.imag for at in places.values())) + _MARGIN

@@ -175,7 +175,7 @@
     position: relative;
     flex: 1;
     height: 100%;
-    min-height: 380px;
+    min-height: var(--graph-height, 380px);
     min-width: 0;
   }
   svg {

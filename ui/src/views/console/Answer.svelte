@@ -16,7 +16,8 @@
     Object.entries(summary.counters).map(([name, n]) => `${name.replaceAll('_', ' ')}: ${figure(n)}`),
   );
   const canExport = $derived(summary.query_type === 'r' && rows.length > 0);
-  let tab = $derived(summary.plan_tree ? 'Plan' : graph.edges.length ? 'Graph' : 'Table');
+  const isGraph = $derived(graph.edges.length > 0 || (columns.length === 1 && graph.nodes.length > 1));
+  let tab = $derived(summary.plan_tree ? 'Plan' : isGraph ? 'Graph' : 'Table');
   let exporting = $state(false);
 
   async function save(format: string) {
@@ -47,7 +48,7 @@
 {#if tab === 'Plan'}
   <Plan {result} {parameters} />
 {:else if tab === 'Graph'}
-  <Explorer {graph} />
+  <Explorer {result} />
 {:else if tab === 'Chart'}
   <Chart {result} />
 {:else if rows.length}

@@ -180,10 +180,13 @@
     height: 100%;
   }
   .work {
+    display: flex;
+    flex-direction: column;
     padding: 22px 24px;
     overflow: auto;
   }
   .field {
+    flex: none;
     margin-top: 10px;
     border: 1px solid var(--edge);
     border-radius: 6px;
@@ -191,6 +194,9 @@
   .field:focus-within {
     outline: 2px solid var(--link);
     outline-offset: -1px;
+  }
+  div.field {
+    padding-block: 0;
   }
   textarea {
     display: block;
@@ -209,6 +215,11 @@
   .problem {
     margin: 10px 0 0;
     overflow-wrap: anywhere;
+  }
+  .answer:has(:global(.frame)) {
+    display: flex;
+    flex: 1 0 auto;
+    flex-direction: column;
   }
   .answer {
     margin-top: 16px;
@@ -229,6 +240,9 @@
     }
     .work {
       padding: 16px;
+    }
+    .work:has(:global(.frame)) {
+      min-height: 100%;
     }
   }
 </style>

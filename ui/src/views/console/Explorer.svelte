@@ -1,20 +1,31 @@
 <!-- @component A result's graph. Choosing a node shows its properties and adds a few of its relationships. -->
 <script lang="ts">
+  import { getAbortSignal } from 'svelte';
   import Graph from '../../graph/Graph.svelte';
-  import { count } from '../../lib/words';
+  import { count, figure } from '../../lib/words';
+  import { connect, mayReadElsewhere, type Connections } from './connecting';
   import Frame from './Frame.svelte';
   import { captionKey, setCaptionKey } from './kept.svelte';
   import { choices, painted } from './painting';
-  import { results, type Elements } from './requests';
+  import { results, type Elements, type Result } from './requests';
 
-  let { graph }: { graph: Elements } = $props();
+  let { result }: { result: Result } = $props();
+  const graph = $derived(result.graph);
 
   const STEP = 9;
+  const NODES_STEP = 100;
   const NODES_MAX = 300;
+  const EDGES_PER_NODE = 3;
   const NEIGHBOURS = `
     MATCH (n) WHERE id(n) = $id RETURN n, COUNT { (n)--() };
     MATCH (n)-[r]-(m) WHERE id(n) = $id AND NOT id(r) IN $shown RETURN n, r, m LIMIT ${STEP}`;
 
+  let limit = $state(NODES_STEP);
+  const canConnect = $derived(!mayReadElsewhere(result.text));
+  // A statement that returns relationships has chosen them, as a shortest path does.
+  let connects = $derived(canConnect && !graph.total_edges);
+  let connections = $state.raw<Connections>();
+  let connectionFailure = $state('');
   let added = $state.raw<(Elements & { by: string })[]>([]);
   let degrees = $state<Record<string, number>>({});
   let chosen = $state<string>();
@@ -25,16 +36,32 @@
   const distinct = <T extends { id: string }>(items: T[]) => [
     ...new Map(items.map((item) => [item.id, item])).values(),
   ];
-  const columns = $derived(new Map(graph.nodes.map((node) => [node.id, node.columns])));
-  const withColumns = (node: Elements['nodes'][number]) => ({ ...node, columns: columns.get(node.id) ?? {} });
-  const nodes = $derived(distinct([graph, ...added].flatMap((part) => part.nodes)).map(withColumns));
+  const returned = $derived(graph.nodes.slice(0, limit));
+  const returnedById = $derived(new Map(returned.map((node) => [node.id, node])));
+  const returnedEdges = $derived(
+    graph.edges
+      .filter(({ from, to }) => returnedById.has(from) && returnedById.has(to))
+      .slice(0, EDGES_PER_NODE * limit),
+  );
+  /** Neighbours take the caption of the result's nodes with their labels. */
+  const groupKeys = $derived(new Map(graph.nodes.map(({ group, key }) => [group, key])));
+  const nodes = $derived(
+    distinct([...returned, ...added.flatMap((part) => part.nodes)]).map((node) => {
+      const first = returnedById.get(node.id);
+      return { ...node, columns: first?.columns ?? {}, key: first?.key ?? groupKeys.get(node.group) ?? node.key };
+    }),
+  );
   const offered = $derived(choices(nodes));
-  const edges = $derived(distinct([graph, ...added].flatMap((part) => part.edges)));
+  const resultEdges = $derived(distinct([...returnedEdges, ...(connections?.edges ?? [])]));
+  const edges = $derived(distinct([...resultEdges, ...added.flatMap((part) => part.edges)]));
+  const totalEdges = $derived(graph.total_edges + (connections?.total ?? 0));
+  const hasMoreRows = $derived(result.rows.length < result.summary.rows);
+  const isPartial = $derived(returned.length < graph.total_nodes || resultEdges.length < totalEdges);
   const node = $derived(nodes.find(({ id }) => id === chosen));
   const captioned = $derived(
     nodes.map((node) => {
-      const wanted = captionKey(node.group);
-      return { ...node, label: node.properties.find(([key]) => key === wanted)?.[2] ?? node.label };
+      const textOf = (wanted: string | null) => node.properties.find(([key]) => key === wanted)?.[2];
+      return { ...node, label: textOf(captionKey(node.group)) ?? textOf(node.key) ?? node.label };
     }),
   );
   /** The property keys of each group's nodes. */
@@ -47,6 +74,20 @@
   });
   const edgesOf = (id: string) => edges.filter(({ from, to }) => from === id || to === id).map((edge) => edge.id);
   const isOpen = (id: string) => added.some(({ by }) => by === id);
+
+  $effect(() => {
+    connectionFailure = '';
+    if (!connects || !returned.length) {
+      connections = undefined;
+      return;
+    }
+    const signal = getAbortSignal();
+    const known = graph.edges.map(({ id }) => id);
+    connect([...returnedById.keys()], known, EDGES_PER_NODE * limit - returnedEdges.length, signal).then(
+      (found) => (connections = found),
+      (error) => (connectionFailure = signal.aborted ? '' : error.message),
+    );
+  });
 
   function choose(id: string) {
     chosen = id;
@@ -69,18 +110,39 @@
 </script>
 
 {#if nodes.length}
+  {#if connectionFailure}<p class="error" role="alert">The nodes could not be connected. {connectionFailure}</p>{/if}
+  {#if isPartial || hasMoreRows || graph.is_clipped}
+    <p class="lead drawn" role="status">
+      {figure(returned.length)} of {graph.is_clipped ? 'at least' : ''}
+      {count(graph.total_nodes, 'node')} drawn, with
+      {#if resultEdges.length < totalEdges}{figure(resultEdges.length)} of{/if}
+      {count(totalEdges, 'relationship')}.
+      {#if hasMoreRows}They are from the first {figure(result.rows.length)} of {count(result.summary.rows, 'row')}.{/if}
+      {#if isPartial && limit < NODES_MAX}
+        <button class="link" onclick={() => (limit += NODES_STEP)}>Draw more</button>
+      {:else}
+        To see others, use <code>WHERE</code> or <code>SKIP</code>.
+      {/if}
+    </p>
+  {/if}
   <Frame label="Chosen node">
     {#snippet picture()}
-      <Graph
-        label="The result as a graph"
-        nodes={painted(captioned, colourBy, sizeBy)}
-        {edges}
-        {chosen}
-        directed
-        onchoose={choose}
-      />
+      <!-- Placed nodes hardly move, so new connections need a new layout. -->
+      {#key connections?.edges.length ?? 0}
+        <Graph
+          label="The result as a graph"
+          nodes={painted(captioned, colourBy, sizeBy)}
+          {edges}
+          {chosen}
+          directed
+          onchoose={choose}
+        />
+      {/key}
     {/snippet}
     {#snippet panel()}
+      {#if canConnect}
+        <label class="connect"><input type="checkbox" bind:checked={connects} /> Connect the result's nodes</label>
+      {/if}
       <details open={!node}>
         <summary>Captions</summary>
         {#each groups as [group, keys] (group)}
@@ -129,7 +191,6 @@
         </dl>
       {:else}
         <p>Choose a node to see its properties and neighbours.</p>
-        {#if graph.partial}<p>Only the first part of the result is drawn.</p>{/if}
       {/if}
     {/snippet}
   </Frame>
@@ -149,6 +210,15 @@
     margin-top: 6px;
     color: var(--soft);
     font-size: 12px;
+  }
+  .connect {
+    display: flex;
+    align-items: center;
+    gap: 4px;
+    margin: 0 0 10px;
+  }
+  .drawn {
+    margin-bottom: 8px;
   }
   select {
     width: 100%;

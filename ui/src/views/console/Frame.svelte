@@ -39,8 +39,12 @@
 
 <style>
   .frame {
+    --graph-height: 260px;
     display: grid;
-    grid-template: max(380px, 100vh - 340px) / minmax(0, 1fr) 220px;
+    flex: 1 0 var(--graph-height);
+    min-height: 0;
+    contain: size; /* it takes the room that is left, however long the panel is */
+    grid-template: minmax(0, 1fr) / minmax(0, 1fr) 220px;
     border: 1px solid var(--line);
     border-radius: 10px;
   }
@@ -58,7 +62,7 @@
     container-type: inline-size;
   }
   dialog .frame {
-    grid-template-rows: 100dvh;
+    height: 100dvh;
     border: 0;
   }
   .size {
@@ -89,6 +93,8 @@
   }
   @container (width < 640px) {
     .frame {
+      flex: none;
+      contain: none;
       grid-template: 380px auto / minmax(0, 1fr);
     }
     dialog .frame {

@@ -58,7 +58,7 @@ const theme = EditorView.theme({
   '&': { maxHeight: '40vh' },
   '&.cm-focused': { outline: 'none' },
   '.cm-scroller': { font: '14px/1.6 var(--mono)' },
-  '.cm-content': { minHeight: '110px', padding: '10px 0', caretColor: 'var(--ink)' },
+  '.cm-content': { padding: '10px 0', caretColor: 'var(--ink)' },
   '.cm-gutters': { background: 'none', border: 'none', color: 'var(--faint)', padding: '0 4px' },
   '.cm-placeholder': { color: 'var(--faint)' },
   '.cm-tooltip': {

@@ -24,12 +24,18 @@ export interface Problem {
 export interface Elements {
   nodes: (GraphNode & {
     group: string;
+    /** The property that the label shows. */
+    key: string | null;
     properties: [key: string, literal: string, caption: string][];
     /** The numbers of the first row whose first node it is. */
     columns: Record<string, string>;
   })[];
   edges: (GraphEdge & { id: string })[];
-  partial: boolean;
+  /** The elements in the rows that were sent. `nodes` and `edges` have the first ones. */
+  total_nodes: number;
+  total_edges: number;
+  /** Whether a long list was cut, whose further elements are not counted. */
+  is_clipped: boolean;
 }
 
 export interface Operator {
