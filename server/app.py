@@ -51,9 +51,11 @@ from .http.oauth import METADATA, ResourceHandler
 from .http.openapi import OpenApiHandler
 from .http.query import QueryHandler
 from .http.short_query import QueryRoutes
+from .http.sign_in import SignInHandler, SignOutHandler
 from .http.sync_files import NAME, SyncChangeHandler, SyncFileHandler, SyncFolderHandler
 from .http.transactions import BeginHandler, CommitHandler, RollbackHandler
 from .http.window import FeedHandler, FileHandler, OperationHandler, SharedReads
+from .http.window_sessions import BrowserSessions
 from .http.window_store import ImportHandler, StoreHandler
 from .mcp.assistant import AssistantHandler
 from .mcp.http import McpHandler
@@ -121,6 +123,8 @@ def make_application(endpoint: Endpoint) -> Application:
             (r"/api/v1/batch", BatchHandler, base),
             (r"/api/v1/query/hybrid", HybridHandler, base),
             (r"/api/v1/snapshot", SnapshotHandler, base),
+            (r"/window/sign-in", SignInHandler, base),
+            (r"/window/\w+/sign-out", SignOutHandler, base),
             (r"/window/\w+/api/feed", FeedHandler, base),
             (r"/window/\w+/api/memory/(\w+)", OperationHandler, base),
             (r"/window/\w+/api/console/(run|complete|schema|diagram|csv|json)", ConsoleHandler, base),
@@ -131,6 +135,7 @@ def make_application(endpoint: Endpoint) -> Application:
         default_handler_class=NotFoundHandler,
         default_handler_args=base,
         endpoint=endpoint,
+        browsers=BrowserSessions(endpoint.core.engine.clock),
         reads=SharedReads(),
         log_function=lambda handler: None,
     )

@@ -54,6 +54,11 @@ def strip_database(request: HTTPServerRequest) -> None:
         vars(request)["database"] = unquote(found[1])
 
 
+def prefix_of(database: str) -> str:
+    """Return the start of the paths of a database's routes. It is empty for the default database."""
+    return f"/db/{quote(database, safe='')}" if database else ""
+
+
 def options_in(headers: Mapping[str, str]) -> RequestOptions | None:
     """Return the options in a request's headers, if there are any."""
     return None if _OPTIONS.isdisjoint(headers) else from_headers(RequestOptions, headers.get)
@@ -153,7 +158,7 @@ class Handler(BodyHandler):
     @property
     def prefix(self) -> str:
         """That prefix, for links."""
-        return f"/db/{quote(self.database_name, safe='')}" if self.database_name else ""
+        return prefix_of(self.database_name)
 
     @property
     def opens_database(self) -> bool:

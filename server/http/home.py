@@ -5,8 +5,9 @@ from __future__ import annotations
 from contextlib import suppress
 from functools import cache
 from importlib.resources import files
-from typing import Final
+from typing import Final, TypeAlias
 
+from msgspec import Struct
 from tornado.template import Template
 
 from memoradb.core.errors import AuthenticationError
@@ -14,31 +15,71 @@ from memoradb.core.version import __version__
 
 from ..session import Access
 from .base import Handler
-from .window import opens, sign_in
+from .window import ANONYMOUS, lead_to_window, opens
 
 NAMES_MAX: Final = 12
 """Labels and relationship types that the page lists, the most frequent first."""
 
+_POLICY: Final = (
+    "default-src 'none'; style-src 'unsafe-inline'; img-src data:; form-action 'self'; frame-ancestors 'none'"
+)
+
+Contents: TypeAlias = list[tuple[str, int, list[tuple[int, str]]]]
+
+
+class Form(Struct):
+    """What the sign-in form shows. It never repeats a password or a token."""
+
+    user: str = ""
+    database: str = ""
+    problem: str = ""
+    asks_new_password: bool = False
+
 
 class HomeHandler(Handler):
-    """GET /: says what this server is, or leads to the window. Only a client that may query sees what it holds."""
+    """GET /: leads a browser to the web UI or its sign-in form. Only a client that may query sees what it holds."""
 
     media_type = "text/html"
 
     def authenticate(self) -> None:
         # A browser signs in at the server that it has reached.
-        self.needs_engine = not opens(self.endpoint, self.get_query_argument("token", ""))
+        self.needs_engine = self._window_cookie() is None
         with suppress(AuthenticationError):
             super().authenticate()
 
+    def _window_cookie(self) -> str | None:
+        """Return the cookie with which the client enters the web UI, if it needs no form."""
+        token = self.get_query_argument("token", "")
+        if opens(self.endpoint, token):
+            return token
+        has_database = self.endpoint.databases is None or self.database_name
+        if has_database and self.accepts("text/html") and not self.endpoint.authority.required:
+            return ANONYMOUS
+        return None
+
     async def get(self) -> None:
-        if sign_in(self, self.get_query_argument("token", "")):
-            return
-        held = await self.session.perform(contents) if hasattr(self, "session") and self.session.has_database else []
-        url = f"{self.request.protocol}://{self.request.host}{self.prefix}"
-        page = _template().generate(version=__version__, url=url, contents=held, shown=NAMES_MAX)
-        self.set_header("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'; img-src data:")
-        self.send_bytes(page, "text/html; charset=utf-8")
+        if cookie := self._window_cookie():
+            lead_to_window(self, cookie, self.database_name)
+        elif hasattr(self, "session") and self.session.has_database:
+            send_page(self, held=await self.session.perform(contents))
+        else:
+            problem = "The link's token is wrong or no longer valid." if self.get_query_argument("token", "") else ""
+            send_page(self, form=Form(database=self.database_name, problem=problem))
+
+
+def send_page(handler: Handler, *, held: Contents | None = None, form: Form | None = None, status: int = 200) -> None:
+    """Answer with the server's page, which shows either what the database holds or the sign-in form."""
+    page = _template().generate(
+        version=__version__,
+        url=f"{handler.request.protocol}://{handler.request.host}{handler.prefix}",
+        contents=held,
+        shown=NAMES_MAX,
+        form=form,
+        needs_credential=handler.endpoint.authority.required,
+        has_databases=handler.endpoint.databases is not None,
+    )
+    handler.set_header("Content-Security-Policy", _POLICY)
+    handler.send_bytes(page, "text/html; charset=utf-8", status)
 
 
 class SchemaHandler(Handler):
@@ -57,7 +98,7 @@ def _template() -> Template:
     return Template((files("memoradb.server.http") / "home.html").read_bytes())
 
 
-def contents(access: Access) -> list[tuple[str, int, list[tuple[int, str]]]]:
+def contents(access: Access) -> Contents:
     """Return a title, the total, and the count for each name: first of nodes, then of relationships."""
     view = access.snapshot()
     labels = sorted(((view.statistics.nodes_with_label(name), name) for name in view.labels()), reverse=True)

@@ -1,7 +1,8 @@
 """The window's files and requests, below ``/window/PLACE/``. Its sources are in ``ui/``.
 
-``/?token=...`` puts the token in a cookie and leads here. Browsers send a host's cookies to all of its ports, so the
-cookie is limited to a path that other local programs cannot guess: PLACE is derived from the token.
+``/?token=...`` and the form of ``sign_in`` put a credential in a cookie and lead here. Browsers send a host's cookies
+to all of its ports, so the cookie is limited to a path that other local programs cannot guess: PLACE is derived from a
+secret.
 """
 
 from __future__ import annotations
@@ -24,15 +25,20 @@ from memoradb.memory.operation import Operation
 from memoradb.memory.operations.activity import activity
 from memoradb.memory.operations.questions import questions
 
+from ..authority import Secret
 from ..endpoint import Endpoint
 from ..session import WINDOW, Session
-from .base import Handler
+from .base import Handler, prefix_of
 from .memory import MemoryHandler
+from .window_sessions import BrowserSessions
 
 BUILT: Final = Path(__file__).parents[1] / "webui"
 MEDIA_TYPES: Final = {".html": "text/html", ".js": "text/javascript", ".css": "text/css", ".svg": "image/svg+xml"}
 
 COOKIE: Final = "memoradb"
+
+ANONYMOUS: Final = "anonymous"
+"""The cookie at a server without authentication. It has the rights of ``/query``; only the window key shows files."""
 
 POLICY: Final = (
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; "
@@ -52,27 +58,25 @@ SPREAD_SECONDS: Final = 0.1
 """Time over which an answer is sent to the windows that waited for it. Sending all at once would block the loop."""
 
 
-def sign_in(handler: Handler, secret: str) -> bool:
-    """If ``secret`` opens the window, answer with its cookie and a redirection. Return whether it does."""
-    if not opens(handler.endpoint, secret):
-        return False
-    path = f"{handler.prefix}/window/{hmac.digest(secret.encode(), b'place', 'sha256')[:8].hex()}/"
-    # The cookie holds a token. With TLS, the browser must never send it unencrypted.
+def lead_to_window(handler: Handler, cookie: str, database: str, seed: str = "") -> None:
+    """Answer with a cookie and a redirection. The path derives from the secret ``seed``, by default from the cookie."""
+    place = hmac.digest((seed or cookie).encode(), b"place", "sha256")[:8].hex()
+    path = f"{prefix_of(database)}/window/{place}/"
+    # The cookie is a credential. With TLS, the browser must never send it unencrypted.
     secure = handler.base_url.startswith("https")
-    handler.set_cookie(COOKIE, quote(secret, safe=""), path=path, httponly=True, samesite="Strict", secure=secure)
+    handler.set_cookie(COOKIE, quote(cookie, safe=""), path=path, httponly=True, samesite="Strict", secure=secure)
     handler.set_header("Cache-Control", "no-store")
     handler.redirect(path, status=303)
-    return True
 
 
-def opens(endpoint: Endpoint, secret: str) -> bool:
-    """Return whether ``secret`` is one of the server's tokens or, if it has none, the store's window key."""
+def opens(endpoint: Endpoint, secret: Secret) -> bool:
+    """Return whether ``secret`` is a valid credential or, if the server needs none, ``ANONYMOUS`` or the window key."""
     if endpoint.authority.required:
         try:
             return endpoint.authority.identify(secret) is not None
         except AuthenticationError:
             return False
-    return endpoint.is_window_key(secret)
+    return secret == ANONYMOUS or (isinstance(secret, str) and endpoint.is_window_key(secret))
 
 
 class WindowHandler(Handler):
@@ -94,13 +98,29 @@ class WindowHandler(Handler):
             hint = "A proxy must pass on the Host header unchanged."
             raise RemoteProtocolError(f"The web UI refuses requests from web pages at `{origin}`.", hint=hint)
 
+    @property
+    def cookie(self) -> str:
+        """The browser's token or ticket. Empty if it has none."""
+        return unquote(self.get_cookie(COOKIE) or "")
+
+    @property
+    def address(self) -> str:
+        """The client's host."""
+        return self.request.remote_ip or ""
+
+    @property
+    def browsers(self) -> BrowserSessions:
+        """The browsers that have signed in at this server."""
+        return self.settings["browsers"]
+
     def authenticate(self) -> None:
-        secret = unquote(self.get_cookie(COOKIE) or "")
+        secret = self.browsers.find(self.cookie) or self.cookie
         if not opens(self.endpoint, secret):
-            raise AuthenticationError("This browser is not signed in.", hint="Open the link from `memoradb window`.")
-        address, options = self.request.remote_ip or "", self.request_options()
+            hint = "Sign in at the server's address, or open the link from `memoradb window`."
+            raise AuthenticationError("This browser is not signed in.", hint=hint)
+        options = self.request_options()
         self.session = Session(
-            self.endpoint, WINDOW, secret=secret, address=address, options=options, database=self.database_name
+            self.endpoint, WINDOW, secret=secret, address=self.address, options=options, database=self.database_name
         )
 
 

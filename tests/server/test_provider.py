@@ -68,6 +68,14 @@ def status(served: Served, token: str) -> int:
     return served.request("POST", "/query", {"query": "RETURN 1"}, {"Authorization": f"Bearer {token}"}).status
 
 
+def test_the_web_ui_takes_a_token_from_its_form(issuer, trusting):
+    wrong, right = (f"token={issuer.token(aud=audience)}".encode() for audience in ("other", AUDIENCE))
+    assert trusting.request("POST", "/window/sign-in", wrong).status == 403
+    led = trusting.request("POST", "/window/sign-in", right).headers
+    cookie = {"Cookie": led["Set-Cookie"].partition(";")[0]}
+    assert trusting.request("POST", f"{led['Location']}api/store/about", {}, cookie).json()["user"] == "oidc:ada"
+
+
 @pytest.mark.parametrize(
     ("claims", "roles", "limits"),
     [

@@ -1,5 +1,6 @@
 """Drive the window in the Chromium on PATH."""
 
+import re
 import shutil
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -24,7 +25,7 @@ def watch(page: Page, errors: list[str]) -> None:
     """Collect exceptions, console errors and policy violations. Failed API requests are the page's to handle."""
 
     def note(message: ConsoleMessage) -> None:
-        if message.type == "error" and "/api/" not in message.location["url"]:
+        if message.type == "error" and not re.search("/api/|/sign-in$", message.location["url"]):
             errors.append(message.text)
 
     page.on("console", note)

@@ -56,7 +56,8 @@ def test_a_server_with_tokens_admits_only_those_with_their_rights(db, link) -> N
     assert [earlier.store(), reader.store(), reader.ask("api/memory/recent", {}).status] == [401, 400, 200]
     revoke_token(db.storage.path, "ada")
     assert reader.ask("api/memory/recent", {}).status == 401
-    assert "?token=YOUR_TOKEN" in "".join(announcement(ServerConfig(), db.storage.path, contents_of(db)))
+    lines = announcement(ServerConfig(), db.storage.path, contents_of(db))
+    assert "See it in your browser: http://127.0.0.1:8080/" in lines
 
 
 def test_the_feed_tells_of_changes_and_questions(db, link) -> None:

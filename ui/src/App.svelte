@@ -70,7 +70,10 @@
     {#if live.connection === 'lost'}
       <p role="alert"><b>No connection to MemoraDB.</b> This page goes on when it is back, and keeps what you typed.</p>
     {:else if live.connection === 'refused'}
-      <p role="alert"><b>This browser is not signed in.</b> Open the link that <code>memoradb window</code> prints.</p>
+      <p role="alert">
+        <b>This browser is not signed in.</b> <a href="../../">Sign in</a>, or open the link that
+        <code>memoradb window</code> prints.
+      </p>
     {/if}
     <Health />
     <Copies />

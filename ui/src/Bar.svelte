@@ -1,6 +1,7 @@
 <!-- @component The bar above every page: the tabs of its place, the store, space and project, and the ways to fill it. -->
 <script lang="ts">
   import Count from './Count.svelte';
+  import { say } from './lib/changes.svelte';
   import Icon from './lib/Icon.svelte';
   import { route } from './lib/route.svelte';
   import { chosen, store } from './lib/store.svelte';
@@ -15,6 +16,12 @@
   /** These pages read one space, like an assistant. */
   const isOneSpace = $derived(['facts', 'briefing'].includes(route.view) || isAsking());
   const [space, project] = $derived([chosen('space'), chosen('project')]);
+
+  async function signOut() {
+    const response = await fetch('sign-out', { method: 'POST' }).catch(() => undefined);
+    if (!response?.ok) return say('MemoraDB does not answer, so you are still signed in.');
+    location.replace('../../');
+  }
 </script>
 
 <div>
@@ -56,6 +63,7 @@
   <button class="quiet" aria-label="Commands" title="Commands (Ctrl K)" onclick={() => (store.dialog = 'palette')}>
     <Icon name="search" /> <span>Commands</span>
   </button>
+  {#if about?.user}<button class="quiet" title="Signed in as {about.user}" onclick={signOut}>Sign out</button>{/if}
 </div>
 
 <style>

@@ -361,8 +361,8 @@ def announcement(config: ServerConfig, data: str, contents: Contents, place: str
         lines.append("TLS is off: tokens, passwords and data cross the network unencrypted. See --tls-certificate.")
     if config.http_port:
         with suppress(StorageError):  # a full disk must not keep the server from starting
-            secret = "YOUR_TOKEN" if needs_token else ensure_key(data)  # the log of a protected server holds no secret
-            lines.append(f"See it in your browser: {config.http_url()}{'/db/NAME' * has_several}/?token={secret}")
+            query = "" if needs_token else f"?token={ensure_key(data)}"  # a protected server's log holds no secret
+            lines.append(f"See it in your browser: {config.http_url()}{'/db/NAME' * has_several}/{query}")
     examples = example_lines(config, sample="Module" in contents.labels, needs_token=needs_token)
     if has_several:
         lines.append("Make one with CREATE DATABASE NAME, and put /db/NAME after the port of any address.")

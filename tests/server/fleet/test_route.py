@@ -117,6 +117,8 @@ REQUESTS = [
     *(("GET", f"/api/v1/health/{path}", None) for path in ("live", "ready")),
     *(("GET", f"/api/v1/{path}", None) for path in ("backup", "changes", "sync/a/b", "sync/a/b/c")),
     *(("GET", path, None) for path in ("/", "/metrics", "/.well-known/oauth-protected-resource", "/window/w/")),
+    ("GET", "/window/sign-in", None),
+    ("POST", "/window/w/sign-out", {}),
     ("GET", "/window/w/api/feed", None),
     ("POST", "/window/w/api/memory/recall", {"question": "tea"}),
     ("POST", "/window/w/api/memory/store", {"content": "Bo likes coffee."}),

@@ -9,6 +9,8 @@ export interface About {
   /** Whether it is the user's default store. */
   is_own: boolean;
   path?: string;
+  /** The user or token that has signed in, if the server asks for one. */
+  user?: string;
   /** The space that a restricted caller writes to. */
   home?: string;
   writes: boolean;
