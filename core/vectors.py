@@ -80,7 +80,8 @@ def as_floats(value: Value, what: str) -> Sequence[float]:
         return items
     kinds = set(map(type, paced(items))) if isinstance(items, (list, tuple)) else None
     if kinds is None or not all(issubclass(kind, (int, float)) and kind is not bool for kind in kinds):
-        raise TypeMismatch(f"{what} takes lists of numbers.")
+        hint = "To compare a text by its meaning, write ai.embedding(text)." if isinstance(value, str) else None
+        raise TypeMismatch(f"{what} takes lists of numbers.", hint=hint)
     floats = [] if len(items) <= VECTOR_DIMENSIONS_MAX else new_list(len(items), what, 24)
     floats += paced(items) if kinds == {float} else map(float, paced(items))
     return floats

@@ -97,7 +97,7 @@ def _embedder_of(config: ServerConfig) -> ImposedEmbedder | None:
     from memoradb.memory.model_server import checked_url
 
     choice = Choice(
-        SHORT_NAMES.get(config.embedding_model, config.embedding_model),
+        SHORT_NAMES.get(config.embedding_model.lower(), config.embedding_model),
         config.embedding_revision or "",
         checked_url(config.embedding_endpoint) if config.embedding_endpoint else "",
         config.embedding_question_prefix or "",

@@ -173,4 +173,5 @@ def _explained(choice: Choice) -> Generator[None]:
         raise ConfigurationError(message) from error
     except Exception as error:  # the hub's client and the tokenizer have no common base class for errors
         reason = f"{error} is missing" if isinstance(error, KeyError) else error
-        raise ConfigurationError(f"Cannot load the model `{choice.model}`: {reason}") from error
+        hint = "Name `english`, `multilingual`, a folder, or OWNER/MODEL." if choice.model.isidentifier() else None
+        raise ConfigurationError(f"Cannot load the model `{choice.model}`: {reason}", hint=hint) from error

@@ -168,7 +168,7 @@ class Catalogue:
             if database == ONLY_DATABASE or grant.database in ("*", database.lower())
         ]
         if _granted(grants, "access") != ALL:
-            return refused(f"The user `{name}` has no access to this database.")
+            return refused(f"The user `{name}` has no access to this database. An administrator can GRANT a ROLE.")
         read = _granted(grants, "match")
         write = _granted(grants, "write") & read
         # It does not depend on the spaces that are listed, or a revocation would send private memories to a shared one.

@@ -228,7 +228,7 @@ def test_a_key_that_comes_twice_in_the_file(db, tmp_path, small_parts):
 
 def test_a_key_that_a_node_has_already(db, tmp_path):
     db.execute("CREATE (:P {id: 'b'})")
-    with pytest.raises(UniqueViolation, match=r"Row 1: `id` is 'b', which a node that exists has as \(:P {id}\)"):
+    with pytest.raises(UniqueViolation, match=r"Row 1: `id` is 'b', which an existing node has as \(:P {id}\)"):
         db.import_parquet(a_file(tmp_path, {"id": ["a", "b"]}), label="P", key="id")
     with pytest.raises(UniqueViolation, match="Row 0"):
         db.import_nodes("P", {"id": ["b"]})

@@ -112,10 +112,10 @@ class BulkLoader:
                 known = equivalence_key(value)
                 if known in seen:
                     other = seen[known]
-                    where = "a node that exists" if other is None else f"row {first_row + other}"
+                    where = "an existing node" if other is None else f"row {first_row + other}"
                     return UniqueViolation(
                         f"Row {first_row + row}: `{name}` is {value!r}, which {where} has as (:{label} {{{name}}}).",
-                        hint="Nothing of this part was loaded; the parts before it are.",
+                        hint="Nothing of this part was loaded; the parts before it are. To update nodes, use MERGE.",
                     )
                 seen[known] = row
         return error

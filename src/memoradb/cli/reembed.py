@@ -79,7 +79,7 @@ def choose(database: Database, model: str, **settings: str) -> None:
     if model == "none":
         database.memory.run(reembed, {"model": model})
         return
-    choice = pinned(Choice(SHORT_NAMES.get(model, model), **settings))
+    choice = pinned(Choice(SHORT_NAMES.get(model.lower(), model), **settings))
     Model(choice).embed_many(["Does the model work?"])
     database.memory.run(reembed, msgspec.structs.asdict(choice))
 

@@ -5,6 +5,7 @@
   import { keys } from '../../lib/keys.svelte';
   import { load } from '../../lib/load.svelte';
   import { go, route } from '../../lib/route.svelte';
+  import { store } from '../../lib/store.svelte';
   import Answer from './Answer.svelte';
   import Diagram from './Diagram.svelte';
   import { Editor } from './editor';
@@ -134,7 +135,10 @@
 <div class="console">
   <div class="work">
     <h1>Console</h1>
-    <p class="lead">Ask the graph in MemQL. Statements can also change it, and have no Undo here.</p>
+    <p class="lead">
+      Ask the graph in MemQL.
+      {#if store.about?.writes}Statements can also change it, and have no Undo here.{/if}
+    </p>
     <div class="field" bind:this={host}></div>
     {#if showsParameters}
       <textarea
