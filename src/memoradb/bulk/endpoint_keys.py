@@ -92,7 +92,7 @@ def node_key_of(endpoint: Endpoint, values: Column, execute: Execute) -> NodeKey
     example = (endpoint.label or "LABEL", "PROPERTY", endpoint.column)
     raise ArgumentError(
         f"The values of `{endpoint.column}`{problem}.",
-        hint=f"Nothing was loaded. Check their spelling, or say which nodes are meant: {endpoint.argument}={example!r}.",
+        hint=f"Nothing was loaded. Check the spelling, or say which nodes are meant: {endpoint.argument}={example!r}.",
     )
 
 
