@@ -144,6 +144,8 @@ class Line(Struct, frozen=True):
         if self.is_topic:
             return f"{_TOPIC}: "
         name = self.memory.speaker or "user"
+        if role == "user" and self.memory.source == "llm_inference":  # see ``upgrades.rewritten``
+            role = "assistant"
         if role == "user" and name.casefold() != "user" and _PLAIN_NAME.fullmatch(f"user {name}"):
             return f"user {name}: "
         return f"{role}: " if role else _speaker(self.memory)
