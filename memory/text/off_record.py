@@ -182,7 +182,7 @@ def _says_untrue(fields: Mapping[str, Any]) -> bool:
     inputs = inputs_in(fields)
     if inputs.get("keep_out"):
         return False
-    if inputs.get("mode") is None:
+    if not inputs.get("mode"):
         return inputs.get("wrong") is True
     return inputs["mode"] in _UNTRUE_MODES and inputs.get("wrong") is not False
 

@@ -30,6 +30,7 @@ from ..formats.summary import note_of
 from ..options import DEFAULT_OPTIONS
 from ..request import Request
 from ..session import Session, at_owner
+from .arguments import as_meant
 from .catalogue import LEARN, LEARNING_PROMPT, QUERY, REMIND, SKIP, Tool
 from .core_tools import brief, outside_sections
 from .replies import ROOM, first_part, model_value, shortened
@@ -67,6 +68,7 @@ async def call(
     Raises:
         MemoraDBError: the call failed.
     """
+    arguments = as_meant(tool.input_schema, arguments)
     if tool is REMIND:
         if isinstance(prompt := arguments.get("prompt"), str):
             arguments = {**arguments, "prompt": await session.call(lambda: prompt_words(prompt, "claude-code"))}

@@ -24,6 +24,7 @@ from memoradb.memory.operations.entities import changeEntities, readEntities
 from memoradb.memory.transfer.reference_graph import CHANGES
 
 from .app import Context, Handlers
+from .arguments import as_meant
 from .large import attached
 from .relay import Client
 
@@ -219,6 +220,7 @@ def _inputs(name: str, tool: _Tool, arguments: dict[str, Any]) -> dict[str, Any]
     if not tool.inputs:
         return {}
     (argument,) = tool.inputs
+    arguments = as_meant(_object(tool.inputs), arguments)
     if arguments and argument not in arguments:
         raise ArgumentError(f"`{name}` takes no `{min(arguments)}`.", hint=f"Did you mean `{argument}`?")
     try:
