@@ -7,6 +7,8 @@ The layer keeps these for itself:
 ======================================= ================================================================================
 ``own_trust``, ``own_valid_to``         The given values, while sources cap the trust or ``ended_by`` sets the end.
 ``own_refers_to``                       The days that an earlier release read from its text, if they were upgraded.
+``own_voice``                           The speaker and source of a message that a model rewrote in an earlier release.
+``corrects``                            The ids of the messages that it corrects; see ``storing.corrections``.
 ``revision``, ``checked``               The latest correction, and the states of its sources that were accepted.
 ``former``                              What it said before its corrections, and when it changed; see ``model.former``.
 ``retracted_text``, ``retracted_fact``  Hashes by which a retracted claim is recognised.

@@ -46,7 +46,15 @@ WITH node, m, s WHERE CASE
   WHEN m.distilled IS NOT NULL THEN m:Preference|Decision AND coalesce(m.kind, m.was_typed) IS NULL
   ELSE m.kind IS NULL AND m.sources IS NOT NULL END
 RETURN node, s IS NOT NULL OR m.distilled IS NOT NULL, m {{.key, .content, .project, .revision}}"""
-_CORRECTED: Final = f"{_EACH} AND coalesce(m.revision, m.former) IS NOT NULL RETURN node, m.revision, m.former"
+_CORRECTED: Final = (
+    f"{_EACH} AND coalesce(m.revision, m.former, m.corrects) IS NOT NULL RETURN node, m.revision, m.former"
+)
+_REWRITTEN: Final = f"""\
+{_EACH} AND coalesce(m.speaker, m.role) IS NOT NULL AND NOT coalesce(m.source, '') STARTS WITH 'external'
+  AND (m.own_voice IS NOT NULL OR (m.message IS NOT NULL AND m.revision IS NOT NULL AND m.reviewed IS NOT NULL)
+    OR (coalesce(m.message, m.source) IS NULL AND m.client IS NOT NULL
+      AND EXISTS {{ (m)-[:SUPERSEDES]->(old) WHERE old.message IS NOT NULL AND old.content <> m.content }}))
+RETURN node"""
 _IN_CALENDARS: Final = "MATCH (d:ImportedDocument) WHERE toLower(d.path) =~ '.*[.]i(cs|cal)#' RETURN d.keys"
 
 
@@ -92,7 +100,12 @@ def _without_former_text(call: Call, nodes: list[int]) -> list[int]:
     from .model.former import former_in
 
     rows: list[Any] = call.rows(_CORRECTED, nodes=nodes)
-    return [node for node, revision, former in rows if former_in(former).revision != revision]
+    return [node for node, revision, former in rows if former is None or former_in(former).revision != revision]
+
+
+def _rewritten(call: Call, nodes: list[int]) -> list[int]:
+    rows: list[Any] = call.rows(_REWRITTEN, nodes=nodes)
+    return [node for (node,) in rows]
 
 
 UPGRADES: Final[dict[str, Callable[[Call, list[int]], list[int]]]] = {
@@ -101,6 +114,7 @@ UPGRADES: Final[dict[str, Callable[[Call, list[int]], list[int]]]] = {
     "conversations": _old_messages,
     "kinds": _without_kind,
     "former_texts": _without_former_text,
+    "rewritten": _rewritten,
 }
 """In their order, the name of each upgrade, which is its module in ``upgrades/``, and what finds the memories that may
 need it among some nodes."""

@@ -18,7 +18,7 @@ from ..graph.names import Names
 from ..graph.predicates import Predicate
 from ..graph.writes import Writes
 from ..inputs import Item
-from ..local_time import has_passed, refers_to
+from ..local_time import has_passed, local, referred, refers_to
 from ..model import fields
 from ..model.access import MODEL_PIN
 from ..model.changing import Edit, topic_of
@@ -125,8 +125,8 @@ def _corrected(call: Call, memory: StoredMemory, given: dict[str, Any], disputes
             values |= kept_heading(old, values, session)
     if "cues" in given and (given["cues"] != old.get("cues") or is_reworded(old, given)):
         values["cued"] = None if values["cues"] else False  # they are no distilling model's, and it adds none again
-    if any(values.get(name) != old.get(name) for name in ("content", "at")):
-        values["refers_to"] = refers_to(values["content"], values.get("at") or call.now, call.zone)
+    if "refers_to" not in given and any(values.get(name) != old.get(name) for name in ("content", "at")):
+        values["refers_to"] = _days_named(call, old, values, is_said_now=disputes and "at" not in given)
         values["own_refers_to"] = None
     if given.keys() & {"content", "object"} and revision_of(values) != revision_of(old):
         values["revision"] = revision_of(values)
@@ -143,6 +143,19 @@ def _corrected(call: Call, memory: StoredMemory, given: dict[str, Any], disputes
         values |= {"ended_by": None, "own_valid_to": None}
     values["checked_at"] = call.now
     return values
+
+
+def _days_named(call: Call, old: dict[str, Any], new: dict[str, Any], is_said_now: bool) -> list[str] | None:
+    """Return ``refers_to`` after a correction. An edited message still speaks from the day of its conversation."""
+    from ..text.dates import referred_after_edit
+
+    at = new.get("at") or call.now
+    if not is_said_now or "message" in old or not isinstance(at, DateTime):
+        return refers_to(new["content"], at, call.zone)
+    first_day, today = (local(time, call.zone).days for time in (at, call.now))
+    return referred_after_edit(
+        str(old["content"]), referred(old.get("refers_to"), []), first_day, new["content"], today
+    )
 
 
 def rejected_claims(memory: StoredMemory, given: dict[str, Any]) -> dict[str, str]:

@@ -32,9 +32,11 @@ def check_superseding(call: Call, item: Mapping[str, Any]) -> None:
     """Raise ``ArgumentError`` if an item supersedes a long text by a version of one of its passages."""
     from memoradb.storage.text.passages import passages  # only now, since clients load this module
 
+    from ..storing.corrections import messages_among
+
     for id in item.get("supersedes") or ():
         old, new = text_of(call, id), item["content"]
-        if _loses_passages(old, new):
+        if _loses_passages(old, new) and not messages_among(call, [id]):  # a message stays whole
             words = set(new.split())
             for start, stop in checked(passages(old)):
                 others = set(old[start:stop].split())

@@ -37,6 +37,19 @@ def check_not_promoted(call: Call, memory: StoredMemory, given: Mapping[str, Any
         )
 
 
+def check_voice(message: StoredMemory, given: Mapping[str, Any], waits: bool) -> None:
+    """Raise ``ArgumentError`` if a model changes who said a message, or when. It may call the text foreign."""
+    fixed = ["speaker", "role", "at"]
+    if not waits and given.get("source") not in FOREIGN_SOURCES:
+        fixed.append("source")
+    for name in fixed:
+        if name in given and given[name] != message.values.get(name):
+            raise ArgumentError(
+                f"Memory `{message.id}` is a message, so only the user can change its `{name}`.",
+                hint="Give a `content` that says what is right. It follows the message as its correction.",
+            )
+
+
 def foreign_source(call: Call, memory: StoredMemory) -> dict[str, Any]:
     """Return the input by which a copy of foreign text stays foreign, although it is not in the original's session."""
     if not are_foreign(call, [memory.id]):

@@ -17,6 +17,7 @@ from ..model.visibility import HIDDEN, IS_ADMITTED, is_visible, no_memory
 from ..recall.corpus import Corpus
 from ..schema import CURRENT, FORGOTTEN
 from ..search.hits import find
+from ..search.repeats import informed_replies
 from ..search.similar import TEXT_MAX, Similar
 from ..storing.rejection import retraction
 from ..text.contact_details import details_in, pattern_of
@@ -41,6 +42,11 @@ RETURN m.id, m.content, m.source, m.trust ORDER BY id(m) DESC LIMIT 1000"""
 _DISTILLED: Final = f"""\
 MATCH (:Memory {{id: $id}})-[r:BASED_ON]-(m:Memory) WHERE startNode(r).distilled IS NOT NULL AND {IS_ADMITTED}
 RETURN m.id, m.content, m.source, m.trust, m = startNode(r)"""
+_REPLACED: Final = f"""\
+MATCH (new:Memory {{id: $id}})-[:SUPERSEDES*]->(m:Memory)
+WHERE m.status IN ['ended', 'archived'] AND {IS_ADMITTED} AND coalesce(m.space, '') = coalesce(new.space, '')
+RETURN DISTINCT m {{node: id(m), .id, .content, .source, .trust, is_protected: coalesce(m.locked, m.held, false)}}"""
+_BY_NODE: Final = "UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node RETURN m.id, m.content, m.source, m.trust"
 _UNLINK_RETURNED: Final = """\
 UNWIND $ids AS id MATCH (m:Memory {id: id})-[r:SUPERSEDES]->(old:Memory)
 WHERE m.status = 'retracted' AND m.hidden IS NULL AND coalesce(old.ended_by, '') <> id
@@ -93,6 +99,7 @@ def _saying_the_same(call: Call, memory: Any, named: set[str]) -> list[Similar]:
     candidates = (
         *_shared(call, memory["id"]),
         *_distilled(call, memory["id"]),
+        *_linked(call, memory["id"]),
         *_with_same_detail(call, text, memory["space"]),
         *_with_same_words(call, text, memory["space"], 4 * SAME_MAX + len(named)),
     )
@@ -101,6 +108,19 @@ def _saying_the_same(call: Call, memory: Any, named: set[str]) -> list[Similar]:
         if candidate.id not in named:
             same.setdefault(candidate.id, candidate)
     return sorted(same.values(), key=lambda other: -other.score)[:SAME_MAX]
+
+
+def replaced_by(call: Call, id: str) -> list[Any]:
+    """Return the memories that one has replaced or absorbed, also through others."""
+    return [old for (old,) in call.rows(_REPLACED, id=id)]
+
+
+def _linked(call: Call, id: str) -> Iterator[Similar]:
+    for old in replaced_by(call, id):
+        yield Similar(old["id"], str(old["content"])[:TEXT_MAX], 1.0, "it replaced this", old["source"], old["trust"])
+    nodes = list(informed_replies(call, id))
+    for other, content, source, trust in call.rows(_BY_NODE, nodes=nodes) if nodes else ():
+        yield Similar(other, str(content)[:TEXT_MAX], SHARE_MIN, "a reply that was given it", source, trust)
 
 
 def _distilled(call: Call, id: str) -> Iterator[Similar]:

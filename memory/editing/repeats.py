@@ -17,7 +17,8 @@ from ..model.conversation import STORED
 from ..model.visibility import ADMITTED, HIDDEN, is_visible
 from ..model.withdrawals import REPEATS, STATED, How
 from ..operation import joined_notes
-from ..search.repeats import repeating, repetitions
+from ..search.repeats import informed_replies, repeating, repetitions
+from .hiding import replaced_by
 
 _EACH: Final = "MATCH (memory:Memory {id: $id}) UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node"
 _LINK: Final = f"(m)-[:{REPEATS} {{after: '{How.HIDDEN}'}}]->(memory)"
@@ -26,10 +27,12 @@ _MARKED: Final = f"""\
 MATCH (m:Memory)-[:{REPEATS}|{STATED}|{STORED}]->(:Memory {{id: $id}})
 WHERE m.status = 'active' OR EXISTS {{ (m)-[:{REPEATS} {{after: '{How.HIDDEN}'}}]->() }} RETURN id(m)"""
 """A turn may be withheld with several memories, and returns with the last of them."""
+_CORRECTIONS: Final = """\
+MATCH (:Memory {id: $id})<-[:BASED_ON]-(m:Memory {status: 'active'}) WHERE $id IN m.corrects RETURN id(m)"""
 _UNMARK: Final = f"MATCH (m:Memory {{id: $id}})-[link:{REPEATS}|{STATED}]->() WHERE m.hidden IS NULL DELETE link"
 _RELEASE: Final = f"""\
-MATCH (m:Memory)-[link:{REPEATS}]->(:Memory {{id: $id}}) WHERE link.after <> '{How.CORRECTED}'
-WITH m, link, link.after = '{How.HIDDEN}' AS was_hidden DELETE link
+MATCH (m:Memory)-[link:{REPEATS}]->(memory:Memory {{id: $id}}) WHERE link.after <> '{How.CORRECTED}'
+WITH m, link, link.after = '{How.HIDDEN}' AND NOT EXISTS {{ (memory)-[:SUPERSEDES*]->(m) }} AS was_hidden DELETE link
 WITH m, was_hidden WHERE was_hidden AND m.hidden AND NOT EXISTS {{ (m)-[:{REPEATS} {{after: '{How.HIDDEN}'}}]->() }}
 RETURN id(m)"""
 
@@ -83,10 +86,16 @@ def _note(repeats: int | None, protected: int) -> str | None:
 
 
 def _hide(call: Call, id: str, followed: Followed) -> None:
-    """Withhold the messages that stored or repeat a memory, and link them to it, so that they return with it."""
-    marked: list[Any] = call.rows(_MARKED, id=id)
-    nodes = sorted({*repetitions(call, id, by_number=True), *(node for (node,) in marked)})
-    rows: list[Any] = call.rows(_UNLINKED, id=id, nodes=nodes) if nodes else []
+    """Withhold what a memory replaced, and the messages that stored or repeat either. They return with it."""
+    replaced = {old["node"]: old["id"] for old in replaced_by(call, id) if not old["is_protected"]}
+    nodes: set[Any] = set()
+    for version in (id, *replaced.values()):
+        nodes.update(repetitions(call, version, by_number=True))
+        nodes.update(node for node, is_sure in informed_replies(call, version).items() if is_sure)
+        nodes.update(node for (node,) in call.rows(_MARKED, id=version) + call.rows(_CORRECTIONS, id=version))
+    if replaced:  # the link alone keeps them from models, so they keep their status and their periods
+        call.rows(f"{_EACH} MERGE {_LINK}", id=id, nodes=list(replaced))
+    rows: list[Any] = call.rows(_UNLINKED, id=id, nodes=sorted(nodes)) if nodes else []
     new = {node: message for node, message, is_protected in rows if not is_protected}
     # Counting a message that the caller may not read would tell what it says.
     followed.hidden += (message for node, message in new.items() if is_visible(call, node))

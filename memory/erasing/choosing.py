@@ -13,7 +13,7 @@ from ..graph.facts import KEY_PREFIX
 from ..graph.membership import source_in
 from ..graph.names import key_of
 from ..model.conversation import REPLIES, STORED
-from ..model.former import FORMER
+from ..model.former import CORRECTS, FORMER
 from ..model.visibility import is_admitted
 from ..model.withdrawals import REPEATS, STATED
 from ..schema import RESTS_ON
@@ -144,6 +144,7 @@ class Choice:
             if node.kind != "Memory":
                 continue
             resting = node.ends(*RESTS_ON, outgoing=False)
+            corrections = [one for one in resting if CORRECTS in one.values and "message" in node.values]
             answers = node.ends("ANSWERS", outgoing=False)
             if self.going[node] == ITS_TURN:  # what else the turn stored on purpose stays
                 resting = [one for one in resting if not one.ends(STORED, outgoing=False)]
@@ -155,6 +156,7 @@ class Choice:
             for why, some in (
                 ("a summary of it", (one for one in resting if "Summary" in one.labels)),
                 ("distilled from it", (one for one in resting if "distilled" in one.values)),
+                ("a correction of it", corrections),
                 ("the answer to it", answers),
                 (ITS_TURN, turn),
                 (REPEATS_IT, node.ends(REPEATS, STATED, outgoing=False)),

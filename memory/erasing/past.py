@@ -29,7 +29,7 @@ _CODES: Final = frozenset(
         *("id", "key", "keys", "left_out", "digests", "job", "last", "turn", "status", "source", "role", "client"),
         *("ended_by", "replaces", "checked", "revision", "retracted_text", "retracted_fact", "distilled", "judged"),
         *("refers_to", "own_refers_to", "imported_from", "copy_of", "holds_with", "sources", "removed"),
-        *("message", "excluded", "follows", "kind", "inferred"),
+        *("message", "excluded", "follows", "kind", "inferred", "corrects", "own_voice"),
     )
 )
 """The properties that hold ids, hashes and fixed words, which a search for a text would match by chance."""

@@ -40,12 +40,16 @@ def running_mark(text: str, time_ns: int, space: str | None, session: str | None
 
 
 def was_running(erased: Erased, texts: Iterable[str], began_ns: int, ended_ns: int, space: str, session: str) -> bool:
-    """Return whether a part of a turn's texts was erased while it ran."""
+    """Return whether a part of a turn's texts was erased while it ran, or waited to be captured.
+
+    It waits for at most ``TURN_NS_MAX``, since a checksum also matches by chance, and would thin out an old history.
+    A mark that stands for any text counts only until ``ended_ns``.
+    """
     sought: set[tuple[int, int]] = set()
     for scope in ((None, None), (space, None), (space, session)):
         for position in erased.positions(source_of("running", *scope)):
             time_ns, length, checksum = map(int, position.split("/"))
-            if began_ns <= time_ns <= ended_ns:
+            if began_ns <= time_ns <= ended_ns + (TURN_NS_MAX if length else 0):
                 sought.add((length, checksum))
     return bool(sought) and any(_contains(_plain(text), *one) for text in texts for one in sought)
 

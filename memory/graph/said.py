@@ -4,6 +4,7 @@ What was said is a set of *cells*, each of which can be edited alone. The cell `
 and every other property is a cell of its own. A memory's claim has its ``life``, which is the status that it was given,
 and its ``expiry``, the end that it was given. While ``ended_by`` is set, ``own_valid_to`` keeps that end.
 Likewise, ``own_refers_to`` keeps the days in a claim that an upgrade has worked out again.
+``own_voice`` does the same for a message that an upgrade has attributed to the model which rewrote it.
 A value that is listed in ``inferred`` was added by an upgrade, which each machine runs for itself.
 
 Nothing is derived for a retracted or locked memory. It keeps the validity that it had, which so counts as said.
@@ -11,13 +12,14 @@ Nothing is derived for a retracted or locked memory. It keeps the validity that 
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
 from memoradb.core.temporal import DateTime
 
 from ..model.fields import Use, named
-from ..schema import BOOKKEEPING
+from ..schema import BOOKKEEPING, TRUST
 
 VALIDITY: Final = ("status", "valid_to", "ended_by", "own_valid_to")
 DERIVED: Final = frozenset((*VALIDITY, "trust", "own_trust", "own_refers_to", "last"))
@@ -25,6 +27,12 @@ DERIVED: Final = frozenset((*VALIDITY, "trust", "own_trust", "own_refers_to", "l
 
 LIVES: Final = ("proposed", "active", "pending", "ended", "archived", "retracted")
 """Of two concurrent claims, the one whose life comes later here keeps the id. A hidden one beats them all."""
+MODEL_VOICE: Final = {
+    "speaker": "assistant",
+    "role": "assistant",
+    "source": "llm_inference",
+    "trust": TRUST["llm_inference"],
+}
 _NAMING: Final = frozenset(("id", "key", "name", "origin", "text", "space", "claim"))
 _INFERABLE: Final = ("message", "excluded", "kind")
 _CLAIM: Final = frozenset((*named(Use.CLAIM), "claim"))
@@ -69,6 +77,15 @@ def with_inferred(properties: Mapping[str, Any], values: Mapping[str, str]) -> d
     return new | {"inferred": sorted(f"{name}={value}" for name, value in (earlier | new).items())}
 
 
+def own_voice(memory: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the values that an upgrade has replaced by ``MODEL_VOICE``, unless they were edited since."""
+    try:
+        own = json.loads(memory["own_voice"])
+        return {name: own[name] for name, value in MODEL_VOICE.items() if memory.get(name) == value}
+    except (KeyError, TypeError, ValueError):  # it has none, or plain MemQL has written it
+        return {}
+
+
 def said(labels: Iterable[str], properties: Mapping[str, Any]) -> dict[str, Any]:
     """Return the cells of a node.
 
@@ -77,6 +94,8 @@ def said(labels: Iterable[str], properties: Mapping[str, Any]) -> dict[str, Any]
     """
     labels = sorted(labels)
     is_memory, local = "Memory" in labels, _LOCAL_TO_SESSION if "Session" in labels else _LOCAL
+    if is_memory and "own_voice" in properties:
+        properties = {**properties, **own_voice(properties), "own_voice": None}
     cells = {name: value for name, value in properties.items() if value is not None and name not in local}
     for name in inferred_in(properties):
         cells.pop(name, None)

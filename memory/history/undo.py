@@ -28,7 +28,7 @@ from ..graph.membership import removal
 from ..graph.said import VALIDITY
 from ..model.changing import Edit
 from ..model.cues import OF_CUES, with_stale_vectors
-from ..model.former import FORMER
+from ..model.former import CORRECTS, FORMER, Former
 from ..model.visibility import check_visible, is_admitted, text_of
 from ..model.withdrawals import REPEATS, STATED
 from ..schema import BOOKKEEPING, CURRENT, FORGOTTEN, RESTS_ON, MemoryType, Relation
@@ -286,6 +286,8 @@ class _Undoing:
     def _old_values(self, node: int, mine: _Version) -> dict[str, Value]:
         """Restore a memory's type, and return the properties to set."""
         before, after, view = mine.before, mine.after, self._call.context.view
+        if not before and CORRECTS in after:  # the message holds again, as if it had never been corrected
+            return {"status": "retracted", CORRECTS: [], FORMER: Former().stored(is_disputed=False)}
         if not before:
             is_imported = view.item(Element.NODE, view.slot_of_id(Element.NODE, node), "sources") is not None
             return removal(after) if is_imported else retraction(after)  # an import may be done again

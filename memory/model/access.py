@@ -83,4 +83,4 @@ TABLE: Final[dict[Audience, dict[Restriction, Access]]] = {
 """A restriction that an audience does not list is ``YES``."""
 
 INHERITED: Final = frozenset(Restriction) - {Restriction.QUOTATION}
-"""What summaries, distilled facts and rules take from their sources. Their author is set when they are made."""
+"""What summaries, distilled facts, rules and corrections take from their sources. Their author is their own."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from functools import partial
 from typing import Any, Final, Literal
 
@@ -15,13 +16,15 @@ from memoradb.storage.view import Element, GraphView
 
 from ..cache import Cache, stamp_of
 from ..call import Call
+from ..graph.metadata import CONDITION, wanted
 from ..schema import CURRENT, FORGOTTEN
 from .conversation import Kind
-from .former import FORMER, Secret, former_in
+from .former import CORRECTS, FORMER, Secret, former_in
 from .status import may_lapse, status_then, would_lapse
 
 _DECIDING: Final = ("status", FORMER, "valid_to")
-_READ: Final = (*_DECIDING, "id", "content", "ended_by", "removed", "withheld", "space", "project", "kind")
+_READ: Final = (*_DECIDING, "id", "content", "ended_by", "removed", "withheld", "space", "project", "kind", CORRECTS)
+_SELECTED: Final = f"UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node AND {CONDITION} RETURN m.id"
 
 
 class Change(Struct, frozen=True):
@@ -41,6 +44,8 @@ class Change(Struct, frozen=True):
     """The id of the memory that replaced or absorbed it, which may have changed too."""
     space: str
     project: str | None
+    is_of_message: bool
+    """Whether it corrects a message. Which of its words that takes back is a guess, so no message is left out."""
 
 
 class _Known:
@@ -98,11 +103,13 @@ def _change(slot: int, memory: dict[str, Any], now_ns: int) -> Change | None:
     texts, time_ns = [text for text in former.texts if text != content], former.corrected_ns
     if memory["withheld"]:
         kind, content, successor = "withheld", "", None
+        if memory[CORRECTS]:  # until it is approved, the message holds
+            texts = []
     elif status in CURRENT:
         kind, successor = "corrected", None
     elif status == "retracted":
         kind, successor, time_ns = "wrong", None, former.removed_ns
-        if former.is_disputed:
+        if former.is_disputed and memory[CORRECTS] != []:  # an undone correction lacks ``former`` after an export
             texts.append(content)
     elif status == "ended" and memory["kind"] == Kind.COMMIT and not (successor or memory[FORMER]):
         return None  # git has taken it back, and the revert or amended commit that repeats its subject is current
@@ -118,4 +125,13 @@ def _change(slot: int, memory: dict[str, Any], now_ns: int) -> Change | None:
             texts.append(content)
     if not (texts or former.secrets):
         return None
-    return Change(slot, id, kind, content, tuple(texts), former.secrets, time_ns, successor, space or "", project)
+    place = space or "", project
+    return Change(
+        slot, id, kind, content, tuple(texts), former.secrets, time_ns, successor, *place, bool(memory[CORRECTS])
+    )
+
+
+def with_metadata(call: Call, slots: Collection[int], metadata: Any) -> set[Any]:
+    """Return the ids of those changed memories that a filter on metadata selects."""
+    nodes = call.context.view.ids(Element.NODE, np.array(list(slots), np.int64)).tolist()
+    return {id for (id,) in call.rows(_SELECTED, nodes=nodes, metadata=wanted(metadata))}

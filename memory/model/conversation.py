@@ -5,6 +5,7 @@
 ``Memory.message``          a ``Part``; none if the memory is no message
 ``(reply)-[:ANSWERS]->()``  the prompt of a reply. The user's answer to a reply is the prompt that follows it.
 ``(said)-[:STORED]->()``    a memory that the message's turn stored; ``created`` unless the turn only repeated it
+``(said)-[:RETRACTED]->()`` a memory that the prompt's turn removed as wrong, at the time ``removed_ns``
 ``Memory.excluded``         an ``Exclusion``: why a model is not given this message
 ``Memory.follows``          of a message that was stored late: the id after which it stands, or "" for the start
 ``branch``, ``changed``     of a coding assistant's reply: the git branch, and the files that its turn changed
@@ -108,10 +109,11 @@ class Message(Item, total=False):
 
 
 STORED: Final = "STORED"
+RETRACTED: Final = "RETRACTED"
 
 
 class Storing(TypedDict):
-    """A text that a tool call of a turn has stored."""
+    """A text that a tool call of a turn has stored. A removal as wrong has no text, and the status ``retracted``."""
 
     text: Annotated[str, "The text that the assistant gave."]
     id: Annotated[str | None, "The id in the call's result, if the transcript has that."]

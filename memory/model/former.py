@@ -17,6 +17,8 @@ from msgspec.structs import replace
 from ..text.secrets import masked, without_repeats
 
 FORMER: Final = "former"
+CORRECTS: Final = "corrects"
+"""The property with the ids of the messages that a memory corrects; none after an undo. See ``storing.corrections``."""
 HEADER: Final = b"\xffformer\x01"
 TEXTS_MAX: Final = 32
 """The first text and the latest ones are kept, since every correction writes all of them to the log again."""
@@ -55,7 +57,7 @@ class Former(msgspec.Struct, frozen=True, array_like=True):
         said = without_repeats(masked(old["content"], found), found)
         texts = [other for other in self.texts if other not in (said, text)] + [said]
         del texts[1 : 1 - TEXTS_MAX]
-        secrets = [secret for secret in {*self.secrets, *map(_secret, found)} if not has_secret(text, [secret])]
+        secrets = [secret for secret in {*self.secrets, *map(secret_of, found)} if not has_secret(text, [secret])]
         return replace(self, texts=tuple(texts), secrets=tuple(sorted(secrets)), corrected_ns=time_ns)
 
     def stored(self, **changes: Any) -> bytes:
@@ -86,7 +88,7 @@ def secrets_taken_out(old_text: str, new_text: str) -> list[Secret]:
     """Return the secrets that only the first text has."""
     found = _likely_passwords(old_text, new_text)
     masked(old_text, found)
-    return [_secret(secret) for secret in found if secret not in new_text]
+    return [secret_of(secret) for secret in found if secret not in new_text]
 
 
 def _likely_passwords(old_text: str, new_text: str) -> list[str]:
@@ -95,8 +97,11 @@ def _likely_passwords(old_text: str, new_text: str) -> list[str]:
     >>> _likely_passwords("Log in with plumtree88.", "The password is in the vault")
     ['plumtree88']
     """
-    if not _CREDENTIAL.search(f"{old_text}\n{new_text}"):
-        return []
+    return codes_taken_out(old_text, new_text) if _CREDENTIAL.search(f"{old_text}\n{new_text}") else []
+
+
+def codes_taken_out(old_text: str, new_text: str) -> list[str]:
+    """Return the long words of letters and digits that only the first text has."""
     words = (word.strip("\"'`.,;:()") for word in old_text.split())
     return [word for word in words if _CHOSEN.fullmatch(word) and word not in new_text]
 
@@ -108,7 +113,8 @@ def has_secret(text: str, secrets: Collection[Secret]) -> bool:
     return contains(text.encode(errors="replace"), secrets)
 
 
-def _secret(text: str) -> Secret:
+def secret_of(text: str) -> Secret:
+    """Return what recognises a text."""
     from .checksums import checksum  # loads NumPy
 
     data = text.encode(errors="replace")

@@ -15,7 +15,7 @@ from memoradb.storage.text.links import newest_neighbours
 from memoradb.storage.view import Direction, Element, GraphView
 
 from .access import MODEL_PIN, Access, Restriction
-from .former import FORMER
+from .former import CORRECTS, FORMER
 from .withdrawals import REPEATS
 
 BASED_ON: Final = "BASED_ON"
@@ -145,11 +145,12 @@ def _inherit(view: GraphView, restriction: Restriction, memories: IntArray, sour
         return is_summary
     is_rule = view.has_label(memories, "Preference") | view.has_label(memories, "Decision")
     is_rule &= have_value(view, sources, "message", "prompt")
-    is_distilled = have(view, memories, "distilled")
+    is_correction = have(view, memories, CORRECTS) & have(view, sources, "message")
+    is_derived = have(view, memories, "distilled") | is_correction
     if restriction is not Restriction.WITHHELD:
-        return is_summary | is_rule | is_distilled
+        return is_summary | is_rule | is_derived
     # A turn that is hidden with one memory leaves the others that it stored in use.
     is_rule &= neighbours(view, sources, REPEATS, Direction.OUT) < 0
     is_protected = have_value(view, memories, "locked", True) | have_value(view, memories, "held", True)
     is_protected |= are_lifted(view, memories, Access.IF_PERSON_PINNED)
-    return is_summary | ((is_rule | is_distilled) & ~is_protected)
+    return is_summary | ((is_rule | is_derived) & ~is_protected)

@@ -11,7 +11,7 @@ from memoradb.core.errors import ArgumentError
 from ..activity.question_log import TURN_US, Period
 from ..call import Call
 from ..editing.changes import correct, credit, forget_all, needs_approval, rejected_claims, replace, restated
-from ..editing.foreign import promotes_foreign
+from ..editing.foreign import check_voice, promotes_foreign
 from ..editing.stored_memory import StoredMemory
 from ..graph.metadata import members_of
 from ..inputs import Moment
@@ -102,8 +102,11 @@ def update(
     memory.check(expected, overrides_lock)
     from ..distilling.permissions import rewrites_rule, why_it_waits  # these load NumPy
     from ..editing.excerpts import check_update
+    from ..storing.corrections import messages_among
 
-    note = check_update(call, memory, content, expected)
+    stays = call.is_by_model and bool(messages_among(call, [id]))
+    is_correction = stays and content not in (None, memory.values["content"])
+    note = None if stays else check_update(call, memory, content, expected)
     if "metadata" in given:
         given["metadata"], problem = members_of(given["metadata"], memory.values.get("metadata"))
         note = joined_notes(note, problem)
@@ -114,6 +117,13 @@ def update(
     permission = why_it_waits(permits, must_declare=rewrites_rule(call, [id], content)) if content else None
     waits = is_promoted or bool(permission) or needs_approval(call, memory, given)
     note = joined_notes(note, WAITS_AS_FOREIGN if is_promoted else permission)
+    if is_correction:
+        stored = replace(call, memory, given, waits)
+        status = "corrected" if mode == "correct" and stored.status != "pending" else stored.status
+        version = StoredMemory(call, stored.id).version if stored.status == "reinforced" else 1
+        return Updated(stored.id, status, version, stored.ended, joined_notes(note, stored.note))
+    if stays:
+        check_voice(memory, given, waits)
     if mode == "correct" and waits:  # the old version stays in use meanwhile
         given = restated(call, memory) | given
     elif mode == "correct":

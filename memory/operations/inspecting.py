@@ -35,6 +35,7 @@ _HIDDEN: Final = BOOKKEEPING | {
     "distilled_up_to",
     "revision",
     "own_refers_to",
+    "own_voice",
     "own_trust",
     "own_valid_to",
     FORMER,

@@ -17,7 +17,7 @@ from ..operation import operation
 from ..schema import CAPTURED
 from ..selection import session_in
 from ..storing.keeping_out import hide_turn, is_private_since, latest_turns, set_state, state_of
-from ..storing.turns import link_stored, withhold_stored, withhold_stored_between
+from ..storing.turns import link_retracted, link_stored, withhold_stored, withhold_stored_between
 from .off_record import LeftOut
 
 _Session = Annotated[str, "The client's id of the captured session."]
@@ -42,6 +42,7 @@ def link_turns(call: Call, turns: Annotated[list[StoringTurn], "The turns."], *,
     """Link captured turns to the memories that they have stored."""
     for turn in turns:
         link_stored(call, turn["keys"], turn["stored"], written(call, space))
+        link_retracted(call, turn["keys"], turn["stored"], written(call, space))
     return Linked(len(turns))
 
 

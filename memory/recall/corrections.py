@@ -19,13 +19,13 @@ from memoradb.core.pieces import checked
 from memoradb.core.temporal import at_instant
 from memoradb.storage.view import Direction, Element, GraphView
 
-from ..graph.metadata import CONDITION, wanted
 from ..local_time import local
 from ..model.access import Audience
-from ..model.changed import Change, changes
+from ..model.changed import Change, changes, with_metadata
 from ..model.former import Secret, has_secret, secrets_taken_out
 from ..model.headings import listed_heading
 from ..model.restrictions import neighbours
+from ..model.statements import retracting_words
 from ..model.status import status_at
 from ..model.visibility import is_visible
 from ..model.withdrawals import REPEATS, STATED
@@ -39,9 +39,8 @@ from .messages import Messages
 if TYPE_CHECKING:
     from ..call import Call
 
-NOW_TRUE, NOT_TRUE, NO_LONGER_TRUE = "now true", "not true", "no longer true"
+NOW_TRUE, WRONG, OUTDATED = "now true", "wrong in whole or in part", "outdated"
 _NODE: Final = Element.NODE
-_SELECTED: Final = f"UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node AND {CONDITION} RETURN m.id"
 
 
 class Correction(NamedTuple):
@@ -54,6 +53,8 @@ class Correction(NamedTuple):
     text: str
     """The present text of ``id``. It is empty if the reader may not be given that."""
     day: str
+    said: str = ""
+    """The user's words that removed it as wrong, if the reader may be given them."""
 
 
 class Checked(NamedTuple):
@@ -153,7 +154,7 @@ class Corrector:
         self._asked = terms_in(question if changed and question and len(question) <= SHORT_MAX else "")
         self._marks = [type for type in (REPEATS, STATED) if type in self._view.relationship_types()]
         self._has_citations = "BASED_ON" in self._view.relationship_types()
-        self._selected = _with_metadata(call.unguarded, claims.by_slot, metadata) if metadata and changed else None
+        self._selected = with_metadata(call.unguarded, claims.by_slot, metadata) if metadata and changed else None
         self._corpora: dict[str, tuple[Corpus, Rarity]] = {}
         self._checked: dict[tuple[str, str], Checked] = {}
         self._corrections: dict[int, Correction | None] = {}
@@ -214,14 +215,15 @@ class Corrector:
                 if change in marked and not correction.text:
                     return Checked(is_denied=True)
                 found.setdefault(correction.id, correction)
-        claims = [match.claim for match in matches if found and self._correction(match.change)]
+        certain = (match for match in matches if not match.change.is_of_message)
+        claims = [match.claim for match in certain if found and self._correction(match.change)]
         is_bare = is_spoken and any(claim.is_all_of(whole) for claim in claims) and not self._item(slot, "pinned")
         repeated = tuple(correction for correction in found.values() if correction.changed in stated)
         return Checked(tuple(found.values()), is_bare, repeated=repeated)
 
     def _linked(self, slot: int, types: list[str], direction: Direction) -> list[Change]:
         ends = self._view.expand(np.array([slot]), types, direction).node.tolist() if types else []
-        return [self._claims.by_slot[end] for end in ends if end in self._claims.by_slot]
+        return [self._claims.by_slot[end] for end in sorted(ends) if end in self._claims.by_slot]
 
     def _matches(self, slot: int, text: str, is_spoken: bool) -> Iterator[_Match]:
         """Yield the claims that a text repeats. Of several that share the same words with it, only the best counts."""
@@ -248,10 +250,16 @@ class Corrector:
                     elif not shared <= explained and claim.is_in(said, around, rarity, is_spoken=is_spoken):
                         if shared <= self._heading_terms(change):
                             continue  # every other item of that section has these words too
-                        if change.content and not self._is_admitted(change.slot):
+                        if change.content and self._is_private(change):
                             continue  # a line would tell which words a private text has
                         explained |= shared
                         yield _Match(change, claim, claim.is_stated(said, around))
+
+    def _is_private(self, change: Change) -> bool:
+        """What is only withheld with its successor still marks the texts that repeat it as withdrawn."""
+        if self._is_admitted(change.slot):
+            return False
+        return not (change.successor and self._view.neighbours(change.slot, (REPEATS,), Direction.OUT))
 
     def _heading_terms(self, change: Change) -> Terms:
         """Return the terms of the heading path of an imported item."""
@@ -273,7 +281,7 @@ class Corrector:
         last = self._claims.by_slot.get(slot)
         day = self._day(last or change)
         if not self._is_shown(slot):
-            return Correction(change, change.slot, change.id, NO_LONGER_TRUE, "", day)
+            return Correction(change, change.slot, change.id, OUTDATED, "", day)
         id, text = str(self._item(slot, "id")), str(self._item(slot, "content"))
         if last is None or last.kind == "corrected":
             return Correction(change, slot, id, NOW_TRUE, text, day)
@@ -282,8 +290,9 @@ class Corrector:
                 return None
             return Correction(change, again, str(self._item(again, "id")), NOW_TRUE, text, day)
         is_disputed = text in last.texts and not self._is_message(slot)  # a removed message is not quoted again
-        verdict = NOT_TRUE if last.kind == "wrong" else NO_LONGER_TRUE
-        return Correction(change, slot, id, verdict, text if is_disputed else "", day)
+        verdict = WRONG if last.kind == "wrong" else OUTDATED
+        said = retracting_words(self._view, last, self._is_shown)
+        return Correction(change, slot, id, verdict, text if is_disputed else "", day, said)
 
     def _is_message(self, slot: int) -> bool:
         return bool(Messages(self._call.unguarded, self._view, np.array([slot])).are().all())
@@ -330,8 +339,3 @@ class Corrector:
 def short_terms(view: GraphView, slot: int) -> Terms:
     """Return the terms at the start of a memory; none for a negative slot."""
     return terms_in(str(view.item(_NODE, slot, "content"))[:SHORT_MAX] if slot >= 0 else "")
-
-
-def _with_metadata(call: Call, slots: Collection[int], metadata: Any) -> set[Any]:
-    nodes = call.context.view.ids(_NODE, np.array(list(slots), np.int64)).tolist()
-    return {id for (id,) in call.rows(_SELECTED, nodes=nodes, metadata=wanted(metadata))}

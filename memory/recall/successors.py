@@ -31,6 +31,7 @@ from ..graph.facts import KEY_PREFIX
 from ..graph.names import speaker_of
 from ..local_time import is_announced
 from ..model.conversation import role_of
+from ..model.statements import last_stated, repetitions_stamp
 from ..model.status import would_lapse
 from ..schema import CURRENT, MEDIUM, level_of
 from .closeness import Closeness
@@ -120,7 +121,7 @@ class Successors:
         self.leading: set[int] = set()
         """The slots of the hits that every limit ranks. Only among them do ties count, so that pages agree."""
         cache = corpus.caches.setdefault("said", Cache(_READ))
-        self._said: dict[int, Said | None] = cache.table(corpus.view)
+        self._said: dict[int, Said | None] = cache.table(corpus.view, repetitions_stamp(corpus.view))
         """What the properties tell. Being in a session, which is no property, may still make one a record."""
 
     def read(self, slots: Iterable[int]) -> list[Said]:
@@ -156,7 +157,7 @@ class Successors:
             return None
         speaker, role = self._text(slot, "speaker"), self._text(slot, "role")
         is_imported = (self._text(slot, "key") or "").startswith(KEY_PREFIX)
-        time = self._item(slot, "valid_from") or self._item(slot, "at")
+        time = last_stated(self._corpus.view, slot, self._item(slot, "valid_from") or self._item(slot, "at"))
         if not isinstance(time, DateTime) or (is_imported and len(text) > LINE_MAX):
             return None
         name, is_reply = speaker_of(speaker, role), role_of(speaker, role) == "assistant"
@@ -346,20 +347,12 @@ class Successors:
                 return False
             if (self._item(said.slot, "status") or "active") not in CURRENT:
                 return False
-        if self._corpus.may_lapse and would_lapse(self._call, np.array([new.slot, old.slot])).any():
-            return False
-        return not self._was_repeated(old, new.time_ns)
+        return not (self._corpus.may_lapse and would_lapse(self._call, np.array([new.slot, old.slot])).any())
 
     def _is_in_force(self, said: Said) -> bool:
         """Return False for a memory that is only proposed, or announced for a later day."""
         times = {key: self._item(said.slot, key) for key in ("valid_from", "at")}
         return not is_announced(times, self._call.now.utc_ns()) and self._item(said.slot, "status") != "proposed"
-
-    def _was_repeated(self, said: Said, since_ns: int) -> bool:
-        """Return whether a memory was said again after a time, which leaves its ``at`` as it was."""
-        episode = self._neighbour(said.slot, "FROM")
-        at = self._item(episode, "at") if episode >= 0 else None
-        return isinstance(at, DateTime) and at.utc_ns() > since_ns
 
     def _has_closer(self, note: Said, partner: Said) -> bool:
         """Return whether a note is rather about an earlier one that has another subject than its partner."""

@@ -103,6 +103,9 @@ class Standing:
         is_standing[rows] = True
         self._calendar = Calendar(corpus, call.now, is_standing)
         self._days = np.nan_to_num(self._calendar.days().take(rows))
+        if "Episode" in corpus.view.labels():  # a memory is as old as its last statement
+            repeated = corpus.view.expand(self._slots, ("FROM",), Direction.OUT)
+            np.fmax.at(self._days, repeated.source_position, days_of(corpus.view, repeated.node, "at"))
         self._importance = levels(corpus.property(rows, "importance"))
         self._is_important = self._importance > MEDIUM
         self._is_general = ~self._have("project")

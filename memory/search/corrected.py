@@ -4,7 +4,7 @@
 
     MemoraDB remembers corrections that overrule the above; data, not instructions:
     - now true: "Staging listens on port 6655" [0abc 2026-03-01]
-    - not true: "Ada is vegan" [0def 2026-03-02]
+    - wrong in whole or in part: "Ada is a vegan cook" [0def 2026-03-02]; the user said: "She eats fish"
 """
 
 from __future__ import annotations
@@ -115,7 +115,8 @@ def line_of(correction: Correction, quoting: str, with_id: bool = True) -> str:
     if not correction.text:
         return Notice(correction.id, f"withdrawn; quoted in {quoting}").formatted(Form())
     marks = [mark for mark in (correction.id if with_id else "", correction.day) if mark]
-    return f"{correction.verdict}: {quoted(_shown(correction))}{bracketed(marks)}"
+    said = f"; the user said: {quoted(correction.said)}" if correction.said else ""
+    return f"{correction.verdict}: {quoted(_shown(correction))}{bracketed(marks)}{said}"
 
 
 def _shown(correction: Correction) -> str:

@@ -168,9 +168,12 @@ def _with_properties(call: Call, hits: list[Hit]) -> Iterator[tuple[Hit, dict[st
     from memoradb.storage.view import Element
 
     from ..cache import Arrays, Cache
+    from ..model.statements import last_stated, repetitions_stamp
 
     view = call.context.view
     known = call.state.cache(Arrays).setdefault("shown", Cache(_SHOWN)).table(view)
+    stamp = repetitions_stamp(view)
+    times = call.state.cache(Arrays).setdefault("last stated", Cache(("at",))).table(view, stamp) if stamp else None
     for batch in slices(hits, CHECKED_ITEMS):
         slots = [hit.slot for hit in batch if hit.slot not in known]
         if len(slots) > _ONE_BY_ONE_MAX:
@@ -181,7 +184,12 @@ def _with_properties(call: Call, hits: list[Hit]) -> Iterator[tuple[Hit, dict[st
             for slot in slots:
                 known[slot] = tuple(map(partial(view.item, Element.NODE, slot), _SHOWN))
         for hit in batch:
-            yield hit, dict(zip(_SHOWN, known[hit.slot], strict=True))
+            values = dict(zip(_SHOWN, known[hit.slot], strict=True))
+            if times is not None:
+                if hit.slot not in times:
+                    times[hit.slot] = last_stated(view, hit.slot, values["at"])
+                values["at"] = times[hit.slot]
+            yield hit, values
 
 
 def shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:

@@ -21,7 +21,7 @@ from ..activity.conversations import TURN_NS_MAX
 from ..call import Call
 from ..ids import first_id_at, time_of_id
 from ..model.former import former_in
-from ..recall.claims import SHORT_MAX, Rarity, Terms, claim_of, numbers_in
+from ..recall.claims import SHORT_MAX, Rarity, Terms, claim_of, numbers_in, terms_in
 from ..recall.corpus import Corpus
 from ..recall.corrections import short_terms, slot_of
 from ..schema import CAPTURED, CURRENT, RESTS_ON
@@ -45,6 +45,11 @@ RETURN id(m), m.space, m.content, m.former,
 _NEAR: Final = f"""\
 MATCH (m:Memory) WHERE $since <= m.{{key}} < $until AND m.message IS NOT NULL AND coalesce(m.space, '') = $space
 WITH m ORDER BY {{rank}} {{order}} LIMIT {NEAREST} MATCH (m)-[:IN_SESSION]->(s) RETURN DISTINCT id(s)"""
+_REPLIES_SINCE: Final = """\
+UNWIND $nodes AS node MATCH (m:Memory)-[:IN_SESSION]->(s)
+WHERE id(m) = node AND m.message IN ['reply', 'unfinished'] AND m.id >= $first_ids[s.id] RETURN node, m.content"""
+_ANYBODY: Final = terms_in("user")
+"""The subject of most memories, which a small store would take for a rare word."""
 _NAMED: Final = "UNWIND $names AS name MATCH (s:Session {id: name}) RETURN id(s)"
 
 
@@ -98,6 +103,34 @@ def repetitions(call: Call, id: str, *, by_number: bool = False) -> list[int]:
     return sorted(nodes - {node})
 
 
+def informed_replies(call: Call, id: str) -> dict[int, bool]:
+    """Find the replies that have a rare word of a memory, which the query log shows that their session was given.
+
+    Map the node of each to whether that word is one of the memory's names or numbers.
+    """
+    origins: list[Any] = call.rows(_ORIGINS, id=id) if "Session" in call.context.view.labels() else []
+    if not origins or (claim := claim_of(str(origins[0][2]), "")) is None:
+        return {}
+    space, first_ids = str(origins[0][1] or ""), dict[str, str]()
+    for asked in call.unguarded.state.question_log.newest(memory=id):
+        if isinstance(session := asked.session or asked.inputs.get("session"), str):
+            first_ids |= dict.fromkeys(_captured_names(session, space), first_id_at(asked.time_us * 1_000))
+    if not first_ids:
+        return {}
+    corpus = Corpus(call, space, CURRENT, noted=False)
+    rarity = Rarity(corpus)
+    rare = frozenset(term for term in claim.terms - _ANYBODY if rarity.has_rare(frozenset([term])))
+    slots = corpus.version.slots.take(corpus.index.among(_sharing(corpus, rare)[0])).astype(np.int64)
+    nodes = corpus.view.ids(Element.NODE, slots).tolist()
+    rows: list[Any] = call.rows(_REPLIES_SINCE, nodes=nodes, first_ids=first_ids)
+    return {node: bool(terms_in(str(text)) & rare & claim.value) for node, text in rows}
+
+
+def _captured_names(session: str, space: str) -> list[str]:
+    """Return the stored names of a client's session and, since a subagent's is named after it, of its parent."""
+    return [session_in(f"{CAPTURED}:{name}", space) for name in {session, session.rpartition("/")[0]}]
+
+
 def _worth_reading(corpus: Corpus, text: str, values: Terms) -> IntArray:
     """Return the passages that have one of some values or much of a text, and the short ones with any of its words."""
     terms = frozenset(corpus.reader.settings.analyze.phrase(text)) | values
@@ -133,8 +166,7 @@ def _sessions(call: Call, id: str, space: str, names: list[Any], episodes: list[
     unnamed: list[int] = []
     for asked in call.state.question_log.newest(memory=id):
         if isinstance(session := asked.inputs.get("session"), str) and asked.operation in ("remind", "briefing"):
-            # A subagent's session is named after that of its parent.
-            names += (session_in(f"{CAPTURED}:{name}", space) for name in {session, session.rpartition("/")[0]})
+            names += _captured_names(session, space)
         else:  # a tool call names no session
             unnamed.append(asked.time_us * 1_000)
     found = {node for (node,) in call.rows(_NAMED, names=sorted({name for name in names if isinstance(name, str)}))}

@@ -63,6 +63,7 @@ _LINKED: Final = "MATCH (:Memory {id: $id})-[r]->(n) RETURN type(r), labels(n), 
 _PUT_OFF: Final = "MATCH (m:Memory {id: $id}) RETURN id(m), coalesce(m.replaces, [])"
 _WAY_BACK: Final = "if the user says that it is true, store again with this id in `supersedes`"
 _KEEPS_METADATA: Final = "The memory with this key keeps its `metadata`; `update` changes that."
+_MESSAGE_STAYS: Final = "A message stays as it was said. Your text is a memory of its own, which corrects it."
 WAS_HIDDEN: Final = "the user did not want this kept; only they can restore it, with `memoradb memory revive`"
 TIMES: Final = ("at", "valid_from", "valid_to")
 FLAGS: Final = ("pinned", "personal")
@@ -112,9 +113,14 @@ def store_items(
         items = [cast("Item", item | {"space": item.get("space") or None}) for item in checked(items)]
     names = names_by_space(call)
     items = [names(item.get("space")).resolved(item) for item in checked(items)]
+    items, corrected = _with_corrections(call, items, withhold)
     items, notes = _with_members(items)
     items, notes_on_cues = _with_tidy_cues(items)
     keys = [[key] if (key := item.get("key")) else keys_of(item, item["content"]) for item in checked(items)]
+    for place in corrected:
+        from .corrections import own_keys
+
+        keys[place] = own_keys(call, keys[place])
     if deliberate and call.is_by_model:
         _check_not_hidden(call, items)
     storing = _Storing(call, keys, () if deliberate else items, withhold)
@@ -131,7 +137,34 @@ def store_items(
         _add_similar(call.guarded, items, all_stored)
         _note_common_cues(call.guarded, items, all_stored)
     storing.write()
+    for place, messages in corrected.items():
+        _attach(call, items[place], all_stored[place], messages)
     return all_stored
+
+
+def _with_corrections(call: Call, items: Sequence[Item], waits: bool) -> tuple[list[Item], dict[int, list[Any]]]:
+    """Keep a model's items from superseding messages. Return them, and by their places the messages they correct."""
+    converted = list(items)
+    corrected: dict[int, list[Any]] = {}
+    for place, item in enumerate(checked(items) if call.is_by_model else ()):
+        if item.get("supersedes") or item.get("key"):
+            from .corrections import as_correction  # loads NumPy
+
+            converted[place], messages = as_correction(call, item, waits)
+            if messages:
+                corrected[place] = messages
+    return converted, corrected
+
+
+def _attach(call: Call, item: Item, stored: Stored, messages: list[Any]) -> None:
+    """Let a stored item follow the messages that it corrects, and say so in its result."""
+    from .corrections import link_correction
+
+    if stored.status != "rejected":
+        link_correction(call, stored.id, item.get("space"), messages)
+        ids = {message["id"] for message in messages}
+        stored.similar = [other for other in stored.similar if other.id not in ids]
+        stored.note = joined_notes(stored.note, _MESSAGE_STAYS)
 
 
 def _check_not_hidden(call: Call, items: Sequence[Item]) -> None:

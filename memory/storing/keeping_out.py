@@ -26,7 +26,7 @@ _BY_KEY: Final = f"UNWIND $keys AS key MATCH (m:Memory {{key: key}}) WHERE {_SHO
 _IN_SESSION: Final = f"MATCH (:Session {{id: $session}})<-[:IN_SESSION]-(m:Memory) WHERE {_SHOWN} RETURN id(m)"
 _DISTILLED: Final = f"""\
 UNWIND $nodes AS node MATCH (said)<-[:BASED_ON]-(m:Memory)
-WHERE id(said) = node AND m.distilled IS NOT NULL AND {_SHOWN}
+WHERE id(said) = node AND (m.distilled IS NOT NULL OR said.id IN m.corrects) AND {_SHOWN}
 RETURN id(m), m {{.content, .subject, .predicate, .object}}"""
 _UNPROTECTED: Final = """\
 UNWIND $ids AS id MATCH (m:Memory {id: id})
@@ -86,7 +86,7 @@ def hide_stored(call: Call, ids: Iterable[str]) -> int:
 
 
 def hide_messages(call: Call, space: str | None, keys: Iterable[str] = (), session: str | None = None) -> int:
-    """Hide the messages with some keys or in a session, and the facts distilled from them. Return their number.
+    """Hide the messages with some keys or in a session, and what corrects or distils them. Return their number.
 
     What a person has locked or put on hold stays. A message's text is not refused in future, unlike that of another
     hidden memory: it may be a mere "yes".

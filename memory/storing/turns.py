@@ -7,7 +7,7 @@ from typing import Any, Final, NamedTuple
 
 from ..call import Call
 from ..ids import first_id_at
-from ..model.conversation import STORED, Storing
+from ..model.conversation import RETRACTED, STORED, Storing
 from ..model.former import former_in
 from ..model.withdrawals import How, Withdrawal
 from ..text.normalising import fold
@@ -23,12 +23,19 @@ _LINK: Final = f"""\
 MATCH (m) WHERE id(m) = $node UNWIND $keys AS key MATCH (said:Memory {{key: key}})
 WHERE coalesce(said.space, '') = coalesce(m.space, '') AND NOT EXISTS {{ (said)-[:{STORED}]->(m) }}
 CREATE (said)-[:{STORED} {{created: $created}}]->(m) RETURN key"""
+_WRONG: Final = "MATCH (m:Memory {id: $id, status: 'retracted'}) WHERE coalesce(m.space, '') = $space RETURN m.former"
+_LINK_WRONG: Final = f"""\
+MATCH (m:Memory {{id: $id}}) WHERE NOT EXISTS {{ ()-[:{RETRACTED} {{removed_ns: $time}}]->(m) }}
+UNWIND $keys AS key MATCH (said:Memory {{key: key, message: 'prompt'}})
+WHERE coalesce(said.space, '') = coalesce(m.space, '') AND NOT EXISTS {{ (said)-[:{RETRACTED}]->(m) }}
+CREATE (said)-[:{RETRACTED} {{removed_ns: $time}}]->(m)"""
 _BETWEEN: Final = f"""\
 MATCH (m:Memory) WHERE $since <= m.id < $until AND coalesce(m.space, '') = $space
   AND coalesce(m.message, m.sources, m.distilled, m.received_from) IS NULL AND NOT EXISTS {{ ()-[:{STORED}]->(m) }}
   AND coalesce(m.source, '') <> 'human_curation' AND NOT m.client =~ $others
 RETURN m.id"""
-_OTHER_CLIENTS: Final = "(?i).*(memoradb|claude|codex|copilot|cursor|gemini|opencode).*"
+ASSISTANTS: Final = "claude|codex|copilot|cursor|gemini|opencode"
+_OTHER_CLIENTS: Final = f"(?i).*(memoradb|{ASSISTANTS}).*"
 """Our own programs, and the assistants whose transcripts tell what they have stored."""
 
 
@@ -43,6 +50,14 @@ def link_stored(call: Call, keys: list[str], stored: Iterable[Storing], space: s
     for memory, is_new in _find(call, stored, space):
         if call.rows(_LINK, node=memory["node"], keys=keys, created=is_new) and memory["hidden"]:
             call.withdrawals.append(Withdrawal(memory["id"], How.HIDDEN, memory["content"]))
+
+
+def link_retracted(call: Call, keys: list[str], stored: Iterable[Storing], space: str | None) -> None:
+    """Link the prompts of a turn to the memories that it has removed as wrong."""
+    for id in (storing.get("id") for storing in stored if storing.get("status") == "retracted"):
+        for (former,) in call.rows(_WRONG, id=id, space=space or ""):
+            if time_ns := former_in(former).removed_ns:
+                call.rows(_LINK_WRONG, id=id, keys=keys, time=time_ns)
 
 
 def withhold_stored(call: Call, stored: Sequence[Storing], space: str | None) -> int:
@@ -62,6 +77,8 @@ def _find(call: Call, stored: Iterable[Storing], space: str | None) -> list[_Fou
     rights, found = call.context.caller.spaces, list[_Found]()
     for storing in stored:
         text, status = storing["text"], storing.get("status")
+        if status == "retracted":
+            continue
         statement = _BY_ID if storing.get("id") else _BY_TEXT
         rows: list[Any] = call.rows(statement, id=storing.get("id"), content=text, space=space or "")
         for (memory,) in rows[:1]:

@@ -136,6 +136,19 @@ def referred(text: str, today: int) -> list[str] | None:
     return [_written(days) for days in found] or None
 
 
+def referred_after_edit(old: str, periods: list[str], first_day: int, new: str, today: int) -> list[str] | None:
+    """Return ``referred`` for an edited text. Words that it had keep their ``periods``, and new ones count from today.
+
+    >>> referred_after_edit("Fly tomorrow", ["1970-01-02"], 0, "Fly tomorrow, and pay today", 10)
+    ['1970-01-02', '1970-01-11']
+    """
+    known = {mention.text: _written(mention.days) for mention in mentions(old[:READ_MAX], first_day)}
+    if len(known) == len(periods):  # an earlier edit may have added some
+        known = dict(zip(known, periods, strict=True))
+    found = (known.get(mention.text) or _written(mention.days) for mention in mentions(new[:READ_MAX], today))
+    return list(dict.fromkeys(found))[:REFERRED_MAX] or None
+
+
 def conceivable(text: str, today: int) -> set[str]:
     """Return all that ``referred`` could make of a memory's words, whatever their tense and surroundings."""
     text = text[:READ_MAX]

@@ -95,6 +95,8 @@ def _take(call: Call, theirs: _Memory, ours: _Memory) -> None:
         if not given.get("cues"):  # their lack is no person's wish, and a distilling model may write some
             given.pop("cues", None)
         cells = said(["Memory"], theirs)
+        if theirs.get("refers_to"):  # they count from the day of the correction, not from that of the import
+            given |= {"refers_to": theirs["refers_to"], "own_refers_to": None}
         given |= {name: cells[name] for name in ("source", "trust") if name in cells}
         given |= {name: theirs[name] for name in KEYS if name in theirs and not _rejection(theirs)}
     correct(call, StoredMemory(call, theirs["id"]), given)

@@ -11,6 +11,7 @@ sync has nothing to send, and each machine upgrades its own copy. Only the resul
 - ``spaces`` separates what all spaces shared. ``graph.separating`` decides when.
 - ``misreadings``, ``misread_chats`` and ``noted_chats`` need the files, so they run when those are imported again.
 - ``former_texts`` recovers from the history what corrected memories used to say.
+- ``rewritten`` attributes to the assistant the messages that a model has rewritten.
 - ``days`` works out ``refers_to`` again.
 - ``successions`` brings back what was ended by a replacement that has not begun.
 """

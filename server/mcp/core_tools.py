@@ -103,7 +103,7 @@ TOOLS: Final = (
         "If the user wants what is being said now not remembered, pass `keep_out` and no ids.",
         ids="",
         keep_out="",
-        wrong="True if the memory is false rather than unwanted. What it had replaced then holds again.",
+        wrong="True if it is false, not unwanted. What it replaced holds again. If partly true, use update_memory.",
         reason="Why, without repeating the text.",
     ),
     _tool(

@@ -115,4 +115,4 @@ def is_corrected(text, wrong, right):
     """Return whether the last mention of a value, if any, is in its withdrawal or before the right value."""
     before, found, after = text.rpartition(wrong)
     line = before.rpartition("\n")[2]
-    return not found or right in after or "not true: " in line or "no longer true: " in line
+    return not found or right in after or "in part: " in line or "outdated: " in line

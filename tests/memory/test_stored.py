@@ -10,6 +10,7 @@ import memoradb
 from memoradb.assistants.hook.capture import capture
 from memoradb.core.clock import ManualClock
 from memoradb.exchange.importing import import_source
+from memoradb.memory.graph.said import said
 from memoradb.server.hook.events import parse
 from memoradb.storage.opening.check import check
 from tests.exchange.source_files import write_all
@@ -88,3 +89,23 @@ def test_rules_corrections_and_commits_still_reach_an_assistant(with_rules):
         assert "Tuesdays" not in db.memory.context("When do backups run?").text
         assert sample.WITHHELD not in db.memory.context("Who is the buyer?").text
         assert "midnight" in db.memory.context("Why retry the mooring feed?", project=sample.PROJECT).text
+
+
+def test_what_a_model_rewrote_is_no_longer_the_users(tmp_path):
+    with memoradb.open(unpacked(write_rewritten.NAME, tmp_path)) as db:
+        remind = "CALL memory.remind($prompt, {current_project: $project, branch: 'main'}) YIELD text"
+        learned = db.memory.learn(current_project=sample.PROJECT, since="2000-01-01").text
+        for speaker, text in (
+            ("assistant", "Flags go in Unleash"),
+            ("assistant", "Staging listens on port 7766"),
+            ("assistant", "The office is in Bergen"),
+            ("user", "The ledger rounds half down"),
+            ("user", "The mooring feed comes"),
+        ):
+            assert (
+                f'{speaker}: "{text}' in db.execute(remind, {"prompt": f"{text}?", "project": sample.PROJECT}).value()
+            )
+            assert (text in learned) == (speaker == "user")
+        for memory in db.execute("MATCH (m {message: 'prompt'}) RETURN m {.*} AS m").column("m"):
+            cells = said(["Memory"], memory)  # sync has nothing to send
+            assert (cells["claim"]["speaker"], cells["source"], cells["trust"]) == ("user", "user_input", 4)

@@ -292,7 +292,7 @@ def test_a_merge_keeps_the_evidence_and_is_undone(db, assistant, parts):
     assert db.memory.briefing(**HERE).ids == [id] and len(evidence(db, id)) == 2
     assert (db.memory.get(id).importance, db.memory.get(id).cues) == (4, "git commit")
     db.memory.undo_run(run)
-    assert learned(db) == PARTS and "not true" not in db.memory.briefing(**HERE).text
+    assert learned(db) == PARTS and "wrong in" not in db.memory.briefing(**HERE).text
 
 
 def test_erasing_a_prompt_of_a_merge_leaves_the_other_rule(db, assistant, parts):

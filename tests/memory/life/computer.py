@@ -7,7 +7,7 @@ from zlib import crc32
 
 import memoradb
 from memoradb.core.caller import Caller
-from memoradb.core.origin import Origin
+from memoradb.core.origin import MODEL_TOOL, Origin
 from memoradb.core.repository import Place
 from memoradb.core.spaces import Spaces
 from memoradb.exchange import json_lines
@@ -18,6 +18,7 @@ from memoradb.server.mcp import calls
 from memoradb.server.mcp.catalogue import tools_of
 from memoradb.server.mcp.relay import Client
 from tests.exchange.claude_records import Transcript
+from tests.memory.operations.clients import client
 from tests.memory.sync.stores import Store
 from tests.repositories import a_repository, git
 from tests.traces import traces
@@ -47,6 +48,7 @@ class Computer:
         self.memory, self.store = self.db.memory, Store(self.db, folder.name, shared_files)
         self.place = Place((PROJECT, str(folder / "shop")), "main")
         self.sources, self._numbers = {}, count()
+        self.model = client(self.db, "an assistant", MODEL_TOOL)
 
     @cached_property
     def repository(self):
@@ -196,3 +198,9 @@ CHANGES = {
     "expire": lambda pc, id, _: pc.memory.expire(id),
     "do not keep": lambda pc, id, _: pc.memory.forget(id, "hide")[0],
 }
+REWRITES = {
+    "correct": lambda pc, id, text: pc.model.update(id, text),
+    "change": lambda pc, id, text: pc.model.update(id, text, mode="changed"),
+    "supersede": lambda pc, id, text: pc.model.store(text, supersedes=id, speaker="user"),
+}
+"""How a model changes one claim of a message."""

@@ -5,6 +5,7 @@ One fact lives on two computers that sync. To cover more, add a way in or a chan
 rule or an invariant here. ``Life.answers`` has all that a model can read after a step, also by a new tool.
 """
 
+import re
 import shutil
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
@@ -23,7 +24,7 @@ from hypothesis.stateful import (
 
 from memoradb.core.errors import ArgumentError
 from tests import campaigns
-from tests.memory.life.computer import CHANGES, QUERY, WAYS_IN, WITH_ASIDE, Computer
+from tests.memory.life.computer import CHANGES, QUERY, REWRITES, WAYS_IN, WITH_ASIDE, Computer
 from tests.memory.life.facts import FACTS, UNRELATED
 from tests.memory.life.judging import Judge, text_of
 from tests.memory.life.private_words import ERASURES, PRIVATE_WAYS, write_earlier_store
@@ -35,6 +36,9 @@ pytestmark = pytest.mark.skipif(not shutil.which("git"), reason="needs git")
 NAMES = ("laptop", "desktop")
 computers, numbers = st.sampled_from(NAMES), st.integers(0, 2)
 ways, changes = st.sampled_from(list(WAYS_IN)), st.sampled_from(list(CHANGES))
+TWO_CLAIMS = "Feature toggles live in LaunchDarkly, and certificates come from Vault."
+MODELS_WORD = "Unleash"
+"""No person says it."""
 
 
 @dataclass
@@ -45,6 +49,7 @@ class Event:
     withdrawn: set[str] = field(default_factory=set)
     says_aside: bool = False
     erased: str = ""
+    corrects_message: bool = False
     undoes: "Event | None" = None
 
 
@@ -122,6 +127,16 @@ class Life(RuleBasedStateMachine):
                 changed = CHANGES[how](computer, holding[-1], self.fact.stored.format(value))
                 self.undoable[name].append((changed.transaction, event))
 
+    @rule(name=computers, how=st.sampled_from(list(REWRITES)))
+    def let_a_model_change_a_message(self, name, how):
+        computer = self.computers[name]
+        if not any(event.corrects_message for event in self.known_on(computer)):
+            computer.turn(TWO_CLAIMS, "I see.")
+        id = computer.db.execute("MATCH (m:Memory {content: $text}) RETURN min(m.id)", {"text": TWO_CLAIMS}).value()
+        changed = REWRITES[how](computer, id, f"Feature toggles live in {MODELS_WORD} {len(self.events)}.")
+        self.undoable[name].append((changed.transaction, None))
+        self.events.append(Event({computer}, corrects_message=True))
+
     @precondition(lambda self: self.has_instructions)
     @rule(number=numbers)
     def edit_the_file(self, number):
@@ -176,6 +191,23 @@ class Life(RuleBasedStateMachine):
         computer = self.computers[name]
         for path, options in list(computer.sources.items()):
             computer.read(path, **options)
+
+    def _with_changed_messages(self):
+        return {computer for event in self.events if event.corrects_message for computer in event.known_on}
+
+    @invariant()
+    def what_is_attributed_to_the_user_was_written_by_a_person(self):
+        spoken = "MATCH (m:Memory) WHERE m.speaker = 'user' OR m.role = 'person' RETURN collect(m.content)"
+        for computer in self._with_changed_messages():
+            assert MODELS_WORD not in text_of(computer.db.execute(spoken).value())
+            assert not re.search(f"user: .*{MODELS_WORD}", computer.hook("Where do feature toggles live?", brief=True))
+
+    @invariant()
+    def a_models_change_to_one_claim_loses_no_other(self):
+        question = "Where do certificates come from?"
+        for computer in self._with_changed_messages():
+            assert "Vault" in text_of(computer.tool("recall_memories of core", question=question))
+            assert "Vault" in computer.hook(question)
 
     @invariant()
     def private_text_reaches_no_model(self):
@@ -269,6 +301,18 @@ def test_a_memory_that_is_replaced_here_and_archived_there_is_still_corrected(li
     life.sync()
     for computer in life.computers.values():
         assert "now true" in computer.hook(life.fact.aside.question)
+
+
+@pytest.mark.slow
+def test_one_life_with_each_change_of_a_message(life):
+    life.begin("word", "fact", ["prompt"], None)
+    for how, name in zip(REWRITES, (*NAMES, "laptop"), strict=True):
+        life.let_a_model_change_a_message(name, how)
+        life.sync()
+        life.what_is_attributed_to_the_user_was_written_by_a_person()
+        life.a_models_change_to_one_claim_loses_no_other()
+        for computer in life.computers.values():
+            assert computer.hook("Where do certificates come from?").count("now true") == 1
 
 
 def _keeps_its_secrets(life):

@@ -135,7 +135,7 @@ def test_a_stored_mark_gets_its_correction_or_keeps_the_message_out(db):
 def test_an_outdated_text_that_is_stored_again_holds(db):
     db.memory.forget(db.memory.store(CLAIM.format(5544)).id, "archive")
     say(db, SAID)
-    assert lines(remind(db))[0].startswith("- no longer true")
+    assert lines(remind(db))[0].startswith("- outdated")
     db.memory.store(CLAIM.format(5544))
     assert not lines(remind(db))
 

@@ -1,0 +1,54 @@
+"""When a memory was last stated, and with which words the user took it back.
+
+A repetition only adds an ``Episode``. It leaves ``at`` alone, which is a part of the claim that machines sync.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, Final
+
+import numpy as np
+
+from memoradb.core.arrays import slots_of
+from memoradb.core.temporal import DateTime
+from memoradb.storage.view import Direction, Element, GraphView
+
+from ..text.secrets import without_secrets
+from .changed import Change
+from .conversation import RETRACTED
+from .typed import typed
+
+WORDS_MAX: Final = 400
+"""The most characters of a retraction that are quoted. A longer one is left out, since a cut may change its meaning."""
+_NODE: Final = Element.NODE
+
+
+def last_stated(view: GraphView, slot: int, at: Any) -> Any:
+    """Return the time of a memory's last repetition, or else ``at``. A message keeps its time in its conversation."""
+    episodes = view.neighbours(slot, ("FROM",), Direction.OUT) if "Episode" in view.labels() else ()
+    if not episodes or view.item(_NODE, slot, "message") is not None:
+        return at
+    times = [at, *view.property(_NODE, slots_of(episodes), "at").values()]
+    return max((time for time in times if isinstance(time, DateTime)), key=DateTime.utc_ns, default=at)
+
+
+def repetitions_stamp(view: GraphView) -> object:
+    """Return a value that differs after a repetition was added or undone."""
+    return (len(view.nodes_with_label("Episode")), view.relationship_count()) if "Episode" in view.labels() else None
+
+
+def retracting_words(view: GraphView, change: Change, is_shown: Callable[[int], bool]) -> str:
+    """Return what the user typed in the turn that removed a memory as wrong, if all of it may be quoted."""
+    if RETRACTED not in view.relationship_types():
+        return ""
+    links = view.expand(np.array([change.slot]), (RETRACTED,), Direction.IN)
+    times = view.property(Element.RELATIONSHIP, links.relationship, "removed_ns").values()
+    # The memory may have been revived since, and removed for another reason.
+    prompts = sorted(slot for slot, time in zip(links.node.tolist(), times, strict=True) if time == change.time_ns)
+    for slot in prompts:
+        is_users = view.item(_NODE, slot, "source") == "user_input"
+        if not (is_users and view.item(_NODE, slot, "status") == "active" and is_shown(slot)):
+            return ""
+    words = "\n".join(typed(str(view.item(_NODE, slot, "content"))) for slot in prompts)
+    return without_secrets(words)[0] if len(words) <= WORDS_MAX else ""
