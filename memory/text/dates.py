@@ -141,10 +141,16 @@ def referred_after_edit(old: str, periods: list[str], first_day: int, new: str, 
 
     >>> referred_after_edit("Fly tomorrow", ["1970-01-02"], 0, "Fly tomorrow, and pay today", 10)
     ['1970-01-02', '1970-01-11']
+    >>> referred_after_edit("We fly on May 2", ["1970-05-02"], 100, "We fly on May 3", 2_000)
+    ['1970-05-03']
     """
     known = {mention.text: _written(mention.days) for mention in mentions(old[:READ_MAX], first_day)}
     if len(known) == len(periods):  # an earlier edit may have added some
         known = dict(zip(known, periods, strict=True))
+    months = _MONTH_NUMBERS.keys() & re.findall(r"\w+", old[:READ_MAX].lower())
+    for mention in mentions(new[:READ_MAX], first_day) if months else ():
+        if not months.isdisjoint(mention.text.split()):  # another day of the same month keeps its year
+            known.setdefault(mention.text, _written(mention.days))
     found = (known.get(mention.text) or _written(mention.days) for mention in mentions(new[:READ_MAX], today))
     return list(dict.fromkeys(found))[:REFERRED_MAX] or None
 
