@@ -1,4 +1,4 @@
-"""Ask the assistant to store a rule: once when a session starts, and when the user repeats an earlier session.
+"""Ask the assistant to store a rule: once when a session starts, and when the user repeats earlier sessions.
 
 A wish about how to work shares no word with a later task, so no search finds it. Only a rule in the briefing does, and
 only a model can write one. Likewise, only a model notices that the user contradicts a memory, so the start asks for
@@ -22,15 +22,14 @@ from ..local_time import local
 from ..model.typed import PASTED, typed
 from ..recall.corpus import Corpus
 from ..recall.cues import cues_of
-from ..recall.own_session import outside_session
 from ..search.hits import Found
 from ..search.lines import ASKING, quoted
 from ..text.secrets import without_secrets
 from ..threads.excerpts import around
-from ..threads.finding import Finder
 from ..threads.recurring import Recurrence, Recurrences
 from ..threads.turns import DAY_NS
 from .actions import is_directive
+from .earlier import EarlierThreads
 from .offer import Offer, Workspace
 
 AT_START: Final = (
@@ -42,12 +41,15 @@ AT_START: Final = (
 )
 WHY: Final = "you said this again, so the assistant was asked for a rule"
 LINE_CHARACTERS_MAX: Final = 350
+SESSIONS_MIN: Final = 2
+"""The earlier sessions that must have a statement. On real sessions, one alone nearly always had it by chance."""
 IN_VAIN_MAX, IN_VAIN_DAYS = 4, 14
 """How often one statement is asked about in a period, while no rule covers it. A routine order never gets one."""
 
 _LINE: Final = (
-    ASKING + " said in {sessions} too, last on {day}: {quote}. If it is how the user wants work done, store a rule"
-    " based_on {id}, with permits=false. A habit never permits pushing, deploying, deleting, sending or paying unasked."
+    ASKING + " said in {sessions} earlier sessions too, last on {day}: {quote}."
+    " If it is how the user wants work done, store a rule based_on {id}, with permits=false."
+    " A habit never permits pushing, deploying, deleting, sending or paying unasked."
 )
 _PLAIN_QUESTION: Final = re.compile(
     r"""(?:(?:and|so|ok|okay|hey|hi|btw|also|sorry|remind\ me|quick\ question)\W+)*
@@ -74,15 +76,14 @@ def may_ask(call: Call, is_subagent: bool) -> bool:
     return is_hook and may_store and not is_subagent
 
 
-def ask_for_rule(call: Call, corpus: Corpus, workspace: Workspace, finder: Finder, offer: Offer, prompt: str) -> None:
-    """If the user has said the same in another session and no rule covers it, quote that."""
-    turns = finder.turns
-    among = turns.prompts >= 0
-    for is_outside in outside_session(call, corpus, workspace.session, None) if workspace.session else ():
-        rows = (turns.of_row >= 0).nonzero()[0]
-        among[turns.of_row.take(rows.compress(~is_outside(rows)))] = False
+def ask_for_rule(
+    call: Call, corpus: Corpus, workspace: Workspace, earlier: EarlierThreads, offer: Offer, prompt: str
+) -> None:
+    """If the user has said the same in other sessions and no rule covers it, quote that."""
+    finder, turns = earlier.finder, earlier.finder.turns
+    among = (turns.prompts >= 0) & ~earlier.are_own
     said = Recurrences(turns).of(prompt, among, ignored=_PLAIN_QUESTION)
-    if said is None or _PLAIN_QUESTION.fullmatch(said.sentence):
+    if said is None or said.sessions < SESSIONS_MIN or _PLAIN_QUESTION.fullmatch(said.sentence):
         return
     slots = turns.prompts[said.turns]
     ids = set(map(str, corpus.view.property(Element.NODE, slots, "id").values()))
@@ -94,10 +95,8 @@ def ask_for_rule(call: Call, corpus: Corpus, workspace: Workspace, finder: Finde
 
 
 def _line(prompt: Found, said: Recurrence, day: str) -> str:
-    sessions = "an earlier session" if said.sessions == 1 else f"{said.sessions} earlier sessions"
-
     def line(text: str) -> str:
-        return _LINE.format(sessions=sessions, day=day, quote=quoted(text), id=prompt.id)
+        return _LINE.format(sessions=said.sessions, day=day, quote=quoted(text), id=prompt.id)
 
     words = without_secrets(typed(prompt.content))[0]
     if PASTED not in words and len(line(words)) <= LINE_CHARACTERS_MAX:
@@ -137,7 +136,7 @@ def _was_in_vain(call: Call, ids: set[str], said: Recurrence) -> bool:
     """Return whether assistants were asked about these prompts often enough. Without a record, each time counts."""
     log = call.state.question_log
     if not log.is_on:
-        return said.sessions > IN_VAIN_MAX
+        return said.sessions >= SESSIONS_MIN + IN_VAIN_MAX
     since_us = (call.context.now_ns - IN_VAIN_DAYS * DAY_NS) // 1_000
     recent = takewhile(lambda asked: asked.time_us >= since_us, log.giving_for(WHY))
     return sum(any(asked.why.get(id) == WHY for id in ids) for asked in recent) >= IN_VAIN_MAX

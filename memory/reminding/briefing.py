@@ -26,7 +26,7 @@ from .earlier import EarlierThreads
 from .offer import Offer, Reason, Workspace
 from .standing import Part, Standing
 
-THREADS_MAX: Final = 3
+THREADS_MAX: Final = 2
 LINES_MAX: Final = 8
 """The lines of medium importance with which a part takes turns. Its further ones get the room that is left."""
 THREADS_SHARE: Final = 0.2

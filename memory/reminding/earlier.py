@@ -48,6 +48,22 @@ class EarlierThreads:
             filters += outside_session(call, corpus, workspace.session, workspace.compacted_ns)
         return Finder(Turns(call, corpus, filters), workspace.projects)
 
+    @cached_property
+    def are_own(self) -> BoolArray:
+        """A mask of the turns of the model's own session. The finder has those before its last compaction."""
+        turns, workspace = self.finder.turns, self._workspace
+        are_own = np.zeros(turns.count, np.bool_)
+        if workspace.session and workspace.compacted_ns is not None:
+            rows = (turns.of_row >= 0).nonzero()[0]
+            for is_outside in outside_session(self._call, self._corpus, workspace.session, None):
+                are_own[turns.of_row.take(rows.compress(~is_outside(rows)))] = True
+        return are_own
+
+    def _since_own(self, among: BoolArray) -> BoolArray:
+        """Keep the turns after the session's own. Its summary tells its own work, which has overtaken the earlier."""
+        days = self.finder.turns.days
+        return among & (days > days.max(where=among & self.are_own, initial=-np.inf))
+
     @property
     def _is_on_feature_branch(self) -> bool:
         return self._workspace.is_repository and self._workspace.branch not in (None, *SHARED_BRANCHES)
@@ -58,7 +74,7 @@ class EarlierThreads:
             return iter(())
         is_recent = self.finder.age_days < RECENT_DAYS
         is_here = self._branches(self.finder.turns.replies) == self._workspace.branch
-        return _briefly(self.finder.latest(is_recent & is_here))
+        return _briefly(self.finder.latest(is_recent & self._since_own(is_here)))
 
     def latest(self) -> Iterator[list[Line]]:
         """Yield where the work stopped: on this feature branch if it has turns, or else on any.
@@ -70,6 +86,7 @@ class EarlierThreads:
         is_here = (of_replies == branch) | (self._branches(turns.prompts) == branch)
         if not (self._is_on_feature_branch and is_here.any()):
             is_here = np.ones(turns.count, np.bool_)
+        is_here = self._since_own(is_here)
         if unanswered := self.finder.unanswered(is_here):
             yield unanswered
         yield from _briefly(self.finder.latest(is_here & of_replies.astype(np.bool_)))

@@ -147,6 +147,10 @@ class Offer:
         """Return whether this text has a memory."""
         return id in self._given
 
+    def is_corrected(self, memory: Found) -> bool:
+        """Return whether a text repeats something that was corrected or taken back."""
+        return self.footer.corrector.check(memory.id, memory.content) != Checked()
+
     def keep_places(self, reasons: Iterable[Reason]) -> None:
         """Fix the order of some headings, whichever gets its first line first."""
         for reason in reasons:
@@ -304,7 +308,7 @@ class Offer:
 
     def add_line(self, line: str, quoted: Found | None = None, why: str = "") -> None:
         """Add a line of its own, such as one that asks the assistant for something. It may quote a memory."""
-        if quoted and self.footer.corrector.check(quoted.id, quoted.content) != Checked():
+        if quoted and self.is_corrected(quoted):
             return  # nothing is asked about words that were taken back
         self._records[line] = None
         self.size_bytes += size_bytes(line)

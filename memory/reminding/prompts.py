@@ -3,12 +3,17 @@
 from __future__ import annotations
 
 import re
+from itertools import groupby
 from typing import Final
 
 READ_MAX: Final = 20_000
 """Characters read of a prompt."""
 SEARCHED_MAX: Final = 600
 """Characters of prose that are searched for."""
+SIFTED_MAX: Final = 100_000
+"""Characters outside code fences in which the user's own lines are sought."""
+SHAPE_MAX: Final = 300
+"""Characters of a line that show its shape."""
 ERRORS_MAX: Final = 3
 ERROR_MAX: Final = 200
 """Characters read of an error's line."""
@@ -24,6 +29,14 @@ _CODE: Final = re.compile(
     | ^\ *(?:\w+\ )?[\w.\[\]]+\ [-+:]?=\  | ^\ *[\w.]+\(.*\)$ | ^\ *"[^"]*":""",
     re.VERBOSE,
 )
+_MACHINE_MADE: Final = re.compile(
+    r"""\s+(?![\s*-]|\d+[.)]\ ) | [\[<{}|+] | @@ | [^\w\s]+$  # indented, or markup
+    | [\s-]*[\w."/-]+:(?:\ +(?:[!-~]+|["'\[{].*))?$ | \s*-\ [!-~]+$ | (?:\w+\ )?[\w.-]+=  # settings
+    | .{0,40}\d:\d\d:\d\d | [\w./-]+:\d+ | (?:[a-z]+\ )?[A-Z]{3,}[\s:!] | .*\w(?:\t|\ {3})  # logs and columns
+    """,
+    re.VERBOSE | re.ASCII,
+)
+"""The shapes of lines in logs, configuration and code. A person may type one such line, but seldom several."""
 _ERROR: Final = re.compile(
     r"""\b(?:\w{0,60}(?:Error|Exception|Warning)(?:\ \[\w+\])?:|(?i:error|fatal|panic)(?:\[\w+\]|\ [A-Z]+\d+)?:
     | npm\ (?:ERR!|error)|E[A-Z]{4,}(?=[:\ ].*\d|:)|Segmentation\ fault|[\w-]{1,40}:\ command\ not\ found)""",
@@ -44,16 +57,38 @@ _CODE_WORD: Final = re.compile(r"\b(?:[A-Z]+_[A-Z_\d]+|E[A-Z]{4,}|[A-Z]{1,3}\d{3
 _GENERIC: Final = frozenset("error err fatal panic npm code the and for with was has from".split())
 
 
-def searches(prompt: str) -> list[str]:
-    r"""Return a prompt's prose without pasted code and logs, and then its last question alone.
+def without_pastes(prompt: str) -> str:
+    r"""Return a prompt without the code, logs and configuration around or between its sentences.
 
-    >>> searches("It rains.\nx = tea(1)\nWhere is Ada?")
+    Unlike ``typed``, which decides what may be quoted, this keeps a line when in doubt.
+
+    >>> without_pastes("web:\n  image: nginx\nWhere do flags go?\n```\nmake all\n```")
+    'Where do flags go?'
+    """
+    lines = _ends(_FENCED.sub("\n", prompt), SIFTED_MAX).splitlines()
+    kept: list[str] = []
+    for is_pasted, group in groupby(map(str.rstrip, lines), _may_be_pasted):
+        run = list(group)
+        if not is_pasted or (len(run) == 1 and not _CODE.search(run[0])):
+            kept += filter(None, run)
+    return "\n".join(kept)
+
+
+def _may_be_pasted(line: str) -> bool:
+    return not line.endswith("?") and bool(_MACHINE_MADE.match(line[:SHAPE_MAX]) or _CODE.search(line))
+
+
+def searches(prompt: str, own: str) -> list[str]:
+    r"""Return a prompt's prose without pasted code, its ``own`` words, and then its last question alone.
+
+    >>> searches("It rains.\nx = tea(1)\nWhere is Ada?", "It rains.\nWhere is Ada?")
     ['It rains.\nWhere is Ada?', 'Where is Ada?']
     """
     lines = map(str.rstrip, _ends(_FENCED.sub("\n", prompt), READ_MAX).strip().splitlines())
     prose = _ends("\n".join(line for line in lines if line and not _CODE.search(line)), SEARCHED_MAX)
-    questions = [sentence for sentence in re.split(r"(?<=[.!?])\s+|\n", prose) if sentence.endswith("?")]
-    return list(dict.fromkeys([prose, *questions[-1:]]))
+    own = _ends(own, SEARCHED_MAX) or prose
+    questions = [sentence for sentence in re.split(r"(?<=[.!?])\s+|\n", own) if sentence.endswith("?")]
+    return list(dict.fromkeys([prose, own, *questions[-1:]]))
 
 
 def _ends(text: str, length: int) -> str:
@@ -75,6 +110,11 @@ def errors(prompt: str) -> list[str]:
         if named := _NAMED.search(line):
             found.append(named[0][:ERROR_MAX])
     return [*dict.fromkeys(found)][-ERRORS_MAX:]
+
+
+def without_errors(text: str) -> str:
+    """Remove the lines that state an error. They are matched strictly, since two errors have most words in common."""
+    return "\n".join(line for line in map(str.rstrip, text.splitlines()) if line and not errors(line))
 
 
 def failures(output: str) -> list[str]:

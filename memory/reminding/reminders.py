@@ -3,31 +3,37 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable
 from functools import partial
 from itertools import islice
 from typing import Final
 
 from ..call import Call
 from ..recall.corpus import Corpus
+from ..recall.patterns import objects
 from ..schema import CLEAR_FIT
 from ..search.budget import LINE_BYTES_MAX
 from ..search.sections import Budget, Sections, line_bytes
 from ..text.links import LINK, is_word
-from ..threads.finding import UNDER_WAY, UNPREPARED
+from ..threads.excerpts import plan_heading
+from ..threads.finding import UNDER_WAY, UNPREPARED, Finder, Matches, Thresholds
 from ..threads.matching import is_informative
-from ..threads.quoting import SHORT_CHARACTERS
+from ..threads.quoting import SHORT_CHARACTERS, Thread
+from ..threads.reading import OPENING_CHARACTERS
 from .asking import ask_for_rule
 from .briefing import STOPPED
 from .commits import current_commits
 from .earlier import EarlierThreads
 from .offer import Offer, Reason, Workspace, masked
-from .prompts import errors, mentions, searches
+from .prompts import errors, mentions, searches, without_errors, without_pastes
 from .stored import Stored
 
 MEMORIES_MAX, PERHAPS_MAX = 5, 4
 """The most stored memories with a clear match, and without one."""
 LINES_MAX: Final = 3
 """The most threads that are given as one line each."""
+RETURNS_MAX: Final = 2
+"""The most quoted messages for which a later turn is sought."""
 COMMITS_MAX: Final = 2
 FIXES_MAX: Final = 2
 """The most memories, and the most threads, for errors."""
@@ -54,6 +60,10 @@ _RECORD: Final = "this dated record of earlier threads, in which later words ove
 _THREAD: Final = Reason(_RECORD, "an earlier session on this subject")
 _THREAD_OF_FIX: Final = Reason(_RECORD, "an earlier session with this error")
 _THREAD_OF_DAY: Final = Reason(_RECORD, "a session of the time that was asked about")
+_RECENT: Final = Reason(_RECORD, "a session of the last day, probably on this subject")
+_RETURN: Final = Reason(
+    "later words that perhaps return to the above; ignore them if not", "perhaps returns to an earlier session"
+)
 _PERHAPS: Final = Reason(
     "earlier threads that perhaps concern this; recall an id to read one", "an earlier session, perhaps on this subject"
 )
@@ -74,7 +84,8 @@ def add_reminders(
 ) -> float:
     """Add the memories that fit a prompt to an offer. Return the fit of the best one that was stored on purpose."""
     stored, earlier = Stored(call, corpus, workspace), EarlierThreads(call, corpus, workspace)
-    texts, pasted = searches(prompt), errors(prompt)
+    words, pasted, briefed = without_pastes(prompt), errors(prompt), set(offer.told)
+    texts = searches(prompt, words)
     each = (stored.fitting(text, MEMORIES_MAX) for text in texts)
     fits = max(each, key=lambda found: max((fit for _, fit in found), default=0))
     if (links := _bare_links(corpus, prompt)) is not None:
@@ -87,19 +98,17 @@ def add_reminders(
     fixes, fitting = stored.marked(fixes), stored.marked([one for one, own in fits if own >= least])
     is_clear = any(own >= CLEAR_FIT and not offer.has_given(one) for one, own in fits)
 
-    # A pasted error is matched strictly, below: one that differs in a name has most words in common.
-    searched = texts[0] if pasted else prompt[:SEARCHED_MAX]
-    searched = "\n".join(line for line in searched.splitlines() if not errors(line))
+    # A paste dilutes the user's words, so these are searched alone, and first. The paste can then only add.
+    whole = texts[0] if pasted else prompt
+    searched = list(dict.fromkeys(without_errors(text[:SEARCHED_MAX]) for text in (words or whole, whole)))
     thresholds = UNPREPARED if is_first else UNDER_WAY
-    if links is None:
-        clear, weak = earlier.finder.matching(searched, thresholds)
-    else:
-        clear, weak = list(islice(earlier.finder.saying(searched, partial(_has_link, links)), len(links))), ()
+    matches = [_matching(corpus, earlier.finder, text, thresholds) for text in searched]
+    clear = any(found.clear for found in matches)
 
     # The best stored memories get their room first, but leave the threads theirs.
     until_bytes = max(TEXT_BYTES_MAX - THREADS_BYTES, offer.size_bytes + STORED_BYTES) if clear else TEXT_BYTES_MAX
     until_bytes = min(until_bytes, TEXT_BYTES_MAX)
-    part_for = partial(earlier.finder.part_for, text=searched)
+    part_for = partial(earlier.finder.part_for, text=searched[0])
     offer.keep_places([_STORED, _STORED_PERHAPS, _THREAD])
     sure, unsure = ([*fixes, *fitting], []) if is_clear else (fixes, fitting)
     for reason, memories, count_max in ((_STORED, sure, MEMORIES_MAX), (_STORED_PERHAPS, unsure, PERHAPS_MAX)):
@@ -112,27 +121,67 @@ def add_reminders(
         offer.add(reason, memories, count_max, until_bytes, part_for, excerpts, _THREAD if clear else None)
 
     if workspace.asks:
-        ask_for_rule(call, corpus, workspace, earlier.finder, offer, searched if pasted else prompt)
-    if is_first or len(prompt) >= SHORT_CHARACTERS:
-        threads = (thread.parts() for thread in clear)
-    else:  # the model has its own context, and a few words resemble much
-        sentences = (thread.sentence() for thread in clear[:1])
-        threads = ([lines] for lines in sentences if not all(offer.has_given(line.memory) for line in lines))
-    count = offer.add_threads(_THREAD, threads, min(TEXT_BYTES_MAX, offer.size_bytes + THREADS_BYTES))
+        ask_for_rule(call, corpus, workspace, earlier, offer, searched[0] if pasted else prompt)
+    is_plan = len(words) > SEARCHED_MAX or (len(prompt) > SEARCHED_MAX and bool(plan_heading(words)))
+    # With a plan, or in the middle of a session, the model has its own context. A few words also resemble much.
+    is_under_way = not is_first or bool(earlier.are_own.any())
+    is_brief = bool(plan_heading(words)) if is_plan else is_under_way and len(prompt) < SHORT_CHARACTERS
+    count, is_answered = _add_clear(offer, matches, is_brief), bool(matches[0].clear)
+    if not is_plan and (is_first or objects(words[:OPENING_CHARACTERS])):
+        is_answered |= _add_recent(earlier, offer, matches[0].recent)
     count += _add_solved(earlier, offer, pasted)
     # A whole plan has its own context. For a team that pastes plans, commits would more than double the text.
-    if len(stored.commit_rows) and links is None and (pasted or len(prompt) <= SEARCHED_MAX):
-        commits = current_commits(call, corpus, workspace, stored.commit_rows, searched, thresholds)
-        for reason, lines in zip((_COMMIT, _COMMIT_PERHAPS), commits, strict=True):
+    if len(stored.commit_rows) and links is None and (pasted or not is_plan):
+        of_texts = (current_commits(call, corpus, workspace, stored.commit_rows, text, thresholds) for text in searched)
+        for reason, lines in zip((_COMMIT, _COMMIT_PERHAPS), next(filter(any, of_texts), ([], [])), strict=True):
             offer.add_each(reason, ([masked(line)] for line in lines), COMMITS_MAX, TEXT_BYTES_MAX)
     if stored.dates:
         of_dates = earlier.within(stored.dates)
         offer.add_each(_THREAD_OF_DAY, of_dates, LINES_MAX, TEXT_BYTES_MAX)
-    elif _WHERE_STOPPED.search(texts[0]):
+    elif _WHERE_STOPPED.search(searched[0]) or _WHERE_STOPPED.search(texts[0]):
         offer.add_each(STOPPED, earlier.latest(), LINES_MAX, TEXT_BYTES_MAX)
-    elif len(prompt) <= SEARCHED_MAX:  # a whole plan has its own context: of 15 such hints, none helped
-        offer.add_each(_PERHAPS, (thread.topic() for thread in weak), 1 if clear else LINES_MAX - count, TEXT_BYTES_MAX)
+    else:
+        if not is_plan:  # of 15 hints for plans, none helped
+            topics = (thread.topic() for found in matches for thread in found.weak)
+            offer.add_each(_PERHAPS, topics, 1 if is_answered else LINES_MAX - count, TEXT_BYTES_MAX)
+        _add_returns(earlier.finder, offer, briefed)
     return fit
+
+
+def _matching(corpus: Corpus, finder: Finder, text: str, thresholds: Thresholds) -> Matches:
+    if (links := _bare_links(corpus, text)) is None:
+        return finder.matching(text, thresholds)
+    return Matches(list(islice(finder.saying(text, partial(_has_link, links)), len(links))), iter(()))
+
+
+def _add_clear(offer: Offer, matches: list[Matches], is_brief: bool) -> int:
+    """Add the threads that clearly match, those of the first search first. Return how many are new to the model."""
+    count, until_bytes = 0, min(TEXT_BYTES_MAX, offer.size_bytes + THREADS_BYTES)
+    quoted = set[int]()
+    for found in matches:
+        clear = [thread for thread in found.clear if quoted.isdisjoint(thread.numbers)]
+        quoted.update(*(thread.numbers for thread in clear))
+        if is_brief:
+            sentences = (thread.sentence() for thread in clear[:1])
+            threads = ([lines] for lines in sentences if not all(offer.has_given(line.memory) for line in lines))
+        else:
+            threads = (thread.parts() for thread in clear)
+        count += offer.add_threads(_THREAD, threads, until_bytes)
+    return count
+
+
+def _add_recent(earlier: EarlierThreads, offer: Offer, threads: Iterable[Thread]) -> bool:
+    """Quote the first thread of another session, unless it would need a correction. Return whether it was added."""
+    lines = next((thread.exchange() for thread in threads if not earlier.are_own[thread.numbers[0]]), [])
+    return not any(offer.is_corrected(line.memory) for line in lines) and offer.add_new(_RECENT, lines, TEXT_BYTES_MAX)
+
+
+def _add_returns(finder: Finder, offer: Offer, briefed: set[str]) -> None:
+    """Add the later turns that return to the best messages which matched the prompt."""
+    matched = [id for id, opened_by in offer.told.items() if opened_by is None and id not in briefed]
+    for number in finder.turns_of(id for id in matched if not offer.was_asked_about({id}))[:RETURNS_MAX]:
+        lines = [line for line in finder.returning_to(number) if not offer.is_corrected(line.memory)]
+        offer.add_new(_RETURN, lines, TEXT_BYTES_MAX)
 
 
 def _bare_links(corpus: Corpus, prompt: str) -> set[str] | None:
@@ -160,7 +209,8 @@ def add_fixes(call: Call, corpus: Corpus, workspace: Workspace, offer: Offer, fa
 def _add_solved(earlier: EarlierThreads, offer: Offer, failures: list[str]) -> int:
     count = 0
     for thread in (thread for error in failures for thread in earlier.solving(error)):
-        count += offer.add_threads(_THREAD_OF_FIX, [thread.parts()], min(TEXT_BYTES_MAX, offer.size_bytes + FIX_BYTES))
+        parts = [thread.exchange(), *thread.parts()]  # the fix is in the reply, which must not be dropped
+        count += offer.add_threads(_THREAD_OF_FIX, [parts], min(TEXT_BYTES_MAX, offer.size_bytes + FIX_BYTES))
         if count == FIXES_MAX:
             break
     return count

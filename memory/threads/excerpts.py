@@ -33,9 +33,15 @@ def title(prompt: str) -> str:
     >>> title("Implement this plan:\n\n# Page breaks for invoices\n\nFirst ...")
     'Page breaks for invoices'
     """
+    return plan_heading(prompt) or typed(prompt).replace(PASTED, "").strip()
+
+
+def plan_heading(prompt: str) -> str:
+    """Return the heading of the plan that a prompt hands over, or an empty string if it is no plan."""
+    if not (heading := _HEADING.search(prompt[:LIST_MAX])):
+        return ""
     own = typed(prompt).replace(PASTED, "").strip()
-    heading = _HEADING.search(prompt[:LIST_MAX])
-    return heading[1].strip() if heading and own.endswith(_COLONS) and "plan" in own.lower() else own
+    return heading[1].strip() if own.endswith(_COLONS) and "plan" in own.lower() else ""
 
 
 def shortened(text: str, length: int) -> str:

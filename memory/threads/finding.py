@@ -21,8 +21,8 @@ from ..schema import CLEAR_FIT
 from ..search.hits import Found
 from ..search.lines import Line
 from .matching import TERMS_MAX, Match, Units, is_informative
-from .quoting import Quoter, Thread
-from .reading import Reader, messages_of
+from .quoting import ENDING_CHARACTERS, Quoter, Thread
+from .reading import PAUSE_NS, Reader, messages_of
 from .turns import DAY_NS, Turns
 
 CLEAR_LEAD: Final = 2.5
@@ -41,6 +41,12 @@ CLEAR_MAX: Final = 3
 CANDIDATES_MAX: Final = 12
 """The best turns whose threads are read."""
 HALF_LIFE_DAYS: Final = 7
+TOPIC_SHARE_MIN: Final = 0.4
+"""The share of a text that the topic of a weak match needs, unless it stands out. The model sees only that topic."""
+RECENT_PLACES, RECENT_SCORE = 3, 0.65
+"""A fair match from the last day is among this many best turns, and has this score."""
+RETURN_LEAD, RETURN_SCORE = 1.5, 0.25
+"""The lead and the score with which a later turn matches the words of an earlier one, if it returns to that."""
 
 
 class Thresholds(NamedTuple):
@@ -56,10 +62,12 @@ class Thresholds(NamedTuple):
     """The score of a weak one that has the ``OUTSTANDING_LEAD``."""
     meaning: float
     """The ``fit`` from which meaning counts at all."""
+    recent: float
+    """The share of the text that a fair match from the last day has. On real sessions, most below 0.33 were noise."""
 
 
-UNPREPARED: Final = Thresholds(0.9, 1.0, 1.0, 0.7, CLEAR_FIT)
-UNDER_WAY: Final = Thresholds(1.8, 2.0, 1.5, 2.0, CLEAR_MEANING)
+UNPREPARED: Final = Thresholds(0.9, 1.0, 1.0, 0.7, CLEAR_FIT, 0.33)
+UNDER_WAY: Final = Thresholds(1.8, 2.0, 1.5, 2.0, CLEAR_MEANING, 0.55)
 """The thresholds for the start of a task, and for later prompts, when the model has its own context."""
 
 
@@ -70,6 +78,8 @@ class Matches(NamedTuple):
     """The best, and then the latest."""
     weak: Iterator[Thread]
     """Best first. Beside clear ones, only later threads."""
+    recent: Iterable[Thread] = ()
+    """The fair matches among the last day's work, best first, unless one is clear."""
 
 
 class Finder:
@@ -108,7 +118,41 @@ class Finder:
             is_weak |= is_near | (is_ahead & (match.scores >= thresholds.outstanding))
         ranks = recent + nearness
         weak = best_first(ranks, is_weak & (ranks >= NEAR_BEST * ranks.max(where=is_weak, initial=0.0)))
-        return Matches(clear, self.threads(weak, match.weights, taken))
+        telling = (
+            thread
+            for thread in self.threads(weak, match.weights, taken)
+            if (is_ahead | is_near)[thread.numbers].any() or thread.topic_share() >= TOPIC_SHARE_MIN
+        )
+        return Matches(clear, telling, self._recent(match, thresholds.recent, set(taken)))
+
+    def _recent(self, match: Match, covered_min: float, taken: set[int]) -> Iterator[Thread]:
+        turns = self.turns
+        best = np.array(best_first(match.scores, match.scores >= RECENT_SCORE)[:RECENT_PLACES], np.int64)
+        is_recent = turns.days.take(best) > turns.call.context.now_ns / DAY_NS - 1
+        best = best.compress(is_recent & (match.covered.take(best) >= covered_min))
+        if len(best) and taken.isdisjoint(best.tolist()):
+            work = best.compress(turns.corpus.messages_in(turns.replies.take(best)).are_in(Kind.CODING))
+            yield from self.threads(self._without_chores(work.tolist()), match.weights, taken)
+
+    def turns_of(self, memory_ids: Iterable[str]) -> list[int]:
+        """Return the distinct turns that have some memories, in the order of these."""
+        return [number for number in dict.fromkeys(map(self._reader.number_of, memory_ids)) if number is not None]
+
+    def returning_to(self, number: int) -> list[Line]:
+        """Return the user's words in a later sitting that seem to take up a turn's subject, as one line or none.
+
+        A change of mind shares more words with what it changes than with a prompt that needs to know of it.
+        """
+        reader, turns = self._reader, self.turns
+        pause_days = np.where(turns.sessions == turns.sessions[number], PAUSE_NS / DAY_NS, 0.0)
+        is_later, turn = turns.days > turns.days[number] + pause_days, reader.turn(number)
+        if not is_later.any() or turn.is_routine or not (words := turn.words.replace(PASTED, "").strip()):
+            return []
+        match = self._matcher.match(f"{words}\n{turn.reply.content if turn.reply else ''}"[:ENDING_CHARACTERS])
+        best = match.scores.max(where=is_later, initial=0.0)
+        is_later &= match.scores >= max(RETURN_LEAD * match.baseline, RETURN_SCORE, NEAR_BEST * best)
+        newest, quoter = best_first(turns.days, is_later), Quoter(reader, match.weights)
+        return next(filter(None, (Thread([reader.turn(later)], later, quoter).statement() for later in newest)), [])
 
     def saying(self, text: str, test: Callable[[str], bool]) -> Iterator[Thread]:
         """Yield the threads of the best turns for a text in which what was said passes a test."""
@@ -160,7 +204,10 @@ class Finder:
         """Yield the threads of some turns, newest first."""
         numbers = among.nonzero()[0]
         newest = numbers.take(np.lexsort((-numbers, -self.turns.days.take(numbers))))
-        return self.threads(newest[: 10 * CANDIDATES_MAX].tolist(), {}, set())
+        return self.threads(self._without_chores(newest[: 10 * CANDIDATES_MAX].tolist()), {}, set())
+
+    def _without_chores(self, numbers: Iterable[int]) -> Iterator[int]:
+        return (number for number in numbers if not self._reader.turn(number).is_chore)
 
     def unanswered(self, among: BoolArray) -> list[Line]:
         """Return the prompt of the latest of some turns if a coding session ended with it, as at a usage limit."""

@@ -8,6 +8,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from functools import cached_property
+from itertools import chain
 from typing import Final
 
 from msgspec.structs import replace
@@ -47,6 +48,10 @@ class Quoter:
     def weight(self, text: str) -> float:
         """Return how well a text matches."""
         return sum(self._weights.get(term, 0.0) for term in self.reader.matcher.terms(text)) if self._weights else 0.0
+
+    def share(self, text: str) -> float:
+        """Return a text's ``weight`` as a share of the greatest possible one."""
+        return self.weight(text) / (sum(self._weights.values()) or 1.0)
 
     def placed(self, turn: Turn, line: Line) -> Line:
         """Give the line of one of a turn's messages its place in the conversation."""
@@ -109,13 +114,21 @@ class Thread:
         return bool(self._turns)
 
     def parts(self) -> Iterator[list[Line]]:
-        """Yield what matched, then how the thread ended and the user's later words, and then the earlier ones."""
+        """Yield what matched, then how the thread ended and the user's later words, and then the earlier ones.
+
+        An earlier reply comes only with what may have overruled it, so a lack of room drops that reply first.
+        """
         matched, ending = self._matched, self._ending
-        yield self._marked(self._match())
         later = [turn for turn in reversed(self._turns) if turn.number > matched.number and self._states(turn)]
         parts = [self._words(turn) for turn in later]
         if ending:
             parts.insert(1, [*self._words(ending), *self._reply(ending, ENDING_CHARACTERS)])
+        first = self._words(matched)
+        if matched is ending:
+            first += self._reply(matched, ENDING_CHARACTERS)
+        elif self._is_reply_better():
+            parts.insert(0, [*self._challenged_reply(PASSAGE_CHARACTERS), *chain(*parts[:2])])
+        yield self._marked(first or (parts[0] if parts else []))
         yield from filter(None, parts)
         earlier = [turn for turn in self._turns if turn.number < matched.number]
         yield from filter(None, (self._words(turn, START_CHARACTERS) for turn in earlier[:1]))
@@ -126,10 +139,31 @@ class Thread:
         turn = self._matched
         text = around(turn.words, START_CHARACTERS, self._quoter.weight)
         if self._is_reply_better() or not (turn.prompt and self._is_quoted(turn) and statements(text).strip(" .")):
-            return self._marked(self._reply(turn, PASSAGE_CHARACTERS))
+            return self._marked(self._challenged_reply(PASSAGE_CHARACTERS))
         objections = [later for later in self._turns if later.number == turn.number + 1 and later.objects]
         lines = [line for later in objections for line in self._words(later, START_CHARACTERS)]
         return self._marked([self._line(turn, turn.prompt, text), *lines])
+
+    def exchange(self) -> list[Line]:
+        """Return the turn that matched with its reply, and briefly how the thread ended."""
+        matched, ending = self._matched, self._ending
+        length = ENDING_CHARACTERS if matched is ending else PASSAGE_CHARACTERS
+        lines = [*self._words(matched, PASSAGE_CHARACTERS), *self._challenged_reply(length)]
+        if ending and ending.number > matched.number:
+            lines += [*self._words(ending, PASSAGE_CHARACTERS), *self._reply(ending, PASSAGE_CHARACTERS)]
+        return self._marked(lines)
+
+    def statement(self) -> list[Line]:
+        """Return one line with the user's words in the turn that matched, if they tell something by themselves."""
+        turn = self._matched
+        if not (turn.prompt and self._is_quoted(turn) and self._states(turn)):
+            return []
+        text = around(turn.words, PASSAGE_CHARACTERS, self._quoter.weight)
+        return self._marked([self._line(turn, turn.prompt, text)])
+
+    def topic_share(self) -> float:
+        """Return the share of the searched text's weight that the line of ``topic`` has."""
+        return sum(self._quoter.share(line.text) for line in self.topic())
 
     def topic(self) -> list[Line]:
         """Return one line with what the thread was about, and the files that it changed; none if no prompt tells."""
@@ -167,12 +201,12 @@ class Thread:
         message = turn.prompt if self._is_quoted(turn) else turn.reply
         return message.id if message else ""
 
-    def _match(self) -> list[Line]:
-        turn = self._matched
-        reply = self._reply(turn, PASSAGE_CHARACTERS) if self._is_reply_better() and turn is not self._ending else []
-        if turn is self._ending:
-            reply = self._reply(turn, ENDING_CHARACTERS)
-        return [*self._words(turn), *reply]
+    def _challenged_reply(self, length: int) -> list[Line]:
+        """Return the reply that matched. If the user doubted it, the next one follows, which may retract it."""
+        lines, answer = self._reply(self._matched, length), self._reader.answer_to(self._matched)
+        if lines and answer and answer.number in self.numbers and (answer.objects or asks(answer.words)):
+            lines += [*self._words(answer), *self._reply(answer, PASSAGE_CHARACTERS)]
+        return lines
 
     def _is_reply_better(self) -> bool:
         turn, weight = self._matched, self._quoter.weight

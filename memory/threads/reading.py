@@ -84,6 +84,11 @@ class Turn(Struct, eq=False):
         """Whether the user's words may refuse or correct the reply before them."""
         return objects(self.words)
 
+    @property
+    def is_chore(self) -> bool:
+        """Whether its reply only acknowledges a routine prompt, as "Committed" does."""
+        return self.is_order or (self.is_routine and not self.changed)
+
 
 class Reader:
     """Reads some turns, each once."""
@@ -239,6 +244,7 @@ class Reader:
             return None
         if slot == self.turns.prompts.item(number):
             content = _without_context(content) or content
+        self._slots[id] = slot
         hit = Hit(slot, self.turns.sessions.item(number), Passage(id, content, []), why="in the thread")
         return shown(self.turns.call, 1.0, [hit])[0]
 

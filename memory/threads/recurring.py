@@ -33,6 +33,8 @@ CANDIDATES_MAX: Final = 24
 """The prompts that are read for one sentence."""
 
 _BREAK: Final = re.compile(r"(?<=[.!?;] )|(?<=[\u3002\uff01\uff1f])| - ")
+_PATH: Final = re.compile(r"(?<!\S)(?:@|[!-.0-~]*/)[!-~]+")
+"""A path, a mentioned file or a slash command. Its parts would count as several rare words in a row."""
 
 
 class Recurrence(NamedTuple):
@@ -116,7 +118,9 @@ class Recurrences:
     def _split(self, prompt: str) -> list[_Sentence]:
         sentences: list[_Sentence] = []
         for text in _BREAK.split(typed(prompt).replace(PASTED, ". ")):
-            every = self._corpus.reader.settings.analyze.phrase(LINK.sub(" ", text))
+            if text.rstrip().endswith(": ."):  # it only announces a paste, as a client's line before a plan does
+                continue
+            every = self._corpus.reader.settings.analyze.phrase(_PATH.sub(" ", LINK.sub(" ", text)))
             if terms := [term for term in every if term not in FILLER_TERMS and is_word(term)]:
                 sentences.append(_Sentence(text.strip(), frozenset(terms), frozenset(pairwise(terms))))
             if len(sentences) == SENTENCES_MAX:

@@ -24,6 +24,12 @@ def asked(session, prompt):
     return [line for line in session.ask(prompt).splitlines() if line.startswith("MemoraDB asks: said")]
 
 
+def said_twice(home, folder, prompt):
+    for _ in range(2):
+        (session := Client(home, folder)).turn(prompt, "Done.")
+    return session
+
+
 def run(session, line, name="PreToolUse", **fields):
     return session.send(name, tool_name="Bash", tool_input={"command": line}, **fields)
 
@@ -46,13 +52,13 @@ def test_a_start_asks_even_in_an_empty_store_but_not_one_that_cannot_store(home)
         ("提交之前请更新变更日志", "好的。提交之前请更新变更日志"),
     ],
 )
-def test_what_was_typed_in_another_session_is_quoted_once(home, first, again):
+def test_what_was_typed_in_two_other_sessions_is_quoted_once(home, first, again):
     folder = home.repository("alpha")
-    (earlier := Client(home, folder)).turn(first, "Done.")
+    earlier = said_twice(home, folder, first)
     assert not asked(earlier, again) and not asked(Client(home, home.repository("beta")), again)
     session = Client(home, folder)
     (line,) = asked(session, again)
-    assert "an earlier session" in line and (DRAFT in line or first in line) and "never permits" in line
+    assert "2 earlier sessions" in line and (DRAFT in line or first in line) and "never permits" in line
     assert len(line) <= 350 and not own_words(line, "").text and not asked(session, again)
     assert not asked(session, "Why is the ledger slow?")
 
@@ -60,8 +66,8 @@ def test_what_was_typed_in_another_session_is_quoted_once(home, first, again):
 @pytest.mark.parametrize("way", ["cites", "has its words", "has its cues", "was removed"])
 def test_it_does_not_ask_where_a_rule_covers_it(home, way):
     folder, memory = home.repository("alpha"), home.db.memory
-    Client(home, folder).turn(DRAFT, "Done.")
-    prompt = home.db.execute("MATCH (m:Memory {message: 'prompt'}) RETURN m.id").value()
+    said_twice(home, folder, DRAFT)
+    prompt = home.db.execute("MATCH (m:Memory {message: 'prompt'}) RETURN m.id LIMIT 1").value()
     text = "Open each pull request as a draft" if way == "has its words" else "Keep reviews optional at first"
     options = {"based_on": prompt} if way in ("cites", "was removed") else {}
     options |= {"cues": "draft, pull request"} if way == "has its cues" else {}
@@ -77,12 +83,14 @@ def test_it_does_not_ask_where_a_rule_covers_it(home, way):
         ("Which provider sends our transactional mail?", 0),
         ("Does the ledger export round totals?", 0),
         ("which provider sends transactional mail", 0),
+        ("See @frontend/assets/agent-logos and docs/ledger/rounding.md", 0),
+        ("Carry out the approved blueprint:\n\n# Page breaks\n\nFirst measure.", 0),
         (f"Can you {DRAFT}?", 1),
     ],
 )
-def test_it_asks_for_no_rule_at_a_plain_question(home, prompt, count):
+def test_it_asks_for_no_rule_at_a_plain_question_a_path_or_the_opening_of_a_paste(home, prompt, count):
     folder = home.repository("alpha")
-    Client(home, folder).turn(prompt, "Done.")
+    said_twice(home, folder, prompt)
     assert len(asked(Client(home, folder), prompt)) == count
 
 
@@ -92,7 +100,7 @@ def test_it_does_not_ask_again_and_again_in_vain(home):
         session = Client(home, folder)
         lines += asked(session, DRAFT)
         session.turn(DRAFT, "Done.")
-    assert len(lines) == IN_VAIN_MAX and f"{IN_VAIN_MAX} earlier sessions" in lines[-1]
+    assert len(lines) == IN_VAIN_MAX and f"{IN_VAIN_MAX + 1} earlier sessions" in lines[-1]
 
 
 @pytest.mark.parametrize(
