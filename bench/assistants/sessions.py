@@ -6,7 +6,7 @@
 | second team | `PackmindHub/context-evaluator` | Apache-2.0 |
 
 They are read from a clone with the branch ``entire/checkpoints/v1``, and never stored here. Only the earlier two thirds
-of each team's sessions are used, so that the rest can check what was tuned on them.
+of each team's sessions are used for tuning, so that ``blind`` can check the result on the rest.
 """
 
 from __future__ import annotations
@@ -33,7 +33,14 @@ class Session(NamedTuple):
     blob: str
 
 
-def teams(entire_clone: str | None, packmind_clone: str | None, folder: Path) -> Iterator[tuple[str, list[Path]]]:
+def tuned_count(count: int) -> int:
+    """Return how many of a team's sessions may be used for tuning."""
+    return count * 2 // 3
+
+
+def teams(
+    entire_clone: str | None, packmind_clone: str | None, folder: Path, with_held_back: bool = False
+) -> Iterator[tuple[str, list[Path]]]:
     """Yield the name of each team whose clone is given, and its transcripts in the order in which they began.
 
     They are written to ``FOLDER/TEAM/projects/-project/SESSION.jsonl``, as Claude Code keeps them.
@@ -44,7 +51,7 @@ def teams(entire_clone: str | None, packmind_clone: str | None, folder: Path) ->
         project = folder / team / "projects" / "-project"
         project.mkdir(parents=True)
         sessions, paths = _sessions(clone, commit), []
-        for session in sessions[: len(sessions) * 2 // 3]:
+        for session in sessions if with_held_back else sessions[: tuned_count(len(sessions))]:
             paths.append(project / f"{session.id}.jsonl")
             paths[-1].write_bytes(_git(clone, "cat-file", "blob", session.blob))
         yield team, paths

@@ -73,7 +73,8 @@ def show(table: Table) -> Table:
 
 def _with_caption(result: Record) -> str:
     """Return a table with its command, and when and where it was measured."""
-    caption = "Measured by `make bench-manual ONLY={name}` on {taken}, on {machine}.".format(**result)
+    command = result.get("command", f"make bench-manual ONLY={result['name']}")
+    caption = f"Measured by `{command}` on {result['taken']}, on {result['machine']}."
     if versions := ", ".join(f"{package} {version}" for package, version in result["versions"].items()):
         caption += f"\nCompared with {versions}."
     return f"{markdown(result['table'])}\n\n{caption}"
