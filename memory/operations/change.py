@@ -26,6 +26,7 @@ from ..storing.withholding import WAITS_AS_FOREIGN
 from ..text.secrets import Keep, Masked
 from .review import Decided, decide
 
+_WHOLE_MESSAGE: Final = "The whole message is removed. If a part of it is still true, store that part."
 _KEPT_OUT: Final = (
     "MemoraDB's hook will not capture this {}, and hides what it has of it when this turn ends. "
     "Memories that were stored {} stay, and so does the client's own history."
@@ -213,7 +214,13 @@ def _forget(call: Call, ids: list[str] | str, mode: Forgetting | str) -> list[Fo
 
         return [Forgotten(id, "hidden", same=same) for id, same in hide_all(call, ids).items()]
     status = "retracted" if mode == "retract" else "archived"
-    return [Forgotten(id, *outcome) for id, outcome in forget_all(call, ids, status).items()]
+    outcomes = forget_all(call, ids, status)
+    notes: dict[str, str] = {}
+    if call.is_by_model:
+        from ..storing.corrections import messages_among  # loads NumPy
+
+        notes = dict.fromkeys(messages_among(call.guarded, outcomes), _WHOLE_MESSAGE)
+    return [Forgotten(id, *outcome, note=notes.get(id)) for id, outcome in outcomes.items()]
 
 
 class Undone(Written):

@@ -22,6 +22,7 @@ from memoradb.storage.view import Direction, Element, GraphView
 from ..local_time import local
 from ..model.access import Audience
 from ..model.changed import Change, changes, with_metadata
+from ..model.conversation import RETRACTED
 from ..model.former import Secret, has_secret, secrets_taken_out
 from ..model.headings import listed_heading
 from ..model.restrictions import neighbours
@@ -214,7 +215,8 @@ class Corrector:
             if correction and correction.slot != slot:
                 if change in marked and not correction.text:
                     return Checked(is_denied=True)
-                found.setdefault(correction.id, correction)
+                if correction.text or change not in self._linked(slot, [RETRACTED], Direction.OUT):
+                    found.setdefault(correction.id, correction)  # a bare "withdrawn" would deny the retraction itself
         certain = (match for match in matches if not match.change.is_of_message)
         claims = [match.claim for match in certain if found and self._correction(match.change)]
         is_bare = is_spoken and any(claim.is_all_of(whole) for claim in claims) and not self._item(slot, "pinned")

@@ -44,17 +44,32 @@ def test_a_message_is_quoted_with_its_correction(tool, session):
     assert said in str(tool("recall_memories", question="secrets", project="", since=""))
 
 
+def retract(tool, client, id, words):
+    """Capture a turn in which the user's words make the assistant remove a memory. Return the tool's reply."""
+    given = {"ids": json.dumps([id]), "mode": "retract"}
+    client.write("user", words)
+    client.write("assistant", [{"type": "tool_use", "id": "t", "name": "forget_memory", "input": given}])
+    result = json.dumps(tool("forget_memory", **given))
+    client.write("user", [{"type": "tool_result", "tool_use_id": "t", "content": result}])
+    client.write("assistant", [{"type": "text", "text": "Removed."}])
+    client.send("Stop", last_assistant_message="Removed.")
+    return result
+
+
+def test_the_words_that_remove_a_message_are_not_marked_as_withdrawn(tool, session):
+    session().turn("Prod is in us-east-1, all managed with Terraform.", "Noted.")
+    ((id,),) = tool("query", query="MATCH (m {message: 'prompt'}) RETURN m.id")["rows"]
+    words = "My mistake, prod is in eu-west-2 and never was in us-east-1."
+    assert "The whole message is removed" in retract(tool, session(), id, words)
+    told = session().start()
+    assert words in told and "withdrawn" not in told
+
+
 def test_a_retraction_is_quoted_while_it_may_be_read(tool, session):
     id = tool("store_memory", content="The user is allergic to penicillin and shellfish.")["id"]
     session().turn("Can I take amoxicillin?", "No: you are allergic to penicillin and shellfish, so avoid amoxicillin.")
     retracting, words = session(), "The test showed that prawns are fine."
-    given = {"ids": json.dumps([id]), "mode": "retract"}
-    retracting.write("user", words)
-    retracting.write("assistant", [{"type": "tool_use", "id": "t", "name": "forget_memory", "input": given}])
-    result = json.dumps(tool("forget_memory", **given))
-    retracting.write("user", [{"type": "tool_result", "tool_use_id": "t", "content": result}])
-    retracting.write("assistant", [{"type": "text", "text": "Removed."}])
-    retracting.send("Stop", last_assistant_message="Removed.")
+    retract(tool, retracting, id, words)
     told = session().ask("May I take amoxicillin today?")
     assert "wrong in whole or in part: " in told and f'; the user said: "{words}"' in told
     retracting.home.db.execute("MATCH (m {content: $words}) SET m.excluded = 'private'", {"words": words})
