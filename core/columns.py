@@ -125,6 +125,15 @@ class ListColumn:
         return np.frombuffer(flags, np.bool_) if True in flags else None
 
 
+class FinishedColumn(ListColumn):
+    """Values that a client can be given as they are: without references to elements, and not shared with anything."""
+
+    __slots__ = ("size_bytes",)
+
+    def __init__(self, items: list[Value], size_bytes: int) -> None:
+        self.items, self.size_bytes = items, size_bytes
+
+
 class RepeatedColumn(ListColumn):
     """Values that an expansion or a join has repeated. Row i is ``entries[codes[i]]``.
 

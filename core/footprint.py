@@ -21,7 +21,16 @@ from numpy.typing import NDArray
 from .allocation import LEDGER
 from .arrays import distinct
 from .batch import Batch
-from .columns import Column, ConstantColumn, ListColumn, PathColumn, RaggedColumn, StringColumn, TypedColumn
+from .columns import (
+    Column,
+    ConstantColumn,
+    FinishedColumn,
+    ListColumn,
+    PathColumn,
+    RaggedColumn,
+    StringColumn,
+    TypedColumn,
+)
 from .pieces import ITEMS, in_runs, spend
 from .regions import is_region
 from .temporal_columns import TemporalColumn
@@ -147,6 +156,8 @@ def column_bytes(column: Column, item_bytes: int | None = None) -> int:
     """
     if type(column) is ListColumn and item_bytes is None:
         return _COLUMN_BYTES + 8 * len(column.items) + items_bytes(column.items)
+    if type(column) is FinishedColumn:
+        return _COLUMN_BYTES + column.size_bytes
     if isinstance(column, TypedColumn):
         return _COLUMN_BYTES + column.data.nbytes + (0 if column.mask is None else column.mask.nbytes)
     if isinstance(column, StringColumn):

@@ -17,15 +17,17 @@ from memoradb.memql.procedures.registry import Procedure, make_procedure
 from .activity.question_log import QuestionLog
 from .call import Call
 from .embed.choice import Chosen, Embedders
-from .fields import READING, memql_type, to_map
+from .fields import READING, memql_type
 from .model.cues import make_cue_index
 from .model.lists import has_lists
 from .model.masking import mask_inputs
 from .operation import OPTIONS, Operation, Parameter
+from .result_columns import table_of
 from .state import State
 from .text.memo import MEMOS, Memos
 
 if TYPE_CHECKING:
+    from memoradb.memql.exec.runtime.calls import Table
     from memoradb.memql.exec.runtime.context import Context
     from memoradb.memql.session import QueryEngine
 
@@ -123,7 +125,7 @@ class MemoryLayer(State):
     def procedure(self, operation: Operation[Any, Any]) -> Procedure:
         """Wrap an operation as the procedure ``memory.NAME``."""
 
-        def run(context: Context, *arguments: Value) -> list[dict[str, Value]]:
+        def run(context: Context, *arguments: Value) -> Table | list[dict[str, Value]]:
             given = dict(zip(operation.arguments, arguments, strict=False))
             options = given.pop(OPTIONS, None)
             inputs = _joined(given, options)
@@ -170,7 +172,7 @@ class MemoryLayer(State):
             if any(secrets) and "masked" in operation.fields:
                 for result, count in zip(results, secrets if operation.is_list else [sum(secrets)], strict=True):
                     result.masked = count or None
-            return [to_map(msgspec.structs.asdict(result)) for result in results]
+            return table_of(results) if results else []
 
         inputs = [(p.name, _argument_type(p)) for p in operation.parameters if not p.is_option]
         optional = sum(not p.is_required for p in operation.parameters if not p.is_option)

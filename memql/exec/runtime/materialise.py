@@ -14,6 +14,7 @@ from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import (
     Column,
     ConstantColumn,
+    FinishedColumn,
     Kind,
     ListColumn,
     PathColumn,
@@ -208,6 +209,8 @@ def _materialised(column: Column, view: GraphView, meter: Meter) -> Column:
 
 def shown(column: Column, view: GraphView, meter: Meter) -> Column | list[Value]:
     """Prepare a result column: return long columns of stable scalars unchanged and materialise the rest."""
+    if type(column) is FinishedColumn:
+        return column.items
     if len(column) >= SHOWN_ROWS_MIN:
         if isinstance(column, TypedColumn) and column.kind not in (Kind.NODE, Kind.RELATIONSHIP):
             return column
