@@ -12,7 +12,7 @@ databases are cached under ``.cache``; the ``load`` section reloads the engine's
 written by the other commit, so this checkout must be able to read its format.
 
 ``ONLY=reading`` compares ``recall``, ``reminder`` and ``briefing`` in one round. It clones two data sets, and so runs
-only when it is named.
+only when it is named. ``ONLY=recalls`` compares recalls of new questions by the size of the store.
 
 So do the tables ``real``, ``twins``, ``small``, ``items`` and ``paths`` of docs/performance.md. ``STATEMENTS`` selects
 some of their rows by parts of the names. Both versions run each statement in turn, and their answers are compared. A
@@ -51,6 +51,7 @@ TABLES = {
     "twins": "bench.real.twins",
     "small": "bench.small.run",
     "items": "bench.mixed.items",
+    "recalls": "bench.memory.recalls",
 }
 """The module that has the ``workload`` of each table."""
 LIMIT_SECONDS = 2.0

@@ -66,11 +66,11 @@ class Stores(ExitStack):
             unfinished.rename(original)
         return original
 
-    def opened(self, name: str, load: Callable[[Path], object]) -> memoradb.Database:
+    def opened(self, name: str, load: Callable[[Path], object], **options: Any) -> memoradb.Database:
         """Return this process's copy of a database."""
         if name not in self._opened:
             copy = shutil.copytree(self.original(name, load), self.scratch / name)
-            self._opened[name] = self.enter_context(memoradb.open(copy, durability="relaxed"))
+            self._opened[name] = self.enter_context(memoradb.open(copy, durability="relaxed", **options))
             self._opened[name].execute("CALL db.awaitIndexes()")
         return self._opened[name]
 

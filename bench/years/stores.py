@@ -44,12 +44,12 @@ def build(folder: Path, sizes: Sequence[int], source: Iterator[Turn]) -> dict[in
         if not store.exists():
             unfinished = store.with_suffix(".unfinished")
             shutil.rmtree(unfinished, ignore_errors=True)
-            _fill(unfinished, size // (2 * TURNS_A_SESSION), source)
+            fill(unfinished, size // (2 * TURNS_A_SESSION), source)
             unfinished.rename(store)
     return stores
 
 
-def _fill(store: Path, sessions: int, source: Iterator[Turn]) -> None:
+def fill(store: Path, sessions: int, source: Iterator[Turn]) -> None:
     chance, now = random.Random(1), datetime.now(UTC)
     weights = [1 / rank for rank in range(1, len(PROJECTS) + 1)]
     with memoradb.open(store) as database:
