@@ -8,14 +8,17 @@ from typing import Any, Final
 import numpy as np
 from msgspec import Struct
 from numpy.typing import NDArray
+from pyroaring import BitMap
 
-from memoradb.core.arrays import distinct
+from memoradb.core.arrays import distinct, slots_of
 from memoradb.core.columns import IntArray
 from memoradb.storage.store.snapshot import Snapshot
 from memoradb.storage.view import GraphView
 
 ENTRIES_MAX: Final = 8_192
 """A ``table`` with more entries starts empty again."""
+STEP_ROWS: Final = 4_096
+"""The rows that one statement adds to a ``GraphCache``. That takes about a millisecond."""
 
 
 class Arrays(dict[str, "Cache"]):
@@ -84,3 +87,60 @@ class Cache(Struct):
             known, values = np.insert(known, gaps, unknown), np.insert(values, gaps, compute(unknown), axis=0)
         self._last = stamp, known, values
         return values.take(known.searchsorted(slots), axis=0)
+
+
+class _Extent(Struct, frozen=True):
+    """The nodes and relationships of a snapshot, without its data."""
+
+    nodes_top: int
+    relationships_top: int
+    deleted_nodes: BitMap
+    deleted_relationships: BitMap
+
+    def holds_in(self, view: Snapshot, types: tuple[str, ...]) -> bool:
+        """Return whether these nodes have the same outgoing relationships of some types in a later snapshot."""
+        added = view.relationships_top - self.relationships_top
+        if not 0 <= added <= STEP_ROWS or not self.deleted_nodes <= view.deleted_nodes:  # a guard may show a node again
+            return False
+        changed = slots_of(view.deleted_relationships ^ self.deleted_relationships)
+        changed = np.concatenate((changed, np.arange(self.relationships_top, view.relationships_top)))
+        changed = changed.compress(view.endpoints(changed)[0] < self.nodes_top)
+        return set(types).isdisjoint(view.relationship_type(changed))
+
+
+class GraphCache(Struct):
+    """An entry for each row of an index, computed from properties and from the outgoing relationships of its node.
+
+    It fills in steps while it is used, so no statement pays for all rows. Racing readers need no lock.
+    """
+
+    keys: tuple[str, ...]
+    types: tuple[str, ...]
+    _last: tuple[object, _Extent, IntArray, NDArray[Any]] | None = None
+
+    def take(
+        self,
+        view: GraphView,
+        slots: IntArray,
+        rows: IntArray,
+        compute: Callable[[IntArray], NDArray[Any]],
+        *inputs: object,
+    ) -> NDArray[Any]:
+        """Return ``compute(rows)``. ``slots`` has the node of every row, and ``inputs`` are as for ``Cache.get``."""
+        if not isinstance(view, Snapshot) or (properties := view.property_stamp(self.keys)) is None:
+            return compute(rows)
+        stamp = properties, inputs
+        extent = _Extent(view.nodes_top, view.relationships_top, view.deleted_nodes, view.deleted_relationships)
+        if (last := self._last) is not None:
+            last_stamp, last_extent, known, values = last
+            is_current = last_stamp == stamp and (last_extent == extent or last_extent.holds_in(view, self.types))
+            if is_current and np.array_equal(known, slots[: len(known)]):
+                if len(known) < len(slots):
+                    known = slots[: len(known) + STEP_ROWS].copy()
+                    values = np.concatenate((values, compute(np.arange(len(values), len(known)))))
+                self._last = stamp, extent, known, values
+                return values.take(rows) if len(known) == len(slots) else compute(rows)
+        # Filling begins with the next use, so that it wastes nothing while every commit outdates the entries.
+        found = compute(rows)
+        self._last = stamp, extent, slots[:0].copy(), found[:0]
+        return found

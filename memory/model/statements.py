@@ -26,8 +26,9 @@ _NODE: Final = Element.NODE
 
 def last_stated(view: GraphView, slot: int, at: Any) -> Any:
     """Return the time of a memory's last repetition, or else ``at``. A message keeps its time in its conversation."""
-    episodes = view.neighbours(slot, ("FROM",), Direction.OUT) if "Episode" in view.labels() else ()
-    if not episodes or view.item(_NODE, slot, "message") is not None:
+    if view.item(_NODE, slot, "message") is not None or "Episode" not in view.labels():
+        return at
+    if not (episodes := view.neighbours(slot, ("FROM",), Direction.OUT)):
         return at
     times = [at, *view.property(_NODE, slots_of(episodes), "at").values()]
     return max((time for time in times if isinstance(time, DateTime)), key=DateTime.utc_ns, default=at)

@@ -1,9 +1,9 @@
-"""Ranking of memories on the engine's full-text and vector indexes. Start with ``ranking``.
+"""Ranking of memories on the engine's full-text and vector indexes. Start with ``searching`` and ``ranking``.
 
 - ``corpus`` gives the passages that may be searched; ``temporary_index`` indexes them if the database has no index.
 - Query analysis: ``question`` and ``speakers``, with the dates of ``text.dates``.
 - ``cues`` adds the further words of memories to the postings of a question.
-- ``candidates`` chooses the passages to rank, within the ``filters``, and ``top`` the best of them.
+- ``preselection`` chooses what to rank in a large corpus, within the ``filters``, and ``top`` the best of them.
 - Score components: ``sessions``, ``times``, ``meaning``, ``identifiers``, ``patterns`` and ``citations``.
   ``fading`` lowers old memories. ``why`` explains the scores, and ``stages`` describes the steps for EXPLAIN.
 - ``fit`` tells how much the store knows about a question, against what ``baseline`` measures in it.

@@ -178,9 +178,8 @@ class Closeness:
             return index.size
         if len(words) == 1:
             return index.documents(list(words)).item()
-        counts: dict[frozenset[str], int] = self._corpus.table("counts")
-        if words not in counts:
-            rows = np.sort(index.containing(index.bounds(index.tokens(list(words))))[1])
+        if words not in (counts := self._corpus.table("counts")):
+            rows = np.sort(self._corpus.rows_with_any(list(words)))
             last = rows[len(words) - 1 :]  # a row with all the words fills a run of their number
             counts[words] = int(np.count_nonzero(last == rows[: len(last)]))
         return counts[words]

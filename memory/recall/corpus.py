@@ -22,9 +22,10 @@ from memoradb.storage.text.corpus import Postings, idf
 from memoradb.storage.text.reader import TextReader
 from memoradb.storage.view import Element, GraphView, IndexDefinition, IndexKind
 
-from ..cache import Arrays, Cache
+from ..cache import ENTRIES_MAX, Arrays, Cache
 from ..graph.spaces import searched
 from ..model.access import Audience
+from ..model.conversation import role_of
 from ..model.status import may_lapse
 from ..schema import TEXT_INDEX, TEXT_OPTIONS
 from ..text.memo import memoized
@@ -39,6 +40,8 @@ if TYPE_CHECKING:
 
 OTHER_PASSAGES: Final = 1_000
 """Imaginary passages added to the collection size in ``rarity``, since no word is rare in a tiny store."""
+SMALL_ROWS_MAX: Final = 1_024
+"""Up to this many passages, scoring all of them takes less time than asking the indexes which to score."""
 
 _SEARCHES_MAX: Final = 256
 """Sets of spaces whose entities are kept."""
@@ -88,13 +91,17 @@ class Corpus:
             if (status or "active") in statuses:
                 self.voices[group] = speaker, role
         self.index = self.reader.corpus(tuple(self.voices))
+        self.is_small = self.index.size <= SMALL_ROWS_MAX
+        self._tables = self.caches.setdefault("tables", Cache(())).table(self.view, ref(self.index))
+        replying = [group for group, voice in self.voices.items() if role_of(*voice) == "assistant"]
+        self.assistants = self.index.group_mask(replying) if replying else None
+        """A mask of the groups in which an assistant speaks, if there are any."""
         self._project_hashes: IntArray | None = None
         self._first_admitted: dict[tuple[Audience, bool], tuple[IntArray, BoolArray]] = {}
         self._first_messages: tuple[IntArray, Messages] | None = None
         """A reminder asks about all rows of its project first, and then about parts of them."""
         cache = self.caches.setdefault("passages", Cache(("id", "content")))
-        self._passages: dict[tuple[int, int, int], Passage | None] = cache.table(self.view)
-        """By slot and offsets, which stay the same when the index changes."""
+        self._passages: dict[int, Passage] = cache.table(self.view, ref(self.index))
 
     def groups(self, test: Callable[[str | None, str | None], bool]) -> BoolArray:
         """Return a mask of the groups whose speaker and role pass a test."""
@@ -102,7 +109,9 @@ class Corpus:
 
     def said_by(self, speaker: str) -> BoolArray:
         """Return a mask of the groups of a speaker, ignoring case."""
-        return self.groups(lambda name, _: name is not None and name.casefold() == speaker.casefold())
+        if speaker not in (known := self.table("said by")):
+            known[speaker] = self.groups(lambda name, _: name is not None and name.casefold() == speaker.casefold())
+        return known[speaker]
 
     def have_status(self, rows: IntArray, statuses: Collection[str]) -> BoolArray:
         """Return a mask of the passages with one of these statuses."""
@@ -130,11 +139,8 @@ class Corpus:
         return places.compress(is_seen := visible.take(rows)), rows.compress(is_seen)
 
     def rows_with_any(self, terms: Sequence[str]) -> IntArray:
-        """Return the passages that have one of a fixed list of terms, ascending. Cached; do not modify the result."""
-        index, known, key = self.index, self.table("rows with any"), tuple(terms)
-        if key not in known:
-            known[key] = distinct(index.containing(index.bounds(index.tokens(terms)))[1]).astype(np.int64)
-        return known[key]
+        """Return the passages that have some terms, once for each term."""
+        return self.index.containing(self.index.bounds(self.index.tokens(terms)))[1]
 
     def with_words_of(self, texts: Iterable[str]) -> list[int] | None:
         """Return the ids of the nodes that have the rarest of the first terms of a text; None if one has no term."""
@@ -150,6 +156,8 @@ class Corpus:
     def entities(self) -> Entities:
         """Return the names of the entities in these spaces."""
         view, known = _unwrapped(self.view), self._call.state.cache(_KnownEntities)
+        if not view.nodes_with_label("Entity"):
+            return Entities()
         spaces = None if self._call.shares_nodes else tuple(self.names)
         found = (known.get(spaces) or Entities()).of(view, self.reader.settings.analyze.phrase, spaces)
         if isinstance(view, Snapshot):
@@ -166,7 +174,7 @@ class Corpus:
         """Read the place of each passage's memory in its conversation."""
         if self._first_messages is not None:
             known, messages = self._first_messages
-            if (places := _places_in(known, rows)) is not None:
+            if (places := places_in(known, rows)) is not None:
                 return messages.take(places)
         messages = self.messages_in(self.version.slots.take(rows))
         if self._first_messages is None and len(rows) and isinstance(self.view, Snapshot):
@@ -181,7 +189,7 @@ class Corpus:
         """Return a mask of the passages that an audience may read."""
         if (audience, is_match) in self._first_admitted:
             known, admitted = self._first_admitted[audience, is_match]
-            if (places := _places_in(known, rows)) is not None:
+            if (places := places_in(known, rows)) is not None:
                 return admitted.take(places)
         admitted = Gate(self._call, audience, is_match=is_match).admits(self.version.slots.take(rows))
         if len(rows) and isinstance(self.view, Snapshot):
@@ -198,7 +206,9 @@ class Corpus:
 
     def table(self, purpose: str) -> dict[Any, Any]:
         """Return a dictionary for results that depend only on the index. It is kept until these passages change."""
-        return self.caches.setdefault(purpose, Cache(())).table(self.view, ref(self.index))
+        if (table := self._tables.get(purpose)) is None or len(table) > ENTRIES_MAX:
+            table = self._tables[purpose] = {}
+        return table
 
     def in_projects(self, rows: IntArray, projects: Collection[str | None]) -> BoolArray:
         """Return a mask of the passages in these projects. None stands for those that hold everywhere."""
@@ -222,17 +232,14 @@ class Corpus:
 
     def passage(self, row: int) -> Passage | None:
         """Read a passage. Return None if its node has the label ``Memory`` but is not a memory."""
-        columns = self.version.columns
-        place = self.version.slots.item(row), columns["start"].item(row), columns["stop"].item(row)
-        if (passage := self._passages.get(place)) is None:
-            passage = self._passages[place] = self._read_passage(*place)
-        return passage
-
-    def _read_passage(self, slot: int, start: int, stop: int) -> Passage | None:
-        id, content = self.view.item(Element.NODE, slot, "id"), self.view.item(Element.NODE, slot, "content")
-        if type(id) is not str or type(content) is not str:
-            return None
-        return Passage(id, content[start:stop], [start, stop] if stop - start < len(content) else [])
+        if row not in self._passages:
+            slot, columns = self.version.slots.item(row), self.version.columns
+            start, stop = columns["start"].item(row), columns["stop"].item(row)
+            id, content = self.view.item(Element.NODE, slot, "id"), self.view.item(Element.NODE, slot, "content")
+            if type(id) is not str or type(content) is not str:
+                return None
+            self._passages[row] = Passage(id, content[start:stop], [start, stop] if stop - start < len(content) else [])
+        return self._passages[row]
 
     def rarity(self, documents: Any, size: int | None = None) -> Any:
         """Return how much a term tells, given how many of all or of ``size`` passages have it; also for an array."""
@@ -257,7 +264,7 @@ def among(rows: IntArray, ascending: IntArray) -> BoolArray:
     return ascending.take(ascending.searchsorted(rows), mode="clip") == rows
 
 
-def _places_in(known: IntArray, rows: IntArray) -> IntArray | None:
+def places_in(known: IntArray, rows: IntArray) -> IntArray | None:
     """Return the position of each row among some ascending ones, or None if one is missing."""
     places = np.minimum(known.searchsorted(rows), len(known) - 1)
     return None if np.count_nonzero(known.take(places) != rows) else places

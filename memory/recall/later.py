@@ -23,10 +23,10 @@ from .corrections import NOW_TRUE, Corrector
 from .filters import Filter, passing
 from .sessions import sessions_of
 from .successors import Successor, Successors
+from .top import Hit
 
 if TYPE_CHECKING:
     from ..call import Call
-    from .ranking import Hit
 
 BEYOND: Final = 4
 """Hits to rank beyond the limit, since the later statement may be among them."""
@@ -58,7 +58,7 @@ def later_first(
     best, near = hits[0], [hit for hit in hits[1:] if hit.score >= NEAR_SCORE * hits[0].score]
     fitting = [best] if best.match >= KNOWN_FIT / 2 else []
     fitting += (hit for hit in near[: min(k, SEARCHED_MAX) - 1] if hit.match >= KNOWN_FIT)
-    searched = [compared[hit.slot] for hit in fitting if hit.slot in compared]
+    searched = [compared[hit.slot] for hit in fitting if hit.slot in compared and not compared[hit.slot].is_record]
     successors.search([said for said in searched if said.glance.is_brief or said.glance.is_claim], widely=True)
     successors.leading = {hit.slot for hit in hits[: 1 + BEYOND]}
     successors.tied[best.slot] = {hit.slot for hit in near if hit.match >= NEAR_MATCH * best.match}
@@ -70,7 +70,8 @@ def later_first(
             continue
         chain = successors.chain(compared[hit.slot], compared.values()) if hit.slot in compared else []
         for place, link in reversed(list(enumerate(chain, 1))):
-            later = by_slot.get(link.said.slot) or _unranked(link, successors.session_of(link.said.slot), hit)
+            slot = link.said.slot
+            later = by_slot.get(slot) or Hit(slot, successors.sessions[slot], Passage(link.id, link.said.text, []))
             # A question about the time of the earlier one still gets that first.
             if later.slot not in ordered and hit.parts.get("date", 0) <= later.parts.get("date", 0):
                 ordered[later.slot] = _marked(_lifted(later, hit), chain[place:])
@@ -92,7 +93,7 @@ def corrected_first(corrector: Corrector, corpus: Corpus, hits: list[Hit], filte
                 continue  # a guess must not push the answer out
             rows = passing(corpus.rows_of(np.array([correction.slot]))[1][:1], filters)
             if len(rows) and (passage := corpus.passage(rows.item())):
-                unranked = type(hit)(correction.slot, sessions_of(corpus, rows).item(), passage)
+                unranked = Hit(correction.slot, sessions_of(corpus, rows).item(), passage)
                 ordered[correction.slot] = _lifted(by_slot.get(correction.slot, unranked), hit)
         ordered.setdefault(hit.slot, hit)
     return list(ordered.values())
@@ -138,16 +139,10 @@ def sure_pairs(call: Call, memories: Sequence[tuple[str, str | None, Sequence[st
             yield id, earlier
 
 
-def _unranked(link: Successor, session: int, earlier: Hit) -> Hit:
-    """Return a hit for a statement that the question did not find."""
-    said = link.said
-    return type(earlier)(said.slot, session, Passage(link.id, said.text, []))
-
-
 def _lifted(later: Hit, earlier: Hit) -> Hit:
     parts = {**later.parts, "later": earlier.score - later.score}
     match = max(later.match, earlier.match)
-    return replace(later, score=earlier.score, parts=parts, match=match, why=_joined(later.why, LATER))
+    return replace(later, score=earlier.score, parts=parts, match=match, notes=(*later.notes, LATER))
 
 
 def _marked(hit: Hit, chain: Sequence[Successor]) -> Hit:
@@ -156,8 +151,4 @@ def _marked(hit: Hit, chain: Sequence[Successor]) -> Hit:
         return hit
     hit = replace(hit, followed_by=chain[-1].id)
     sure = list(takewhile(lambda link: link.is_sure, chain))
-    return replace(hit, why=_joined(hit.why, EARLIER), outdated_by=sure[-1].id) if sure else hit
-
-
-def _joined(why: str, more: str) -> str:
-    return f"{why}; {more}" if why else more
+    return replace(hit, notes=(*hit.notes, EARLIER), outdated_by=sure[-1].id) if sure else hit

@@ -11,7 +11,7 @@ A way is a relation between two memories, an entity that the second is about, or
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from math import log
 from typing import Final
 
@@ -27,7 +27,6 @@ from ..call import Call
 from ..schema import Relation
 from .corpus import Corpus, among, analysed
 from .corrections import Corrector
-from .everyday import COMMON, FILLER
 from .filters import Filter, passing
 from .mentions import Name, Terms, names_in
 from .question import Question
@@ -69,7 +68,6 @@ _RELATIONS: Final = tuple(name.upper() for name in Relation.NAMES)
 _OWNED: Final = re.compile(r"\b(?:my|our|user's|meine?[mnrs]?|unsere?[mnrs]?|mon|ma|mes|mis?) (\w+)", re.IGNORECASE)
 _WHY: Final = re.compile(r"\b(?:why|cause[ds]?|reasons?|warum|pourquoi|por qué)\b", re.IGNORECASE)
 _NO_ROWS: Final = np.zeros(0, np.int64)
-_EVERYDAY: Final = frozenset(f"{COMMON} {FILLER}".split())
 
 
 class Step(Struct, frozen=True):
@@ -106,8 +104,8 @@ class Links:
         self._corpus, self._terms = corpus, terms
         self._phrase = corpus.reader.settings.analyze.phrase
         self._entities = corpus.entities()
-        self._has_relations = any(map(corpus.view.relationship_types().__contains__, _RELATIONS))
-        self._rarity = corpus.rarities(terms)
+        self._has_relations = not set(_RELATIONS).isdisjoint(corpus.view.relationship_types())
+        self.rarity = corpus.rarities(terms)
         self._asked = {*asked.words, *self._analyze(" ".join(name or "" for name, _ in corpus.voices.values()))}
         """The terms that lead nowhere: those of the question, and the speakers, whom most messages only address."""
         self._words, self._text, self._asks_why = asked.words, asked.text, _WHY.search(asked.text) is not None
@@ -131,8 +129,15 @@ class Links:
         """Return in ascending order the passages about the entities that the question names, unless they are many."""
         if not self.subjects:
             return _NO_ROWS
-        _, slots = self._entities.about(self._corpus.view, self.subjects, FOLLOWED_MAX)
+        _, slots = self._memories_about(self.subjects)
         return distinct(self._corpus.rows_of(slots)[1])
+
+    def _memories_about(self, entities: Iterable[int]) -> tuple[IntArray, IntArray]:
+        """Return the entities that at most ``FOLLOWED_MAX`` memories are about, and those memories."""
+        view = self._corpus.view
+        slots = np.array([slot for slot in entities if slot < view.nodes_top], np.int64)  # a later state may add some
+        slots = slots.compress(view.degrees(slots, _ABOUT, Direction.IN) <= FOLLOWED_MAX)
+        return slots, view.far_ends(slots, _ABOUT, Direction.IN)
 
     def parts(self, rows: IntArray, holds: dict[str, FloatArray]) -> dict[str, FloatArray]:
         """Return the components of ascending rows, which include those of the ``paths``.
@@ -143,11 +148,11 @@ class Links:
         parts: dict[str, FloatArray] = {}
         if self.subjects:
             places, entities, shares = self._abouts(self._corpus.version.slots.take(rows))
-            parts["subject"], total = np.zeros(len(rows)), sum(self._rarity.values())
+            parts["subject"], total = np.zeros(len(rows)), sum(self.rarity.values())
             for entity, terms in self.subjects.items():
                 about, is_about = np.zeros(len(rows)), entities == entity
                 about[places.compress(is_about)] = shares.compress(is_about)
-                share = min(1.0, NAMED * sum(map(self._rarity.__getitem__, terms)) / total)
+                share = min(1.0, NAMED * sum(map(self.rarity.__getitem__, terms)) / total)
                 parts["subject"] = np.maximum(parts["subject"], share * about)
                 holds |= {term: np.maximum(holds.get(term, 0.0), about) for term in terms}
         if self.paths and holds:
@@ -172,12 +177,12 @@ class Links:
 
     def follow(self, hits: Sequence[tuple[int, float]], found: IntArray, filters: list[Filter]) -> None:
         """Set ``paths``, given the rows and scores of the best hits, and all rows that the question has ``found``."""
-        paths = self.paths = {}
+        paths, has_graph = self.paths, self._has_relations or self._entities.terms  # else only mentions lead anywhere
         starts = self._starts(hits) if self.may_lead and hits else []
         for rank, (row, score) in enumerate(starts):
             weight = min(1.0, score / starts[0][1]) ** 2 * DECAY**rank
-            steps, rest, passed, seen = (), set(self._rarity), set(self._asked), [row]
-            while weight >= START_MIN and len(steps) < 2:
+            steps, rest, passed, seen = (), set(self.rarity), set(self._asked), [row]
+            while weight * (1.0 if has_graph else self._mention_weight(seen[-1])) >= START_MIN and len(steps) < 2:
                 reached = list(self._reached(seen, rest, passed, found, filters, is_first=not (rank or steps)))
                 if not (rest or rank or steps or self._asks_why):
                     return  # the best hit has the whole question
@@ -190,6 +195,10 @@ class Links:
                 steps, weight = (*steps, Step(seen[-1], through)), weight * min(1.0, value) * SECOND_STEP
                 passed.update(self._analyze(through))
                 seen.append(other)
+
+    def _mention_weight(self, row: int) -> float:
+        speaker, _ = self._corpus.voices[self._corpus.version.columns["group"].item(row)]
+        return SPOKEN if speaker else 1.0
 
     def _starts(self, hits: Sequence[tuple[int, float]]) -> list[tuple[int, float]]:
         """Choose the hits to start from. Those with what the question calls "my" come first."""
@@ -245,8 +254,7 @@ class Links:
         if rest:
             names = names_in(text, terms, self._entities, self._analyze) | own
             names = {terms: name for terms, name in names.items() if not passed.issuperset(terms)}
-            speaker, _ = corpus.voices[corpus.version.columns["group"].item(row)]
-            ways += (*self._to_subjects(names, found), *self._to_mentions(names, own, SPOKEN if speaker else 1.0))
+            ways += (*self._to_subjects(names, found), *self._to_mentions(names, own, self._mention_weight(row)))
         if not ways:
             return
         sizes = [len(way.rows) for way in ways]
@@ -281,9 +289,9 @@ class Links:
         if not terms:
             return np.zeros(len(rows))
         impacts = index.impacts(narrow, np.array([term.values_at(narrow) for term in terms], np.float64))
-        rarities = np.array([[self._rarity[term.name]] for term in terms])
+        rarities = np.array([[self.rarity[term.name]] for term in terms])
         return np.minimum(
-            1.0, COVER * (rarities * impacts).sum(axis=0) / sum(self._rarity[term] for term in sorted(rest))
+            1.0, COVER * (rarities * impacts).sum(axis=0) / sum(self.rarity[term] for term in sorted(rest))
         )
 
     def _to_related(self, slot: int) -> Iterator[_Way]:
@@ -302,7 +310,7 @@ class Links:
         }
         if not named:
             return
-        small, slots = self._entities.about(corpus.view, named, FOLLOWED_MAX)
+        small, slots = self._memories_about(named)
         if len(small) < len(named):
             slots = np.concatenate((slots, corpus.version.slots.take(found)))
         owners, rows = corpus.rows_of(slots := distinct(slots))
@@ -322,7 +330,6 @@ class Links:
 
     def _to_mentions(self, names: dict[Terms, Name], own: dict[Terms, Name], weight: float) -> Iterator[_Way]:
         index = self._corpus.index
-        names = {terms: name for terms, name in names.items() if name.entities or name.spelled.lower() not in _EVERYDAY}
         if not names:
             return
         every = list(dict.fromkeys(term for terms in names for term in terms))

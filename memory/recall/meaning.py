@@ -27,7 +27,7 @@ from ..embed.choice import WANTED, Embedders, questions_of
 from ..embed.index import CURRENT, NEXT, vector_index
 from ..embed.scale import Scale
 from ..model.cues import has_cues
-from .corpus import Corpus, among
+from .corpus import Corpus, among, places_in
 from .filters import Filter, passing
 
 if TYPE_CHECKING:
@@ -60,9 +60,12 @@ class Meaning:
     def __init__(self, corpus: Corpus, vector: NDArray[np.float32], embedder: str, scale: Scale | None) -> None:
         self._corpus, self._vector, self.embedder, self.scale = corpus, vector, embedder, scale
         self._heads = corpus.index.rows_with("part", (0,))
-        slots = corpus.version.slots.take(self._heads[:: max(1, len(self._heads) // SAMPLE)])
+        sampled = self._heads if corpus.is_small else self._heads[:: max(1, len(self._heads) // SAMPLE)]
+        slots = corpus.version.slots.take(sampled)
         cached = corpus.caches.setdefault("sample", Cache((*CURRENT, *NEXT)))
         sample = self._cosines(cached.get(corpus.view, slots, self._vectors, embedder, len(vector)))
+        self._known = sampled, sample
+        """The ascending first passages whose vectors were read last, and their cosines."""
         sample = sample[~np.isnan(sample)]
         self._mean, self._spread = (sample.mean(), sample.std() or 1.0) if len(sample) else (0.0, 1.0)
         self._spread = max(self._spread, 1e-4)  # equal texts differ by rounding
@@ -74,7 +77,7 @@ class Meaning:
     def nearest(self, k: int, filters: list[Filter]) -> IntArray:
         """Return the first passages of the ``k`` nearest memories."""
         rows = passing(self._heads, filters)
-        found = self._from_index(k, rows)
+        found = None if self._corpus.is_small else self._from_index(k, rows)
         # A statement that began before a switch of models sees the index of the former one.
         if found is None or self.embedder not in self._corpus.property(found, CURRENT.name).values():
             return rows.take(np.argsort(-self.scores(rows), kind="stable")[:k])
@@ -126,16 +129,16 @@ class Meaning:
                 return found[:k]
         return search(k, bitmap_of(corpus.version.slots.take(rows)))
 
-    def joined(self, chosen: IntArray, nearest: IntArray) -> tuple[IntArray, FloatArray, FloatArray]:
-        """Return in ascending order the ``chosen`` passages and the ``nearest`` that stand out, and their z-scores.
+    def joined(self, chosen: IntArray, nearest: IntArray) -> tuple[IntArray, FloatArray]:
+        """Return in ascending order the ``chosen`` passages and the ``nearest`` that stand out.
 
-        The third result has the z-scores of all the ``nearest``.
+        The second result has the z-scores of all the ``nearest``.
         """
         rows = distinct(np.concatenate((chosen, nearest)))
         scores = self.scores(rows)
         counts = (scores > ALONE) | (self._closeness(scores) > CLOSE) if self.scale else scores > ALONE
         counts[rows.searchsorted(chosen)] = True
-        return rows.compress(counts), scores.compress(counts), scores.take(rows.searchsorted(nearest))
+        return rows.compress(counts), scores.take(rows.searchsorted(nearest))
 
     def cosines(self, scores: FloatArray) -> FloatArray:
         """Convert z-scores back to cosines."""
@@ -153,8 +156,12 @@ class Meaning:
 
     def scores(self, rows: IntArray) -> FloatArray:
         """Return the z-score of each passage's memory; NaN if it has no vector."""
-        cosines = np.concatenate([np.empty(0), *map(self._cosines, self.vectors(rows))])
-        return (cosines - self._mean) / self._spread
+        heads = rows - self._corpus.version.columns["part"].take(rows)
+        if (places := places_in(self._known[0], heads)) is None:
+            read = distinct(heads)
+            self._known = read, np.concatenate([np.empty(0), *map(self._cosines, self.vectors(read))])
+            places = read.searchsorted(heads)
+        return (self._known[1].take(places) - self._mean) / self._spread
 
     def _cosines(self, vectors: NDArray[np.float32]) -> FloatArray:
         return np.einsum("ij,j->i", vectors, self._vector).astype(np.float64)  # BLAS would start threads

@@ -3,19 +3,19 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Collection, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from typing import Final, TypeAlias
 
 import numpy as np
 from msgspec import Struct
 from pyroaring import BitMap
 
-from memoradb.core.columns import IntArray
 from memoradb.core.pieces import checked
 from memoradb.storage.store.snapshot import Snapshot
-from memoradb.storage.view import Direction, Element, GraphView
+from memoradb.storage.view import Element, GraphView
 
 from ..text.memo import memoized
+from .everyday import COMMON, FILLER
 
 Terms: TypeAlias = tuple[str, ...]
 Analyze: TypeAlias = Callable[[str], list[str]]
@@ -27,6 +27,7 @@ _WORD: Final = r"[A-ZÀ-ÖØ-ÞĆČĐİŁŚŞŠŻŽΑ-ΩА-ЯЁІЄ][\w'’-]*" 
 _CAPITALISED: Final = re.compile(
     rf"(?<!\w){_WORD}(?:(?:(?<=\b\w)\.)? (?:(?:of|the|v[ao]n|bin|la|al|d[aei]l?) )*{_WORD})*"
 )
+_EVERYDAY: Final = frozenset(f"{COMMON} {FILLER}".split())
 _QUALIFIER: Final = re.compile(r"\s+\([^()]*\)$")
 """What tells namesakes apart in a title, as in "Mercury (planet)"."""
 
@@ -47,8 +48,6 @@ class Entities:
         self._names: dict[Terms, Name] = {}
         self._longest: dict[str, int] = {}
         """The most terms of a name, by its first term."""
-        self._large: dict[int, tuple[int, int]] = {}
-        """For entities with many memories, the numbers of all and of deleted relationships when that was seen."""
         self.terms: dict[int, tuple[Terms, ...]] = {}
         """The terms of each entity's name and aliases."""
 
@@ -80,24 +79,6 @@ class Entities:
                 own.append(terms)
         self.terms[slot] = tuple(own)
 
-    def about(self, view: GraphView, entities: Iterable[int], most: int) -> tuple[IntArray, IntArray]:
-        """Return the entities that at most so many memories are about, and these. Larger ones are read only once."""
-        top, deleted = (
-            (view.relationships_top, len(view.deleted_relationships)) if isinstance(view, Snapshot) else (-1, -1)
-        )
-        unknown = [
-            slot
-            for slot in entities
-            if slot < view.nodes_top  # a later statement may have added some
-            and not ((seen := self._large.get(slot)) and seen[0] <= top and seen[1] == deleted)
-        ]
-        slots = np.array(unknown, np.int64)
-        found = view.expand(slots, ("ABOUT",), Direction.IN)
-        is_small = np.bincount(found.source_position, minlength=len(slots)) <= most
-        if top >= 0:
-            self._large.update(dict.fromkeys(slots.compress(~is_small).tolist(), (top, deleted)))
-        return slots.compress(is_small), found.node.compress(is_small.take(found.source_position))
-
     def __getitem__(self, terms: Terms) -> Name:
         return self._names[terms]
 
@@ -119,10 +100,11 @@ def _capitalised(text: str) -> tuple[str, ...]:
 
 def names_in(text: str, terms: list[str], entities: Entities, analyze: Analyze) -> dict[Terms, Name]:
     """Return the names in a text that has these terms."""
-    found = {own: Name(run) for run in _capitalised(text) if (own := tuple(analyze(run)))}
+    runs = [run for run in _capitalised(text) if run.lower() not in _EVERYDAY]
+    found = {own: Name(run) for run in runs if (own := tuple(analyze(run)))}
     if not entities.terms:
         return found
-    capitals = {term for own in found for term in own}
+    capitals = set().union(*map(analyze, _capitalised(text)))
     has_capitals = not text[1:].islower()
     for own, name in entities.among(terms):
         is_word = has_capitals and name.spelled[:1].isupper() and own[0] not in capitals  # "rose" is not Rose

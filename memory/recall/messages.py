@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
-from memoradb.core.columns import BoolArray, Column, IntArray, StringColumn
+from memoradb.core.columns import BoolArray, Column, IntArray, ListColumn, StringColumn
 from memoradb.storage.view import Direction, Element, GraphView
 
 from ..model.conversation import DIALOGUES, REPLIES, Author, Kind, Part, author_of
@@ -30,6 +30,8 @@ _SOURCES: Final = (None, *Source.NAMES)
 _AUTHORS: Final = np.array(
     [[[author_of(source, part, kind) for kind in _KINDS] for part in _PARTS] for source in _SOURCES]
 )
+_FEW: Final = 16
+"""Up to this many values are quicker to read one by one than as a column."""
 _STEPS_MAX: Final = 500
 """The replies that are passed on the way to the user's next words."""
 
@@ -178,12 +180,12 @@ def _codes(view: GraphView, slots: IntArray, key: str, values: Sequence[str | No
     found = np.zeros(len(slots), np.int64)
     if not len(slots) or key not in view.property_keys():
         return found
-    if len(slots) == 1:  # as in ``have``
-        value = view.item(Element.NODE, slots.item(), key) if slots.item() >= 0 else None
-        found[0] = values.index(value) if type(value) is str and value in values else 0
+    exists = slots >= 0
+    if len(slots) <= _FEW:
+        column = ListColumn(view.item_list(Element.NODE, slots.compress(exists).tolist(), key))
     else:
-        exists = slots >= 0
-        found[exists] = _places(view.property(Element.NODE, slots.compress(exists), key), values)
+        column = view.property(Element.NODE, slots.compress(exists), key)
+    found[exists] = _places(column, values)
     return found
 
 

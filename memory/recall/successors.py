@@ -10,13 +10,11 @@ Reconsider storing the pairs when this search is a large part of recall's time.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Sequence
-from functools import partial
-from operator import attrgetter
+from functools import cached_property, partial
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
 from msgspec import Struct
-from msgspec.structs import replace
 
 from memoradb.core.pieces import checked
 from memoradb.core.temporal import DateTime
@@ -66,7 +64,7 @@ _READ: Final = ("content", "speaker", "role", "key", "valid_from", "at")
 _OUTSIDE: Final = ("external_api", "external_tool")
 
 
-class Said(Struct, gc=False):
+class Said(Struct, dict=True):
     """A memory that is short enough to change another, or to be changed."""
 
     slot: int
@@ -77,16 +75,11 @@ class Said(Struct, gc=False):
     """Whether it is a line of a conversation or of an imported text. Many of those are close without being changes."""
     is_reply: bool
     """Whether an assistant said it."""
-    is_spoken: bool
-    """Whether it has a speaker or a role."""
-    _glance: Glance | None = None
 
-    @property
+    @cached_property
     def glance(self) -> Glance:
         """Enough of its wording to rule out most pairs."""
-        if self._glance is None:
-            self._glance = glance_at(self.text, self.speaker)
-        return self._glance
+        return glance_at(self.text, self.speaker)
 
     @property
     def outline(self) -> Outline:
@@ -109,10 +102,9 @@ class Successors:
     """
 
     def __init__(self, call: Call, corpus: Corpus, question: str | None = None, filters: Sequence[Filter] = ()) -> None:
-        self._call, self._corpus = call, corpus
+        self._call, self._corpus, self._question = call, corpus, question
         self._closeness = Closeness(call, corpus, filters)
         self._close, self._count = self._closeness.neighbours, self._closeness.count
-        self._asked = None if question is None else frozenset(terms_of(question[:_QUESTION_MAX]))
         self._item = partial(corpus.view.item, Element.NODE)
         self.sessions: dict[int, int] = {}
         """The slot of the session of each memory, or a negative number. The caller may add those that it knows."""
@@ -121,60 +113,43 @@ class Successors:
         self.leading: set[int] = set()
         """The slots of the hits that every limit ranks. Only among them do ties count, so that pages agree."""
         cache = corpus.caches.setdefault("said", Cache(_READ))
-        self._said: dict[int, Said | None] = cache.table(corpus.view, repetitions_stamp(corpus.view))
-        """What the properties tell. Being in a session, which is no property, may still make one a record."""
+        self._said: dict[tuple[int, bool], Said | None] = cache.table(corpus.view, repetitions_stamp(corpus.view))
+        """By slot, and by whether it is in a session, which no property tells."""
+
+    @cached_property
+    def _asked(self) -> frozenset[str]:
+        return frozenset(terms_of((self._question or "")[:_QUESTION_MAX]))
 
     def read(self, slots: Iterable[int]) -> list[Said]:
         """Return those of some memories that can be in a pair."""
-        return self._placed(self._unplaced(list(slots)))
+        slots, found = list(slots), list[Said]()
+        if unknown := [slot for slot in slots if slot not in self.sessions]:
+            sessions = newest_neighbours(self._corpus.view, np.array(unknown), "IN_SESSION", Direction.OUT)
+            self.sessions.update(zip(unknown, sessions.tolist(), strict=True))
+        for slot in checked(slots):
+            if (key := (slot, self.sessions[slot] >= 0)) not in self._said:
+                self._said[key] = self._read(*key)
+            if said := self._said[key]:
+                found.append(said)
+        return found
 
-    def _unplaced(self, slots: Collection[int]) -> list[Said]:
-        for slot in checked([slot for slot in slots if slot not in self._said]):
-            self._said[slot] = self._read(slot)
-        return list(filter(None, map(self._said.__getitem__, slots)))
-
-    def _placed(self, memories: list[Said]) -> list[Said]:
-        """Make records of the memories that somebody said in a session."""
-        if not any(map(attrgetter("is_spoken"), memories)):
-            return memories
-        self._find_sessions(memories)
-        placed: list[Said] = []
-        for said in memories:
-            if not said.is_spoken or self.sessions[said.slot] < 0:
-                placed.append(said)
-            elif len(said.text) <= LINE_MAX:
-                placed.append(replace(said, is_record=True))
-        return placed
-
-    def _find_sessions(self, memories: list[Said]) -> None:
-        if slots := [said.slot for said in memories if said.is_spoken and said.slot not in self.sessions]:
-            sessions = newest_neighbours(self._corpus.view, np.array(slots), "IN_SESSION", Direction.OUT)
-            self.sessions.update(zip(slots, sessions.tolist(), strict=True))
-
-    def _read(self, slot: int) -> Said | None:
+    def _read(self, slot: int, has_session: bool) -> Said | None:
         text = self._text(slot, "content")
         if not text or len(text) > TEXT_MAX:
             return None
         speaker, role = self._text(slot, "speaker"), self._text(slot, "role")
-        is_imported = (self._text(slot, "key") or "").startswith(KEY_PREFIX)
-        time = last_stated(self._corpus.view, slot, self._item(slot, "valid_from") or self._item(slot, "at"))
-        if not isinstance(time, DateTime) or (is_imported and len(text) > LINE_MAX):
+        is_record = bool(has_session and (speaker or role)) or (self._text(slot, "key") or "").startswith(KEY_PREFIX)
+        if is_record and len(text) > LINE_MAX:
             return None
-        name, is_reply = speaker_of(speaker, role), role_of(speaker, role) == "assistant"
-        return Said(slot, text, name, time.utc_ns(), is_imported, is_reply, bool(speaker or role))
+        time = last_stated(self._corpus.view, slot, self._item(slot, "valid_from") or self._item(slot, "at"))
+        if not isinstance(time, DateTime):
+            return None
+        is_reply = role_of(speaker, role) == "assistant"
+        return Said(slot, text, speaker_of(speaker, role), time.utc_ns(), is_record, is_reply)
 
     def _text(self, slot: int, key: str) -> str | None:
         value = self._item(slot, key)
         return value if isinstance(value, str) else None  # plain MemQL may have written anything
-
-    def session_of(self, slot: int) -> int:
-        """Return the slot of a memory's session, or a negative number."""
-        if slot not in self.sessions:
-            self.sessions[slot] = self._neighbour(slot, "IN_SESSION")
-        return self.sessions[slot]
-
-    def _neighbour(self, slot: int, type: str) -> int:
-        return newest_neighbours(self._corpus.view, np.array([slot]), type, Direction.OUT).item()
 
     def search(self, memories: Iterable[Said], *, widely: bool = False) -> None:
         """Look up the neighbours of memories, so that ``chain`` compares them; ``widely`` also by cues and meaning."""
@@ -200,7 +175,7 @@ class Successors:
         Each is among ``others``, or among those that ``search`` has found. The search goes on after a sure link.
         """
         chain: list[Successor] = []
-        is_liberal = self._asked is not None and (said.slot in self._close or said.slot in self.tied)
+        is_liberal = self._question is not None and (said.slot in self._close or said.slot in self.tied)
         least = Certainty.ALIKE if is_liberal else Certainty.SURE
         while len(chain) < CHAIN_MAX and (link := self._successor(said, others, least)):
             chain.append(link)
@@ -211,14 +186,9 @@ class Successors:
 
     def _successor(self, old: Said, others: Iterable[Said], least: Certainty) -> Successor | None:
         """Return the latest sure successor of a memory, or else the closest."""
-        close = self._close.get(old.slot, {})
-        later = (
-            [new for new in self._unplaced(close) if new.time_ns >= old.time_ns and new.slot != old.slot]
-            if close
-            else []
-        )
-        notes = [said for said in self._placed(later) if not said.is_record] if later else []
-        candidates = _later_ones((*notes, *others), old)
+        if close := self._close.get(old.slot):
+            others = [*(said for said in self.read(close) if not said.is_record), *others]
+        candidates = {new.slot: new for new in others if new.time_ns >= old.time_ns and _is_later(new, old)}
         if not candidates:
             return None
         glance = old.glance
@@ -287,7 +257,7 @@ class Successors:
             return is_first_link or link_of(new.outline, old.outline) > 1  # loose links would drift to another subject
         if not is_first_link or new.time_ns == old.time_ns or not new.glance.is_claim:
             return False
-        asked = self._terms(old).intersection(self._asked or ())
+        asked = self._terms(old).intersection(self._asked)
         missed = asked - self._terms(new)
         weight = self._closeness.weight
         needed = ONE_SUBJECT / 2 if new.glance.is_change else ONE_SUBJECT
@@ -303,14 +273,14 @@ class Successors:
         """Return whether a note ranks nearly as high as another, for the same words, which few memories have."""
         if new.slot not in self.tied.get(old.slot, ()):
             return False
-        words = old.glance.terms.intersection(self._asked or ())
+        words = old.glance.terms.intersection(self._asked)
         return not words or (words <= new.glance.terms and self._count(words) <= FEW)
 
     def certainty(self, new: Said, old: Said, least: Certainty = Certainty.SURE) -> Certainty:
         """Return how sure it is that one memory outdates another, or ``NONE`` if that is below ``least``."""
         if new.is_record or old.is_record:
             least = Certainty.SURE
-        asked = self._asked or frozenset()
+        asked = self._asked
         if not (_is_later(new, old) and _may_compete(new, old, least, asked)):
             return Certainty.NONE
         found = certainty(new.outline, old.outline, self._count)
@@ -368,14 +338,6 @@ class Successors:
 
 def _order(said: Said) -> tuple[int, int]:
     return said.time_ns, said.slot
-
-
-def _later_ones(memories: Iterable[Said], old: Said) -> dict[int, Said]:
-    """Return the memories that are later than one, by slot."""
-    time_ns = old.time_ns
-    return {
-        new.slot: new for new in memories if new.time_ns > time_ns or (new.time_ns == time_ns and _is_later(new, old))
-    }
 
 
 def _is_later(new: Said, old: Said) -> bool:

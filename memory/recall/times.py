@@ -155,20 +155,16 @@ class _References:
 
     def __init__(self, corpus: Corpus, rows: IntArray, said_on: FloatArray, coming: Days) -> None:
         self._corpus, self._rows, self._said_on, self._coming = corpus, rows, said_on, coming
-        self._referred: dict[tuple[Days, ...], tuple[IntArray, FloatArray]] = {}
 
     def referring(self, dates: Sequence[Days]) -> tuple[IntArray, FloatArray]:
         """Return the ascending rows that refer to one of the dates or recur then, and how well."""
         if not (len(self.named[0]) or self._recurring):
             return np.zeros(0, np.int64), np.zeros(0)
-        if (key := tuple(dates)) not in self._referred:
-            found = [self.occurrences(days) for days in checked(dates)]
-            rows, _, shares = map(np.concatenate, zip(*found, strict=True))
-            ascending = distinct(rows)
-            best = np.zeros(len(ascending))
-            np.maximum.at(best, ascending.searchsorted(rows), shares)
-            self._referred[key] = ascending, best
-        return self._referred[key]
+        rows, _, shares = map(np.concatenate, zip(*map(self.occurrences, checked(dates)), strict=True))
+        ascending = distinct(rows)
+        best = np.zeros(len(ascending))
+        np.maximum.at(best, ascending.searchsorted(rows), shares)
+        return ascending, best
 
     def occurrences(self, days: Days, with_weekly: bool = True) -> tuple[IntArray, IntArray, FloatArray]:
         """Return the row, first day and closeness of each period that overlaps a range. Earlier ones are just ahead."""
@@ -205,7 +201,7 @@ class _References:
             return np.fromiter(each, np.object_, len(slots))
 
         rows = corpus.rows_with_any(analysed(SIGNS, corpus.reader.settings.analyze))
-        rows = rows.compress(among(rows, self._rows))
+        rows = distinct(rows.compress(among(rows, self._rows)))
         cached = corpus.caches.setdefault("recurring", Cache(("content",)))
         table = cached.gather(corpus.view, corpus.version.slots.take(rows), read)
         found: dict[Weekly | Yearly, list[int]] = {}

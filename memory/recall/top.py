@@ -3,71 +3,159 @@
 from __future__ import annotations
 
 from bisect import insort
-from typing import Final, TypeAlias
+from collections.abc import Iterator
+from functools import cached_property
+from itertools import compress
+from operator import attrgetter, itemgetter
+from typing import Any, Final
 
 import numpy as np
+from msgspec import Struct
+from msgspec.structs import replace
 
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.core.pieces import checked
+from memoradb.storage.text.scoring import highest
 
 from .corpus import Corpus, Passage
-from .patterns import is_standing, names_time
-
-Chosen: TypeAlias = tuple[float, int, int, list[float], Passage]
-"""A memory's score and slot, and for its best passage the position, the weighted components and the text."""
+from .patterns import STANDING_TERMS, is_standing, names_time
 
 _FROM_TEXT: Final = {"time": names_time, "standing": is_standing}
 """The components that need a passage's text."""
 
 
-def best_memories(
-    corpus: Corpus,
-    k: int,
-    rows: IntArray,
-    names: list[str],
-    weighted: FloatArray,
-    bounds: FloatArray,
-    may_merge: BoolArray | None,
-) -> list[Chosen] | None:
+class NoMemory(Exception):
+    """A node among the best has the label ``Memory``, but lacks an id or a text."""
+
+
+class Words(Struct, dict=True):
+    """How the searched terms occur in some ascending ``rows``."""
+
+    rows: IntArray
+    around: IntArray
+    """The rows and their neighbours; see ``Scorer.around``."""
+    text: FloatArray
+    holds: dict[str, FloatArray]
+    """For each term, 1 where a row has it, and otherwise the share of the nearest neighbour that does."""
+
+    @cached_property
+    def said(self) -> BoolArray:
+        """Whether each term is in each row itself."""
+        return np.array(list(self.holds.values())).reshape(-1, len(self.rows)) == 1
+
+
+class Scores(Struct):
+    """The components of some rows. Those that need a passage's text are upper bounds."""
+
+    words: Words
+    parts: dict[str, Any]
+    weights: dict[str, float]
+    eligible: BoolArray
+    sessions: IntArray
+    matches: FloatArray
+    """The ``fit`` of each row alone, or 0 if it is not allowed."""
+
+
+class Hit(Struct, frozen=True):
+    """A ranked memory and its best passage."""
+
+    slot: int
+    session: int
+    """The slot of its session; negative if it has none."""
+    passage: Passage
+    score: float = 0.0
+    parts: dict[str, float] = {}
+    """The weighted contribution of each component to the score."""
+    why: str = ""
+    has_lapsed: bool = False
+    """Whether it counts as ended although its status is current; see ``have_lapsed``."""
+    match: float = 0.0
+    """How much of the question this passage covers, 0 to 1: the ``fit`` of a store that had no better one."""
+    outdated_by: str | None = None
+    """The id of a later memory that perhaps takes its place; see ``later``."""
+    followed_by: str | None = None
+    """The id of a later memory on its subject, which is put before it; see ``later``."""
+    in_reply_to: Passage | None = None
+    reply: Passage | None = None
+    follow_up: Passage | None = None
+    """The rest of its turn in a dialogue; see ``turns``."""
+    notes: tuple[str, ...] = ()
+    """What ``why`` will end with."""
+    place: int = -1
+    shown: int = -1
+    """The positions in the ``Scores`` of its best and of its shown passage, until it is explained."""
+
+
+def upper_bounds(corpus: Corpus, part: str) -> BoolArray:
+    """Return a mask of the rows that may have a component that needs their text. Reading clears those that do not."""
+    if part not in (known := corpus.table("upper bounds")):
+        mask = np.full(corpus.version.count, part == "time")
+        if part == "standing":
+            rows = corpus.rows_with_any(STANDING_TERMS)
+            mask[rows] = True if corpus.assistants is None else ~corpus.assistants.take(corpus.group_of(rows))
+        known[part] = mask
+    return known[part]
+
+
+def best_memories(corpus: Corpus, k: int, scores: Scores) -> list[Hit]:
     """Read the passages in the order of their highest possible score, until the top ``k`` memories are certain.
 
-    ``weighted`` has a line for each of the components in ``names``, and ``bounds`` is the sum of those lines. Each
-    memory that ``may_merge`` with the other side of its turn makes room for one more, up to twice ``k``.
+    A captured message may merge with the other side of its turn, so each makes room for one more, up to twice ``k``.
     """
-    slots = corpus.version.slots.take(rows)
-    unsure = [(names.index(name), holds) for name, holds in _FROM_TEXT.items() if name in names]
-    best: dict[int, Chosen] = {}
+    names = list(filter(scores.parts.__contains__, scores.weights))
+    weighted = np.array(itemgetter(*names)(scores.parts)) * np.array(itemgetter(*names)(scores.weights))[:, None]
+    bounds = np.where(scores.eligible, weighted.sum(axis=0), -np.inf)
+    rows, slots = scores.words.rows, corpus.version.slots.take(scores.words.rows)
+    unsure = [
+        (names.index(name), holds, upper_bounds(corpus, name)) for name, holds in _FROM_TEXT.items() if name in names
+    ]
+    best: dict[int, Hit] = {}
     leaders: list[tuple[float, int]] = []  # their negated scores and slots, so that most are added at the end
     wanted = k
-    for place in checked(np.lexsort((-slots, -bounds)).tolist()):
+    for place in _best_first(bounds, slots, 4 * k):
         score, slot = bounds.item(place), slots.item(place)
-        if len(leaders) >= wanted and (-score, -slot) > leaders[wanted - 1]:
+        if score == -np.inf or (len(leaders) >= wanted and (-score, -slot) > leaders[wanted - 1]):
             break
-        if slot in best and score <= best[slot][0]:
+        if slot in best and score <= best[slot].score:
             continue
         if (passage := corpus.passage(rows.item(place))) is None:
-            return None
+            raise NoMemory
         values: list[float] = weighted[:, place].tolist()
-        for line, holds in unsure:
+        for line, holds, may_hold in unsure:
             if values[line] and not holds(passage.text):
-                values[line] = 0.0
+                values[line], may_hold[rows.item(place)] = 0.0, False
                 score = sum(values)
+        parts = dict(compress(zip(names, values, strict=True), values))
         if slot not in best:
             insort(leaders, (-score, -slot))
-            if may_merge is not None and may_merge[place]:
+            if "captured" in parts:
                 wanted = min(wanted + 1, 2 * k)
-        if slot not in best or score > best[slot][0]:
-            best[slot] = score, slot, place, values, passage
-    return sorted(best.values(), reverse=True)[:wanted]
+        if slot not in best or score > best[slot].score:
+            session, match = scores.sessions.item(place), scores.matches.item(place)
+            best[slot] = Hit(slot, session, passage, score, parts, match=match, place=place, shown=place)
+    hits = sorted(best.values(), key=attrgetter("score", "slot"), reverse=True)[:wanted]
+    return [_fullest(corpus, hit, scores, slots, bounds) if hit.passage.offsets else hit for hit in checked(hits)]
 
 
-def fullest_passage(best: int, places: IntArray, said: dict[str, BoolArray], scores: FloatArray) -> int:
-    """Return the passage of a memory to show: one that has the question's words of the ``best`` and more, or else that.
+def _best_first(bounds: FloatArray, slots: IntArray, likely: int) -> Iterator[int]:
+    """Yield all positions by falling bound and slot. Only the ``likely`` first are sorted in advance."""
+    first = highest(bounds, likely)
+    yield from checked(first.take(np.lexsort((-slots.take(first), -bounds.take(first)))).tolist())
+    yield from checked(np.lexsort((-slots, -bounds))[len(first) :].tolist())
+
+
+def _fullest(corpus: Corpus, hit: Hit, scores: Scores, slots: IntArray, bounds: FloatArray) -> Hit:
+    """Show another passage of a memory if that has the question's words of the best one, and more.
 
     A passage also scores with the words of its neighbours, so a small bonus can lift it above the one that has them.
     """
-    counts = np.zeros(len(places))
-    for holds in said.values():
-        counts += np.where(holds[places], 1, -np.inf if holds[best] else 0)
-    fullest = places[np.lexsort((scores[places], counts))[-1]]
-    return int(fullest) if counts.max() > counts[places == best][0] else best
+    if not hit.parts.keys().isdisjoint(("time", "date", "exact", "link")):
+        return hit
+    places, said = ((slots == hit.slot) & scores.eligible).nonzero()[0], scores.words.said
+    own, of_best = said.take(places, axis=1), said[:, hit.place, None]
+    counts = own.sum(axis=0) * (own >= of_best).all(axis=0)
+    if counts.max() <= np.count_nonzero(of_best):
+        return hit
+    shown = places.item(np.lexsort((bounds.take(places), counts)).item(-1))
+    passage = corpus.passage(scores.words.rows.item(shown))
+    return replace(hit, passage=passage, match=scores.matches.item(shown), shown=shown)

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 
 import numpy as np
 from msgspec.structs import replace
@@ -20,15 +20,13 @@ from memoradb.core.pieces import checked
 from memoradb.storage.text.corpus import Postings
 
 from ..cache import Cache
-from ..model.conversation import DIALOGUES, Kind, Part, role_of
+from ..model.conversation import DIALOGUES, Kind, Part
 from ..model.restrictions import have
 from .corpus import Corpus, Passage, among
 from .everyday import FILLER_TERMS
 from .filters import Filter, passing
 from .patterns import objects
-
-if TYPE_CHECKING:
-    from .ranking import Hit
+from .top import Hit
 
 ANSWER, PROMPT, NARRATION = 0.3, 0.55, 1.2
 """The ``captured`` component of each kind of message."""
@@ -66,10 +64,6 @@ class CodingTurns:
         self._corpus, self._links, self._slots = corpus, links, corpus.version.slots
         self._parts = np.append(parts, _OTHER)  # the spare entry is for the missing neighbour, -1
 
-    def are_captured(self, rows: IntArray) -> BoolArray:
-        """Return a mask of the passages of these messages."""
-        return self._parts.take(rows) != _OTHER
-
     def are_narration(self, rows: IntArray) -> BoolArray:
         """Return a mask of the passages that the assistant said before the end of its turn."""
         return self._parts.take(rows) == _NOT_FINAL
@@ -85,7 +79,7 @@ class CodingTurns:
         """
         is_own = self._slots.take(around) == self._slots.take(around[0])
         is_prompt = (self._parts.take(around) == _PROMPT) & (around == self._links.before.take(around[0]))
-        return is_own | is_prompt | ~self.are_captured(around[0])
+        return is_own | is_prompt | (self._parts.take(around[0]) == _OTHER)
 
     def gathered(
         self, hits: Sequence[Hit], k: int, terms: Sequence[Postings], quotable: list[Filter], wanted: list[Filter]
@@ -101,7 +95,7 @@ class CodingTurns:
         """
         if all(self._part(hit.slot) == _OTHER for hit in hits[:k]):
             return list(hits[:k])
-        texts, found = _Texts(self._corpus, hits, terms, quotable), dict[int, "Hit"]()
+        texts, found = _Texts(self._corpus, hits, terms, quotable), dict[int, Hit]()
         orders: list[Hit] = []
         for hit, turn in zip(checked(hits), texts.turns, strict=True):
             if len(found) == k:
@@ -128,7 +122,7 @@ class CodingTurns:
         if reply is None or self._part(turn.reply) != _REPLY or (texts.states(turn) and not is_corrected):
             return hit
         session = self._corpus.messages_in(np.array([turn.reply])).sessions.item()  # a recurring prompt's is another
-        why = "; ".join(filter(None, (STANDS_FOR, hit.why))) if hit.parts else hit.why
+        why = STANDS_FOR if hit.parts else hit.why
         return replace(hit, slot=turn.reply, session=session, passage=reply, why=why, has_lapsed=False)
 
     def _part(self, slot: int) -> int:
@@ -137,9 +131,9 @@ class CodingTurns:
 
 def with_quotes(corpus: Corpus, hits: list[Hit], terms: Sequence[Postings], quotable: list[Filter]) -> list[Hit]:
     """Add the rest of its turn to each hit in a dialogue, as far as that passes the filters."""
-    if not hits or not any(role_of(*voice) == "assistant" for voice in corpus.voices.values()):
+    if not hits or corpus.assistants is None:
         return hits
-    texts, quoted = _Texts(corpus, hits, terms, quotable), list["Hit"]()
+    texts, quoted = _Texts(corpus, hits, terms, quotable), list[Hit]()
     for hit, turn in zip(checked(hits), texts.turns, strict=True):
         if turn is None:
             quoted.append(hit)

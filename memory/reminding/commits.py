@@ -18,7 +18,7 @@ from memoradb.core.columns import IntArray
 from ..call import Call
 from ..recall.corpus import Corpus
 from ..recall.filters import have_lapsed
-from ..recall.ranking import Hit
+from ..recall.top import Hit
 from ..search.branches import Branch
 from ..search.budget import lines_of
 from ..search.hits import shown

@@ -27,9 +27,9 @@ from ..recall.fading import FADED, days_of, strengths
 from ..recall.filters import have_lapsed, levels
 from ..recall.gate import Gate
 from ..recall.later import outdated
-from ..recall.ranking import Hit
 from ..recall.sessions import sessions_of
 from ..recall.times import Calendar
+from ..recall.top import Hit
 from ..schema import MEDIUM
 from ..search.hits import Found, shown
 from ..search.lines import COMPACT_BYTES

@@ -64,9 +64,9 @@ class Stored:
             dated = [hit for hit in hits if hit.parts.get("date", 0) >= WITHIN * WEIGHTS["date"]]
             if dated and max(self.dates)[1] >= local(self._call.now, self._call.zone).days:
                 # For a day to come, the later word matters even if it names another day or none.
-                dated = [replace(hit, parts={}) for hit in dated]
+                dated = [replace(hit, parts={}) for hit in ranking.explained(dated)]
             dated = later_first(self._call, self._corpus, dated, k + BEYOND, prompt, filters)
-            return [(memory, 1.0) for memory in shown(self._call, 1.0, dated)]
+            return [(memory, 1.0) for memory in shown(self._call, 1.0, ranking.explained(dated))]
         hits = ranking.best(k + BEYOND, filters).hits if _has_topic(ranking.asked) else []
         hits = later_first(self._call, self._corpus, hits, k, prompt, filters)
         if self._is_repository and hits:
@@ -79,7 +79,7 @@ class Stored:
         if ranking.meaning and ranking.meaning.scale:
             self.fit_min = KNOWN_FIT
         best = max(hit.match for hit in hits)
-        hits = [hit for hit in hits if hit.match > SHARE_OF_BEST * best]
+        hits = ranking.explained([hit for hit in hits if hit.match > SHARE_OF_BEST * best])
         return [(memory, hit.match) for memory, hit in zip(shown(self._call, best, hits), hits, strict=True)]
 
     def marked(self, memories: list[Found]) -> list[Found]:

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
-from functools import partial
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import msgspec
+from msgspec.structs import replace
 
 from memoradb.core.pieces import CHECKED_ITEMS, checked, slices
 from memoradb.core.temporal import DateTime
@@ -23,7 +23,7 @@ from ..selection import check_period
 
 if TYPE_CHECKING:
     from ..recall.corpus import Passage
-    from ..recall.ranking import Hit
+    from ..recall.top import Hit
 
 
 class Quote(msgspec.Struct):
@@ -102,8 +102,6 @@ class Context(msgspec.Struct):
 
 
 _SHOWN: Final = (*named(Use.RECALL), "status", "refers_to", "valid_from")
-_ONE_BY_ONE_MAX: Final = 4
-"""Reading a column costs about as much as reading this many single values."""
 HIT: Final = "id(m), [(m)-[:IN_SESSION]->(s) | id(s)][-1], m.id, m.content"
 """The columns that ``whole`` expects, for memories bound to ``m``."""
 _PINNED: Final = f"""\
@@ -125,7 +123,7 @@ def find(
 ) -> list[Found]:
     """Return the selected memories most relevant to a question, best first; none if the fit is below ``fit_min``."""
     # Imported lazily: this loads NumPy, which code that only reads the declarations does not need.
-    from ..recall.ranking import recall
+    from ..recall.searching import recall
 
     check_period(selection)
     lap = call.context.profile and call.context.profile.stopwatch()
@@ -153,7 +151,7 @@ def whole(call: Call, rows: Iterable[tuple[Any, ...]], why: str) -> list[Found]:
     from memoradb.storage.view import Element
 
     from ..recall.corpus import Passage
-    from ..recall.ranking import Hit
+    from ..recall.top import Hit
 
     hits: list[Hit] = []
     for *ids, name, content in rows:
@@ -162,83 +160,77 @@ def whole(call: Call, rows: Iterable[tuple[Any, ...]], why: str) -> list[Found]:
     return shown(call, 1.0, hits)
 
 
-def _with_properties(call: Call, hits: list[Hit]) -> Iterator[tuple[Hit, dict[str, Any]]]:
-    import numpy as np
-
-    from memoradb.storage.view import Element
-
-    from ..cache import Arrays, Cache
-    from ..model.statements import last_stated, repetitions_stamp
-
-    view = call.context.view
-    known = call.state.cache(Arrays).setdefault("shown", Cache(_SHOWN)).table(view)
-    stamp = repetitions_stamp(view)
-    times = call.state.cache(Arrays).setdefault("last stated", Cache(("at",))).table(view, stamp) if stamp else None
-    for batch in slices(hits, CHECKED_ITEMS):
-        slots = [hit.slot for hit in batch if hit.slot not in known]
-        if len(slots) > _ONE_BY_ONE_MAX:
-            nodes = np.array(slots)
-            columns = [view.property(Element.NODE, nodes, key).values() for key in _SHOWN]
-            known.update(zip(slots, zip(*columns, strict=True), strict=True))
-        else:
-            for slot in slots:
-                known[slot] = tuple(map(partial(view.item, Element.NODE, slot), _SHOWN))
-        for hit in batch:
-            values = dict(zip(_SHOWN, known[hit.slot], strict=True))
-            if times is not None:
-                if hit.slot not in times:
-                    times[hit.slot] = last_stated(view, hit.slot, values["at"])
-                values["at"] = times[hit.slot]
-            yield hit, values
-
-
 def shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
     """Read the properties of the hits."""
-    from memoradb.storage.view import Element
-
     if not hits:
         return []
-    view = call.context.view
-    slots = {hit.session for hit in hits if hit.session >= 0}
-    sessions = {slot: view.item(Element.NODE, slot, "id") for slot in checked(slots)}
-    found, fit = list[Found](), round(fit, 3)
-    for hit, values in _with_properties(call, hits):
-        types = [label for label in view.node_labels(hit.slot) if label != "Memory"]
-        is_ahead = is_announced(values, call.context.now_ns)
-        values["valid_from"] = local(values["valid_from"], call.zone) if is_ahead else None
-        values["at"] = local(values["at"], call.zone)
-        values["status"] = "ended" if hit.has_lapsed else values["status"] or "active"
-        values["trust"] = values["trust"] or 3
-        values["metadata"] = fields_of(values["metadata"])
-        values["refers_to"] = referred(values["refers_to"], hit.passage.offsets)
-        for name in ("space", "cues"):
-            if not isinstance(values[name], str):
-                values[name] = None
-        if is_note(session := sessions.get(hit.session)):
-            content, key, stored = (view.item(Element.NODE, hit.slot, name) for name in ("content", "key", "heading"))
-            values["heading"] = heading_of(content, session, key, stored)
-        found.append(
-            Found(
-                id=hit.passage.id,
-                content=hit.passage.text,
-                score=round(hit.score, 3),
-                fit=fit,
-                why=hit.why,
-                parts={name: round(part, 3) for name, part in hit.parts.items()},
-                type=types[0].lower() if types else "observation",
-                session=session,
-                passage=list(hit.passage.offsets),
-                outdated_by=hit.outdated_by,
-                followed_by=hit.followed_by,
-                match=round(hit.match, 3),
-                in_reply_to=_quote(hit.in_reply_to),
-                reply=_quote(hit.reply),
-                follow_up=_quote(hit.follow_up),
-                **values,
-            )
+    from ..cache import Arrays, Cache  # these load NumPy
+    from ..model.statements import repetitions_stamp
+
+    view, found, fit = call.context.view, list[Found](), round(fit, 3)
+    cache = call.state.cache(Arrays).setdefault("shown", Cache((*_SHOWN, "id")))
+    known = cache.table(view, call.zone, repetitions_stamp(view))
+    for batch in slices([hit for hit in hits if (hit.slot, hit.session) not in known], CHECKED_ITEMS):
+        known.update(_stored(call, batch))
+    for hit in checked(hits):
+        stored, passage = known[hit.slot, hit.session], hit.passage
+        result = replace(
+            stored,
+            id=passage.id,
+            content=passage.text,
+            score=round(hit.score, 3),
+            fit=fit,
+            why=hit.why,
+            parts={name: round(part * 1_000) / 1_000 for name, part in hit.parts.items()},
+            type=next(filter("Memory".__ne__, view.node_labels(hit.slot)), "observation").lower(),
+            status="ended" if hit.has_lapsed else stored.status,
+            passage=list(passage.offsets),
+            refers_to=[] if passage.offsets else list(stored.refers_to),
+            outdated_by=hit.outdated_by,
+            followed_by=hit.followed_by,
+            match=round(hit.match, 3),
+            in_reply_to=hit.in_reply_to and _quote(hit.in_reply_to),
+            reply=hit.reply and _quote(hit.reply),
+            follow_up=hit.follow_up and _quote(hit.follow_up),
         )
+        if result.valid_from and result.valid_from.utc_ns() <= call.context.now_ns:
+            result.valid_from = None
+        if is_note(result.session):
+            result.heading = _heading(call, hit.slot, result.session)
+        found.append(result)
     return found
 
 
-def _quote(passage: Passage | None) -> Quote | None:
-    return passage and Quote(passage.id, passage.text, list(passage.offsets))
+def _stored(call: Call, hits: Sequence[Hit]) -> Iterator[tuple[tuple[int, int], Found]]:
+    """Yield the slots of each memory and its session, and a result with the fields that no question affects."""
+    from memoradb.storage.view import Element
+
+    from ..model.statements import last_stated
+
+    view, slots = call.context.view, [hit.slot for hit in hits]
+    keys = list(filter(view.property_keys().__contains__, _SHOWN))
+    columns = [view.item_list(Element.NODE, slots, key) for key in keys]
+    for hit, *row in zip(hits, *columns, strict=True):
+        values: dict[str, Any] = dict.fromkeys(_SHOWN) | dict(zip(keys, row, strict=True))
+        values["valid_from"] = local(values["valid_from"], call.zone) if is_announced(values, 0) else None
+        values["at"] = local(last_stated(view, hit.slot, values["at"]), call.zone)
+        values["status"] = values["status"] or "active"
+        values["trust"] = values["trust"] or 3
+        values["metadata"] = fields_of(values["metadata"])
+        values["refers_to"] = referred(values["refers_to"], [])
+        values["session"] = view.item(Element.NODE, hit.session, "id") if hit.session >= 0 else None
+        for name in ("space", "cues"):
+            if not isinstance(values[name], str):
+                values[name] = None
+        yield (hit.slot, hit.session), Found("", "", 0.0, 0.0, "", {}, "", **values)
+
+
+def _heading(call: Call, slot: int, session: str) -> str | None:
+    from memoradb.storage.view import Element
+
+    content, key, stored = (call.context.view.item(Element.NODE, slot, name) for name in ("content", "key", "heading"))
+    return heading_of(content, session, key, stored)
+
+
+def _quote(passage: Passage) -> Quote:
+    return Quote(passage.id, passage.text, list(passage.offsets))

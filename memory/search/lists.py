@@ -25,7 +25,7 @@ from ..provenance.derivation import read
 from ..recall.corpus import Corpus, Passage
 from ..recall.later import outdated
 from ..recall.outline import with_replacements
-from ..recall.ranking import Hit
+from ..recall.top import Hit
 from ..schema import CURRENT
 from .hits import Found, Section, shown
 from .lines import PARTIAL, Excerpt, Line

@@ -26,7 +26,7 @@ from ..recall.filters import Filter, filters_of
 from ..recall.gate import Gate
 from ..recall.outline import Entry, outline
 from ..recall.question import QUESTION_MAX, written
-from ..recall.ranking import Hit
+from ..recall.top import Hit
 from ..schema import CURRENT
 from .hits import Found, Section, SectionItem, shown
 from .lines import Excerpt

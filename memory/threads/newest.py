@@ -11,7 +11,7 @@ from memoradb.storage.view import Element
 
 from ..graph.separating import log_id
 from ..recall.corpus import Passage
-from ..recall.ranking import Hit
+from ..recall.top import Hit
 from ..search.hits import Found, shown
 from ..selection import session_in
 from .turns import Turns

@@ -24,7 +24,7 @@ from ..model.restrictions import are_uncorrected, neighbours
 from ..model.typed import typed, without_context
 from ..recall.corpus import Passage
 from ..recall.patterns import objects
-from ..recall.ranking import Hit
+from ..recall.top import Hit
 from ..schema import CURRENT
 from ..search.hits import Found, shown
 from ..text.memo import memoized

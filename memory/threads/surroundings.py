@@ -14,7 +14,7 @@ from ..model.access import Audience
 from ..model.conversation import Kind
 from ..recall.corpus import Corpus, Passage
 from ..recall.filters import have_lapsed
-from ..recall.ranking import Hit
+from ..recall.top import Hit
 from ..schema import CURRENT
 from ..search.hits import Found, shown
 from .reading import Reader, messages_of

@@ -74,15 +74,19 @@ class Scorer:
         rows = (self.sums[:-1] > least).nonzero()[0]
         return rows if allowed is None else rows.compress(allowed.take(self.corpus.version.slots.take(rows)))
 
-    def _add(self, terms: Sequence[Postings], sums: Numbers, unit: float | None = None) -> None:
-        """Add the scores of terms to ``sums``; with a ``unit``, as the next higher number of units."""
+    def _scored_postings(self, terms: Sequence[Postings]) -> tuple[IntArray, FloatArray]:
+        """Return the corpus's rows that have each term, one term after the other, and its score in them."""
         corpus, sizes = self.corpus, [term.documents for term in terms]
         rows = np.concatenate([term.rows for term in terms], dtype=np.intp)
         values = np.concatenate([term.values for term in terms])
         if corpus.visible is not None:
             seen = corpus.visible.take(rows)
             rows, values = rows.compress(seen), values.compress(seen)
-        scores = corpus.impacts(rows, values) * np.array([term.weight for term in terms]).repeat(sizes)
+        return rows, corpus.impacts(rows, values) * np.array([term.weight for term in terms]).repeat(sizes)
+
+    def _add(self, terms: Sequence[Postings], sums: Numbers, unit: float | None = None) -> None:
+        """Add the scores of terms to ``sums``; with a ``unit``, as the next higher number of units."""
+        (rows, scores), sizes = self._scored_postings(terms), [term.documents for term in terms]
         check_cancelled()
         shares = self.shares[:1] if self._near.are_alone(rows) else self.shares
         shared = scores * shares if unit is None else (scores / unit * shares).astype(sums.dtype) + 1
@@ -95,21 +99,27 @@ class Scorer:
             rows = receivers[:, start:stop].ravel()
             np.maximum.at(sums, rows, sums.take(rows) + shared[:, start:stop].ravel())
 
-    def look_up(self, terms: Sequence[Postings], rows: IntArray) -> Iterator[tuple[Sequence[Postings], FloatArray]]:
-        """Yield some terms at a time, with their scores in the rows ``around`` these: shape (terms, shares, rows)."""
-        around = self.around(rows)
+    def look_up(self, terms: Sequence[Postings], around: Numbers) -> Iterator[tuple[Sequence[Postings], FloatArray]]:
+        """Yield some terms at a time, with their scores in a result of ``around``: shape (terms, shares, rows)."""
+        steps = slices(terms, 1 + LOOKED_UP_CELLS // (1 + around.size))
+        if around.size >= (count := self.corpus.version.count):  # scoring all postings costs less than searching them
+            for some in steps:
+                table, (rows, scores) = np.zeros((len(some), count + 1)), self._scored_postings(some)
+                table[np.arange(len(some)).repeat([term.documents for term in some]), rows] = scores
+                yield some, table.take(around, axis=1)
+            return
         needed, places = around.ravel().astype(np.int32), None
         if len(needed) > REPEATED_MAX:
             needed = distinct(needed)
             places = needed.searchsorted(around)
-        for some in slices(terms, 1 + LOOKED_UP_CELLS // (1 + around.size)):
+        for some in steps:
             scores = self.corpus.impacts(needed, np.array([term.values_at(needed) for term in some], np.float64))
             scores *= np.array([term.weight for term in some])[:, None]
             yield some, scores.reshape(len(some), *around.shape) if places is None else scores.take(places, axis=1)
 
     def parts(self, terms: Sequence[Postings], rows: IntArray) -> Iterator[tuple[Postings, FloatArray]]:
         """Yield each term with what it adds to the score of each row."""
-        for some, scores in self.look_up(terms, rows) if terms else ():
+        for some, scores in self.look_up(terms, self.around(rows)) if terms else ():
             yield from zip(some, (scores * self.shares).max(axis=1), strict=True)
 
     def best(

@@ -11,7 +11,7 @@ import memoradb
 from memoradb.core.caller import OWNER
 from memoradb.core.temporal import DateTime
 from memoradb.memory.layer import MemoryLayer
-from memoradb.memory.recall import ranking
+from memoradb.memory.recall import searching
 from memoradb.memory.schema import SCHEMA, TEXT_INDEX, Status
 from memoradb.storage.view import Element
 
@@ -56,6 +56,6 @@ def recall(state: Any, question: str, k: int = 10, selection: Any = None, now: A
     call: Any = SimpleNamespace(context=context, state=layer or MemoryLayer(), now=now)
     call.shares_nodes = call.is_by_model = call.is_by_window = False
     call.guarded = call.unguarded = call
-    found = ranking.recall(call, question, k, selection or {})
+    found = searching.recall(call, question, k, selection or {})
     hits = [replace(hit, slot=view.item(Element.NODE, hit.slot, "key"), session=0) for hit in found.hits]
     return replace(found, hits=hits)

@@ -7,7 +7,10 @@ from typing import Any, cast
 
 import pytest
 
+import memoradb
 from memoradb.core.temporal import DateTime
+from memoradb.memory.layer import MemoryLayer
+from memoradb.memory.recall import ranking
 from memoradb.memory.recall.corpus import Corpus
 from memoradb.memory.recall.later import BEYOND
 from memoradb.memory.recall.ranking import WEIGHTS, Recalled
@@ -210,7 +213,7 @@ def test_a_question_without_anything_to_look_for_finds_nothing():
 
 
 def test_few_passages_are_read_and_the_rest_is_still_within_reach(monkeypatch):
-    monkeypatch.setattr("memoradb.memory.recall.candidates.POSTINGS_MIN", 1)
+    monkeypatch.setattr("memoradb.memory.recall.preselection.POSTINGS_MIN", 1)
     db = stored([Memory(0, "lake " * 30_000), Memory(1, "A dog of mine and others.", "Bo")])
     db.execute(
         "UNWIND range(2, 900) AS i "
@@ -223,3 +226,55 @@ def test_few_passages_are_read_and_the_rest_is_still_within_reach(monkeypatch):
     assert len(recall(db, "lake").hits) == 10
     assert [hit.slot for hit in recall(db, "ski dog", 5, {"speaker": "bo"}).hits] == [1]
     assert [hit.slot for hit in recall(db, "mine").hits] == [1]
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_scoring_all_rows_equals_scoring_those_that_the_index_selects(seed, monkeypatch):
+    db = stored(a_store(random.Random(seed)))
+    selection = dict(EVERYTHING, importance=1 + seed)
+    of_all = answers(db, random.Random(seed), selection)
+    monkeypatch.setattr("memoradb.memory.recall.corpus.SMALL_ROWS_MAX", 0)
+    assert answers(db, random.Random(seed), selection) == of_all
+
+
+CHANGES = [
+    "MATCH (m:Memory) WHERE m.key % 2 = 0 SET m.pinned = true",
+    "MATCH (m:Memory) SET m.importance = 1 + m.key % 5",
+    "MATCH (m:Memory) WHERE m.key % 2 = 0 SET m.content = 'I always ski by the lake.'",
+    "MATCH (m:Memory)-[r:IN_SESSION]->() WHERE m.key % 2 = 0 DELETE r",
+    "CREATE (s:Session {id: 'new'}) WITH s MATCH (m:Memory) WHERE m.key % 3 = 0 CREATE (m)-[:IN_SESSION]->(s)",
+    "MATCH (m:Memory) WHERE m.key % 2 = 0 CREATE (m)-[:FROM]->(:Episode {at: datetime('2052-01-01T00:00Z')})",
+    "MATCH (s:Session) WITH s LIMIT 1 CREATE (:Memory {key: 1, id: 'new', content: 'ski lake'})-[:IN_SESSION]->(s)",
+]
+
+
+@pytest.mark.parametrize("change", CHANGES)
+def test_what_earlier_recalls_have_kept_never_changes_an_answer(change, monkeypatch):
+    monkeypatch.setattr("memoradb.memory.cache.STEP_ROWS", 50)
+    db, layer, question = stored(a_store(random.Random(0))), MemoryLayer(), "When did Ann ski at the lake?"
+    states = [db.storage.snapshot()]
+    for _ in range(4):
+        before = recall(db, question, 100, layer=layer)
+    db.execute(change)
+    assert recall(db, question, 100) != before
+    for state in [db] * 4 + states + [db]:
+        assert recall(state, question, 100, layer=layer) == recall(state, question, 100)
+
+
+def test_after_a_new_message_only_its_own_signals_are_read(monkeypatch):
+    read, strengths = [], ranking.strengths
+    monkeypatch.setattr(ranking, "strengths", lambda *given: read.append(len(given[1])) or strengths(*given))
+    with memoradb.open() as db:
+        db.memory.store_all([{"content": f"Ski trip {i}", "speaker": "Ann", "session": "s"} for i in range(40)])
+        for _ in range(3):
+            db.memory.recall("ski")
+        assert read == [40, 40]
+        db.memory.store("Another ski trip", speaker="Ann", session="s")
+        db.memory.recall("trip")
+        assert read[2:] == [1]
+
+
+def test_only_the_results_are_explained(monkeypatch):
+    explained, why = [], ranking.why
+    monkeypatch.setattr(ranking, "why", lambda *given: explained.append(given) or why(*given))
+    assert len(recall(stored(a_store(random.Random(0))), "ski lake", 3).hits) == len(explained) == 3

@@ -1,4 +1,4 @@
-"""Choose the passages that are worth ranking, from the rarer words of a question and the components that are cheap."""
+"""Select the passages of a large corpus that are worth scoring, by the rarer words of a question."""
 
 from __future__ import annotations
 
@@ -8,10 +8,10 @@ from typing import Final
 import numpy as np
 
 from memoradb.core.array_sets import union_of
-from memoradb.core.arrays import distinct
 from memoradb.core.columns import FloatArray, IntArray
 from memoradb.storage.text.scoring import Scorer, best_owners, highest
 
+from .corpus import among
 from .filters import Filter, passing
 
 CANDIDATES: Final = 192
@@ -21,8 +21,12 @@ PASSAGES_A_POSTING: Final = 64
 """Words choose candidates, rarest first, within ``POSTINGS_MIN`` postings plus one per this many passages."""
 
 
-def candidates(
-    scorer: Scorer, k: int, filters: list[Filter], named: list[IntArray], bonus: Callable[[IntArray], FloatArray] | None
+def preselected(
+    scorer: Scorer,
+    k: int,
+    filters: list[Filter],
+    named: list[IntArray],
+    bonus: Callable[[IntArray], FloatArray | float],
 ) -> tuple[IntArray, IntArray]:
     """Return the passages that lead by their words, and the allowed ones with the best estimates. Both ascend.
 
@@ -31,7 +35,7 @@ def candidates(
         k: the number of memories that the second result must cover, if as many match.
         filters: restrict the second result only.
         named: passages that count even without a matching word.
-        bonus: returns what other components add to a ``text`` score between 0 and 1. None if they add nothing.
+        bonus: returns what other components add to a ``text`` score between 0 and 1.
     """
     slots, budget = scorer.corpus.version.slots, POSTINGS_MIN + scorer.corpus.size // PASSAGES_A_POSTING
     rows = np.zeros(0, np.int64)
@@ -39,20 +43,20 @@ def candidates(
         scorer.advance(budget)
         rows = scorer.rows()
     leading = _best(rows, scorer.sums.take(rows), CANDIDATES)
-    if bonus is None and not filters and 4 * k <= CANDIDATES == len(leading):  # the estimates would choose the same
-        if min(_owners(slots, leading), _owners(slots, rows[:: len(rows) // CANDIDATES])) >= k:
-            return leading, leading
-    bonus = bonus or (lambda rows: np.zeros(len(rows)))
-    # Named passages differ mostly by their session, which the estimate lacks.
-    count, rows = max(CANDIDATES * (3 if named else 1), 4 * k), passing(rows, filters)
+    count, rows = max(CANDIDATES, 4 * k), passing(rows, filters)
     while scorer.waiting and (len(rows) < count or _owners(slots, rows[:: len(rows) // count]) < k):
         scorer.advance(budget := 2 * budget)
         rows = passing(scorer.rows(), filters)
     for more in named:
-        allowed = passing(more, filters)
-        rows = distinct(np.concatenate((rows, _covering(slots, allowed, bonus(allowed), count, k))))
+        if np.count_nonzero(among(rows, more)) < 4 * k:  # else enough of them have a word too
+            rows = union_of(rows, passing(more, filters))
+    if len(rows) <= count:
+        return leading, rows
     estimates = scorer.sums.take(rows) / (scorer.sums.take(leading).max(initial=0.0) or 1.0) + bonus(rows)
-    return leading, _covering(slots, rows, estimates, count, k)
+    best = _best(rows, estimates, count)
+    if _owners(slots, best) < k:  # long texts have taken the places
+        best = union_of(best, rows.take(best_owners(slots, rows, estimates, count)))
+    return leading, best
 
 
 def _owners(slots: IntArray, rows: IntArray) -> int:
@@ -61,24 +65,9 @@ def _owners(slots: IntArray, rows: IntArray) -> int:
     return 1 + int(np.count_nonzero(owners[1:] != owners[:-1]))
 
 
-def _covering(slots: IntArray, rows: IntArray, scores: FloatArray, count: int, k: int) -> IntArray:
-    """Return the best ``count`` rows, and more if long texts leave fewer than ``k`` memories among them."""
-    best = _best(rows, scores, count)
-    if len(best) == len(rows) or _owners(slots, best) >= k:
-        return best
-    return union_of(best, rows.take(best_owners(slots, rows, scores, count)))
-
-
 def _best(rows: IntArray, scores: FloatArray, count: int) -> IntArray:
     """Return the best ``count`` rows in ascending order. Ties go to the newer ones."""
-    if len(rows) <= count:
-        return rows
-    if scores.item(-count) == scores.item(-1) and scores[-count:].min() >= scores[:-count].max():
-        return rows[-count:]  # common among the passages of a speaker or a recent date
     places = highest(scores, count)
     if len(places) > count:
-        scores = scores.take(places)
-        is_kept = scores > scores.min()
-        is_kept[(~is_kept).nonzero()[0][len(places) - count :]] = True
-        places = places.compress(is_kept)
+        places = np.sort(places.take(scores.take(places).argsort(kind="stable")[-count:]))
     return rows.take(places)
