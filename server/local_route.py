@@ -91,9 +91,8 @@ class LocalRoute:
 
     async def begin(self, caller: Caller, request: Request, task: Task) -> None:
         isolation = cast(Isolation, request.isolation)
-        begin: Callable[[], Any] = partial(
-            self._engine.begin, isolation, request.timeout_ms, caller.origin, caller.spaces
-        )
+        engine: Any = self._engine  # outside a procedure, it begins no nested transaction
+        begin = partial(engine.begin, isolation, request.timeout_ms, caller.origin, caller.spaces)
         self._core.transactions.begin(request.owner, request.transaction, begin, request.idle_ms)
 
     async def commit(self, caller: Caller, request: Request, task: Task) -> Committed:
