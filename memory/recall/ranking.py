@@ -223,7 +223,7 @@ class Ranking:
         text_filters, further = _measured(filters, "SearchPassages", lap), [self._exact, self._links.about_subjects()]
         if corpus.is_small and scorer.terms:
             words = self._words(scorer, corpus.index.rows())
-            search = _Search(scorer, words.rows.compress(words.text), words.rows[:0], words)
+            search = _Search(scorer, words.rows.compress(words.text > 0), words.rows[:0], words)
             further += search.leading, *named
         else:
             search = _Search(scorer, *preselected(scorer, self._most(k), text_filters, named, self._bonus))
@@ -398,7 +398,7 @@ class Ranking:
         """Complete the ``why`` of results that come from the latest search."""
         explained: list[Hit] = []
         for hit in checked(hits):
-            reasons = filter(None, (hit.why, hit.place >= 0 and self._why(hit), *hit.notes))
+            reasons = filter(None, (hit.why, self._why(hit) if hit.place >= 0 else "", *hit.notes))
             explained.append(replace(hit, why="; ".join(reasons), notes=(), place=-1, shown=-1))
         return explained
 

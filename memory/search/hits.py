@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import partial
 from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import msgspec
@@ -102,6 +103,8 @@ class Context(msgspec.Struct):
 
 
 _SHOWN: Final = (*named(Use.RECALL), "status", "refers_to", "valid_from")
+_ONE_BY_ONE_MAX: Final = 4
+"""Preparing to read a column costs about as much as reading this many single values."""
 HIT: Final = "id(m), [(m)-[:IN_SESSION]->(s) | id(s)][-1], m.id, m.content"
 """The columns that ``whole`` expects, for memories bound to ``m``."""
 _PINNED: Final = f"""\
@@ -208,10 +211,12 @@ def _stored(call: Call, hits: Sequence[Hit]) -> Iterator[tuple[tuple[int, int], 
     from ..model.statements import last_stated
 
     view, slots = call.context.view, [hit.slot for hit in hits]
-    keys = list(filter(view.property_keys().__contains__, _SHOWN))
-    columns = [view.item_list(Element.NODE, slots, key) for key in keys]
-    for hit, *row in zip(hits, *columns, strict=True):
-        values: dict[str, Any] = dict.fromkeys(_SHOWN) | dict(zip(keys, row, strict=True))
+    if len(hits) <= _ONE_BY_ONE_MAX:
+        rows = [map(partial(view.item, Element.NODE, slot), _SHOWN) for slot in slots]
+    else:
+        rows = zip(*(view.item_list(Element.NODE, slots, key) for key in _SHOWN), strict=True)
+    for hit, row in zip(hits, rows, strict=True):
+        values: dict[str, Any] = dict(zip(_SHOWN, row, strict=True))
         values["valid_from"] = local(values["valid_from"], call.zone) if is_announced(values, 0) else None
         values["at"] = local(last_stated(view, hit.slot, values["at"]), call.zone)
         values["status"] = values["status"] or "active"
