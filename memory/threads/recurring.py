@@ -33,8 +33,8 @@ CANDIDATES_MAX: Final = 24
 """The prompts that are read for one sentence."""
 
 _BREAK: Final = re.compile(r"(?<=[.!?;] )|(?<=[\u3002\uff01\uff1f])| - ")
-_PATH: Final = re.compile(r"(?<!\S)(?:@|[!-.0-~]*/)[!-~]+")
-"""A path, a mentioned file or a slash command. Its parts would count as several rare words in a row."""
+_PATH: Final = re.compile(r"(?<!\S)(?:@|/?[!-.0-~]+/)[!-~]+")
+"""A path or a mentioned file, whose parts would count as rare words in a row. A slash command tells how to work."""
 
 
 class Recurrence(NamedTuple):
