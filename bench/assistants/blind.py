@@ -1,9 +1,9 @@
 """Has the hook's texts of two versions labelled blindly, on real prompts that were not used for tuning.
 
-    python -m bench assistants blind sheet SHEET KEY --packmind CLONE [--against COMMIT] [--start N]
+    python -m bench assistants blind sheet SHEET KEY [--packmind CLONE] [--against COMMIT] [--start N]
     python -m bench assistants blind score LABELS KEY
 
-``sheet`` replays consecutive prompts of both teams through the commit and this checkout. Give the sheet, which begins
+``sheet`` replays consecutive prompts of the teams through the commit and this checkout. Give the sheet, which begins
 with its instructions, to a model that sees nothing else. ``score`` writes the table into docs/performance.md.
 Keep the sheet out of the repository: it quotes other people's sessions.
 """
@@ -27,8 +27,8 @@ from bench.saved import commit, save
 
 from .sessions import teams, tuned_count
 
-PROMPTS: Final = 60
-"""The number of prompts of each team."""
+PROMPTS: Final = 120
+"""The number of prompts, of which each team gives an equal share."""
 LABELS: Final = ("helpful", "noise", "misleading")
 INSTRUCTIONS: Final = """\
 # Label what a memory told a coding assistant
@@ -53,13 +53,13 @@ Replayed = dict[str, list[dict[str, Any]]]
 """By version, what ``replay.replayed`` gave for the same prompts."""
 
 
-def replay_both(against: str, packmind_clone: str, start: int) -> Replayed:
+def replay_both(against: str, packmind_clone: str | None, start: int) -> Replayed:
     """Replay the sample through a commit and through this checkout."""
     sources = {f"Before ({against})": source_of(resolved(against)), f"After ({commit()})": SOURCE}
     found: Replayed = {version: [] for version in sources}
     with tempfile.TemporaryDirectory() as folder:
         for team, paths in teams(clone("entire"), packmind_clone, Path(folder), with_held_back=True):
-            sample = list(map(str, paths)), tuned_count(len(paths)), start, PROMPTS
+            sample = list(map(str, paths)), tuned_count(len(paths)), start, PROMPTS // 2 if packmind_clone else PROMPTS
             for version, source in sources.items():
                 prompts = alone(f"{__package__}.replay", "replay_files", *sample, env={"PYTHONPATH": str(source)})
                 seconds = sum(prompt["seconds"] for prompt in prompts)
@@ -126,9 +126,9 @@ def main() -> None:
     parser.add_argument("step", choices=("sheet", "score"))
     parser.add_argument("file", type=Path, help="the sheet to write, or the labels to read")
     parser.add_argument("key", type=Path, help="the file that tells which version wrote each text")
-    parser.add_argument("--packmind", help="a clone of PackmindHub/context-evaluator")
+    parser.add_argument("--packmind", help="a clone of PackmindHub/context-evaluator, to sample a second team")
     parser.add_argument("--against", default="5c8d172", help="the commit to compare with")
-    start_help = f"how many prompts of each team's last third to skip; a team with too few gives its last {PROMPTS}"
+    start_help = "how many prompts of each team's last third to skip; a team with too few gives its last ones"
     parser.add_argument("--start", type=int, default=0, help=start_help)
     given = parser.parse_args()
     if given.step == "score":
@@ -137,8 +137,8 @@ def main() -> None:
         command = f"python -m bench assistants blind --start {key['start']}"
         save(pages.SAVED, [{"name": "blind", "table": table, "versions": {}, "command": command}], partial=True)
         return pages.main()
-    if not given.packmind or given.start < 0:
-        parser.error("A sheet needs --packmind, and a --start of at least 0.")
+    if given.start < 0:
+        parser.error("--start is at least 0.")
     sheet, key = sheet_and_key(replay_both(given.against, given.packmind, given.start), random.SystemRandom())
     for path, text in ((given.file, sheet), (given.key, json.dumps(key | {"start": given.start}))):
         path.parent.mkdir(parents=True, exist_ok=True)
