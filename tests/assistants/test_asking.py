@@ -86,6 +86,7 @@ def test_it_does_not_ask_where_a_rule_covers_it(home, way):
         ("See @frontend/assets/agent-logos and docs/ledger/rounding.md", 0),
         ("Carry out the approved blueprint:\n\n# Page breaks\n\nFirst measure.", 0),
         (f"Can you {DRAFT}?", 1),
+        ("/review-ledger-changes thoroughly", 1),
     ],
 )
 def test_it_asks_for_no_rule_at_a_plain_question_a_path_or_the_opening_of_a_paste(home, prompt, count):
