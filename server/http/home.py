@@ -31,7 +31,7 @@ class Form(Struct):
     """What the sign-in form shows. It never repeats a password or a token."""
 
     user: str = ""
-    database: str = ""
+    database_name: str = ""
     problem: str = ""
     asks_new_password: bool = False
 
@@ -64,7 +64,7 @@ class HomeHandler(Handler):
             send_page(self, held=await self.session.perform(contents))
         else:
             problem = "The link's token is wrong or no longer valid." if self.get_query_argument("token", "") else ""
-            send_page(self, form=Form(database=self.database_name, problem=problem))
+            send_page(self, form=Form(database_name=self.database_name, problem=problem))
 
 
 def send_page(handler: Handler, *, held: Contents | None = None, form: Form | None = None, status: int = 200) -> None:

@@ -30,11 +30,11 @@ class SignInHandler(WindowHandler):
         self.expect_body(FORM_BYTES_MAX)
 
     async def get(self) -> None:
-        send_page(self, form=Form(database=self.database_name))
+        send_page(self, form=Form(database_name=self.database_name))
 
     async def post(self) -> None:
         fields = dict(parse_qsl(bytes(self.upload().take()).decode(errors="replace")))
-        form = Form(user=fields.get("user", ""), database=fields.get("database", self.database_name))
+        form = Form(user=fields.get("user", ""), database_name=fields.get("database", self.database_name))
         token = fields.get("token", "").strip()
         try:
             if not self.endpoint.authority.required:
@@ -43,7 +43,7 @@ class SignInHandler(WindowHandler):
                 secret = await self._check_token(token)
             else:
                 secret = await self._check_password(form, fields.get("password", ""), fields.get("new_password"))
-            await self._check_database(secret, form.database)
+            await self._check_database(secret, form.database_name)
         except MemoraDBError as error:
             form.problem = f"{error.message} {error.hint or ''}".strip()
             send_page(self, form=form, status=403 if isinstance(error, AuthenticationError) else status_of(error))
@@ -51,9 +51,9 @@ class SignInHandler(WindowHandler):
         if isinstance(secret, Identity):
             assert secret.user is not None
             # The salted hash gives a user the same path at each sign-in, under which the browser keeps saved queries.
-            lead_to_window(self, self.browsers.begin(secret), form.database, seed=token or secret.user.password)
+            lead_to_window(self, self.browsers.begin(secret), form.database_name, seed=token or secret.user.password)
         else:
-            lead_to_window(self, str(secret), form.database)
+            lead_to_window(self, str(secret), form.database_name)
 
     async def _check_token(self, token: str) -> Secret:
         secret = await self.endpoint.authority.login(token, self.address)
