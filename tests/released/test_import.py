@@ -7,6 +7,7 @@ import pyarrow.feather
 import pyarrow.parquet
 import pytest
 
+from memoradb import open as open_database
 from memoradb.database import Database
 from memoradb.sharing.bulk import VALUE_OPTIONS
 from tests.cli.command import memoradb
@@ -35,6 +36,16 @@ def test_each_format_is_imported_and_a_new_option_names_the_old_process(tmp_path
 def test_the_listed_options_are_those_that_the_release_lacks(tmp_path):
     with release_process(BEFORE_VECTOR_OPTION, tmp_path) as evaluate:
         for method in (name for name in dir(Database) if name.startswith(("import_", "export_"))):
+            if method == "import_relationships":  # it sends the holder only statements; see the next test
+                continue
             released = evaluate(f"list(__import__('inspect').signature(type(db).{method}).parameters)")
             added = inspect.signature(getattr(Database, method)).parameters.keys() - released
             assert added == VALUE_OPTIONS.get(method, set()), method
+
+
+def test_relationships_are_loaded_by_their_keys(tmp_path):
+    with release_process(BEFORE_VECTOR_OPTION, tmp_path) as evaluate:
+        evaluate("len(db.execute('CREATE (:P {id: 1}), (:P {id: 2})'))")
+        with open_database(tmp_path / "old") as db:
+            db.import_relationships("R", {"a": [1], "b": [2]}, source="a", target="b")
+        assert evaluate("len(db.execute('MATCH ({id: 1})-[r:R]->({id: 2}) RETURN r'))") == 1
