@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import threading
 from collections.abc import Callable
 from typing import Any, Final
 
@@ -108,15 +109,35 @@ class _Extent(Struct, frozen=True):
         return set(types).isdisjoint(view.relationship_type(changed))
 
 
-class GraphCache(Struct):
+class _Filled(Struct):
+    """The nodes and entries of the first ``count`` rows, in arrays with room for more."""
+
+    stamp: object
+    extent: _Extent
+    slots: IntArray
+    values: NDArray[Any]
+    count: int = 0
+
+    def fill_step(self, slots: IntArray, compute: Callable[[IntArray], NDArray[Any]]) -> None:
+        """Compute the entries of the next rows."""
+        start, stop = self.count, min(len(slots), self.count + STEP_ROWS)
+        if stop > len(self.slots):
+            spare = len(slots) + len(slots) // 8 - start
+            self.slots = np.concatenate((self.slots[:start], np.empty(spare, self.slots.dtype)))
+            self.values = np.concatenate((self.values[:start], np.empty(spare, self.values.dtype)))
+        self.values[start:stop] = compute(np.arange(start, stop))
+        self.slots[start:stop], self.count = slots[start:stop], stop
+
+
+class GraphCache:
     """An entry for each row of an index, computed from properties and from the outgoing relationships of its node.
 
-    It fills in steps while it is used, so no statement pays for all rows. Racing readers need no lock.
+    It fills in steps while it is used, so no statement pays for all rows. A reader that finds it busy does without it.
     """
 
-    keys: tuple[str, ...]
-    types: tuple[str, ...]
-    _last: tuple[object, _Extent, IntArray, NDArray[Any]] | None = None
+    def __init__(self, keys: tuple[str, ...], types: tuple[str, ...]) -> None:
+        self._keys, self._types, self._lock = keys, types, threading.Lock()
+        self._filled: _Filled | None = None
 
     def take(
         self,
@@ -127,20 +148,29 @@ class GraphCache(Struct):
         *inputs: object,
     ) -> NDArray[Any]:
         """Return ``compute(rows)``. ``slots`` has the node of every row, and ``inputs`` are as for ``Cache.get``."""
-        if not isinstance(view, Snapshot) or (properties := view.property_stamp(self.keys)) is None:
+        if not isinstance(view, Snapshot) or (properties := view.property_stamp(self._keys)) is None:
             return compute(rows)
         stamp = properties, inputs
         extent = _Extent(view.nodes_top, view.relationships_top, view.deleted_nodes, view.deleted_relationships)
-        if (last := self._last) is not None:
-            last_stamp, last_extent, known, values = last
-            is_current = last_stamp == stamp and (last_extent == extent or last_extent.holds_in(view, self.types))
-            if is_current and np.array_equal(known, slots[: len(known)]):
-                if len(known) < len(slots):
-                    known = slots[: len(known) + STEP_ROWS].copy()
-                    values = np.concatenate((values, compute(np.arange(len(values), len(known)))))
-                self._last = stamp, extent, known, values
-                return values.take(rows) if len(known) == len(slots) else compute(rows)
-        # Filling begins with the next use, so that it wastes nothing while every commit outdates the entries.
-        found = compute(rows)
-        self._last = stamp, extent, slots[:0].copy(), found[:0]
-        return found
+        if not self._lock.acquire(blocking=False):
+            return compute(rows)
+        try:
+            filled = self._filled
+            if (
+                filled
+                and filled.stamp == stamp
+                and (filled.extent == extent or filled.extent.holds_in(view, self._types))
+            ):
+                filled.extent = extent
+                if filled.count < len(slots):
+                    filled.fill_step(slots, compute)
+                if filled.count < len(slots):
+                    return compute(rows)
+                if filled.slots.take(rows).tobytes() == slots.take(rows).tobytes():  # a rebuilt index has other rows
+                    return filled.values.take(rows)
+            # Filling begins with the next use, so that it wastes nothing while every commit outdates the entries.
+            found = compute(rows)
+            self._filled = _Filled(stamp, extent, slots[:0].copy(), found[:0])
+            return found
+        finally:
+            self._lock.release()

@@ -52,8 +52,12 @@ class Claim(Struct, frozen=True, gc=False):
     written: tuple[str, ...]
     """All its words, as they were said."""
     is_denied: bool
-    value_start: int
-    """The position of a value of which there is only one; otherwise 0."""
+
+    @property
+    def value_start(self) -> int:
+        """The position of a value of which there is only one; otherwise 0. Few claims are ever asked for it."""
+        value = _ONE_VALUE.match(" ".join(self.words))
+        return value[0].count(" ") + 1 if value else 0
 
     def is_name(self, word: str) -> bool:
         """Return whether one of its words was written with a capital."""
@@ -87,10 +91,8 @@ def statement_of(text: str, speaker: str) -> Statement:
         plain = _NEW_JOB.sub(" works ", plain) if " job " in plain else plain
         plain, moves = _MOVE.subn(_after_move, plain) if " to " in plain else (plain, 0)
         if len(words := plain.split()) > 1 and (moves or is_sure):
-            value = _ONE_VALUE.match(plain)
-            start = value[0].count(" ") + 1 if value else 0
             stems = tuple(map(stem, words))
-            claims.append(Claim(tuple(words), stems, tuple(written), bool(denials), start))
+            claims.append(Claim(tuple(words), stems, tuple(written), bool(denials)))
             keys += " ".join(stems[:2]), " ".join((stems[0], "", *stems[2:]))
     return Statement(tuple(claims), frozenset(keys))
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence, Sized
 from functools import partial
 from math import fsum
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
 
@@ -46,7 +46,7 @@ _OTHER_NOTES: Final = 4
 class Closeness:
     """Finds the neighbours of notes among the memories of a space that pass the ``filters``."""
 
-    def __init__(self, call: Call, corpus: Corpus, filters: Sequence[Filter]) -> None:
+    def __init__(self, call: Call, corpus: Corpus, filters: Sequence[Filter], found: dict[int, Any]) -> None:
         self._call, self._corpus, self._filters = call, corpus, list(filters)
         self._item = partial(corpus.view.item, Element.NODE)
         self._has_names = "ABOUT" in corpus.view.relationship_types()
@@ -54,7 +54,7 @@ class Closeness:
         self._has_tags = self._has_names or bool(self._cues)
         self._weights: dict[str, float] = {} if self._cues else corpus.table("weights")
         self.may_widen = bool(self._cues or questions_of(call.state))
-        self.neighbours: dict[int, dict[int, float]] = {}
+        self.neighbours: dict[int, dict[int, float]] = found
         """For each slot that was searched from: the slots found, with their likeness in meaning or 0."""
         self._widened: set[int] = set()
         self._tags: dict[int, frozenset[str]] = {}

@@ -105,6 +105,7 @@ class Links:
         self._phrase = corpus.reader.settings.analyze.phrase
         self._entities = corpus.entities()
         self._has_relations = not set(_RELATIONS).isdisjoint(corpus.view.relationship_types())
+        self.has_graph = self._has_relations or bool(self._entities.terms)  # else only mentions lead anywhere
         self.rarity = corpus.rarities(terms)
         self._asked = {*asked.words, *self._analyze(" ".join(name or "" for name, _ in corpus.voices.values()))}
         """The terms that lead nowhere: those of the question, and the speakers, whom most messages only address."""
@@ -177,12 +178,12 @@ class Links:
 
     def follow(self, hits: Sequence[tuple[int, float]], found: IntArray, filters: list[Filter]) -> None:
         """Set ``paths``, given the rows and scores of the best hits, and all rows that the question has ``found``."""
-        paths, has_graph = self.paths, self._has_relations or self._entities.terms  # else only mentions lead anywhere
+        paths = self.paths
         starts = self._starts(hits) if self.may_lead and hits else []
         for rank, (row, score) in enumerate(starts):
             weight = min(1.0, score / starts[0][1]) ** 2 * DECAY**rank
             steps, rest, passed, seen = (), set(self.rarity), set(self._asked), [row]
-            while weight * (1.0 if has_graph else self._mention_weight(seen[-1])) >= START_MIN and len(steps) < 2:
+            while weight * (1.0 if self.has_graph else self._mention_weight(seen[-1])) >= START_MIN and len(steps) < 2:
                 reached = list(self._reached(seen, rest, passed, found, filters, is_first=not (rank or steps)))
                 if not (rest or rank or steps or self._asks_why):
                     return  # the best hit has the whole question

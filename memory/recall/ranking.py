@@ -52,13 +52,11 @@ Lap: TypeAlias = Callable[[str, int], None]
 """Under PROFILE, adds rows and the time since its last call to one of the ``stages``."""
 
 _CONSTANT: Final = np.dtype([("session", np.int64), ("strength", np.float32)])
-_ConstantSignals: Final = partial(
-    GraphCache, ("at", "checked_at", "pinned", "held", "importance"), ("IN_SESSION", "FROM")
-)
+_FADING: Final = ("at", "checked_at", "pinned", "held", "importance")
+_ConstantSignals: Final = partial(GraphCache, _FADING, ("IN_SESSION", "FROM"))
 """Keeps the signals that do not depend on the question."""
 _MATCHES: Final = ("text", "exact", "subject", "link", "cited")
 """The components by which a passage itself matches a question without a date."""
-
 
 WEIGHTS: Final = {
     "text": 1.0,
@@ -108,6 +106,8 @@ class _Search(Struct):
     hits: list[Hit] = []
     rows: list[int] = []
     fit: float = 0.0
+    lacks_words: bool = False
+    """Whether another passage has a term that the best hit lacks. If not, no mention can lead to the rest."""
 
 
 class Ranking:
@@ -204,7 +204,8 @@ class Ranking:
         search = self._search(max(k, CHOICE), [*narrowing, *filters], self._lap)
         starts = wider or search
         best = [(row, hit.score) for row, hit in zip(starts.rows, starts.hits[:CHOICE], strict=False)]
-        links.follow(best, starts.allowed, filters)
+        if links.has_graph or starts.lacks_words:
+            links.follow(best, starts.allowed, filters)
         reached = passing(np.array(sorted(links.paths), np.int64), list(narrowing))
         if len(reached):
             search.allowed = distinct(np.array([*search.rows, *reached], np.int64))
@@ -258,6 +259,7 @@ class Ranking:
         self._latest = self._scores(words, leading, allowed)
         search.hits = best_memories(self._corpus, k, self._latest)
         search.rows = [words.rows.item(hit.place) for hit in search.hits]
+        search.lacks_words = bool(search.hits) and not words.said[:, search.hits[0].place].all()
         search.fit = max(search.fit, self._latest.matches.max().item())
 
     def _mask(self, *rows: IntArray) -> BoolArray:
@@ -294,6 +296,8 @@ class Ranking:
         parts["session"] = about_sessions(corpus, words.around, constant["session"], topical, leading)
         if not asked.is_about_date:
             parts["standing"] = upper_bounds(corpus, "standing").take(rows)
+            if corpus.assistants is not None:
+                parts["standing"] &= ~corpus.assistants.take(corpus.group_of(rows))
         if asked.wants_time:
             parts["time"] = upper_bounds(corpus, "time").take(rows)
         if not asked.dates:

@@ -14,8 +14,6 @@ from .corpus import Corpus
 def sessions_of(corpus: Corpus, rows: IntArray) -> IntArray:
     """Return the slot of each passage's session. A memory without one gets a negative number of its own."""
     slots = corpus.version.slots.take(rows)
-    if "IN_SESSION" not in corpus.view.relationship_types():
-        return ~slots.astype(np.int64)
     sessions = newest_neighbours(corpus.view, slots, "IN_SESSION", Direction.OUT)
     return np.where(sessions < 0, ~slots, sessions)
 

@@ -102,9 +102,8 @@ class Successors:
     """
 
     def __init__(self, call: Call, corpus: Corpus, question: str | None = None, filters: Sequence[Filter] = ()) -> None:
-        self._call, self._corpus, self._question = call, corpus, question
-        self._closeness = Closeness(call, corpus, filters)
-        self._close, self._count = self._closeness.neighbours, self._closeness.count
+        self._call, self._corpus, self._question, self._filters = call, corpus, question, filters
+        self._close: dict[int, dict[int, float]] = {}
         self._item = partial(corpus.view.item, Element.NODE)
         self.sessions: dict[int, int] = {}
         """The slot of the session of each memory, or a negative number. The caller may add those that it knows."""
@@ -115,6 +114,10 @@ class Successors:
         cache = corpus.caches.setdefault("said", Cache(_READ))
         self._said: dict[tuple[int, bool], Said | None] = cache.table(corpus.view, repetitions_stamp(corpus.view))
         """By slot, and by whether it is in a session, which no property tells."""
+
+    @cached_property
+    def _closeness(self) -> Closeness:
+        return Closeness(self._call, self._corpus, self._filters, self._close)
 
     @cached_property
     def _asked(self) -> frozenset[str]:
@@ -153,7 +156,8 @@ class Successors:
 
     def search(self, memories: Iterable[Said], *, widely: bool = False) -> None:
         """Look up the neighbours of memories, so that ``chain`` compares them; ``widely`` also by cues and meaning."""
-        notes = [said for said in memories if not said.is_record]
+        if not (notes := [said for said in memories if not said.is_record]):
+            return
         self._closeness.search({said.slot: said.text for said in notes})
         if widely and self._closeness.may_widen:
             for said in notes:
@@ -274,7 +278,7 @@ class Successors:
         if new.slot not in self.tied.get(old.slot, ()):
             return False
         words = old.glance.terms.intersection(self._asked)
-        return not words or (words <= new.glance.terms and self._count(words) <= FEW)
+        return not words or (words <= new.glance.terms and self._closeness.count(words) <= FEW)
 
     def certainty(self, new: Said, old: Said, least: Certainty = Certainty.SURE) -> Certainty:
         """Return how sure it is that one memory outdates another, or ``NONE`` if that is below ``least``."""
@@ -283,7 +287,7 @@ class Successors:
         asked = self._asked
         if not (_is_later(new, old) and _may_compete(new, old, least, asked)):
             return Certainty.NONE
-        found = certainty(new.outline, old.outline, self._count)
+        found = certainty(new.outline, old.outline, self._closeness.count)
         if found == Certainty.SURE and not self._is_in_force(new):
             found = Certainty.LIKELY
         if new.time_ns == old.time_ns and not new.glance.is_change:
@@ -296,7 +300,7 @@ class Successors:
             lacks_asked = not asked & old.glance.terms <= new.glance.terms
             if new.time_ns == old.time_ns and lacks_asked and not new.outline.is_change:
                 return Certainty.NONE  # "needs new toner" does not answer whether the printer jams
-            if not is_answer_first(new.outline, old.outline, found, asked, self._count):
+            if not is_answer_first(new.outline, old.outline, found, asked, self._closeness.count):
                 return Certainty.NONE
         return found if self._has_standing(new, old) else Certainty.NONE
 

@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 from bisect import insort
-from collections.abc import Iterator
 from functools import cached_property
-from itertools import compress
+from itertools import chain, compress
 from operator import attrgetter, itemgetter
 from typing import Any, Final
 
@@ -91,8 +90,7 @@ def upper_bounds(corpus: Corpus, part: str) -> BoolArray:
     if part not in (known := corpus.table("upper bounds")):
         mask = np.full(corpus.version.count, part == "time")
         if part == "standing":
-            rows = corpus.rows_with_any(STANDING_TERMS)
-            mask[rows] = True if corpus.assistants is None else ~corpus.assistants.take(corpus.group_of(rows))
+            mask[corpus.rows_with_any(STANDING_TERMS)] = True
         known[part] = mask
     return known[part]
 
@@ -112,7 +110,9 @@ def best_memories(corpus: Corpus, k: int, scores: Scores) -> list[Hit]:
     best: dict[int, Hit] = {}
     leaders: list[tuple[float, int]] = []  # their negated scores and slots, so that most are added at the end
     wanted = k
-    for place in _best_first(bounds, slots, 4 * k):
+    first = highest(bounds, 4 * k)  # seldom too few, so the others are sorted only on demand
+    orders = (some.take(np.lexsort((-slots.take(some), -bounds.take(some)))) for some in (first, np.arange(len(rows))))
+    for place in chain.from_iterable(checked(order.tolist()) for order in orders):
         score, slot = bounds.item(place), slots.item(place)
         if score == -np.inf or (len(leaders) >= wanted and (-score, -slot) > leaders[wanted - 1]):
             break
@@ -135,13 +135,6 @@ def best_memories(corpus: Corpus, k: int, scores: Scores) -> list[Hit]:
             best[slot] = Hit(slot, session, passage, score, parts, match=match, place=place, shown=place)
     hits = sorted(best.values(), key=attrgetter("score", "slot"), reverse=True)[:wanted]
     return [_fullest(corpus, hit, scores, slots, bounds) if hit.passage.offsets else hit for hit in checked(hits)]
-
-
-def _best_first(bounds: FloatArray, slots: IntArray, likely: int) -> Iterator[int]:
-    """Yield all positions by falling bound and slot. Only the ``likely`` first are sorted in advance."""
-    first = highest(bounds, likely)
-    yield from checked(first.take(np.lexsort((-slots.take(first), -bounds.take(first)))).tolist())
-    yield from checked(np.lexsort((-slots, -bounds))[len(first) :].tolist())
 
 
 def _fullest(corpus: Corpus, hit: Hit, scores: Scores, slots: IntArray, bounds: FloatArray) -> Hit:

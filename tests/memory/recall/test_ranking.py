@@ -261,6 +261,16 @@ def test_what_earlier_recalls_have_kept_never_changes_an_answer(change, monkeypa
         assert recall(state, question, 100, layer=layer) == recall(state, question, 100)
 
 
+def test_a_rebuilt_index_does_not_get_the_signals_of_other_rows():
+    db, layer = stored(a_store(random.Random(0))), MemoryLayer()
+    db.execute("MATCH (m:Memory) WHERE m.key % 2 = 0 SET m.content = 'The ski trip.'")
+    for _ in range(3):
+        before = recall(db, "ski lake", 100, layer=layer)
+    db.execute("DROP INDEX memory_text")
+    db.execute(SCHEMA[TEXT_INDEX])
+    assert recall(db, "ski lake", 100, layer=layer) == before
+
+
 def test_after_a_new_message_only_its_own_signals_are_read(monkeypatch):
     read, strengths = [], ranking.strengths
     monkeypatch.setattr(ranking, "strengths", lambda *given: read.append(len(given[1])) or strengths(*given))
