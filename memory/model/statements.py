@@ -12,7 +12,8 @@ import numpy as np
 
 from memoradb.core.arrays import slots_of
 from memoradb.core.temporal import DateTime
-from memoradb.storage.view import Direction, Element, GraphView
+from memoradb.storage.store.snapshot import Snapshot
+from memoradb.storage.view import Direction, Element, GraphView, HopReader
 
 from ..text.secrets import without_secrets
 from .changed import Change
@@ -24,19 +25,32 @@ WORDS_MAX: Final = 400
 _NODE: Final = Element.NODE
 
 
-def last_stated(view: GraphView, slot: int, at: Any) -> Any:
-    """Return the time of a memory's last repetition, or else ``at``. A message keeps its time in its conversation."""
-    if view.item(_NODE, slot, "message") is not None or "Episode" not in view.labels():
-        return at
-    if not (episodes := view.neighbours(slot, ("FROM",), Direction.OUT)):
-        return at
-    times = [at, *view.property(_NODE, slots_of(episodes), "at").values()]
-    return max((time for time in times if isinstance(time, DateTime)), key=DateTime.utc_ns, default=at)
+def last_statements(view: GraphView) -> Callable[[int, Any], Any]:
+    """Return a function from a memory's slot and its own time to the time of its last repetition, if that is later.
+
+    A message keeps its time in its conversation.
+    """
+    follow: HopReader | None = None
+
+    def last_stated(slot: int, at: Any) -> Any:
+        nonlocal follow
+        if view.item(_NODE, slot, "message") is not None:
+            return at
+        follow = follow or view.hop_reader(("FROM",), Direction.OUT)
+        if follow(slot, 0) is not None:  # it has no episode
+            return at
+        episodes = slots_of(view.neighbours(slot, ("FROM",), Direction.OUT))
+        times = [at, *view.property(_NODE, episodes, "at").values()]
+        return max((time for time in times if isinstance(time, DateTime)), key=DateTime.utc_ns, default=at)
+
+    return last_stated
 
 
 def repetitions_stamp(view: GraphView) -> object:
     """Return a value that differs after a repetition was added or undone."""
-    return (len(view.nodes_with_label("Episode")), view.relationship_count()) if "Episode" in view.labels() else None
+    if not isinstance(view, Snapshot) or not (episodes := view.nodes_with_label("Episode")):
+        return None  # a transaction caches nothing
+    return episodes.max(), len(episodes), view.counts_by_type.get("FROM")
 
 
 def retracting_words(view: GraphView, change: Change, is_shown: Callable[[int], bool]) -> str:

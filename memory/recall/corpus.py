@@ -101,7 +101,7 @@ class Corpus:
         self._first_messages: tuple[IntArray, Messages] | None = None
         """A reminder asks about all rows of its project first, and then about parts of them."""
         cache = self.caches.setdefault("passages", Cache(("id", "content")))
-        self._passages: dict[int, Passage] = cache.table(self.view, ref(self.index))
+        self._passages: dict[tuple[int, int, int], Passage] = cache.table(self.view)
 
     def groups(self, test: Callable[[str | None, str | None], bool]) -> BoolArray:
         """Return a mask of the groups whose speaker and role pass a test."""
@@ -232,14 +232,14 @@ class Corpus:
 
     def passage(self, row: int) -> Passage | None:
         """Read a passage. Return None if its node has the label ``Memory`` but is not a memory."""
-        if row not in self._passages:
-            slot, columns = self.version.slots.item(row), self.version.columns
-            start, stop = columns["start"].item(row), columns["stop"].item(row)
+        slot, columns = self.version.slots.item(row), self.version.columns
+        start, stop = columns["start"].item(row), columns["stop"].item(row)
+        if (key := (slot, start, stop)) not in self._passages:  # unlike the row, these outlast a change of the index
             id, content = self.view.item(Element.NODE, slot, "id"), self.view.item(Element.NODE, slot, "content")
             if type(id) is not str or type(content) is not str:
                 return None
-            self._passages[row] = Passage(id, content[start:stop], [start, stop] if stop - start < len(content) else [])
-        return self._passages[row]
+            self._passages[key] = Passage(id, content[start:stop], [start, stop] if stop - start < len(content) else [])
+        return self._passages[key]
 
     def rarity(self, documents: Any, size: int | None = None) -> Any:
         """Return how much a term tells, given how many of all or of ``size`` passages have it; also for an array."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
 from functools import partial
+from itertools import repeat
 from typing import Any, Final, TypeAlias
 
 import numpy as np
@@ -15,7 +16,6 @@ from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import BoolArray, Column, IntArray, Kind, TypedColumn
 from memoradb.storage.view import Element
 
-from ..cache import Cache
 from ..call import Call
 from ..graph.metadata import wanted
 from ..model.status import would_lapse
@@ -47,7 +47,7 @@ def filters_of(corpus: Corpus, selection: Mapping[str, Any]) -> Iterator[Filter]
     if (session := selection.get("session")) is not None:
         yield lambda rows: _in_session(corpus, rows, {session, *(session_in(session, name) for name in corpus.names)})
     for members in wanted(selection.get("metadata") or {}):
-        yield partial(_have_any, _metadata(corpus), members)
+        yield partial(_have_any, corpus.of_all_rows("metadata"), members)
 
 
 def passing(rows: IntArray, filters: list[Filter]) -> IntArray:
@@ -86,19 +86,11 @@ def levels(column: Column) -> IntArray:
     return np.where((found >= 1) & (found <= 5), found, int(MEDIUM))
 
 
-def _metadata(corpus: Corpus) -> NDArray[np.object_]:
-    """Return the members of ``metadata`` for every row of the index, and keep them for later statements."""
-
-    def read(slots: IntArray) -> NDArray[np.object_]:
-        stored = corpus.view.property(Element.NODE, slots, "metadata").values()
-        return np.fromiter((tuple(one) if type(one) is list else () for one in stored), np.object_, len(slots))
-
-    return corpus.caches.setdefault("metadata", Cache(("metadata",))).get(corpus.view, corpus.version.slots, read)
-
-
 def _have_any(stored: NDArray[np.object_], members: list[str], rows: IntArray) -> BoolArray:
-    lacks_all = np.frompyfunc(frozenset(members).isdisjoint, 1, 1)
-    return ~np.asarray(lacks_all(stored.take(rows)), np.bool_)
+    values = stored.take(rows)
+    found = np.fromiter(map(isinstance, values, repeat(list)), np.bool_, len(rows))
+    found[found.nonzero()] = ~np.fromiter(map(frozenset(members).isdisjoint, values.compress(found)), np.bool_)
+    return found
 
 
 def _in_session(corpus: Corpus, rows: IntArray, wanted: set[str]) -> BoolArray:

@@ -70,7 +70,7 @@ def later_first(
             continue
         chain = successors.chain(compared[hit.slot], compared.values()) if hit.slot in compared else []
         for place, link in reversed(list(enumerate(chain, 1))):
-            slot = link.said.slot
+            successors.find_sessions([slot := link.said.slot])
             later = by_slot.get(slot) or Hit(slot, successors.sessions[slot], Passage(link.id, link.said.text, []))
             # A question about the time of the earlier one still gets that first.
             if later.slot not in ordered and hit.parts.get("date", 0) <= later.parts.get("date", 0):

@@ -29,7 +29,7 @@ from ..graph.facts import KEY_PREFIX
 from ..graph.names import speaker_of
 from ..local_time import is_announced
 from ..model.conversation import role_of
-from ..model.statements import last_stated, repetitions_stamp
+from ..model.statements import last_statements, repetitions_stamp
 from ..model.status import would_lapse
 from ..schema import CURRENT, MEDIUM, level_of
 from .closeness import Closeness
@@ -75,6 +75,7 @@ class Said(Struct, dict=True):
     """Whether it is a line of a conversation or of an imported text. Many of those are close without being changes."""
     is_reply: bool
     """Whether an assistant said it."""
+    is_spoken: bool
 
     @cached_property
     def glance(self) -> Glance:
@@ -104,7 +105,7 @@ class Successors:
     def __init__(self, call: Call, corpus: Corpus, question: str | None = None, filters: Sequence[Filter] = ()) -> None:
         self._call, self._corpus, self._question, self._filters = call, corpus, question, filters
         self._close: dict[int, dict[int, float]] = {}
-        self._item = partial(corpus.view.item, Element.NODE)
+        self._item, self._last_stated = partial(corpus.view.item, Element.NODE), last_statements(corpus.view)
         self.sessions: dict[int, int] = {}
         """The slot of the session of each memory, or a negative number. The caller may add those that it knows."""
         self.tied: dict[int, set[int]] = {}
@@ -112,7 +113,7 @@ class Successors:
         self.leading: set[int] = set()
         """The slots of the hits that every limit ranks. Only among them do ties count, so that pages agree."""
         cache = corpus.caches.setdefault("said", Cache(_READ))
-        self._said: dict[tuple[int, bool], Said | None] = cache.table(corpus.view, repetitions_stamp(corpus.view))
+        self._known: dict[tuple[int, bool], Said | None] = cache.table(corpus.view, repetitions_stamp(corpus.view))
         """By slot, and by whether it is in a session, which no property tells."""
 
     @cached_property
@@ -125,16 +126,22 @@ class Successors:
 
     def read(self, slots: Iterable[int]) -> list[Said]:
         """Return those of some memories that can be in a pair."""
-        slots, found = list(slots), list[Said]()
+        found = [self._said(slot) for slot in checked(list(slots))]
+        if self.find_sessions([said.slot for said in found if said and said.is_spoken]):
+            found = [said and self._said(said.slot) for said in found]
+        return list(filter(None, found))
+
+    def find_sessions(self, slots: list[int]) -> bool:
+        """Add some memories to ``sessions``. Return whether any was missing."""
         if unknown := [slot for slot in slots if slot not in self.sessions]:
             sessions = newest_neighbours(self._corpus.view, np.array(unknown), "IN_SESSION", Direction.OUT)
             self.sessions.update(zip(unknown, sessions.tolist(), strict=True))
-        for slot in checked(slots):
-            if (key := (slot, self.sessions[slot] >= 0)) not in self._said:
-                self._said[key] = self._read(*key)
-            if said := self._said[key]:
-                found.append(said)
-        return found
+        return bool(unknown)
+
+    def _said(self, slot: int) -> Said | None:
+        if (key := (slot, self.sessions.get(slot, -1) >= 0)) not in self._known:
+            self._known[key] = self._read(*key)
+        return self._known[key]
 
     def _read(self, slot: int, has_session: bool) -> Said | None:
         text = self._text(slot, "content")
@@ -144,11 +151,11 @@ class Successors:
         is_record = bool(has_session and (speaker or role)) or (self._text(slot, "key") or "").startswith(KEY_PREFIX)
         if is_record and len(text) > LINE_MAX:
             return None
-        time = last_stated(self._corpus.view, slot, self._item(slot, "valid_from") or self._item(slot, "at"))
+        time = self._last_stated(slot, self._item(slot, "valid_from") or self._item(slot, "at"))
         if not isinstance(time, DateTime):
             return None
         is_reply = role_of(speaker, role) == "assistant"
-        return Said(slot, text, speaker_of(speaker, role), time.utc_ns(), is_record, is_reply)
+        return Said(slot, text, speaker_of(speaker, role), time.utc_ns(), is_record, is_reply, bool(speaker or role))
 
     def _text(self, slot: int, key: str) -> str | None:
         value = self._item(slot, key)
@@ -191,7 +198,8 @@ class Successors:
     def _successor(self, old: Said, others: Iterable[Said], least: Certainty) -> Successor | None:
         """Return the latest sure successor of a memory, or else the closest."""
         if close := self._close.get(old.slot):
-            others = [*(said for said in self.read(close) if not said.is_record), *others]
+            later = [slot for slot in close if (said := self._said(slot)) and said.time_ns >= old.time_ns]
+            others = [*(said for said in self.read(later) if not said.is_record), *others]
         candidates = {new.slot: new for new in others if new.time_ns >= old.time_ns and _is_later(new, old)}
         if not candidates:
             return None

@@ -125,14 +125,14 @@ def best_memories(corpus: Corpus, k: int, scores: Scores) -> list[Hit]:
             if values[line] and not holds(passage.text):
                 values[line], may_hold[rows.item(place)] = 0.0, False
                 score = sum(values)
+        if (slot in best and score <= best[slot].score) or (len(leaders) >= 2 * k and -score > leaders[2 * k - 1][0]):
+            continue
         parts = dict(compress(zip(names, values, strict=True), values))
         if slot not in best:
             insort(leaders, (-score, -slot))
-            if "captured" in parts:
-                wanted = min(wanted + 1, 2 * k)
-        if slot not in best or score > best[slot].score:
-            session, match = scores.sessions.item(place), scores.matches.item(place)
-            best[slot] = Hit(slot, session, passage, score, parts, match=match, place=place, shown=place)
+            wanted = min(wanted + 1, 2 * k) if "captured" in parts else wanted
+        session, match = scores.sessions.item(place), scores.matches.item(place)
+        best[slot] = Hit(slot, session, passage, score, parts, match=match, place=place, shown=place)
     hits = sorted(best.values(), key=attrgetter("score", "slot"), reverse=True)[:wanted]
     return [_fullest(corpus, hit, scores, slots, bounds) if hit.passage.offsets else hit for hit in checked(hits)]
 

@@ -206,19 +206,22 @@ def shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
 
 def _stored(call: Call, hits: Sequence[Hit]) -> Iterator[tuple[tuple[int, int], Found]]:
     """Yield the slots of each memory and its session, and a result with the fields that no question affects."""
+    import numpy as np
+
     from memoradb.storage.view import Element
 
-    from ..model.statements import last_stated
+    from ..model.statements import last_statements
 
     view, slots = call.context.view, [hit.slot for hit in hits]
     if len(hits) <= _ONE_BY_ONE_MAX:
         rows = [map(partial(view.item, Element.NODE, slot), _SHOWN) for slot in slots]
     else:
-        rows = zip(*(view.item_list(Element.NODE, slots, key) for key in _SHOWN), strict=True)
+        rows = zip(*(view.property(Element.NODE, np.array(slots), key).values() for key in _SHOWN), strict=True)
+    last_stated = last_statements(view)
     for hit, row in zip(hits, rows, strict=True):
         values: dict[str, Any] = dict(zip(_SHOWN, row, strict=True))
         values["valid_from"] = local(values["valid_from"], call.zone) if is_announced(values, 0) else None
-        values["at"] = local(last_stated(view, hit.slot, values["at"]), call.zone)
+        values["at"] = local(last_stated(hit.slot, values["at"]), call.zone)
         values["status"] = values["status"] or "active"
         values["trust"] = values["trust"] or 3
         values["metadata"] = fields_of(values["metadata"])

@@ -65,8 +65,6 @@ class PropertyReads(Pinned):
         return value
 
     def item_list(self, element: Element, slots: list[int], key: str) -> list[Value]:
-        if key not in self.store.columns[element]:
-            return [None] * len(slots)
         return list(map(self.property_reader(element, key), slots))
 
     def property_reader(self, element: Element, key: str) -> Callable[[int], Value]:
