@@ -101,7 +101,9 @@ class _Extent(Struct, frozen=True):
     def holds_in(self, view: Snapshot, types: tuple[str, ...]) -> bool:
         """Return whether these nodes have the same outgoing relationships of some types in a later snapshot."""
         added = view.relationships_top - self.relationships_top
-        if not 0 <= added <= STEP_ROWS or not self.deleted_nodes <= view.deleted_nodes:  # a guard may show a node again
+        if view.nodes_top < self.nodes_top or not 0 <= added <= STEP_ROWS:
+            return False
+        if not self.deleted_nodes <= view.deleted_nodes:  # a guard may show a node again
             return False
         changed = slots_of(view.deleted_relationships ^ self.deleted_relationships)
         changed = np.concatenate((changed, np.arange(self.relationships_top, view.relationships_top)))
@@ -125,8 +127,11 @@ class _Filled(Struct):
             spare = len(slots) + len(slots) // 8 - start
             self.slots = np.concatenate((self.slots[:start], np.empty(spare, self.slots.dtype)))
             self.values = np.concatenate((self.values[:start], np.empty(spare, self.values.dtype)))
-        self.values[start:stop] = compute(np.arange(start, stop))
-        self.slots[start:stop], self.count = slots[start:stop], stop
+        # The temporary index of a past state may have dead rows of nodes that do not exist yet.
+        exists = slots[start:stop] < self.extent.nodes_top
+        if len(rows := start + exists.nonzero()[0]):
+            self.values[rows] = compute(rows)
+        self.slots[start:stop], self.count = np.where(exists, slots[start:stop], -1), stop
 
 
 class GraphCache:
