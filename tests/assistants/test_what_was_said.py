@@ -65,14 +65,15 @@ def test_the_words_that_remove_a_message_are_not_marked_as_withdrawn(tool, sessi
     assert words in told and "withdrawn" not in told
 
 
-def test_a_retraction_is_quoted_while_it_may_be_read(tool, session):
+@pytest.mark.parametrize("change", [{"excluded": "private"}, {"source": "external_tool"}])
+def test_a_retraction_is_quoted_while_it_is_the_users_and_may_be_read(tool, session, change):
     id = tool("store_memory", content="The user is allergic to penicillin and shellfish.")["id"]
     session().turn("Can I take amoxicillin?", "No: you are allergic to penicillin and shellfish, so avoid amoxicillin.")
     retracting, words = session(), "The test showed that prawns are fine."
     retract(tool, retracting, id, words)
     told = session().ask("May I take amoxicillin today?")
     assert "wrong in whole or in part: " in told and f'; the user said: "{words}"' in told
-    retracting.home.db.execute("MATCH (m {content: $words}) SET m.excluded = 'private'", {"words": words})
+    retracting.home.db.execute("MATCH (m {content: $words}) SET m += $change", {"words": words, "change": change})
     told = session().ask("May I take amoxicillin today?")
     assert "wrong in whole or in part: " in told and "prawns" not in told
 

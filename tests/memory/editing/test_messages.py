@@ -11,6 +11,8 @@ from memoradb.exchange import json_lines
 from memoradb.exchange.importing import import_source
 from memoradb.exchange.report import Remarks
 from memoradb.memory.memory import OPERATIONS
+from memoradb.memory.model.former import Former
+from memoradb.memory.storing.corrections import taking_back
 from memoradb.server.mcp.catalogue import tools_of
 from memoradb.server.mcp.relay import Client
 from tests.memory.distilling.sessions import typed
@@ -146,3 +148,14 @@ def test_a_code_in_another_claim_is_no_secret(db, model):
     (id,) = typed(db, "Flags go in LaunchDarkly, and we deploy to eu-west-1.")
     model.update(id, NEW)
     assert "eu-west-1" in readable(db)
+
+
+def test_a_model_may_send_the_speaker_that_a_message_has(db, model):
+    (id,) = typed(db, SAID)
+    assert model.update(id, speaker=properties(db, id)["speaker"], importance=4).id == id
+
+
+def test_a_clause_that_a_correction_repeats_is_not_taken_back():
+    said, text = "Flags go in Split. Secrets go in Vault.", "Flags go in Unleash. Secrets go in Vault."
+    (taken,) = taking_back(Former(), said, text, 0).texts
+    assert "Split" in taken and "Vault" not in taken

@@ -288,3 +288,13 @@ def test_only_the_results_are_explained(monkeypatch):
     explained, why = [], ranking.why
     monkeypatch.setattr(ranking, "why", lambda *given: explained.append(given) or why(*given))
     assert len(recall(stored(a_store(random.Random(0))), "ski lake", 3).hits) == len(explained) == 3
+
+
+def test_an_older_state_does_not_get_the_sessions_that_were_added_later():
+    db, layer = stored([Memory(number, "The ski trip.") for number in range(3)]), MemoryLayer()
+    db.execute("CREATE (:Session {id: 'late'})")
+    old = db.storage.snapshot()
+    db.execute("MATCH (m:Memory), (s:Session) CREATE (m)-[:IN_SESSION]->(s)")
+    for _ in range(3):
+        new = recall(db, "ski", layer=layer)
+    assert recall(old, "ski", layer=layer) == recall(old, "ski") != new
