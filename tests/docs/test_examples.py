@@ -5,6 +5,7 @@ from codeop import compile_command
 from collections import Counter
 from pathlib import Path
 
+import mcp.client.stdio  # noqa: F401 - it keeps the `sys.stderr` of its import, which must not be that of an example
 import pytest
 
 from memoradb.sample.people import STATEMENT
