@@ -13,13 +13,14 @@ from pyroaring import BitMap
 
 from memoradb.core.arrays import distinct, slots_of
 from memoradb.core.columns import IntArray
+from memoradb.core.growth import grown
 from memoradb.storage.store.snapshot import Snapshot
 from memoradb.storage.view import GraphView
 
 ENTRIES_MAX: Final = 8_192
 """A ``table`` with more entries starts empty again."""
 STEP_ROWS: Final = 4_096
-"""The rows that one statement adds to a ``GraphCache``. That takes about a millisecond."""
+"""The rows that one statement adds to a ``GraphCache``."""
 
 
 class Arrays(dict[str, "Cache"]):
@@ -123,10 +124,8 @@ class _Filled(Struct):
     def fill_step(self, slots: IntArray, compute: Callable[[IntArray], NDArray[Any]]) -> None:
         """Compute the entries of the next rows."""
         start, stop = self.count, min(len(slots), self.count + STEP_ROWS)
-        if stop > len(self.slots):
-            spare = len(slots) + len(slots) // 8 - start
-            self.slots = np.concatenate((self.slots[:start], np.empty(spare, self.slots.dtype)))
-            self.values = np.concatenate((self.values[:start], np.empty(spare, self.values.dtype)))
+        self.slots = grown(self.slots, len(slots), start)
+        self.values = grown(self.values, len(slots), start)
         # The temporary index of a past state may have dead rows of nodes that do not exist yet.
         exists = slots[start:stop] < self.extent.nodes_top
         if len(rows := start + exists.nonzero()[0]):

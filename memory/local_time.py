@@ -86,9 +86,9 @@ def refers_to(text: str, said: DateTime, zone: str | None) -> list[str] | None:
     return dates.referred(text, local(said, zone).days) if type(said) is DateTime else None
 
 
-def referred(stored: object, offsets: list[int]) -> list[str]:
-    """Return the ``refers_to`` to show with a passage. That of a long text may be about another of its passages."""
-    return [str(period) for period in stored] if isinstance(stored, list) and not offsets else []
+def referred(stored: object) -> list[str]:
+    """Return the periods of a stored ``refers_to``, or none if it is not a list."""
+    return [str(period) for period in stored] if isinstance(stored, list) else []
 
 
 def moment_of(value: object, now: DateTime | None, zone: str | None) -> DateTime | None:

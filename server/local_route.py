@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from contextlib import nullcontext
 from functools import partial
-from typing import Any, TypeVar, cast
+from typing import Any, TypeVar
 
 from memoradb.core.caller import Caller
 from memoradb.core.origin import Origin
 from memoradb.memql.options import CommitMode, Options
 from memoradb.memql.result import StatementResult
 from memoradb.storage.history import Answered
-from memoradb.storage.transactions.transaction import Committed, Isolation, Transaction
+from memoradb.storage.transactions.transaction import Committed, Transaction
 
 from .core import SessionCore
 from .on_loop import OnLoop
@@ -90,9 +90,8 @@ class LocalRoute:
         return present(result) if is_short(result) else await self._workers.run(task, partial(present, result))
 
     async def begin(self, caller: Caller, request: Request, task: Task) -> None:
-        isolation = cast(Isolation, request.isolation)
         engine: Any = self._engine  # outside a procedure, it begins no nested transaction
-        begin = partial(engine.begin, isolation, request.timeout_ms, caller.origin, caller.spaces)
+        begin = partial(engine.begin, request.isolation, request.timeout_ms, caller.origin, caller.spaces)
         self._core.transactions.begin(request.owner, request.transaction, begin, request.idle_ms)
 
     async def commit(self, caller: Caller, request: Request, task: Task) -> Committed:

@@ -153,9 +153,7 @@ def _days_named(call: Call, old: dict[str, Any], new: dict[str, Any], is_said_no
     if not is_said_now or "message" in old or not isinstance(at, DateTime):
         return refers_to(new["content"], at, call.zone)
     first_day, today = (local(time, call.zone).days for time in (at, call.now))
-    return referred_after_edit(
-        str(old["content"]), referred(old.get("refers_to"), []), first_day, new["content"], today
-    )
+    return referred_after_edit(str(old["content"]), referred(old.get("refers_to")), first_day, new["content"], today)
 
 
 def rejected_claims(memory: StoredMemory, given: dict[str, Any]) -> dict[str, str]:

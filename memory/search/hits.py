@@ -225,7 +225,7 @@ def _stored(call: Call, hits: Sequence[Hit]) -> Iterator[tuple[tuple[int, int], 
         values["status"] = values["status"] or "active"
         values["trust"] = values["trust"] or 3
         values["metadata"] = fields_of(values["metadata"])
-        values["refers_to"] = referred(values["refers_to"], [])
+        values["refers_to"] = referred(values["refers_to"])
         values["session"] = view.item(Element.NODE, hit.session, "id") if hit.session >= 0 else None
         for name in ("space", "cues"):
             if not isinstance(values[name], str):

@@ -102,7 +102,7 @@ def success(metadata: dict[str, Any]) -> bytes:
 
 @lru_cache(maxsize=64)
 def _flat_success(*entries: tuple[str, Any]) -> bytes:
-    return chunked(b"\xb1\x70" + Packer().pack(dict(entries)))
+    return chunked(Packer().structure("\x70", dict(entries)))
 
 
 def failure(error: MemoraDBError, version: Version, is_routed: bool = False, is_overdue: bool = False) -> bytes:
