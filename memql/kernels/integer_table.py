@@ -29,7 +29,7 @@ class IntegerTable:
     def __init__(self, keys: IntArray | None = None, check: Callable[[], None] = lambda: None) -> None:
         """Start with the distinct ``keys``, if given. ``check`` is called during rebuilds for cancellation."""
         self._check = check
-        self.keys: IntArray = np.empty(1_024, np.int64) if keys is None else keys
+        self.keys: IntArray = np.empty(0, np.int64) if keys is None else keys
         """The keys, indexed by their number. Only the first ``count`` entries are valid."""
         self.count = 0 if keys is None else len(keys)
         self._bits = 11

@@ -9,7 +9,7 @@ from operator import itemgetter
 
 import numpy as np
 import pytest
-from hypothesis import given, settings
+from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 import memoradb
@@ -152,6 +152,7 @@ def by_key(table, per_row):
 
 @settings(deadline=None, max_examples=40)
 @given(tables(), st.booleans(), st.booleans(), st.sampled_from(["always", "never"]))
+@example(([0.0], [0.0], [0], [1], 1), False, False, "always")  # a float key, whose table must start small
 def test_distinct_keeps_the_first_of_each_class_once(table, per_row, weighted, kernels):
     context, files = tight(table, kernels=kernels, limit=8_000 if table[4] < 4 else 1_000_000)
     batches = cut(table, per_row, weighted)
