@@ -104,7 +104,7 @@ class Links:
         self._corpus, self._terms = corpus, terms
         self._phrase = corpus.reader.settings.analyze.phrase
         self._entities = corpus.entities()
-        self._has_relations = not set(_RELATIONS).isdisjoint(corpus.view.relationship_types())
+        self._has_relations = any(map(corpus.view.relationship_types().__contains__, _RELATIONS))
         self.has_graph = self._has_relations or bool(self._entities.terms)  # else only mentions lead anywhere
         self.rarity = corpus.rarities(terms)
         self._asked = {*asked.words, *self._analyze(" ".join(name or "" for name, _ in corpus.voices.values()))}
