@@ -38,6 +38,10 @@ class PinnedDict(Mapping[str, _Item]):
             return default
         return self._pages[number].get(name, default)
 
+    def __contains__(self, name: Any) -> bool:
+        number = self._page_numbers.get(name)
+        return number is not None and number < len(self._pages) and name in self._pages[number]
+
     def __getitem__(self, name: str) -> _Item:
         try:
             return self._pages[self._page_numbers[name]][name]

@@ -79,7 +79,7 @@ class Analyzer:
 
     def phrase(self, text: str) -> list[str]:
         """Return the terms that are adjacent in every text that contains this one."""
-        return self._analysed(text)[0]
+        return list(_looked_up(self._terms, self._split(text))) if len(text) <= PIECE else self._analysed(text)[0]
 
     def prefix(self, text: str) -> str | None:
         """Return the start of a word as terms spell it, or None if it must be searched as a phrase."""
@@ -175,6 +175,9 @@ class VerbatimAnalyzer(Analyzer):
 
 class KeywordAnalyzer(VerbatimAnalyzer):
     """Takes a whole text as one term. Plain text is searched both whole and word by word."""
+
+    def phrase(self, text: str) -> list[str]:
+        return self(text)
 
     def query(self, text: str, tagged: bool = True) -> list[str]:
         words = list(chain.from_iterable(map(self._split, pieces(text))))

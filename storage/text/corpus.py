@@ -36,6 +36,8 @@ COMPARED_MAX: Final = 4
 """Up to this many groups, comparing all rows with each is faster than a lookup per row."""
 COMMON: Final = 32
 """A term is common if more than one in this many rows has it."""
+SEARCH_COST, ZEROED_BYTES = 6, 128
+"""Searching for a row takes as long as writing the first number of postings, and writing one as zeroing the second."""
 
 _NO_ROWS: Final = np.zeros(0, np.int32)
 _NO_COUNTS: Final = np.zeros(0, np.uint8)
@@ -64,6 +66,12 @@ class Postings(Struct, gc=False):
         """Return the postings in some of the corpus's rows, with the same weight."""
         places = mask.take(self.rows).nonzero()[0]
         return Postings(self.name, self.rows.take(places), self.values.take(places), len(places), self.weight)
+
+    def dense(self, count: int) -> Numbers:
+        """Return the values in the form of ``by_row``, for a table of ``count`` rows."""
+        by_row = np.zeros(count + 1, self.values.dtype)
+        by_row[self.rows.astype(np.intp)] = self.values
+        return by_row
 
     def values_at(self, rows: Numbers) -> Numbers:
         """Return the value in each of some 32-bit rows, or 0."""
@@ -152,6 +160,13 @@ class Corpus:
         mask[list(groups)] = True
         return mask
 
+    @cached_property
+    def has_group(self) -> BoolArray:
+        """A mask over all groups of those that have a row in the corpus."""
+        groups = self.version.columns["group"]
+        groups = groups if self.visible is None else groups.compress(self.visible[:-1])
+        return np.bincount(groups, minlength=len(self.version.groups.values)) > 0
+
     def _in_groups(self, groups: Sequence[int]) -> BoolArray:
         """Return a mask of the rows in some groups."""
         column = self.version.columns["group"]
@@ -197,10 +212,8 @@ class Corpus:
                 if (known := cached.get((term, fields))) is None:
                     missing.append(term)
                 elif known.by_row is None and COMMON * known.documents > count and self._keeps_counts:
-                    by_row = np.zeros(count + 1, known.values.dtype)
-                    by_row.put(known.rows, known.values)
-                    known.by_row = by_row
-                    self._postings_bytes += by_row.nbytes
+                    known.by_row = known.dense(count)
+                    self._postings_bytes += known.by_row.nbytes
             lists = [self._lists(self.tokens(missing, field)) for field in fields if missing]
             for term, *own in zip(missing, *lists, strict=True):
                 new = cached[term, fields] = self._weighed(term, fields, own)
@@ -293,6 +306,19 @@ class Corpus:
         if self._partitions is not None:
             slope = slope.take(self._partitions.take(rows))
         return self.version.lengths[field].take(rows) * (scale * slope) + scale * (1 - B)
+
+    def values_at(self, terms: Sequence[Postings], rows: Numbers) -> FloatArray:
+        """Return the value of each term in each row, or 0. Rows may repeat, and may be -1."""
+        found, count = list[Numbers](), self.version.count
+        for term in terms:
+            dense_cost = len(term.rows) + count * term.values.itemsize // ZEROED_BYTES
+            if term.by_row is not None:
+                found.append(term.by_row.take(rows))
+            elif dense_cost < SEARCH_COST * len(rows):
+                found.append(term.dense(count).take(rows))
+            else:
+                found.append(term.values_at(rows.astype(np.int32)))
+        return np.array(found, np.float64)
 
     def impacts(self, rows: Numbers, values: Numbers) -> FloatArray:
         """Convert the values of postings to fractions of their weight."""

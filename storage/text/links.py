@@ -66,7 +66,11 @@ class Neighbourhood:
     def are_alone(self, rows: Numbers) -> bool:
         """Return whether none of some rows has a neighbour."""
         links = self.links
-        return links is None or not np.count_nonzero(np.maximum(links.before.take(rows), links.after.take(rows)) >= 0)
+        if links is None or not len(rows):
+            return True
+        if links.after.item(rows.item(0)) >= 0:  # this settles it for nearly all messages
+            return False
+        return not np.count_nonzero(np.maximum(links.before.take(rows), links.after.take(rows)) >= 0)
 
     def around(self, rows: Numbers, visible: BoolArray | None, receiving: bool) -> Numbers:
         """Return, in shape (shares, rows), the rows that each gets a share of, or else those ``receiving`` its own."""

@@ -16,7 +16,7 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.arrays import distinct, run_starts
+from memoradb.core.arrays import run_starts
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.core.pieces import checked, slices
@@ -28,12 +28,12 @@ from .segment import Numbers
 
 SUMMED_POSTINGS: Final = 8_000
 """Up to this many postings, counted once per share, summing them all is faster than bounding scores."""
+KEPT_POSTINGS: Final = 1 << 14
+"""A limit on the summed postings, counted likewise, that a scorer keeps in memory."""
 LOOK_UP_COST: Final = 4
 """The time to look up a term in a row, relative to that of summing a posting."""
 STEP_POSTINGS: Final = 1 << 18
 """Maximum postings of several terms that are summed together."""
-REPEATED_MAX: Final = 1_024
-"""Up to this many rows are looked up without removing duplicates first."""
 LOOKED_UP_CELLS: Final = 1 << 16
 """Pairs of a term and a row that are looked up between cancellation checks."""
 
@@ -49,6 +49,9 @@ class Scorer:
         self.waiting = self.terms
         """The terms that are not in ``sums`` yet."""
         self.shares = near.shares
+        self._received = 0
+        self._added: list[tuple[Sequence[Postings], Numbers]] = []
+        """The terms of each step of ``advance``, and the rows that got a share of each of their postings."""
 
     @cached_property
     def sums(self) -> FloatArray:
@@ -67,7 +70,27 @@ class Scorer:
         """Add the next term, and further ones within ``budget`` postings."""
         if taken := next(_steps(self.waiting, min(budget, STEP_POSTINGS)), None):
             self.waiting = self.waiting[len(taken) :]
-            self._add(taken, self.sums)
+            receivers = self._add(taken, self.sums)
+            self._received += receivers.size
+            if self.knows_nearness:
+                self._added.append((taken, receivers))
+
+    @property
+    def knows_nearness(self) -> bool:
+        """Whether so few postings were summed that they were kept for ``nearness``."""
+        return self._received <= KEPT_POSTINGS
+
+    def nearness(self, rows: IntArray) -> dict[str, FloatArray]:
+        """Return for each term in ``sums`` the highest share by which each of some distinct rows has it."""
+        places, found = np.zeros(len(self.sums), np.int32), dict[str, FloatArray]()
+        places[rows] = np.arange(1, len(rows) + 1)  # all other rows go to the spare place 0
+        for terms, receivers in checked(self._added):
+            table = np.zeros((len(terms), len(rows) + 1))
+            starts = np.arange(0, table.size, len(rows) + 1).repeat([term.documents for term in terms])
+            shares = self.shares[: len(receivers)].repeat(len(starts))
+            np.maximum.at(table.ravel(), (places.take(receivers) + starts).ravel(), shares)
+            found.update(zip([term.name for term in terms], table[:, 1:], strict=True))
+        return found
 
     def rows(self, least: float = 0.0, allowed: BoolArray | None = None) -> IntArray:
         """Return the rows whose sum is above ``least``, of the elements that a mask by slot allows."""
@@ -84,38 +107,32 @@ class Scorer:
             rows, values = rows.compress(seen), values.compress(seen)
         return rows, corpus.impacts(rows, values) * np.array([term.weight for term in terms]).repeat(sizes)
 
-    def _add(self, terms: Sequence[Postings], sums: Numbers, unit: float | None = None) -> None:
-        """Add the scores of terms to ``sums``; with a ``unit``, as the next higher number of units."""
+    def _add(self, terms: Sequence[Postings], sums: Numbers, unit: float | None = None) -> Numbers:
+        """Add the scores of terms to ``sums``; with a ``unit``, as the next higher number of units.
+
+        Return the rows that got a share of each posting, in shape (shares, postings).
+        """
         (rows, scores), sizes = self._scored_postings(terms), [term.documents for term in terms]
         check_cancelled()
         shares = self.shares[:1] if self._near.are_alone(rows) else self.shares
         shared = scores * shares if unit is None else (scores / unit * shares).astype(sums.dtype) + 1
         if len(shared) == 1:
             np.add.at(sums, rows, shared[0])
-            return
+            return rows[None]
         receivers = self.around(rows, receiving=True)
-        for start, stop in pairwise(accumulate(sizes, initial=0)):
+        cells, gains, width = receivers.T.ravel(), shared.T.ravel(), len(shares)
+        for start, stop in pairwise(accumulate([width * size for size in sizes], initial=0)):
             check_cancelled()
-            rows = receivers[:, start:stop].ravel()
-            np.maximum.at(sums, rows, sums.take(rows) + shared[:, start:stop].ravel())
+            np.maximum.at(sums, some := cells[start:stop], sums.take(some) + gains[start:stop])
+        return receivers
 
     def look_up(self, terms: Sequence[Postings], around: Numbers) -> Iterator[tuple[Sequence[Postings], FloatArray]]:
         """Yield some terms at a time, with their scores in a result of ``around``: shape (terms, shares, rows)."""
-        steps = slices(terms, 1 + LOOKED_UP_CELLS // (1 + around.size))
-        if around.size >= (count := self.corpus.version.count):  # scoring all postings costs less than searching them
-            for some in steps:
-                table, (rows, scores) = np.zeros((len(some), count + 1)), self._scored_postings(some)
-                table[np.arange(len(some)).repeat([term.documents for term in some]), rows] = scores
-                yield some, table.take(around, axis=1)
-            return
-        needed, places = around.ravel().astype(np.int32), None
-        if len(needed) > REPEATED_MAX:
-            needed = distinct(needed)
-            places = needed.searchsorted(around)
-        for some in steps:
-            scores = self.corpus.impacts(needed, np.array([term.values_at(needed) for term in some], np.float64))
-            scores *= np.array([term.weight for term in some])[:, None]
-            yield some, scores.reshape(len(some), *around.shape) if places is None else scores.take(places, axis=1)
+        needed = around.ravel()
+        for some in slices(terms, 1 + LOOKED_UP_CELLS // (1 + around.size)):
+            scores = self.corpus.impacts(needed, self.corpus.values_at(some, needed))
+            scores *= np.array([[term.weight] for term in some])
+            yield some, scores.reshape(len(some), *around.shape)
 
     def parts(self, terms: Sequence[Postings], rows: IntArray) -> Iterator[tuple[Postings, FloatArray]]:
         """Yield each term with what it adds to the score of each row."""
@@ -211,7 +228,9 @@ def highest(values: FloatArray, count: int) -> IntArray:
     """Return the ascending positions of the ``count`` highest values, and of those that tie with the last of them."""
     if count >= len(values):
         return np.arange(len(values))
-    return (values >= np.partition(values, -count)[-count]).nonzero()[0]
+    partitioned = values.copy()
+    partitioned.partition(-count)
+    return (values >= partitioned.item(-count)).nonzero()[0]
 
 
 def best_owners(slots: IntArray, rows: IntArray, scores: FloatArray, k: int) -> IntArray:

@@ -116,8 +116,11 @@ class Table:
     def extent(self, position: int) -> tuple[int, int]:
         """Return the numbers of rows and of deaths up to ``position``."""
         count, deaths = self.count, self.deaths
-        born, died = self.born[:count], self._died[:deaths]
-        return int(born.searchsorted(position, "right")), int(died.searchsorted(position, "right"))
+        if count and self.born.item(count - 1) > position:
+            count = int(self.born[:count].searchsorted(position, "right"))
+        if deaths and self._died.item(deaths - 1) > position:
+            deaths = int(self._died[:deaths].searchsorted(position, "right"))
+        return count, deaths
 
     def at(self, position: int) -> Version:
         """Return the state at ``position``."""

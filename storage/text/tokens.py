@@ -53,7 +53,9 @@ class Tokenizer:
 
     @cached_property
     def _ascii(self) -> re.Pattern[str]:
-        return re.compile(self._pattern.replace("<run>", f"{self._letter}+"), re.ASCII)
+        # ``re`` tests a set of listed characters faster than their categories.
+        letters = "".join(re.findall(self._letter, "".join(map(chr, range(128)))))
+        return re.compile(self._pattern.replace("<run>", f"[{re.escape(letters)}]+"), re.ASCII)
 
     @cached_property
     def _unicode(self) -> re.Pattern[str]:
