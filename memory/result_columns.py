@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import partial
 from itertools import chain
 from operator import length_hint
 from typing import Any, Final
@@ -26,10 +27,11 @@ _PLAIN: Final = _SCALARS | {list, dict}
 def table_of(results: Sequence[Struct]) -> Table:
     """Return a table with a column for each field of some results of one type."""
     by_field = dict(zip(results[0].__struct_fields__, zip(*map(astuple, results), strict=True), strict=True))
-    return Table(len(results), lambda field: _column(by_field[field]))
+    return Table(len(results), partial(_column, by_field))
 
 
-def _column(values: Sequence[Any]) -> Column:
+def _column(by_field: dict[str, tuple[Any, ...]], field: str) -> Column:
+    values = by_field[field]
     if values[0] is None and values.count(None) == len(values):  # half of the fields of a recall
         return FinishedColumn([*values], 0)
     kinds = set(map(type, values))

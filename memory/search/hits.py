@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from functools import partial
 from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import msgspec
 from msgspec.structs import replace
 
-from memoradb.core.pieces import CHECKED_ITEMS, checked, slices
+from memoradb.core.pieces import checked
 from memoradb.core.temporal import DateTime
 
 from ..call import Call
@@ -103,8 +102,6 @@ class Context(msgspec.Struct):
 
 
 _SHOWN: Final = (*named(Use.RECALL), "status", "refers_to", "valid_from")
-_ONE_BY_ONE_MAX: Final = 4
-"""Preparing to read a column costs about as much as reading this many single values."""
 HIT: Final = "id(m), [(m)-[:IN_SESSION]->(s) | id(s)][-1], m.id, m.content"
 """The columns that ``whole`` expects, for memories bound to ``m``."""
 _PINNED: Final = f"""\
@@ -170,18 +167,18 @@ def shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
     from ..cache import Arrays, Cache  # these load NumPy
     from ..model.statements import repetitions_stamp
 
-    view, found, fit = call.context.view, list[Found](), round(fit, 3)
+    view, found, fit = call.context.view, list[Found](), round(fit * 1_000) / 1_000
     cache = call.state.cache(Arrays).setdefault("shown", Cache((*_SHOWN, "id")))
     known = cache.table(view, call.zone, repetitions_stamp(view))
-    for batch in slices([hit for hit in hits if (hit.slot, hit.session) not in known], CHECKED_ITEMS):
-        known.update(_stored(call, batch))
+    if unknown := [hit for hit in hits if (hit.slot, hit.session) not in known]:
+        known.update(_stored(call, unknown))
     for hit in checked(hits):
         stored, passage = known[hit.slot, hit.session], hit.passage
         result = replace(
             stored,
             id=passage.id,
             content=passage.text,
-            score=round(hit.score, 3),
+            score=round(hit.score * 1_000) / 1_000,  # `round` with digits goes through a decimal string
             fit=fit,
             why=hit.why,
             parts={name: round(part * 1_000) / 1_000 for name, part in hit.parts.items()},
@@ -191,7 +188,7 @@ def shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
             refers_to=[] if passage.offsets else list(stored.refers_to),
             outdated_by=hit.outdated_by,
             followed_by=hit.followed_by,
-            match=round(hit.match, 3),
+            match=round(hit.match * 1_000) / 1_000,
             in_reply_to=hit.in_reply_to and _quote(hit.in_reply_to),
             reply=hit.reply and _quote(hit.reply),
             follow_up=hit.follow_up and _quote(hit.follow_up),
@@ -206,20 +203,14 @@ def shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
 
 def _stored(call: Call, hits: Sequence[Hit]) -> Iterator[tuple[tuple[int, int], Found]]:
     """Yield the slots of each memory and its session, and a result with the fields that no question affects."""
-    import numpy as np
-
     from memoradb.storage.view import Element
 
     from ..model.statements import last_statements
 
-    view, slots = call.context.view, [hit.slot for hit in hits]
-    if len(hits) <= _ONE_BY_ONE_MAX:
-        rows = [map(partial(view.item, Element.NODE, slot), _SHOWN) for slot in slots]
-    else:
-        rows = zip(*(view.property(Element.NODE, np.array(slots), key).values() for key in _SHOWN), strict=True)
+    view = call.context.view
     last_stated = last_statements(view)
-    for hit, row in zip(hits, rows, strict=True):
-        values: dict[str, Any] = dict(zip(_SHOWN, row, strict=True))
+    for hit in checked(hits):
+        values: dict[str, Any] = {key: view.item(Element.NODE, hit.slot, key) for key in _SHOWN}
         values["valid_from"] = local(values["valid_from"], call.zone) if is_announced(values, 0) else None
         values["at"] = local(last_stated(hit.slot, values["at"]), call.zone)
         values["status"] = values["status"] or "active"

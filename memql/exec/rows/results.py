@@ -15,12 +15,16 @@ class ProduceResults(Operator):
 
     input: Operator
     columns: tuple[tuple[str, str], ...]
+    _variables: tuple[tuple[str, str], ...] = ()
+
+    def __post_init__(self) -> None:
+        # Key the columns by position, because two of them can refer to the same variable.
+        self._variables = tuple((str(place), variable) for place, (_, variable) in enumerate(self.columns))
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         for batch in context.batches(self.input, frame):
             if self.columns:
-                # Key the columns by position, because two of them can refer to the same variable.
-                columns = {f"{i}": batch.columns[v] for i, (_, v) in enumerate(self.columns)}
+                columns = {place: batch.columns[variable] for place, variable in self._variables}
                 yield Batch(columns, batch.length, batch.row, batch.weight)
 
     def describe(self) -> str:
