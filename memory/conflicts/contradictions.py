@@ -30,10 +30,13 @@ sent/send built/build ate/eat saw/see uses/use used/use using/use""".split()
 )
 
 
+_INFLECTION: Final = re.compile(r"(?<=[a-z]{3})(ies|ied|ing|ed|es|(?<!s)s|e|y)$")
+
+
 @lru_cache(16_384)
 def stem(word: str) -> str:
     """Return a word without its inflection."""
-    return re.sub(r"(?<=[a-z]{3})(ies|ied|ing|ed|es|(?<!s)s|e|y)$", "", _IRREGULAR.get(word, word))
+    return _INFLECTION.sub("", _IRREGULAR.get(word, word))
 
 
 def _pattern(words: str) -> re.Pattern[str]:

@@ -83,9 +83,11 @@ def statement_of(text: str, speaker: str) -> Statement:
         if "?" in clause or len(written := _WORD.findall(clause)) < 2:
             continue
         said = list(map(str.lower, written))
-        words = [forms.get(word) or word for word in said if word not in _DROPPED]
         is_sure = _UNSURE.isdisjoint(said)
-        if len(words) < 2 or words[0] in _NO_STATEMENT or not (is_sure or "to" in words):
+        if said[0] in _NO_STATEMENT or not (is_sure or "to" in said):
+            continue
+        words = [forms.get(word) or word for word in said if word not in _DROPPED]
+        if len(words) < 2 or words[0] in _NO_STATEMENT:
             continue
         plain, denials = NEGATION.subn("", " ".join(words))
         plain = _NEW_JOB.sub(" works ", plain) if " job " in plain else plain

@@ -27,8 +27,9 @@ _WEEKLY: Final = re.compile(
 )
 _IS_OVER: Final = re.compile(r"\b(?:used to|no longer|not|never|stopped|cancell?ed|(?:was|were)(?! \w+ed\b))\b|n't\b")
 _YEARLY: Final = re.compile(
-    r"\b(?:birthday|anniversary)(?= (?:is|was|falls|on|of)\b|\s*[^\w\s]|\s*$| \d| \w+ \d)"  # not a birthday party
-    r"|\b(?:born|(?:every|each) year|yearly|annually)\b"
+    r"\b(?=[abey])"  # the first letters of the alternatives, so that most words try none
+    r"(?:(?:birthday|anniversary)(?= (?:is|was|falls|on|of)\b|\s*[^\w\s]|\s*$| \d| \w+ \d)"  # not a birthday party
+    r"|(?:born|(?:every|each) year|yearly|annually)\b)"
 )
 _SENTENCE_END: Final = re.compile(r"\.\s(?=[A-Z])|[!?;]\s|\n")
 _LEAP_YEAR: Final = range(2000, 2001)
@@ -72,7 +73,7 @@ def recurrences(text: str) -> tuple[Weekly | Yearly, ...]:
     found: list[Weekly | Yearly] = []
     for sentence in _SENTENCE_END.split(text[:READ_MAX]):
         lowered = sentence.lower().replace("\u2019", "'")
-        for match in _WEEKLY.finditer(lowered):
+        for match in _WEEKLY.finditer(lowered) if any(name in lowered for name in _SETS) else ():
             if not match["former"] and not _IS_OVER.search(lowered, 0, match.start()):
                 found += (Weekly(weekday) for name in re.findall(_NAME, match[0]) for weekday in _SETS[name])
         if _YEARLY.search(lowered):
