@@ -68,9 +68,8 @@ class Closeness:
         rows_by_text: dict[str, list[int]] = corpus.table("neighbours")
         for batch in slices([text for text in texts.values() if text not in rows_by_text], _TEXTS_A_STEP):
             terms = [list(dict.fromkeys(analysed(text, corpus.reader.settings.analyze))) for text in batch]
-            for text, found in zip(
-                batch, candidates_for(corpus, terms, [CANDIDATES_MAX + 1] * len(batch)), strict=True
-            ):
+            candidates = candidates_for(corpus, terms, [CANDIDATES_MAX + 1] * len(batch))
+            for text, found in zip(batch, candidates, strict=True):
                 rows_by_text[text] = sorted(found.rows.tolist())
         slots = self._passing(set[int]().union(*map(rows_by_text.__getitem__, texts.values())))
         for slot, text in texts.items():

@@ -25,13 +25,13 @@ from memoradb.storage.view import Element, GraphView, IndexDefinition, IndexKind
 from ..cache import ENTRIES_MAX, Arrays, Cache
 from ..graph.spaces import searched
 from ..model.access import Audience
-from ..model.conversation import role_of
 from ..model.status import may_lapse
 from ..schema import TEXT_INDEX, TEXT_OPTIONS
 from ..text.memo import memoized
 from .gate import Gate
 from .mentions import Entities
 from .messages import Messages
+from .speakers import voices_in
 from .temporary_index import TemporaryIndex, TemporaryIndexes
 
 if TYPE_CHECKING:
@@ -41,7 +41,7 @@ if TYPE_CHECKING:
 OTHER_PASSAGES: Final = 1_000
 """Imaginary passages added to the collection size in ``rarity``, since no word is rare in a tiny store."""
 SMALL_ROWS_MAX: Final = 1_024
-"""Up to this many passages, scoring all of them takes less time than asking the indexes which to score."""
+"""Up to this many passages, scoring all that match takes less time than choosing among them."""
 
 _SEARCHES_MAX: Final = 256
 """Sets of spaces whose entities are kept."""
@@ -82,18 +82,13 @@ class Corpus:
         self.has_projects = "project" in self.view.property_keys()
         self.may_lapse = not isinstance(view, Snapshot) or may_lapse(view)
         self.reader = text_reader(self.view, call.state, _INDEX)
-        version = self.version = self.reader.version
-        self.voices: dict[int, tuple[str | None, str | None]] = {}
-        """The speaker and role of each of the index's groups that is searched."""
-        self.partitions = [*self.names, *[None] * ("" in self.names)]
-        for group in (group for partition in self.partitions for group in version.groups.of_partition(partition)):
-            _, status, speaker, role = [value if type(value) is str else None for value in version.groups.values[group]]
-            if (status or "active") in statuses:
-                self.voices[group] = speaker, role
+        self.version, self.partitions = self.reader.version, [*self.names, *[None] * ("" in self.names)]
+        groups, key = self.version.groups, (tuple(self.names), frozenset(statuses))
+        known = self.caches.setdefault("voices", Cache(())).table(self.view, ref(groups), len(groups.values))
+        self.voices, replying = known[key] = known.get(key) or voices_in(groups, self.partitions, statuses)
         self.index = self.reader.corpus(tuple(self.voices))
         self.is_small = self.index.size <= SMALL_ROWS_MAX
         self._tables = self.caches.setdefault("tables", Cache(())).table(self.view, ref(self.index))
-        replying = [group for group, voice in self.voices.items() if role_of(*voice) == "assistant"]
         self.assistants = self.index.group_mask(replying) if replying else None
         """A mask of the groups in which an assistant speaks, if there are any."""
         self._project_hashes: IntArray | None = None
@@ -106,6 +101,13 @@ class Corpus:
     def groups(self, test: Callable[[str | None, str | None], bool]) -> BoolArray:
         """Return a mask of the groups whose speaker and role pass a test."""
         return self.index.group_mask([group for group, voice in self.voices.items() if test(*voice)])
+
+    def speakers(self) -> tuple[str, ...]:
+        """Return the names of those who have a passage here. ``voices`` also has those of hidden and removed ones."""
+        if "speakers" not in self._tables:
+            names = (self.voices[group][0] for group in self.voices if self.index.has_group.item(group))
+            self._tables["speakers"] = tuple(dict.fromkeys(filter(None, names)))
+        return self._tables["speakers"]
 
     def said_by(self, speaker: str) -> BoolArray:
         """Return a mask of the groups of a speaker, ignoring case."""

@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from memoradb.core.columns import BoolArray, FloatArray
+from memoradb.core.columns import FloatArray
 from memoradb.storage.text.corpus import Postings
 from memoradb.storage.text.tokens import fold
 
@@ -80,7 +80,7 @@ class Clues:
             said = np.count_nonzero(searched.mask.take(rows)) if searched else len(rows)
             if said <= SPEAKER_PASSAGES:
                 self._has_speaker, kinds, counts = True, [*kinds, NAME_WEIGHT], [*counts, said]
-        self._kinds = np.array(kinds)
+        self._kinds, self._is_single = np.array(kinds), len(kinds) - kinds.count(0) == 1
         unit = corpus.rarity(1, size)
         weights = [kind * corpus.rarity(int(count), size) / unit for kind, count in zip(kinds, counts, strict=True)]
         self._weights, self._total = np.array(weights), sum(weights) or 1.0
@@ -107,8 +107,8 @@ class Clues:
             return nothing
         table = np.array(held, np.float64)
         # One common word is a topic only in a question about nothing else, such as "What is my name?"
-        is_enough: BoolArray = (self._kinds @ (table > 0) > COMMON_WEIGHT) | (np.count_nonzero(self._kinds) == 1)
-        return is_enough * (self._weights @ table) / self._total
+        is_enough = self._is_single or self._kinds.dot(np.sign(table)) > COMMON_WEIGHT
+        return self._weights.dot(table) / self._total * is_enough
 
     def are_title(self, title: Collection[str]) -> bool:
         """Return whether the terms of a note's title are all asked for, and are at least half of the question.

@@ -95,9 +95,8 @@ def _cuts(code: str, known: Container[str]) -> list[str]:
     for end in range(2, len(code) + 1):
         groups = [(start, code[start:end]) for start in ways if end - start > 1 and code[start:end] in known]
         if groups:
-            ways[end] = sorted((f"{way} {group}" for start, group in groups for way in ways[start]), key=len)[
-                :_CUTS_MAX
-            ]
+            longer = (f"{way} {group}" for start, group in groups for way in ways[start])
+            ways[end] = sorted(longer, key=len)[:_CUTS_MAX]
     return ways.get(len(code), [])
 
 

@@ -53,8 +53,8 @@ def later_first(
         return []
     successors = Successors(call, corpus, question, filters)
     by_slot = {hit.slot: hit for hit in hits}
-    successors.sessions.update((hit.slot, hit.session) for hit in hits)
-    compared = {said.slot: said for said in successors.read(hit.slot for hit in hits[:COMPARED_MAX])}
+    successors.sessions.update({hit.slot: hit.session for hit in hits})
+    compared = {said.slot: said for said in successors.read([hit.slot for hit in hits[:COMPARED_MAX]])}
     best, near = hits[0], [hit for hit in hits[1:] if hit.score >= NEAR_SCORE * hits[0].score]
     fitting = [best] if best.match >= KNOWN_FIT / 2 else []
     fitting += (hit for hit in near[: min(k, SEARCHED_MAX) - 1] if hit.match >= KNOWN_FIT)

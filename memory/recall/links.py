@@ -19,7 +19,7 @@ import numpy as np
 from msgspec import Struct
 
 from memoradb.core.arrays import distinct
-from memoradb.core.columns import FloatArray, IntArray
+from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.storage.text.corpus import Postings
 from memoradb.storage.view import Direction, Element
 
@@ -28,7 +28,7 @@ from ..schema import Relation
 from .corpus import Corpus, among, analysed
 from .corrections import Corrector
 from .filters import Filter, passing
-from .mentions import Name, Terms, names_in
+from .mentions import Name, Terms, capitalised_names, entities_in
 from .question import Question
 
 STARTS, CHOICE = 3, 8
@@ -67,7 +67,6 @@ _ABOUT: Final = ("ABOUT",)
 _RELATIONS: Final = tuple(name.upper() for name in Relation.NAMES)
 _OWNED: Final = re.compile(r"\b(?:my|our|user's|meine?[mnrs]?|unsere?[mnrs]?|mon|ma|mes|mis?) (\w+)", re.IGNORECASE)
 _WHY: Final = re.compile(r"\b(?:why|cause[ds]?|reasons?|warum|pourquoi|por qué)\b", re.IGNORECASE)
-_NO_ROWS: Final = np.zeros(0, np.int64)
 
 
 class Step(Struct, frozen=True):
@@ -107,7 +106,7 @@ class Links:
         self._has_relations = any(map(corpus.view.relationship_types().__contains__, _RELATIONS))
         self.has_graph = self._has_relations or bool(self._entities.terms)  # else only mentions lead anywhere
         self.rarity = corpus.rarities(terms)
-        self._asked = {*asked.words, *self._analyze(" ".join(name or "" for name, _ in corpus.voices.values()))}
+        self._asked = {*asked.words, *self._analyze(" ".join(corpus.speakers()))}
         """The terms that lead nowhere: those of the question, and the speakers, whom most messages only address."""
         self._words, self._text, self._asks_why = asked.words, asked.text, _WHY.search(asked.text) is not None
         self.may_lead = (len(asked.words) > 1 or self._asks_why) and not asked.is_about_date
@@ -129,7 +128,7 @@ class Links:
     def about_subjects(self) -> IntArray:
         """Return in ascending order the passages about the entities that the question names, unless they are many."""
         if not self.subjects:
-            return _NO_ROWS
+            return np.zeros(0, np.int64)
         _, slots = self._memories_about(self.subjects)
         return distinct(self._corpus.rows_of(slots)[1])
 
@@ -176,8 +175,8 @@ class Links:
 
     # --- links
 
-    def follow(self, hits: Sequence[tuple[int, float]], found: IntArray, filters: list[Filter]) -> None:
-        """Set ``paths``, given the rows and scores of the best hits, and all rows that the question has ``found``."""
+    def follow(self, hits: Sequence[tuple[int, float]], found: BoolArray, filters: list[Filter]) -> None:
+        """Set ``paths``, given the rows and scores of the best hits, and a mask of the rows that were ``found``."""
         paths = self.paths
         starts = self._starts(hits) if self.may_lead and hits else []
         for rank, (row, score) in enumerate(starts):
@@ -232,7 +231,7 @@ class Links:
         seen: list[int],
         rest: set[str],
         passed: set[str],
-        found: IntArray,
+        found: BoolArray,
         filters: list[Filter],
         *,
         is_first: bool,
@@ -245,6 +244,9 @@ class Links:
             return
         if len(text) > READ_MAX:
             text = text[corpus.version.columns["start"].item(row) : corpus.version.columns["stop"].item(row)]
+        names = capitalised_names(text, self._analyze)
+        if not self.has_graph and all(map(passed.issuperset, names)):
+            return  # as for most messages, which are then not analysed
         terms = analysed(text, corpus.reader.settings.analyze)
         held = set(terms)
         # The question may have the stems of other languages for a word that is here as it was asked.
@@ -253,25 +255,23 @@ class Links:
         rest.difference_update(*own)
         ways = list(self._to_related(slot)) if rest or self._asks_why else []
         if rest:
-            names = names_in(text, terms, self._entities, self._analyze) | own
+            names |= entities_in(text, terms, self._entities, self._analyze) | own
             names = {terms: name for terms, name in names.items() if not passed.issuperset(terms)}
             ways += (*self._to_subjects(names, found), *self._to_mentions(names, own, self._mention_weight(row)))
         if not ways:
             return
         sizes = [len(way.rows) for way in ways]
         rows, numbers = np.concatenate([way.rows for way in ways]), np.arange(len(ways)).repeat(sizes)
-        alone, with_rest = (
-            np.array([(way.alone * (is_first or len(way.rows) <= FEW), way.with_rest) for way in ways])
-            .take(numbers, axis=0)
-            .T
-        )
+        worths = np.array([(way.alone * (is_first or len(way.rows) <= FEW), way.with_rest) for way in ways])
+        alone, with_rest = worths.take(numbers, axis=0).T
         values = alone + with_rest * self._covering(rows, rest)
         slots = corpus.version.slots.take(rows)
         for earlier in seen:
             values[slots == corpus.version.slots.item(earlier)] = 0.0
         if not len(worthy := (values >= LEAST).nonzero()[0]):
             return
-        worthy = worthy.compress(among(rows.take(worthy), passing(distinct(rows.take(worthy)), filters)))
+        if filters:
+            worthy = worthy.compress(among(rows.take(worthy), passing(distinct(rows.take(worthy)), filters)))
         for place in worthy.take(np.lexsort((-slots.take(worthy), -values.take(worthy))))[:REACHED_MAX].tolist():
             way, other = ways[numbers.item(place)], rows.item(place)
             if not way.spelled or ((passage := corpus.passage(other)) and way.spelled in passage.text):
@@ -285,15 +285,14 @@ class Links:
 
     def _covering(self, rows: IntArray, rest: set[str]) -> FloatArray:
         """Return the share of the rest of the question that each passage has, by BM25."""
-        index, narrow = self._corpus.index, rows.astype(np.int32)
+        index = self._corpus.index
         terms = [term for term in self._terms if term.name in rest and term.documents]
         if not terms:
             return np.zeros(len(rows))
-        impacts = index.impacts(narrow, np.array([term.values_at(narrow) for term in terms], np.float64))
+        impacts = index.impacts(rows, index.values_at(terms, rows))
         rarities = np.array([[self.rarity[term.name]] for term in terms])
-        return np.minimum(
-            1.0, COVER * (rarities * impacts).sum(axis=0) / sum(self.rarity[term] for term in sorted(rest))
-        )
+        total = sum(self.rarity[term] for term in sorted(rest))
+        return np.minimum(1.0, COVER * (rarities * impacts).sum(axis=0) / total)
 
     def _to_related(self, slot: int) -> Iterator[_Way]:
         view = self._corpus.view
@@ -304,7 +303,7 @@ class Links:
             for type in sorted(set(types)):
                 yield _Way(type.lower(), rows.compress(types == type), ALONE / len(related.node) ** 0.5, 1.0)
 
-    def _to_subjects(self, names: dict[Terms, Name], found: IntArray) -> Iterator[_Way]:
+    def _to_subjects(self, names: dict[Terms, Name], found: BoolArray) -> Iterator[_Way]:
         corpus = self._corpus
         named = {
             entity: name.spelled for name in names.values() for entity in name.entities if entity not in self.subjects
@@ -313,7 +312,7 @@ class Links:
             return
         small, slots = self._memories_about(named)
         if len(small) < len(named):
-            slots = np.concatenate((slots, corpus.version.slots.take(found)))
+            slots = np.concatenate((slots, corpus.version.slots.compress(found)))
         owners, rows = corpus.rows_of(slots := distinct(slots))
         places, entities, shares = self._abouts(slots)
         for entity, spelled in named.items():
@@ -331,8 +330,6 @@ class Links:
 
     def _to_mentions(self, names: dict[Terms, Name], own: dict[Terms, Name], weight: float) -> Iterator[_Way]:
         index = self._corpus.index
-        if not names:
-            return
         every = list(dict.fromkeys(term for terms in names for term in terms))
         postings = dict(zip(every, index.postings(every), strict=True))
         for terms, name in names.items():
@@ -345,7 +342,5 @@ class Links:
             if 0 < len(rows) <= MENTIONS_MAX:
                 rarity = weight * self._rarity_of(len(rows))
                 spelled = "" if name.entities else name.spelled
-                if terms in own:
-                    yield _Way(name.spelled, rows.astype(np.int64), OWN_MENTION * rarity * ALONE, OWN_MENTION * rarity)
-                else:
-                    yield _Way(name.spelled, rows.astype(np.int64), 0.0, MENTION * rarity, spelled)
+                worths = (OWN_MENTION * rarity * ALONE, OWN_MENTION * rarity) if terms in own else (0, MENTION * rarity)
+                yield _Way(name.spelled, rows.astype(np.int64), *worths, spelled)

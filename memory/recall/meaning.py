@@ -16,7 +16,7 @@ from pyroaring import BitMap
 
 from memoradb.core.arrays import distinct
 from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import FloatArray, IntArray
+from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.core.vector_columns import matrix_of
 from memoradb.memql.notifications import NotificationKind
 from memoradb.storage.graph.bitmaps import bitmap_of
@@ -129,16 +129,11 @@ class Meaning:
                 return found[:k]
         return search(k, bitmap_of(corpus.version.slots.take(rows)))
 
-    def joined(self, chosen: IntArray, nearest: IntArray) -> tuple[IntArray, FloatArray]:
-        """Return in ascending order the ``chosen`` passages and the ``nearest`` that stand out.
-
-        The second result has the z-scores of all the ``nearest``.
-        """
-        rows = distinct(np.concatenate((chosen, nearest)))
-        scores = self.scores(rows)
-        counts = (scores > ALONE) | (self._closeness(scores) > CLOSE) if self.scale else scores > ALONE
-        counts[rows.searchsorted(chosen)] = True
-        return rows.compress(counts), scores.take(rows.searchsorted(nearest))
+    def admit(self, allowed: BoolArray, nearest: IntArray) -> FloatArray:
+        """Add the ``nearest`` passages that stand out to a mask over the index. Return the z-scores of all of them."""
+        scores = self.scores(np.concatenate((nearest, allowed.nonzero()[0])))[: len(nearest)]  # reads all vectors once
+        allowed[nearest] |= (scores > ALONE) | (self._closeness(scores) > CLOSE) if self.scale else scores > ALONE
+        return scores
 
     def cosines(self, scores: FloatArray) -> FloatArray:
         """Convert z-scores back to cosines."""

@@ -98,16 +98,15 @@ def _capitalised(text: str) -> tuple[str, ...]:
     return tuple(dict.fromkeys(_CAPITALISED.findall(text)))
 
 
-def names_in(text: str, terms: list[str], entities: Entities, analyze: Analyze) -> dict[Terms, Name]:
-    """Return the names in a text that has these terms."""
+def capitalised_names(text: str, analyze: Analyze) -> dict[Terms, Name]:
+    """Return the names that a text marks by capitals."""
     runs = [run for run in _capitalised(text) if run.lower() not in _EVERYDAY]
-    found = {own: Name(run) for run in runs if (own := tuple(analyze(run)))}
-    if not entities.terms:
+    return {own: Name(run) for run in runs if (own := tuple(analyze(run)))}
+
+
+def entities_in(text: str, terms: list[str], entities: Entities, analyze: Analyze) -> dict[Terms, Name]:
+    """Return the names of entities in a text that has these terms. If it uses capitals, "rose" is not Rose."""
+    if not (found := dict(entities.among(terms))) or text[1:].islower():
         return found
     capitals = set().union(*map(analyze, _capitalised(text)))
-    has_capitals = not text[1:].islower()
-    for own, name in entities.among(terms):
-        is_word = has_capitals and name.spelled[:1].isupper() and own[0] not in capitals  # "rose" is not Rose
-        if not is_word:
-            found[own] = name
-    return found
+    return {own: name for own, name in found.items() if own[0] in capitals or not name.spelled[:1].isupper()}

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
-from memoradb.core.columns import BoolArray, Column, IntArray, ListColumn, StringColumn
+from memoradb.core.columns import BoolArray, Column, IntArray, StringColumn
 from memoradb.storage.view import Direction, Element, GraphView
 
 from ..model.conversation import DIALOGUES, REPLIES, Author, Kind, Part, author_of
@@ -30,8 +30,6 @@ _SOURCES: Final = (None, *Source.NAMES)
 _AUTHORS: Final = np.array(
     [[[author_of(source, part, kind) for kind in _KINDS] for part in _PARTS] for source in _SOURCES]
 )
-_FEW: Final = 16
-"""Up to this many values are quicker to read one by one than as a column."""
 _STEPS_MAX: Final = 500
 """The replies that are passed on the way to the user's next words."""
 
@@ -181,11 +179,7 @@ def _codes(view: GraphView, slots: IntArray, key: str, values: Sequence[str | No
     if not len(slots) or key not in view.property_keys():
         return found
     exists = slots >= 0
-    if len(slots) <= _FEW:
-        column = ListColumn(view.item_list(Element.NODE, slots.compress(exists).tolist(), key))
-    else:
-        column = view.property(Element.NODE, slots.compress(exists), key)
-    found[exists] = _places(column, values)
+    found[exists] = _places(view.property(Element.NODE, slots.compress(exists), key), values)
     return found
 
 

@@ -1,8 +1,8 @@
-"""Select the passages of a large corpus that are worth scoring, by the rarer words of a question."""
+"""Select the passages that are worth scoring: in a large corpus, by the rarer words of a question."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Final
 
 import numpy as np
@@ -11,7 +11,6 @@ from memoradb.core.array_sets import union_of
 from memoradb.core.columns import FloatArray, IntArray
 from memoradb.storage.text.scoring import Scorer, best_owners, highest
 
-from .corpus import among
 from .filters import Filter, passing
 
 CANDIDATES: Final = 192
@@ -25,8 +24,9 @@ def preselected(
     scorer: Scorer,
     k: int,
     filters: list[Filter],
-    named: list[IntArray],
+    named: Callable[[IntArray], Iterable[IntArray]],
     bonus: Callable[[IntArray], FloatArray | float],
+    is_small: bool,
 ) -> tuple[IntArray, IntArray]:
     """Return the passages that lead by their words, and the allowed ones with the best estimates. Both ascend.
 
@@ -34,22 +34,22 @@ def preselected(
         scorer: scores the words of the question.
         k: the number of memories that the second result must cover, if as many match.
         filters: restrict the second result only.
-        named: passages that count even without a matching word.
+        named: given the allowed passages with a matching word, yields those that count even without one.
         bonus: returns what other components add to a ``text`` score between 0 and 1.
+        is_small: whether to return all passages that match, which in a small corpus is quicker than choosing.
     """
     slots, budget = scorer.corpus.version.slots, POSTINGS_MIN + scorer.corpus.size // PASSAGES_A_POSTING
-    rows = np.zeros(0, np.int64)
-    while scorer.waiting and len(rows) < CANDIDATES:
+    rows, most = np.zeros(0, np.int64), scorer.corpus.size if is_small else CANDIDATES
+    while scorer.waiting and len(rows) < most:
         scorer.advance(budget)
         rows = scorer.rows()
-    leading = _best(rows, scorer.sums.take(rows), CANDIDATES)
-    count, rows = max(CANDIDATES, 4 * k), passing(rows, filters)
+    leading = _best(rows, scorer.sums.take(rows), most)
+    count, rows = max(most, 4 * k), passing(rows, filters)
     while scorer.waiting and (len(rows) < count or _owners(slots, rows[:: len(rows) // count]) < k):
         scorer.advance(budget := 2 * budget)
         rows = passing(scorer.rows(), filters)
-    for more in named:
-        if np.count_nonzero(among(rows, more)) < 4 * k:  # else enough of them have a word too
-            rows = union_of(rows, passing(more, filters))
+    for more in named(rows):
+        rows = union_of(rows, passing(more, filters))
     if len(rows) <= count:
         return leading, rows
     estimates = scorer.sums.take(rows) / (scorer.sums.take(leading).max(initial=0.0) or 1.0) + bonus(rows)

@@ -89,8 +89,7 @@ def understand(text: str, corpus: Corpus, calendar: Calendar) -> Question:
     if _COMING.search(searched):
         searched, dates = _COMING.sub(" ", searched), dates or [calendar.coming]
     asked = tokens(searched)
-    speakers = (speaker for speaker, _ in corpus.voices.values() if speaker)
-    named = named_in(asked, speakers, lambda name: len(corpus.rows_in(corpus.said_by(name))) > 0)
+    named = named_in(asked, corpus.speakers())
     names = frozenset[str]().union(*named.values())
     # A speaker's name is not a search term: texts that contain it usually just address that person.
     rest = [token for token in asked if fold(token) not in names] if names else asked

@@ -1,13 +1,13 @@
 """Rank memories by relevance to a question, and estimate whether the store knows anything about it.
 
 A score is a weighted sum of named arrays, which ``Ranking._scores`` computes and docs/architecture/recall.md describes.
-They cover all passages of a small corpus, and in a large one those that the indexes select. Texts are read only for
+They cover all matches in a small corpus, and in a large one those that the indexes select. Texts are read only for
 passages that can still be among the best, and only the results are explained.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from functools import partial, reduce
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
@@ -16,7 +16,6 @@ from msgspec import Struct
 from msgspec.structs import replace
 from numpy.typing import NDArray
 
-from memoradb.core.arrays import distinct
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.core.pieces import checked
 from memoradb.storage.text.corpus import Postings
@@ -51,7 +50,7 @@ if TYPE_CHECKING:
 Lap: TypeAlias = Callable[[str, int], None]
 """Under PROFILE, adds rows and the time since its last call to one of the ``stages``."""
 
-_CONSTANT: Final = np.dtype([("session", np.int64), ("strength", np.float32)])
+_CONSTANT: Final = np.dtype([("session", np.int64), ("faded", np.float64)])
 _FADING: Final = ("at", "checked_at", "pinned", "held", "importance")
 _ConstantSignals: Final = partial(GraphCache, _FADING, ("IN_SESSION", "FROM"))
 """Keeps the signals that do not depend on the question."""
@@ -83,6 +82,8 @@ OTHER_WEIGHT: Final = 0.7
 """What a further word of the caller's counts, relative to one of the question."""
 OTHERS_MAX: Final = 32
 """The further words that are searched."""
+SPEAKER_MATCHES: Final = 56
+"""With this many matches, a named speaker's passages without a word are not scored. LoCoMo loses no evidence by it."""
 COVERED: Final = 0.7
 """The share of a question's terms from which matching words keep their full weight beside meaning."""
 
@@ -99,10 +100,9 @@ class _Search(Struct):
     """The passages that lead by their words, those that may be results, and their ranking."""
 
     scorer: Scorer
-    leading: IntArray
-    allowed: IntArray
-    all_words: Words | None = None
-    """Set if the arrays cover the whole corpus."""
+    leading: BoolArray
+    allowed: BoolArray
+    """Masks over the rows of the index."""
     hits: list[Hit] = []
     rows: list[int] = []
     fit: float = 0.0
@@ -208,7 +208,7 @@ class Ranking:
             links.follow(best, starts.allowed, filters)
         reached = passing(np.array(sorted(links.paths), np.int64), list(narrowing))
         if len(reached):
-            search.allowed = distinct(np.array([*search.rows, *reached], np.int64))
+            search.allowed = self._mask(search.rows, reached)
             self._rank(k, search)
         if self._lap:
             self._lap("FollowLinks", len(reached))
@@ -218,51 +218,51 @@ class Ranking:
         """Rank the passages that match in any way and pass the filters."""
         corpus = self._corpus
         scorer = corpus.reader.scorer(corpus.index, [*self._scored, *self._others])
-        named = [self._calendar.near(self.asked.dates)] if self.asked.is_about_date else []
-        if self.asked.speaker is not None:
-            named.append(corpus.rows_in(corpus.said_by(self.asked.speaker)))
+        named = partial(self._named, self._most(k))
         text_filters, further = _measured(filters, "SearchPassages", lap), [self._exact, self._links.about_subjects()]
-        if corpus.is_small and scorer.terms:
-            words = self._words(scorer, corpus.index.rows())
-            search = _Search(scorer, words.rows.compress(words.text > 0), words.rows[:0], words)
-            further += search.leading, *named
-        else:
-            search = _Search(scorer, *preselected(scorer, self._most(k), text_filters, named, self._bonus))
+        leading, chosen = preselected(scorer, self._most(k), text_filters, named, self._bonus, corpus.is_small)
         if self.cites:
-            self._citations = Citations(corpus, search.leading, self._have_lapsed)
+            self._citations = Citations(corpus, leading, self._have_lapsed)
             further.append(self._citations.rows)
-        if any(map(len, further)):
-            passed = passing(self._mask(*further).nonzero()[0], text_filters)
-            search.allowed = self._mask(search.allowed, passed).nonzero()[0]
+        if filters and any(map(len, further)):
+            further = [passing(self._mask(*further).nonzero()[0], text_filters)]
+        search = _Search(scorer, self._mask(leading), self._mask(chosen, *further))
         if lap:
-            lap("SearchPassages", len(search.allowed))
+            lap("SearchPassages", int(search.allowed.sum()))
         if self.meaning is not None:
             nearest = self.meaning.nearest(2 * self._most(k), _measured(filters, "SearchVectors", lap))
             if lap:
                 lap("SearchVectors", len(nearest))
-            search.allowed, nearest_scores = self.meaning.joined(search.allowed, nearest)
+            nearest_scores = self.meaning.admit(search.allowed, nearest)
             if self.meaning.scale:
                 self._nearness = Nearness(self._call, corpus, self.meaning, nearest_scores, self._searched)
-        if len(search.allowed):
+        if np.count_nonzero(search.allowed):
             self._rank(k, search)
         if lap:
             lap("RankPassages", len(search.hits))
         return search
 
+    def _named(self, k: int, matching: IntArray) -> Iterator[IntArray]:
+        """Yield the passages that count without a word."""
+        corpus, asked = self._corpus, self.asked
+        if asked.is_about_date:
+            yield self._calendar.near(asked.dates)
+        if asked.speaker is not None:
+            groups = corpus.said_by(asked.speaker)
+            if asked.dates or np.count_nonzero(groups.take(corpus.group_of(matching))) < max(SPEAKER_MATCHES, k):
+                yield corpus.rows_in(groups)
+
     def _rank(self, k: int, search: _Search) -> None:
         """Score the allowed passages and those that their scores depend on, and choose the best."""
-        if (words := search.all_words) is None:
-            cited = [self._citations.rows] if self._citations else []
-            linked = np.array(self._links.rows(), np.int64)
-            words = self._words(search.scorer, self._mask(search.leading, search.allowed, linked, *cited).nonzero()[0])
-        leading, allowed = (self._mask(rows).take(words.rows) for rows in (search.leading, search.allowed))
-        self._latest = self._scores(words, leading, allowed)
+        related = self._mask(self._links.rows(), self._citations.rows if self._citations else [])
+        words = self._words(search.scorer, (search.leading | search.allowed | related).nonzero()[0])
+        self._latest = self._scores(words, search.leading.take(words.rows), search.allowed.take(words.rows))
         search.hits = best_memories(self._corpus, k, self._latest)
         search.rows = [words.rows.item(hit.place) for hit in search.hits]
-        search.lacks_words = bool(search.hits) and not words.said[:, search.hits[0].place].all()
+        search.lacks_words = any(held.item(hit.place) < 1 for hit in search.hits[:1] for held in words.holds.values())
         search.fit = max(search.fit, self._latest.matches.max().item())
 
-    def _mask(self, *rows: IntArray) -> BoolArray:
+    def _mask(self, *rows: IntArray | list[int]) -> BoolArray:
         """Return a mask over the index of the rows in some arrays."""
         mask = np.zeros(self._corpus.version.count, np.bool_)
         for some in filter(len, rows):
@@ -270,12 +270,14 @@ class Ranking:
         return mask
 
     def _words(self, scorer: Scorer, rows: IntArray) -> Words:
-        """Look up the searched terms in ascending rows."""
-        scorer = scorer.narrowed(rows)
-        words, shares = Words(rows, scorer.around(rows), np.zeros(len(rows)), {}), scorer.shares
-        if self._turns and len(shares) > 1:
+        """Score the searched terms in ascending rows. Those that the selection has not summed are looked up."""
+        near = scorer.narrowed(rows)
+        words, shares, missing = Words(rows, near.around(rows), np.zeros(len(rows)), {}), near.shares, scorer.terms
+        if self._turns and len(shares) > 1:  # the sums count neighbours that a captured message takes no words from
             shares = shares * self._turns.may_borrow(words.around)
-        for terms, scores in scorer.look_up(scorer.terms, words.around):
+        elif scorer.knows_nearness:
+            words.text, words.holds, missing = scorer.sums.take(rows), scorer.nearness(rows), scorer.waiting
+        for terms, scores in near.look_up(missing, words.around):
             words.text += (scores * shares).max(axis=1).sum(axis=0)
             words.holds.update(zip([term.name for term in terms], ((scores > 0) * shares).max(axis=1), strict=True))
         return words
@@ -287,7 +289,7 @@ class Ranking:
         constant = cache.take(corpus.view, corpus.version.slots, rows, self._constant_signals, self._call.now.days)
         further = sum(holds.pop(term.name) * corpus.rarity(term.documents) for term in self._others)
 
-        parts = self._plain_parts(rows, allowed)
+        parts = self._plain_parts(rows)
         topical = text = parts["text"] = np.minimum(1.0, words.text / ((words.text * leading).max() or 1.0))
         if self._citations and len(self._citations.rows):
             parts["cited"], parts["distilled"], is_fact = self._citations.parts(rows, text)
@@ -301,7 +303,7 @@ class Ranking:
         if asked.wants_time:
             parts["time"] = upper_bounds(corpus, "time").take(rows)
         if not asked.dates:
-            parts["faded"] = 1 - constant["strength"].astype(np.float64)
+            parts["faded"] = constant["faded"]
         if len(self._exact):
             rarity, own = self._rarity(), set(tokens(" ".join(self._identifiers)))
             share = sum(rarity[term] for term, token in asked.words.items() if token in own)
@@ -323,10 +325,9 @@ class Ranking:
     def _bonus(self, rows: IntArray) -> FloatArray | float:
         """Return what the plain components add, in units of ``text``, which also tends to raise ``session``."""
         unit = WEIGHTS["text"] + WEIGHTS["session"] / 2
-        parts = self._plain_parts(rows, np.ones(len(rows), np.bool_))
-        return sum(part * (WEIGHTS[name] / unit) for name, part in parts.items())
+        return sum(part * (WEIGHTS[name] / unit) for name, part in self._plain_parts(rows).items())
 
-    def _plain_parts(self, rows: IntArray, allowed: BoolArray) -> dict[str, Any]:
+    def _plain_parts(self, rows: IntArray) -> dict[str, Any]:
         """Return the components that depend on neither words nor other rows."""
         corpus, asked, parts = self._corpus, self.asked, dict[str, Any]()
         if asked.speaker is not None:
@@ -338,8 +339,7 @@ class Ranking:
             if "assistant" in parts:
                 parts["assistant"] &= parts["captured"] == 0
         if asked.dates:
-            parts["date"] = np.zeros(len(rows))
-            parts["date"][allowed] = self._calendar.closeness(rows.compress(allowed), asked.dates)
+            parts["date"] = self._calendar.closeness(rows, asked.dates)
         if self._projects:
             parts["project"] = corpus.in_projects(rows, self._projects) + EVERYWHERE * corpus.in_projects(rows, [None])
         return parts
@@ -347,7 +347,7 @@ class Ranking:
     def _constant_signals(self, rows: IntArray) -> NDArray[Any]:
         corpus, signals = self._corpus, np.empty(len(rows), _CONSTANT)
         signals["session"] = sessions_of(corpus, rows)
-        signals["strength"] = strengths(corpus.view, corpus.version.slots.take(rows), self._call.now.days)
+        signals["faded"] = 1 - strengths(corpus.view, corpus.version.slots.take(rows), self._call.now.days)
         return signals
 
     def _rarity(self) -> dict[str, float]:

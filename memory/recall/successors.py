@@ -195,12 +195,14 @@ class Successors:
                 self.search([said])
         return chain
 
-    def _successor(self, old: Said, others: Iterable[Said], least: Certainty) -> Successor | None:
+    def _successor(self, old: Said, others: Collection[Said], least: Certainty) -> Successor | None:
         """Return the latest sure successor of a memory, or else the closest."""
         if close := self._close.get(old.slot):
             later = [slot for slot in close if (said := self._said(slot)) and said.time_ns >= old.time_ns]
             others = [*(said for said in self.read(later) if not said.is_record), *others]
-        candidates = {new.slot: new for new in others if new.time_ns >= old.time_ns and _is_later(new, old)}
+        candidates = {new.slot: new for new in others if new.time_ns > old.time_ns}
+        if not old.is_record:
+            candidates |= {new.slot: new for new in others if new.time_ns == old.time_ns and _is_later(new, old)}
         if not candidates:
             return None
         glance = old.glance

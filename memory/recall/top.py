@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from bisect import insort
-from functools import cached_property
-from itertools import chain, compress
+from collections.abc import Iterable, Iterator
+from itertools import chain
 from operator import attrgetter, itemgetter
 from typing import Any, Final
 
@@ -13,7 +13,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
-from memoradb.core.pieces import checked
+from memoradb.core.pieces import CHECKED_ITEMS, checked, slices
 from memoradb.storage.text.scoring import highest
 
 from .corpus import Corpus, Passage
@@ -27,7 +27,7 @@ class NoMemory(Exception):
     """A node among the best has the label ``Memory``, but lacks an id or a text."""
 
 
-class Words(Struct, dict=True):
+class Words(Struct):
     """How the searched terms occur in some ascending ``rows``."""
 
     rows: IntArray
@@ -36,11 +36,6 @@ class Words(Struct, dict=True):
     text: FloatArray
     holds: dict[str, FloatArray]
     """For each term, 1 where a row has it, and otherwise the share of the nearest neighbour that does."""
-
-    @cached_property
-    def said(self) -> BoolArray:
-        """Whether each term is in each row itself."""
-        return np.array(list(self.holds.values())).reshape(-1, len(self.rows)) == 1
 
 
 class Scores(Struct):
@@ -104,47 +99,57 @@ def best_memories(corpus: Corpus, k: int, scores: Scores) -> list[Hit]:
     weighted = np.array(itemgetter(*names)(scores.parts)) * np.array(itemgetter(*names)(scores.weights))[:, None]
     bounds = np.where(scores.eligible, weighted.sum(axis=0), -np.inf)
     rows, slots = scores.words.rows, corpus.version.slots.take(scores.words.rows)
-    unsure = [
-        (names.index(name), holds, upper_bounds(corpus, name)) for name, holds in _FROM_TEXT.items() if name in names
-    ]
+    unsure = [(name, holds) for name, holds in _FROM_TEXT.items() if name in names]
     best: dict[int, Hit] = {}
     leaders: list[tuple[float, int]] = []  # their negated scores and slots, so that most are added at the end
     wanted = k
-    first = highest(bounds, 4 * k)  # seldom too few, so the others are sorted only on demand
-    orders = (some.take(np.lexsort((-slots.take(some), -bounds.take(some)))) for some in (first, np.arange(len(rows))))
-    for place in chain.from_iterable(checked(order.tolist()) for order in orders):
-        score, slot = bounds.item(place), slots.item(place)
+    for place, score, slot, values in chain.from_iterable(_descending(bounds, slots, weighted, 2 * k)):
         if score == -np.inf or (len(leaders) >= wanted and (-score, -slot) > leaders[wanted - 1]):
             break
         if slot in best and score <= best[slot].score:
             continue
         if (passage := corpus.passage(rows.item(place))) is None:
             raise NoMemory
-        values: list[float] = weighted[:, place].tolist()
-        for line, holds, may_hold in unsure:
-            if values[line] and not holds(passage.text):
-                values[line], may_hold[rows.item(place)] = 0.0, False
-                score = sum(values)
+        parts = {name: values[line] for line, name in enumerate(names) if values[line]}
+        for name, holds in unsure:
+            if name in parts and not holds(passage.text):
+                upper_bounds(corpus, name)[rows.item(place)] = False
+                del parts[name]
+                score = sum(parts.values(), 0.0)
         if (slot in best and score <= best[slot].score) or (len(leaders) >= 2 * k and -score > leaders[2 * k - 1][0]):
             continue
-        parts = dict(compress(zip(names, values, strict=True), values))
         if slot not in best:
             insort(leaders, (-score, -slot))
             wanted = min(wanted + 1, 2 * k) if "captured" in parts else wanted
         session, match = scores.sessions.item(place), scores.matches.item(place)
         best[slot] = Hit(slot, session, passage, score, parts, match=match, place=place, shown=place)
     hits = sorted(best.values(), key=attrgetter("score", "slot"), reverse=True)[:wanted]
-    return [_fullest(corpus, hit, scores, slots, bounds) if hit.passage.offsets else hit for hit in checked(hits)]
+    if not any(hit.passage.offsets for hit in hits):
+        return hits
+    said = np.array(list(scores.words.holds.values())).reshape(-1, len(rows)) == 1
+    return [_fullest(corpus, hit, scores, slots, bounds, said) for hit in checked(hits)]
 
 
-def _fullest(corpus: Corpus, hit: Hit, scores: Scores, slots: IntArray, bounds: FloatArray) -> Hit:
+def _descending(bounds: FloatArray, slots: IntArray, weighted: FloatArray, count: int) -> Iterator[Iterable[Any]]:
+    """Yield growing batches of (position, bound, slot, components), best first. Mostly one is enough."""
+    done = 0
+    while done < len(bounds):
+        best: Any = highest(bounds, count + 4 * done)
+        best = best.take(np.lexsort((-slots.take(best), -bounds.take(best))))
+        for some in slices(best[done:], min(count, CHECKED_ITEMS)):
+            columns = some, bounds.take(some), slots.take(some), weighted.take(some, axis=1).T
+            yield zip(*map(np.ndarray.tolist, columns), strict=True)
+        done = len(best)
+
+
+def _fullest(corpus: Corpus, hit: Hit, scores: Scores, slots: IntArray, bounds: FloatArray, said: BoolArray) -> Hit:
     """Show another passage of a memory if that has the question's words of the best one, and more.
 
     A passage also scores with the words of its neighbours, so a small bonus can lift it above the one that has them.
     """
-    if not hit.parts.keys().isdisjoint(("time", "date", "exact", "link")):
+    if not hit.passage.offsets or not hit.parts.keys().isdisjoint(("time", "date", "exact", "link")):
         return hit
-    places, said = ((slots == hit.slot) & scores.eligible).nonzero()[0], scores.words.said
+    places = ((slots == hit.slot) & scores.eligible).nonzero()[0]
     own, of_best = said.take(places, axis=1), said[:, hit.place, None]
     counts = own.sum(axis=0) * (own >= of_best).all(axis=0)
     if counts.max() <= np.count_nonzero(of_best):

@@ -22,7 +22,7 @@ from memoradb.storage.text.corpus import Postings
 from ..cache import Cache
 from ..model.conversation import DIALOGUES, Kind, Part
 from ..model.restrictions import have
-from .corpus import Corpus, Passage, among
+from .corpus import Corpus, Passage
 from .everyday import FILLER_TERMS
 from .filters import Filter, passing
 from .patterns import objects
@@ -41,7 +41,7 @@ _COMPONENTS: Final = np.array([0.0, PROMPT, ANSWER, NARRATION])
 
 def coding_turns(corpus: Corpus) -> CodingTurns | None:
     """Return the turns of a space's coding sessions, or None if it has none."""
-    if not any(speaker in ("user", "assistant") for speaker, _ in corpus.voices.values()):
+    if {"user", "assistant"}.isdisjoint(corpus.speakers()):
         return None
 
     def read(slots: IntArray) -> IntArray:
@@ -174,9 +174,9 @@ class _Texts:
         self.turns = [_Turn(*turn) if max(turn) >= 0 else None for turn in slots.T.tolist()]
 
         rows = passing(corpus.rows_of(distinct(slots[slots >= 0]))[1], quotable)
-        covered = np.zeros(len(rows))
-        for term in checked(terms):
-            covered += self._rarity[term.name] * among(rows, term.rows)
+        covered, narrow = np.zeros(len(rows)), rows.astype(np.int32)
+        for term in checked([term for term in terms if term.documents]):
+            covered += self._rarity[term.name] * (term.values_at(narrow) > 0)
         for slot, row, share in zip(corpus.version.slots.take(rows).tolist(), rows.tolist(), covered, strict=True):
             self._passages.setdefault(slot, {})[row] = share
 

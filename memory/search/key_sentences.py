@@ -32,7 +32,7 @@ def extract(call: Call, space: str | None, texts: Sequence[tuple[str, int]], cou
     """Take texts with their importance. Return up to ``count`` sentences in order, each after its text's position."""
     within = Corpus(call, space, CURRENT, noted=False)
     analyze = within.reader.settings.analyze
-    filler = {*analyze(FILLER), *(term for name, _ in within.voices.values() for term in analyze(name or ""))}
+    filler = {*analyze(FILLER), *(term for name in within.speakers() for term in analyze(name))}
     sentences: list[tuple[int, str, set[str], float]] = []
     for place, (text, importance) in enumerate(checked(texts)):
         for part in [text] if len(text) <= WHOLE_MAX else _BREAK.split(text):

@@ -121,6 +121,15 @@ def test_no_link_shows_or_uses_what_may_not_be_recalled(memory, hidden, how):
     assert ("sister" if hidden == "start" else "walnuts") not in hit.content + hit.why
 
 
+@pytest.mark.parametrize("how", ["retract", "hide"])
+def test_the_speaker_of_a_removed_memory_changes_no_score(memory, how):
+    memory.store_all([{"content": "Ines is my sister"}, {"content": "Ines is allergic to walnuts"}])
+    before = [hit.parts for hit in memory.recall(SISTER)]
+    assert any("link" in parts for parts in before)
+    memory.forget(memory.store("Good morning", speaker="Ines").id, how)
+    assert [hit.parts for hit in memory.recall(SISTER)] == before
+
+
 def test_a_link_passes_through_what_an_option_leaves_out(memory):
     memory.store("Ines is my sister", about="Ines", at="2019-01-01")
     memory.store("Ines is allergic to walnuts", about="Ines", at="2020-01-01")

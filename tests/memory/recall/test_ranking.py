@@ -237,6 +237,25 @@ def test_scoring_all_rows_equals_scoring_those_that_the_index_selects(seed, monk
     assert answers(db, random.Random(seed), selection) == of_all
 
 
+@pytest.mark.parametrize("seed", range(3))
+def test_summed_words_score_as_those_that_are_looked_up(seed, monkeypatch):
+    db = stored(a_store(random.Random(seed)))
+    summed = answers(db, random.Random(seed))
+    monkeypatch.setattr("memoradb.storage.text.scoring.KEPT_POSTINGS", 0)
+    assert answers(db, random.Random(seed)) == summed
+
+
+@pytest.mark.parametrize("count", [10, 100, 1_100])
+def test_a_speaker_and_a_date_count_without_a_word_however_many_messages_match(count):
+    with memoradb.open() as db:
+        texts = [f"Trip x{number}" for number in range(count)]
+        db.memory.store_all([{"content": text, "speaker": "Ann", "at": "2022-01-01"} for text in texts])
+        db.memory.store("The zebra trip", speaker="Bo", at="2022-01-01")
+        answer = db.memory.store("We sailed to Elba", speaker="Ann", at="2023-06-03")
+        found = db.memory.recall("Which zebra trip did Ann take on 3 June 2023?", limit=2)
+        assert answer.id in [hit.id for hit in found]
+
+
 CHANGES = [
     "MATCH (m:Memory) WHERE m.key % 2 = 0 SET m.pinned = true",
     "MATCH (m:Memory) SET m.importance = 1 + m.key % 5",
