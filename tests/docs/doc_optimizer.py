@@ -202,7 +202,7 @@ behind the design.
 5. The planner considers [physical alternatives](#physical-alternatives), such as counting matches without producing
    them, and takes the cheapest.
 6. Redundant checks are removed. If every `:LIVES_IN` ends at a `:City`, the plan skips that label check and records
-   this *fact*. Facts are rechecked before each run; if one is false, a plan without it is used.
+   this *fact*. Facts are rechecked before each run; if one is false, the statement is planned again.
 
 ## Statistics
 
