@@ -41,8 +41,8 @@ def log_runs(path: str) -> None:
         compiler.hot_runs = 0
         return function_for(compiler, plan, *arguments)
 
-    def run_compiled(compiler, plan, function, run):
-        found = run_function(compiler, plan, function, run)
+    def run_compiled(compiler, plan, function, run, *arguments):
+        found = run_function(compiler, plan, function, run, *arguments)
         if run.caller is None:
             thread.is_finished = found is not None
         return found
