@@ -26,21 +26,31 @@ def least(measure, databases, statement, case):
     return min(found)
 
 
+def excesses(databases, name, measure, ignored):
+    """Describe each condition whose hard case costs a statement too much."""
+    cases = dict.fromkeys(case for pair in CONDITIONS.values() for case in pair)
+    work = {case: least(measure, databases, STATEMENTS[name], case) for case in cases}
+    return [
+        f"{name}, {condition}: {measure.__name__} {work[easy]:,} -> {work[hard]:,}"
+        for condition, (easy, hard) in CONDITIONS.items()
+        if work[hard] > max(RATIO_MAX * work[easy], work[easy] + ignored)
+    ]
+
+
 @pytest.mark.slow
 def test_a_short_statement_costs_only_what_it_touches(tmp_path, monkeypatch):
     # Both graphs are so small that a search would zero an array for all nodes. test_search_work.py has larger ones.
     monkeypatch.setattr(sparse_array, "FREE_BYTES", 0)
     monkeypatch.setattr(sparse_array, "BYTES_PER_KEY", 0)
-    cases = dict.fromkeys(case for pair in CONDITIONS.values() for case in pair)
-    excesses = []
     with Databases(tmp_path, PEOPLE) as databases:
-        for name, statement in STATEMENTS.items():
-            for measure, ignored in ((calls, 0), (peak_bytes, BYTES_IGNORED)):
-                work = {case: least(measure, databases, statement, case) for case in cases}
-                for condition, (easy, hard) in CONDITIONS.items():
-                    if work[hard] > max(RATIO_MAX * work[easy], work[easy] + ignored):
-                        excesses.append(f"{name}, {condition}: {measure.__name__} {work[easy]:,} -> {work[hard]:,}")
-    assert not excesses, "\n".join(excesses)
+        found, suspects = [], []
+        for name in STATEMENTS:
+            found += excesses(databases, name, calls, 0)
+            if excesses(databases, name, peak_bytes, BYTES_IGNORED):
+                suspects.append(name)
+        # The peak includes what other threads allocate meanwhile, so an excess counts if it comes again later.
+        found += [line for name in suspects for line in excesses(databases, name, peak_bytes, BYTES_IGNORED)]
+    assert not found, "\n".join(found)
 
 
 @pytest.mark.parametrize("result", ["count(r)", "collect(r.weight)"])
