@@ -84,7 +84,7 @@ class Corpus:
         self.reader = text_reader(self.view, call.state, _INDEX)
         self.version, self.partitions = self.reader.version, [*self.names, *[None] * ("" in self.names)]
         groups, key = self.version.groups, (tuple(self.names), frozenset(statuses))
-        known = self.caches.setdefault("voices", Cache(())).table(self.view, ref(groups), len(groups.values))
+        known = self.caches.setdefault("voices", Cache(())).table(self.view, ref(groups), self.version.count)
         self.voices, replying = known[key] = known.get(key) or voices_in(groups, self.partitions, statuses)
         self.index = self.reader.corpus(tuple(self.voices))
         self.is_small = self.index.size <= SMALL_ROWS_MAX
@@ -105,8 +105,8 @@ class Corpus:
     def speakers(self) -> tuple[str, ...]:
         """Return the names of those who have a passage here. ``voices`` also has those of hidden and removed ones."""
         if "speakers" not in self._tables:
-            names = (self.voices[group][0] for group in self.voices if self.index.has_group.item(group))
-            self._tables["speakers"] = tuple(dict.fromkeys(filter(None, names)))
+            names = (name for group, (name, _) in self.voices.items() if name and self.index.has_group.item(group))
+            self._tables["speakers"] = tuple(dict.fromkeys(names))
         return self._tables["speakers"]
 
     def said_by(self, speaker: str) -> BoolArray:
