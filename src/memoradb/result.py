@@ -6,7 +6,7 @@ import sys
 import warnings
 from collections.abc import Callable, Iterator, Sequence
 from functools import lru_cache, wraps
-from itertools import islice, repeat
+from itertools import islice
 from typing import TYPE_CHECKING, Any, Final, TypeVar, cast
 
 from msgspec.structs import asdict
@@ -190,7 +190,8 @@ class Result(Sequence[Record]):
 
     def to_dicts(self) -> list[dict[str, Value]]:
         """Return all rows as dictionaries."""
-        return list(map(dict, map(zip, repeat(self.columns), self.rows)))
+        names = self.columns
+        return [dict(zip(names, row, strict=True)) for row in self.rows]
 
     def to_arrow(self) -> pyarrow.Table:
         """Return all rows as an Arrow table.

@@ -36,8 +36,10 @@ COMPARED_MAX: Final = 4
 """Up to this many groups, comparing all rows with each is faster than a lookup per row."""
 COMMON: Final = 32
 """A term is common if more than one in this many rows has it."""
-SEARCH_COST, ZEROED_BYTES = 6, 128
-"""Searching for a row takes as long as writing the first number of postings, and writing one as zeroing the second."""
+SEARCH_COST: Final = 6
+"""The time to search postings for a row, relative to that of writing a posting into a dense array."""
+ZEROED_BYTES: Final = 128
+"""The bytes of a dense array that are zeroed in the time of writing one posting."""
 
 _NO_ROWS: Final = np.zeros(0, np.int32)
 _NO_COUNTS: Final = np.zeros(0, np.uint8)
