@@ -27,8 +27,6 @@ WARM_UP_RUNS: Final = 60
 """The untimed runs of a short statement. An engine may treat a statement differently once it has run 50 times."""
 SLOW_MS: Final = 300
 """A statement that takes longer has only one untimed run."""
-SAMPLE_RUNS_MAX: Final = 25
-"""The most runs whose median is one sample."""
 
 Run: TypeAlias = Callable[[], Collection[Any]]
 """Runs a statement once, and returns its rows."""
@@ -40,6 +38,10 @@ class Workload:
     """By name, what prepares one run. Entering and leaving the context are not timed."""
     short_ms: float = 20.0
     """A statement that is this quick gets the whole warm-up. A sample repeats it until it has taken this long."""
+    sample_runs_max: int = 25
+    """The most runs whose median is one sample."""
+    samples_a_round: int = 1
+    """The versions take turns after each sample, so many short ones even out changes in the machine's speed."""
     compares_rows: bool = True
     """False if two right answers can differ, so that only the numbers of rows are compared."""
     clock: Callable[[], float] = time.thread_time
@@ -84,6 +86,9 @@ class Runner:
     def names(self) -> list[str]:
         return list(self._workload.statements)
 
+    def samples_a_round(self) -> int:
+        return self._workload.samples_a_round
+
     def load(self, name: str) -> None:
         """Open the database of a statement, and write it first if it is not cached."""
         with self._workload.statements[name]():
@@ -106,7 +111,7 @@ class Runner:
     def sample(self, name: str) -> float:
         """Return the milliseconds of one run, or the median of several short ones."""
         times: list[float] = []
-        while sum(times) < self._workload.short_ms and len(times) < SAMPLE_RUNS_MAX:
+        while sum(times) < self._workload.short_ms and len(times) < self._workload.sample_runs_max:
             times.append(self._timed(name)[0])
         return statistics.median(times)
 

@@ -47,7 +47,7 @@ class Versions(ExitStack):
         for version, source in sources.items():
             self._runners[version] = self.enter_context(answering(source, *part))
             self.names: list[str] = self._runners[version]("names")  # this waits for a workload that loads at once
-        self._rounds = rounds
+        self._samples: int = rounds * self._runners[CHECKOUT]("samples_a_round")
         self.differences: list[str] = []
         """A line for each statement to which the versions gave different answers."""
 
@@ -70,7 +70,7 @@ class Versions(ExitStack):
 
         samples: dict[str, list[float]] = {version: [] for version in answers}
         order = list(samples)
-        for _ in range(self._rounds):
+        for _ in range(self._samples):
             order.reverse()
             for version in order:
                 if version in failures or sum(samples[version]) > SAMPLES_MS_MAX:

@@ -81,4 +81,4 @@ def workload(stores: Stores, scale: float, **_: object) -> Workload:
         statements[f"{size} coding messages"] = partial(_asking, opened, prompts)
         statements[f"{size} coding messages after a turn"] = partial(_asking, opened, prompts, turns)
     # Every sample has the same number of runs, so that both versions get the same questions.
-    return Workload(statements, short_ms=float("inf"), compares_rows=False)
+    return Workload(statements, short_ms=float("inf"), sample_runs_max=5, samples_a_round=10, compares_rows=False)
