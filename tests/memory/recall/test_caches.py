@@ -1,11 +1,13 @@
 """What recall keeps between statements is bounded, or counted towards the memory limit."""
 
 import random
+from concurrent.futures import ThreadPoolExecutor
 from types import SimpleNamespace
 from typing import Any
 
 import numpy as np
 
+import memoradb
 from memoradb.memory.cache import Arrays, Cache
 from memoradb.memory.layer import MemoryLayer
 from memoradb.memory.schema import TEXT_INDEX
@@ -47,3 +49,21 @@ def test_callers_that_ask_for_other_nodes_compute_each_once_until_it_changes():
             for slots in asked:
                 assert np.array_equal(cache.gather(db.storage.snapshot(), slots, compute), pairs(slots))
             assert sorted(computed) == np.unique(np.concatenate(asked)).tolist()
+
+
+def test_a_recall_while_a_speaker_is_being_added_does_not_hide_that_speaker_later():
+    meanwhile = []
+
+    class Interrupted(list):
+        def append(self, values):
+            super().append(values)
+            meanwhile.extend(reader.submit(db.memory.recall, "dog").result(timeout=60))
+
+    with memoradb.open() as db, ThreadPoolExecutor(1) as reader:
+        db.memory.store("The dog barks.", speaker="Ada")
+        db.execute("CALL db.awaitIndexes()")
+        groups = db.storage.snapshot().text_reader(TEXT_INDEX).version.groups
+        groups.values = Interrupted(groups.values)
+        db.memory.store("A dog chased the postman.", speaker="Bob")
+        assert {hit.speaker for hit in db.memory.recall("dog")} == {"Ada", "Bob"}
+        assert {hit.speaker for hit in meanwhile} == {"Ada"}
