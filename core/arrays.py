@@ -50,6 +50,15 @@ def extremes(numbers: NDArray[Any]) -> tuple[Any, Any]:
     return numbers.min().item(), numbers.max().item()
 
 
+def largest(numbers: NDArray[Any]) -> Any:
+    """Return ``numbers.max()`` as a Python number, without the fixed cost of a reduction.
+
+    >>> largest(np.array([0.5, 2.0, 1.0]))
+    2.0
+    """
+    return numbers.item(numbers.argmax())
+
+
 def distinct(values: NDArray[T]) -> NDArray[T]:
     """Return the distinct values of an integer array in ascending order.
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from copy import copy
+from functools import cached_property
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
@@ -54,13 +55,16 @@ class Messages:
         self._call, self._view, self.slots = call, view, slots
         self.sessions = neighbours(view, slots, "IN_SESSION", Direction.OUT)
         self._parts = _codes(view, slots, "message", _PARTS)
-        # An event or a rule has no session, and so a kind of its own.
-        self._kinds = _codes(view, np.where(self.sessions >= 0, self.sessions, slots), "kind", _KINDS)
         self._old: dict[int, Inferred] = {}
         """By their place among ``slots``."""
         unmarked = ((self._parts == 0) & (self.sessions >= 0)).nonzero()[0]
         if len(unmarked) and len(old := unmarked.compress(are_spoken(view, slots.take(unmarked)))):
             self._read_old(old)
+
+    @cached_property
+    def _kinds(self) -> IntArray:
+        """The kind of each one's session. An event or a rule has no session, and so a kind of its own."""
+        return _codes(self._view, np.where(self.sessions >= 0, self.sessions, self.slots), "kind", _KINDS)
 
     def _read_old(self, places: IntArray) -> None:
         inferred = module_of("conversations").inferred(self._call, self._view, self.slots.take(places))
@@ -68,14 +72,10 @@ class Messages:
         self._parts[places] = [_PARTS.index(message.part) for message in inferred]
         self._kinds[places] = [_KINDS.index(message.kind) for message in inferred]
 
-    def of(self, slots: IntArray) -> Messages:
-        """Read other memories of the same view."""
-        return Messages(self._call, self._view, slots)
-
     def take(self, places: IntArray) -> Messages:
         """Return those at some places."""
         if self._old:
-            return self.of(self.slots.take(places))
+            return Messages(self._call, self._view, self.slots.take(places))
         taken = copy(self)
         taken.slots, taken.sessions = self.slots.take(places), self.sessions.take(places)
         taken._parts, taken._kinds = self._parts.take(places), self._kinds.take(places)
@@ -150,9 +150,9 @@ class Messages:
         """Return the memory before each in its session."""
         return neighbours(self._view, self.slots, "NEXT", Direction.IN)
 
-    def follow_ups(self) -> IntArray:
-        """Return the user's next words after each reply, which may refuse it."""
-        found, places, slots = np.full(len(self.slots), -1), np.arange(len(self.slots)), self.slots
+    def follow_ups(self, replies: IntArray) -> IntArray:
+        """Return the user's next words after each of some replies, which may refuse it."""
+        found, places, slots = np.full(len(replies), -1), np.arange(len(replies)), replies
         for _ in range(_STEPS_MAX):
             slots = neighbours(self._whole, slots, "NEXT", Direction.OUT)
             is_prompt = Messages(self._call.unguarded, self._whole, slots).are(Part.PROMPT)

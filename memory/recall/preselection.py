@@ -8,6 +8,7 @@ from typing import Final
 import numpy as np
 
 from memoradb.core.array_sets import union_of
+from memoradb.core.arrays import run_starts
 from memoradb.core.columns import FloatArray, IntArray
 from memoradb.storage.text.scoring import Scorer, best_owners, highest
 
@@ -61,8 +62,7 @@ def preselected(
 
 def _owners(slots: IntArray, rows: IntArray) -> int:
     """Count the memories of one or more ascending rows."""
-    owners = slots.take(rows)
-    return 1 + int(np.count_nonzero(owners[1:] != owners[:-1]))
+    return len(run_starts(slots.take(rows)))
 
 
 def _best(rows: IntArray, scores: FloatArray, count: int) -> IntArray:

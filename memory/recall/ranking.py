@@ -16,6 +16,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 from numpy.typing import NDArray
 
+from memoradb.core.arrays import largest
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.core.pieces import checked
 from memoradb.storage.text.corpus import Postings
@@ -206,8 +207,7 @@ class Ranking:
         best = [(row, hit.score) for row, hit in zip(starts.rows, starts.hits[:CHOICE], strict=False)]
         if links.has_graph or starts.lacks_words:
             links.follow(best, starts.allowed, filters)
-        reached = passing(np.array(sorted(links.paths), np.int64), list(narrowing))
-        if len(reached):
+        if len(reached := passing(np.array(sorted(links.paths), np.int64), list(narrowing))):
             search.allowed = self._mask(search.rows, reached)
             self._rank(k, search)
         if self._lap:
@@ -260,7 +260,7 @@ class Ranking:
         search.hits = best_memories(self._corpus, k, self._latest)
         search.rows = [words.rows.item(hit.place) for hit in search.hits]
         search.lacks_words = any(held.item(hit.place) < 1 for hit in search.hits[:1] for held in words.holds.values())
-        search.fit = max(search.fit, self._latest.matches.max().item())
+        search.fit = max(search.fit, largest(self._latest.matches))
 
     def _mask(self, *rows: IntArray | list[int]) -> BoolArray:
         """Return a mask over the index of the rows in some arrays."""
@@ -290,7 +290,7 @@ class Ranking:
         further = sum(holds.pop(term.name) * corpus.rarity(term.documents) for term in self._others)
 
         parts = self._plain_parts(rows)
-        topical = text = parts["text"] = np.minimum(1.0, words.text / ((words.text * leading).max() or 1.0))
+        topical = text = parts["text"] = np.minimum(1.0, words.text / (largest(words.text * leading) or 1.0))
         if self._citations and len(self._citations.rows):
             parts["cited"], parts["distilled"], is_fact = self._citations.parts(rows, text)
             topical = np.where(is_fact, text, (text + parts["cited"]) / 2)
@@ -379,7 +379,7 @@ class Ranking:
         covered: Any = sum(rarity[term] * shares for term, shares in holds.items()) * allowed
         if asked.dates and not asked.is_about_date and asked.speaker is None:
             if covered.any():
-                parts["date"] *= covered / covered.max()
+                parts["date"] *= covered / largest(covered)
                 self._calendar.put_soonest_first(asked.dates, parts, covered)
             if self.meaning is None:  # sharing only the date's words is not enough
                 scores.eligible = allowed & (covered + further + parts.get("exact", 0.0) > 0)
@@ -389,7 +389,7 @@ class Ranking:
         if self.meaning.scale:
             if not self._links.paths:
                 coverage = (covered + further) / ((sum(rarity.values()) or 1.0) + further)
-                most_covered = (np.maximum(coverage, parts.get("exact", 0.0)) * allowed).max().item()
+                most_covered = largest(np.maximum(coverage, parts.get("exact", 0.0)) * allowed)
                 self._trust = min(1.0, most_covered / COVERED) ** 2
             factors = dict.fromkeys(("text", "session", "cited", "distilled"), self._trust) | {"meaning": 2.0}
             scores.weights = {name: weight * factors.get(name, 1.0) for name, weight in WEIGHTS.items()}

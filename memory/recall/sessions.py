@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 
+from memoradb.core.arrays import largest
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.storage.text.links import newest_neighbours
 from memoradb.storage.view import Direction
@@ -26,18 +27,18 @@ def about_sessions(
     Only ``leading`` rows count for other rows, so that a score does not depend on the filters or the limit.
     """
     counted = text * leading
-    if len(around) == 1 and sessions.max() < 0:  # each row is a session of its own
-        return np.minimum(1.0, text / (counted.max() or 1.0))
-    order = counted.nonzero()[0]
+    if len(around) == 1 and largest(sessions) < 0:  # each row is a session of its own
+        return np.minimum(1.0, text / (largest(counted) or 1.0))
+    order = (counted > 0).nonzero()[0]
     order = order.take((sessions.take(order) - counted.take(order) / 2).argsort())  # by session, the best first
     ordered, best = sessions.take(order), counted.take(order)
     best[3:] *= ordered[3:] != ordered[:-3]
     starts, stops = ordered.searchsorted(sessions), ordered.searchsorted(sessions, "right")
     sums = np.bincount(starts.take(order), best, len(order) + 1).take(starts) * (starts < stops)
     # The passages within two steps of a row tell whether its session has fewer than three.
-    near = (around >= 0).sum(axis=0)
+    near = np.add.reduce((around >= 0).view(np.int8), dtype=np.int8)
     if len(around) > 1 and (links := corpus.reader.links()):
         second = links.after.take(around[-1])
         near += second >= 0 if corpus.index.visible is None else corpus.index.visible.take(second)
     means = np.maximum(sums, text) / np.minimum(3, np.maximum(near, stops - starts))
-    return np.minimum(1.0, means / ((means * leading).max() or 1.0))
+    return np.minimum(1.0, means / (largest(means * leading) or 1.0))

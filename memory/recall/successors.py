@@ -205,8 +205,7 @@ class Successors:
             candidates |= {new.slot: new for new in others if new.time_ns == old.time_ns and _is_later(new, old)}
         if not candidates:
             return None
-        glance = old.glance
-        sure = [new for new in candidates.values() if _may_replace(new.glance, glance) and self.certainty(new, old)]
+        sure = [new for new in candidates.values() if _may_replace(new.glance, old.glance) and self.certainty(new, old)]
         if sure:
             latest = max(sure, key=lambda new: (new.time_ns, new.slot))
             return Successor(latest, self._item(latest.slot, "id"), True)

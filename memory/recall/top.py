@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from bisect import insort
 from collections.abc import Iterable, Iterator
-from itertools import chain
+from itertools import chain, compress
 from operator import attrgetter, itemgetter
 from typing import Any, Final
 
@@ -110,7 +110,7 @@ def best_memories(corpus: Corpus, k: int, scores: Scores) -> list[Hit]:
             continue
         if (passage := corpus.passage(rows.item(place))) is None:
             raise NoMemory
-        parts = {name: values[line] for line, name in enumerate(names) if values[line]}
+        parts = dict(compress(zip(names, values, strict=True), values))
         for name, holds in unsure:
             if name in parts and not holds(passage.text):
                 upper_bounds(corpus, name)[rows.item(place)] = False
@@ -132,9 +132,9 @@ def best_memories(corpus: Corpus, k: int, scores: Scores) -> list[Hit]:
 
 def _descending(bounds: FloatArray, slots: IntArray, weighted: FloatArray, count: int) -> Iterator[Iterable[Any]]:
     """Yield growing batches of (position, bound, slot, components), best first. Mostly one is enough."""
-    done = 0
-    while done < len(bounds):
-        best: Any = highest(bounds, count + 4 * done)
+    done = wanted = 0
+    while wanted < len(bounds):
+        best: Any = highest(bounds, wanted := count + 4 * max(wanted, done))
         best = best.take(np.lexsort((-slots.take(best), -bounds.take(best))))
         for some in slices(best[done:], min(count, CHECKED_ITEMS)):
             columns = some, bounds.take(some), slots.take(some), weighted.take(some, axis=1).T

@@ -13,6 +13,7 @@ from typing import Final, NamedTuple
 
 import numpy as np
 from msgspec.structs import replace
+from numpy.typing import NDArray
 
 from memoradb.core.arrays import distinct
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
@@ -44,25 +45,25 @@ def coding_turns(corpus: Corpus) -> CodingTurns | None:
     if {"user", "assistant"}.isdisjoint(corpus.speakers()):
         return None
 
-    def read(slots: IntArray) -> IntArray:
+    def read(slots: IntArray) -> NDArray[np.int8]:
         messages = corpus.messages_in(slots)
         is_each = [~messages.are_in(Kind.CODING), messages.are(Part.PROMPT), messages.are(Part.REPLY)]
         is_each.append(messages.are(Part.UNFINISHED, Part.NARRATION))
-        return np.select(is_each, [_OTHER, _PROMPT, _REPLY, _NOT_FINAL], _OTHER)
+        return np.select(is_each, [_OTHER, _PROMPT, _REPLY, _NOT_FINAL], _OTHER).astype(np.int8)
 
     cached = corpus.caches.setdefault("coding parts", Cache(("message", "branch")))
     parts = cached.get(corpus.view, corpus.version.slots, read)
-    return CodingTurns(corpus, parts) if parts.any() else None
+    return CodingTurns(corpus, parts) if np.count_nonzero(parts) else None
 
 
 class CodingTurns:
     """Ranks the messages of coding sessions. ``parts`` has an entry for each row of the index."""
 
-    def __init__(self, corpus: Corpus, parts: IntArray) -> None:
+    def __init__(self, corpus: Corpus, parts: NDArray[np.int8]) -> None:
         links = corpus.reader.links()
         assert links is not None, "the index of memories has neighbours"
         self._corpus, self._links, self._slots = corpus, links, corpus.version.slots
-        self._parts = np.append(parts, _OTHER)  # the spare entry is for the missing neighbour, -1
+        self._parts = np.append(parts, np.int8(_OTHER))  # the spare entry is for the missing neighbour, -1
 
     def are_narration(self, rows: IntArray) -> BoolArray:
         """Return a mask of the passages that the assistant said before the end of its turn."""
@@ -170,7 +171,7 @@ class _Texts:
         in_turn = messages.are_in(*DIALOGUES) & messages.are() & ~messages.are(Part.COMMENT)
         prompts = np.where(is_prompt, messages.slots, messages.prompts())
         replies = np.where(is_prompt, messages.replies(), messages.slots)
-        slots = np.where(in_turn, [prompts, replies, messages.of(np.where(in_turn, replies, -1)).follow_ups()], -1)
+        slots = np.where(in_turn, [prompts, replies, messages.follow_ups(np.where(in_turn, replies, -1))], -1)
         self.turns = [_Turn(*turn) if max(turn) >= 0 else None for turn in slots.T.tolist()]
 
         rows = passing(corpus.rows_of(distinct(slots[slots >= 0]))[1], quotable)
