@@ -8,7 +8,6 @@ import errno
 import logging
 import os
 import socket
-import threading
 from collections.abc import Callable, Coroutine, Iterator, Sequence
 from functools import partial
 from importlib import import_module
@@ -57,6 +56,7 @@ from .http.transactions import BeginHandler, CommitHandler, RollbackHandler
 from .http.window import FeedHandler, FileHandler, OperationHandler, SharedReads
 from .http.window_sessions import BrowserSessions
 from .http.window_store import ImportHandler, StoreHandler
+from .loop_thread import LoopThread
 from .mcp.assistant import AssistantHandler
 from .mcp.http import McpHandler
 from .models import Models
@@ -385,21 +385,12 @@ def running(
     server = Server(database, config)
     if prepare:
         prepare(server)
-    runner = asyncio.Runner(loop_factory=asyncio.new_event_loop)
-    loop = runner.get_loop()
-
-    def run() -> None:
-        with runner:  # closing cancels leftover tasks. The calling thread cannot do that if it runs another loop.
-            loop.run_forever()
-
-    thread = threading.Thread(target=run, name="memoradb-server", daemon=True)
-    thread.start()
+    background = LoopThread("memoradb-server")
     try:
-        asyncio.run_coroutine_threadsafe(server.start(), loop).result()
+        asyncio.run_coroutine_threadsafe(server.start(), background.loop).result()
         try:
             yield server
         finally:
-            asyncio.run_coroutine_threadsafe(server.stop(), loop).result()
+            asyncio.run_coroutine_threadsafe(server.stop(), background.loop).result()
     finally:
-        loop.call_soon_threadsafe(loop.stop)
-        thread.join()
+        background.stop()

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from memoradb.database import Database
 from memoradb.server.endpoint import Endpoint
+from memoradb.server.loop_thread import LoopThread
 
 from . import leaving
 
@@ -67,10 +68,8 @@ class Host:
 
     def __init__(self, database: Database) -> None:
         self._endpoint = Endpoint(database)
-        self._runner = asyncio.Runner(loop_factory=asyncio.new_event_loop)
-        self._loop = self._runner.get_loop()
-        self._thread = threading.Thread(target=self._run, name="memoradb-host", daemon=True)
-        self._thread.start()
+        self._background = LoopThread("memoradb-host")
+        self._loop = self._background.loop
         self._conversations: set[asyncio.Task[None]] = set()
         self._joined: Counter[str] = Counter()
         """Number of open connections by process id."""
@@ -78,11 +77,6 @@ class Host:
         """Serialises admitting a joiner with closing the host."""
         self._is_closed = False
         self._turn = threading.Lock()
-
-    def _run(self) -> None:
-        # Closing the runner cancels leftover tasks. The thread that closes the host cannot: it may run another loop.
-        with self._runner:
-            self._loop.run_forever()
 
     def greet(self, connection: socket, wanted: Mapping[str, str], reply: Callable[[Mapping[str, str]], None]) -> None:
         """Finish a joiner's handshake in the calling thread, and serve its protocol. Takes ownership of the socket.
@@ -152,8 +146,7 @@ class Host:
             self._is_closed = True
         asyncio.run_coroutine_threadsafe(self._end(), self._loop).result()
         self._endpoint.close()
-        self._loop.call_soon_threadsafe(self._loop.stop)
-        self._thread.join()
+        self._background.stop()
 
     async def _end(self) -> None:
         conversations = list(self._conversations)
