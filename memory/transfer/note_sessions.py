@@ -19,7 +19,7 @@ from .rereading import reread
 
 _MEMBERS: Final = """\
 UNWIND $ids AS id MATCH (:Session {id: id})<-[:IN_SESSION]-(m:Memory) WHERE m.key STARTS WITH 'import:'
-RETURN id, coalesce(m.space, ''), m {.key, .sources, .status, .removed}"""
+RETURN id, coalesce(m.space, ''), m {.key, .sources, .status, .removed, .ended_by}"""
 
 
 def separate_notes(call: Call, documents: Sequence[Any], source: str, last_keys: Callable[[str], list[str]]) -> None:
@@ -58,6 +58,8 @@ def separate_notes(call: Call, documents: Sequence[Any], source: str, last_keys:
 def _is_foreign(memory: Any, entry: str, last: set[str], keys: set[str]) -> bool:
     """Return whether a memory is only another note's. Those of the first releases do not name their source."""
     if is_removed(memory) and memory["key"] in keys:  # it returns with this note, whichever source had it
+        return False
+    if memory["status"] == "archived" and memory["ended_by"]:  # a duplicate, whose entries went to the one that stayed
         return False
     if entries := entries_of(memory):
         return entry not in entries and memory["key"] not in last

@@ -3,6 +3,7 @@
 import inspect
 import pkgutil
 import random
+import re
 import sys
 import tarfile
 from contextlib import ExitStack
@@ -168,6 +169,15 @@ def test_a_session_that_two_machines_import_and_remove_returns_once(pair, files,
     assert in_use(pair[0]) == in_use(pair[1]) == once
 
 
+def assert_same_in_use(machine, db):
+    found, expected = in_use(machine), in_use(db)
+    if any(source.removed and not source.memories for source in machine.memory.sources()):
+        # A removed source that stays listed keeps its sessions, so a note of the same name gets one with an id.
+        assert len({tuple(row[-1]) for row in found}) == len({tuple(row[-1]) for row in expected})
+        found = [(*row[:-1], [re.sub(r"^notes/[0-9a-f]{10}/", "notes/", id) for id in row[-1]]) for row in found]
+    assert found == expected
+
+
 def check_any_order(rng, db, pair, root):
     files = write_all(root / "files")
     machines = list(zip(pair, (files, write_all(root / "copies", modified=1_710_000_000)), strict=True))
@@ -191,15 +201,40 @@ def check_any_order(rng, db, pair, root):
             read(machine, folder / name)
     settle(*pair)
     for machine in pair:
-        assert in_use(machine) == in_use(db)
+        assert_same_in_use(machine, db)
     # Imports on both machines at once can leave a source under two ids. The next import joins them.
     read(pair[0], files / "vault")
     settle(*pair)
     for machine in pair:
-        assert in_use(machine) == in_use(db)
+        assert_same_in_use(machine, db)
         # One that was removed before it was recognised as a copy stays listed, for a text that no import has again.
         sources = [source for source in machine.memory.sources() if source.memories or not source.removed]
         assert len(sources) == len(db.memory.sources())
+
+
+@pytest.mark.parametrize("first", [0, 1])
+def test_a_note_stays_in_one_session_when_two_ids_of_its_source_are_joined(db, pair, files, copies, first):
+    machines = list(zip(pair, (files / "vault", copies / "vault"), strict=True))
+    read(*machines[0])
+    for _, vault in machines:
+        (vault / "Ada.md").write_text(ADA.replace("Lisbon", "Porto"))
+    read(*machines[1])
+    settle(*pair)
+    read(*machines[first])
+    read(*machines[1 - first])
+    settle(*pair)
+    read(db, files / "vault")
+    assert in_use(pair[0]) == in_use(pair[1]) == in_use(db)
+
+
+def test_the_merged_duplicate_of_a_deleted_line_does_not_rename_the_session_of_its_note(db, pair, files, copies):
+    read(pair[0], files / "vault")
+    read(pair[1], copies / "vault")
+    settle(*pair)
+    (files / "vault/Ada.md").write_text(ADA.replace("Lisbon", "Porto"))
+    for machine in (db, pair[0], pair[0]):
+        read(machine, files / "vault")
+    assert in_use(pair[0]) == in_use(db)
 
 
 def test_a_note_of_two_machines_ends_on_both_and_keeps_its_correction(pair, files, copies):

@@ -47,7 +47,6 @@ class SourceOfImport:
         if reading.me:
             self._options["me"] = sorted(reading.me)
         self._origin: Origin | None = None
-        self._aliases: list[str] = []
         self._was_known = False
         self._is_moving = False
         """Whether the store has the items under the keys of an earlier reading."""
@@ -143,7 +142,10 @@ class SourceOfImport:
             first, *others = sorted(same, key=lambda match: match.id)
             id, removals = first.id, first.removals
             before = next((match.options for match in same if match.options), {})
-            self._aliases, self._was_known = [match.id for match in others], True
+            self._was_known = True
+            if aliases := [match.id for match in others]:
+                # Join them first, or a note would take its own memories under another id for those of another note.
+                self._db.memory.run(finish_source, {"id": id, "aliases": aliases, "parts": {}, "keys": []})
             if first.path and self._is_elsewhere(first) and not self._reading.again:  # a copy of it
                 name, path = _name_of(Path(first.path)), first.path
         else:
@@ -187,9 +189,8 @@ class SourceOfImport:
 
     def finish(self) -> None:
         """End what the documents have lost since they were read at another path, or on another machine."""
-        if self._origin and (self._parts or self._aliases):
-            parts = {} if self._reading.report.failed else self._parts  # what was not read is not lost
-            given = {"id": self._origin["id"], "aliases": self._aliases, "parts": parts, "keys": sorted(self._keys)}
+        if self._origin and self._parts and not self._reading.report.failed:  # what was not read is not lost
+            given = {"id": self._origin["id"], "aliases": [], "parts": self._parts, "keys": sorted(self._keys)}
             self._reading.report.memories["ended"] += self._db.memory.run(finish_source, given).ended
 
 
