@@ -164,7 +164,9 @@ def _product(offsets: NDArray[Any], node: NDArray[np.int32], values: NDArray[Num
     count = len(node)
     if not count:
         return out
-    ones = _ones(values.dtype.char)[:count] if count <= PART_EDGES else np.ones(count, values.dtype)
+    ones = _ones(values.dtype.char)[:count]
+    if len(ones) < count:  # the routine checks no bounds
+        ones = np.ones(count, values.dtype)
     product = sparse_routine("csr_matvec")
     product(len(out), len(values), offsets.astype(np.int32, copy=False), node, ones, values, out)
     return out
