@@ -491,7 +491,7 @@ def lift(items: list[Value]) -> Column:
     if len(types) != 1:
         return ListColumn(items)
     of = types.pop()
-    mask = np.fromiter((v is None for v in items), np.bool_, len(items)) if has_null else None
+    mask = np.fromiter(map(is_, items, itertools.repeat(None)), np.bool_, len(items)) if has_null else None
     if of is NodeRef or of is RelationshipRef:
         slots = np.fromiter((0 if v is None else v.slot for v in items), np.int64, len(items))
         return TypedColumn(Kind.NODE if of is NodeRef else Kind.RELATIONSHIP, slots, mask)
