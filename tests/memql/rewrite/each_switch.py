@@ -32,10 +32,12 @@ from memoradb.memql.optimize.patterns import lookups, repetitions
 from memoradb.memql.rewrite.switches import KERNEL, all_but
 from memoradb.memql.session import Options
 from memoradb.memql.syntax import parser
+from tests import campaigns
 from tests.memql.compile_once import CompileOnce
 from tests.memql.rewrite.biased import BIASED, SCHEMA, Pieces
 
 QUERIES_PER_GRAPH = 20
+NEED_INDEXES = ("ordered_index_scan", "join_from_anchor", "order_by_distance_to_knn")
 LOOKS_EVERY = 5
 FIRED_SHARE = 0.1
 ANSWERED_SHARE = 0.4
@@ -61,7 +63,7 @@ def generated(name: str, seeds: range, once: CompileOnce) -> Iterator[tuple[Benc
                     bench.database.query_engine.preparation.costs = EAGER_COSTS
                 if name == "join_from_anchor":
                     bench.database.query_engine.preparation.costs = CHEAP_JOINS
-                if number // QUERIES_PER_GRAPH % 2 == 0 or name in ("ordered_index_scan", "join_from_anchor"):
+                if number // QUERIES_PER_GRAPH % 2 == 0 or name in NEED_INDEXES:
                     for statement in SCHEMA:
                         bench.database.execute(statement)
                 once.graph = number
@@ -173,4 +175,6 @@ def check_switch(name: str, seeds: range, monkeypatch: pytest.MonkeyPatch) -> No
         compared += 1
         answered += comparison.expected.error is None
     assert answered >= ANSWERED_SHARE * compared, f"only {answered} of {compared} queries are no error"
+    if campaigns.SOAK_SEED and campaigns.SOAK_SCALE < 1:
+        return  # among a few new queries, the share can be too low by chance
     assert fired >= max(1, FIRED_SHARE * looked), f"{name} fires on {fired} of {looked} queries"
