@@ -171,8 +171,8 @@ def test_a_session_that_two_machines_import_and_remove_returns_once(pair, files,
 
 def assert_same_in_use(machine, db):
     found, expected = in_use(machine), in_use(db)
-    if any(source.removed and not source.memories for source in machine.memory.sources()):
-        # A removed source that stays listed keeps its sessions, so a note of the same name gets one with an id.
+    if any(source.removed for source in machine.memory.sources()):
+        # A removed memory keeps its session, so a note of that name from an unrecognised copy gets one with an id.
         assert len({tuple(row[-1]) for row in found}) == len({tuple(row[-1]) for row in expected})
         found = [(*row[:-1], [re.sub(r"^notes/[0-9a-f]{10}/", "notes/", id) for id in row[-1]]) for row in found]
     assert found == expected
