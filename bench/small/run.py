@@ -14,7 +14,7 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
-from bench.against.runner import Stores, Workload
+from bench.against.runner import WARM_UP_RUNS, Stores, Workload
 from bench.report import Row, alternate, publish
 
 from . import aged_history, sizes
@@ -32,9 +32,9 @@ MEASURES: Final = (
 )
 
 
-def _sample(databases: Databases, statement: Statement, case: Case) -> float:
+def _sample(databases: Databases, statement: Statement, case: Case, runs: int = RUNS) -> float:
     times = []
-    for _ in range(RUNS):
+    for _ in range(runs):
         with databases.prepared(statement, case) as run:
             times.append(milliseconds(run))
     return statistics.median(times)
@@ -49,6 +49,9 @@ def cells(folder: Path, scale: float, conditions: Sequence[str]) -> Iterator[Row
     cases = {repr(case): case for condition in conditions for case in CONDITIONS[condition]}
     with Databases(folder, int(PEOPLE * scale)) as databases:
         for name, statement in STATEMENTS.items():
+            # Cases that share a graph would otherwise get a compiled plan before the others do.
+            for case in cases.values():
+                _sample(databases, statement, case, WARM_UP_RUNS)
             times = alternate({key: partial(_sample, databases, statement, case) for key, case in cases.items()})
             for condition in conditions:
                 easy, hard = CONDITIONS[condition]
