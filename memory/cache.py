@@ -11,7 +11,7 @@ from msgspec import Struct
 from numpy.typing import NDArray
 from pyroaring import BitMap
 
-from memoradb.core.arrays import distinct, slots_of
+from memoradb.core.arrays import distinct, largest, slots_of
 from memoradb.core.columns import IntArray
 from memoradb.core.growth import grown
 from memoradb.storage.store.snapshot import Snapshot
@@ -166,9 +166,10 @@ class GraphCache:
                 and (filled.extent == extent or filled.extent.holds_in(view, self._types))
             ):
                 filled.extent = extent
-                if filled.count < len(slots):
+                last_row = largest(rows) if len(rows) else -1
+                if filled.count <= last_row:
                     filled.fill_step(slots, compute)
-                if filled.count < len(slots):
+                if filled.count <= last_row:
                     return compute(rows)
                 if filled.slots.take(rows).tobytes() == slots.take(rows).tobytes():  # a rebuilt index has other rows
                     return filled.values.take(rows)
