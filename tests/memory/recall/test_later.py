@@ -344,3 +344,11 @@ def test_who_said_it_and_when_matters(memory, later, is_marked):
     memory.store("I live in Paris", speaker="Ann", at="2025-01-01")
     memory.store("I live in Lisbon", **{"speaker": "Ann", "at": "2025-02-01", **later})
     assert any(one.outdated_by for one in memory.recall("live")) == is_marked
+
+
+def test_a_short_message_outdates_one_of_an_earlier_session():
+    with memoradb.open() as db:
+        old = db.memory.store("I live in Paris", speaker="Ada", session="spring", at="2025-03-01T10:00:00Z")
+        new = db.memory.store("I live in Lisbon now", speaker="Ada", session="autumn", at="2025-10-01T10:00:00Z")
+        found = db.memory.recall("Where does Ada live?")
+        assert [(hit.id, hit.outdated_by) for hit in found] == [(new.id, None), (old.id, new.id)]

@@ -176,3 +176,13 @@ def test_names_follow_renamed_and_deleted_entities_and_a_transaction():
             transaction.rollback()
         db.execute("MATCH (e:Entity) DETACH DELETE e")
         assert not db.memory.recall("Agnes Omar")
+
+
+def test_relations_are_followed_without_any_entity_and_for_two_steps_at_most(monkeypatch):
+    monkeypatch.setattr("memoradb.memory.recall.links.SECOND_STEP", 1.0)  # so that the weight does not end the path
+    chain = ["the outage lasted long", "a certificate expired", "renewal failed", "nobody paid"]
+    with memoradb.open() as db:
+        relates = []
+        for text in reversed(chain):
+            relates = [{"relation": "caused_by", "id": db.memory.store(text, relates=relates).id}]
+        assert texts(db.memory.recall("Why the outage?")) == chain[:3]
