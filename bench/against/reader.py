@@ -8,6 +8,8 @@ import time
 from pathlib import Path
 from typing import Any, Final
 
+from msgspec.structs import replace
+
 import memoradb
 from bench.parts import part
 from memoradb.exchange.capturing import Capture
@@ -27,7 +29,9 @@ class Reader:
         self._database.memory.store_all(items)
 
     def capture(self, transcript: str, turns: int | None = None) -> None:
-        Capture(self._database, Path(transcript).stem, PROJECT).store(list(read_turns(transcript))[:turns])
+        # Each author's own folder would become a project, and reminders for PROJECT would search none of them.
+        moved = [replace(turn, folder=PROJECT) for turn in read_turns(transcript)]
+        Capture(self._database, Path(transcript).stem, PROJECT).store(moved[:turns])
 
     def recall(self, question: str) -> object:
         return self._database.memory.recall(question)

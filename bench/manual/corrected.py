@@ -15,16 +15,14 @@ from pathlib import Path
 from typing import Final
 
 import memoradb
+from bench.against.reader import PROJECT, Reader
 from bench.assistants.mixed import prompts_in
 from bench.assistants.sessions import teams
-from memoradb.exchange.capturing import Capture
-from memoradb.exchange.transcripts import read_turns
 
 from .pages import Table
 
 PROMPTS, ROUNDS = 60, 2
 COUNTS: Final = (200, 2_000)
-_PROJECT: Final = "/project"
 _SENTENCE: Final = re.compile(r"\b[A-Z][^\n.:|?]{35,120}(?=[.:]\s|\n)")
 _WORD: Final = re.compile(r"\b(?:\d+|[A-Za-z]{5,})\b")
 _REPLIES: Final = "MATCH (m:Memory {speaker: 'assistant'}) RETURN m.content AS text ORDER BY text"
@@ -47,14 +45,15 @@ def build(clone: str, root: Path) -> list[str]:
     earlier = len(transcripts) * 4 // 5
     with memoradb.open(root / "sessions", durability="relaxed") as database:
         for path in transcripts[:earlier]:
-            Capture(database, path.stem, _PROJECT).store(read_turns(str(path)))
+            Reader(database).capture(str(path))
+        assert database.execute("MATCH (m:Memory) RETURN DISTINCT m.project").column("m.project") == [PROJECT]
         facts = facts_in(database.execute(_REPLIES).column("text"))
     assert len(facts) >= max(COUNTS), len(facts)
     for count in COUNTS:
         for name, version in (("corrected", 0), ("plain", 1)):
             folder = shutil.copytree(root / "sessions", root / f"{name}-{count}")
             with memoradb.open(folder, durability="relaxed") as database:
-                items = [{"content": fact[version], "project": _PROJECT} for fact in facts[:count]]
+                items = [{"content": fact[version], "project": PROJECT} for fact in facts[:count]]
                 stored = database.memory.store_all(items)
                 for memory, (_, new) in zip(stored, facts if name == "corrected" else (), strict=False):
                     database.memory.update(memory.id, new)
@@ -64,7 +63,7 @@ def build(clone: str, root: Path) -> list[str]:
 def remind(database: memoradb.Database, prompt: str) -> tuple[str, float]:
     """Return a reminder that follows an unrelated commit, and its processor time in milliseconds."""
     database.execute("CREATE (:Unrelated)")
-    parameters = {"prompt": prompt, "options": {"current_project": _PROJECT, "branch": "main"}}
+    parameters = {"prompt": prompt, "options": {"current_project": PROJECT, "branch": "main"}}
     began = time.thread_time()
     text = database.execute("CALL memory.remind($prompt, $options) YIELD text", parameters).value()
     return str(text), 1e3 * (time.thread_time() - began)
