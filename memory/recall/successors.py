@@ -200,10 +200,7 @@ class Successors:
         if close := self._close.get(old.slot):
             later = [slot for slot in close if (said := self._said(slot)) and said.time_ns >= old.time_ns]
             others = [*(said for said in self.read(later) if not said.is_record), *others]
-        candidates = {new.slot: new for new in others if new.time_ns > old.time_ns}
-        if not old.is_record:
-            candidates |= {new.slot: new for new in others if new.time_ns == old.time_ns and _is_later(new, old)}
-        if not candidates:
+        if not (candidates := {new.slot: new for new in others if _is_later(new, old)}):
             return None
         sure = [new for new in candidates.values() if _may_replace(new.glance, old.glance) and self.certainty(new, old)]
         if sure:
