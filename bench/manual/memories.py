@@ -29,13 +29,16 @@ class Memories(Protocol):
         """Return the ids of the best messages."""
         ...
 
+    def close(self) -> None:
+        """Stop the store's background work, before its folder is deleted."""
+
 
 def spoken(message: Message) -> str:
     """Return the text for a store that has no field for the speaker."""
     return f"{message.speaker}: {message.text}"
 
 
-class MemoraDB:
+class MemoraDB(Memories):
     def __init__(self, folder: Path, model: CachedModel | None) -> None:
         self._database, self._model, self._ids = memoradb.open(folder, embedder=model), model, dict[str, str]()
 
@@ -52,8 +55,11 @@ class MemoraDB:
     def recall(self, question: str) -> list[str]:
         return [self._ids[hit.id] for hit in self._database.memory.recall(question, limit=HITS)]
 
+    def close(self) -> None:
+        self._database.close()
 
-class Mem0:
+
+class Mem0(Memories):
     """With its default local Qdrant, and ``infer=False``, so that it needs no language model."""
 
     def __init__(self, folder: Path, model: CachedModel) -> None:
@@ -71,15 +77,12 @@ class Mem0:
         added = self._memory.add([{"role": "user", "content": spoken(m)} for m in messages], user_id="u", infer=False)
         self._ids |= {one["id"]: message.id for one, message in zip(added["results"], messages, strict=True)}
 
-    def settle(self) -> None:
-        pass
-
     def recall(self, question: str) -> list[str]:
         hits = self._memory.search(question, top_k=HITS, filters={"user_id": "u"})["results"]
         return [self._ids[hit["id"]] for hit in hits]
 
 
-class Chroma:
+class Chroma(Memories):
     def __init__(self, folder: Path, model: CachedModel) -> None:
         import chromadb
 
@@ -90,14 +93,11 @@ class Chroma:
         texts = list(map(spoken, messages))
         self._collection.add([message.id for message in messages], self._model(texts), documents=texts)
 
-    def settle(self) -> None:
-        pass
-
     def recall(self, question: str) -> list[str]:
         return self._collection.query(self._model([question]), n_results=HITS)["ids"][0]
 
 
-class LanceDB:
+class LanceDB(Memories):
     """With its hybrid search of vectors and full text."""
 
     def __init__(self, folder: Path, model: CachedModel) -> None:

@@ -115,6 +115,7 @@ def memories(conversations: Sequence[Conversation]) -> Table:
                     hits = system.recall(question.text)
                     recalls.append(time.perf_counter() - began)
                     shares.append(len(question.evidence.intersection(hits)) / len(question.evidence))
+                system.close()
     rows = [[name, 100 * statistics.fmean(shares), *map(_median_ms, times)] for name, (shares, *times) in found.items()]
     return [["", "Answering messages in the top ten, %", "Recall, ms", "Store, ms"], *rows]
 
