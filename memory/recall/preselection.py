@@ -25,7 +25,7 @@ def preselected(
     scorer: Scorer,
     k: int,
     filters: list[Filter],
-    named: Callable[[IntArray], Iterable[IntArray]],
+    named: Iterable[IntArray],
     bonus: Callable[[IntArray], FloatArray | float],
     is_small: bool,
 ) -> tuple[IntArray, IntArray]:
@@ -35,7 +35,7 @@ def preselected(
         scorer: scores the words of the question.
         k: the number of memories that the second result must cover, if as many match.
         filters: restrict the second result only.
-        named: given the allowed passages with a matching word, yields those that count even without one.
+        named: the passages that count even without a matching word.
         bonus: returns what other components add to a ``text`` score between 0 and 1.
         is_small: whether to return all passages that match, which in a small corpus is quicker than choosing.
     """
@@ -49,7 +49,7 @@ def preselected(
     while scorer.waiting and (len(rows) < count or _owners(slots, rows[:: len(rows) // count]) < k):
         scorer.advance(budget := 2 * budget)
         rows = passing(scorer.rows(), filters)
-    for more in named(rows):
+    for more in named:
         rows = union_of(rows, passing(more, filters))
     if len(rows) <= count:
         return leading, rows

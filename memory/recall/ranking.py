@@ -83,8 +83,6 @@ OTHER_WEIGHT: Final = 0.7
 """What a further word of the caller's counts, relative to one of the question."""
 OTHERS_MAX: Final = 32
 """The further words that are searched."""
-SPEAKER_MATCHES: Final = 56
-"""With this many matches, a named speaker's passages without a word are not scored. LoCoMo loses no evidence by it."""
 COVERED: Final = 0.7
 """The share of a question's terms from which matching words keep their full weight beside meaning."""
 
@@ -218,9 +216,8 @@ class Ranking:
         """Rank the passages that match in any way and pass the filters."""
         corpus = self._corpus
         scorer = corpus.reader.scorer(corpus.index, [*self._scored, *self._others])
-        named = partial(self._named, self._most(k))
         text_filters, further = _measured(filters, "SearchPassages", lap), [self._exact, self._links.about_subjects()]
-        leading, chosen = preselected(scorer, self._most(k), text_filters, named, self._bonus, corpus.is_small)
+        leading, chosen = preselected(scorer, self._most(k), text_filters, self._named(), self._bonus, corpus.is_small)
         if self.cites:
             self._citations = Citations(corpus, leading, self._have_lapsed)
             further.append(self._citations.rows)
@@ -242,15 +239,13 @@ class Ranking:
             lap("RankPassages", len(search.hits))
         return search
 
-    def _named(self, k: int, matching: IntArray) -> Iterator[IntArray]:
+    def _named(self) -> Iterator[IntArray]:
         """Yield the passages that count without a word."""
         corpus, asked = self._corpus, self.asked
         if asked.is_about_date:
             yield self._calendar.near(asked.dates)
         if asked.speaker is not None:
-            groups = corpus.said_by(asked.speaker)
-            if asked.dates or np.count_nonzero(groups.take(corpus.group_of(matching))) < max(SPEAKER_MATCHES, k):
-                yield corpus.rows_in(groups)
+            yield corpus.rows_in(corpus.said_by(asked.speaker))
 
     def _rank(self, k: int, search: _Search) -> None:
         """Score the allowed passages and those that their scores depend on, and choose the best."""

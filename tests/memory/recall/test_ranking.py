@@ -256,6 +256,20 @@ def test_a_speaker_and_a_date_count_without_a_word_however_many_messages_match(c
         assert answer.id in [hit.id for hit in found]
 
 
+@pytest.mark.parametrize("count", [10, 100, 1_100])
+@pytest.mark.parametrize("limit", [3, 200])
+def test_a_speaker_counts_without_a_word_whatever_the_limit_and_the_other_matches(count, limit):
+    with memoradb.open() as db:
+        texts = [f"My boiler needs the part x{number} from the shop in town" for number in range(count)]
+        db.memory.store_all([{"content": text, "speaker": "Bo", "session": text} for text in texts[:100]])
+        db.memory.store_all([{"content": text, "speaker": "Cy", "session": text} for text in texts[100:]])
+        for text in ("The boiler has a leak", "Hm", "Oh", "Well"):
+            db.memory.store(text, speaker="Ann", session="chat")
+        answer = db.memory.store("I called them yesterday", speaker="Bo", session="chat")
+        found = db.memory.recall("When did Bo see the boiler leak?", limit=limit)
+        assert answer.id in [hit.id for hit in found[:3]]
+
+
 CHANGES = [
     "MATCH (m:Memory) WHERE m.key % 2 = 0 SET m.pinned = true",
     "MATCH (m:Memory) SET m.importance = 1 + m.key % 5",
