@@ -231,19 +231,16 @@ class Corrector:
         """Yield the claims that a text repeats. Of several that share the same words with it, only the best counts."""
         space, project = str(self._item(slot, "space") or ""), self._item(slot, "project")
         projects = [project] if project else self._projects
-        asked, answer = self._asked, frozenset[str]()
-        if is_spoken and len(text) <= SHORT_MAX:
-            message = Messages(self._call.unguarded, self._view, np.array([slot]))
-            asked |= short_terms(self._view, message.prompts().item())
-            if text.endswith("?"):
-                answer = short_terms(self._view, message.replies().item())
         for place, index in self._claims.indexes.items():
             if place[0] != space or (place[1] and projects is not None and place[1] not in projects):
                 continue
-            claims, rarity = self._claims.claims[place], self._corpus(space)[1]
-            for said, around in sentences_in(text, asked):
-                explained: set[str] = set()
-                for number in index.candidates(said, partial(self._is_selected, claims)):
+            claims = self._claims.claims[place]
+            for said, around in sentences_in(text, self._asked):
+                if not (candidates := index.candidates(said, partial(self._is_selected, claims))):
+                    continue  # as for most texts, whose turns are then not read
+                prompt, answer = self._turn_terms(slot, text, is_spoken)
+                around, rarity, explained = around | prompt, self._corpus(space)[1], set[str]()
+                for number in candidates:
                     change, claim = claims[number]
                     shared = claim.terms & said
                     # The corrected memory, or a question that got the new value, needs no line on a look-alike either.
@@ -256,6 +253,14 @@ class Corrector:
                             continue  # a line would tell which words a private text has
                         explained |= shared
                         yield _Match(change, claim, claim.is_stated(said, around))
+
+    def _turn_terms(self, slot: int, text: str, is_spoken: bool) -> tuple[Terms, Terms]:
+        """Return the terms of a short message's prompt, and those of its reply if it is a question."""
+        if not is_spoken or len(text) > SHORT_MAX:
+            return frozenset(), frozenset()
+        message = Messages(self._call.unguarded, self._view, np.array([slot]))
+        reply = message.replies().item() if text.endswith("?") else -1
+        return short_terms(self._view, message.prompts().item()), short_terms(self._view, reply)
 
     def _is_private(self, change: Change) -> bool:
         """What is only withheld with its successor still marks the texts that repeat it as withdrawn."""

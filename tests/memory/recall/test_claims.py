@@ -188,3 +188,15 @@ def test_a_reader_without_ids_is_told_which_text_repeats_a_removed_message(db):
     db.memory.forget(id, "archive")
     text = db.memory.context("What is my cat called?", recent=True).text
     assert '- repeats a withdrawn claim: "Miso' in text and id not in text and "Mochi" not in text
+
+
+@pytest.mark.parametrize("count", [1, 12])
+def test_only_the_turns_of_texts_that_resemble_a_claim_are_read(db, monkeypatch, count):
+    corrected(db)
+    for number in range(count):
+        say(db, f"Priya planted tulip x{number}")
+    read, messages = [], corrections.Messages
+    monkeypatch.setattr(corrections, "Messages", lambda *given: read.append(given) or messages(*given))
+    assert len(db.memory.recall("Priya", limit=20)) == count and not read
+    said = say(db, SAID)
+    assert [hit.id for hit in db.memory.recall("Priya", limit=20) if hit.successor] == [said] and read
