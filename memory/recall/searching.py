@@ -47,7 +47,8 @@ def recall(
     """Return the ``k`` selected memories most relevant to a question, best first. Ties go to the newer memory.
 
     Apart from ``space``, ``statuses`` and ``current_project``, the selection does not affect scores, except that no
-    link passes through a memory of another ``project`` or with other ``metadata``, which may be somebody else's.
+    link passes through a memory of another ``project`` or with other ``metadata``, which may be somebody else's,
+    and that a date and meaning are weighted by how much of the question the selected passages cover.
     Without a question, the order is that of ``listing``. With ``as_turns``, messages come with their ``turns``.
     A model gets none that is excluded, and ``only_current`` leaves out those that only state what was replaced.
     """
