@@ -1,7 +1,6 @@
 """The front door: opening, statements, errors, transactions, retries, threads, time limits."""
 
 import threading
-import time
 from enum import Enum
 
 import numpy as np
@@ -28,6 +27,7 @@ from memoradb.core.errors import (
 from memoradb.core.temporal import Date
 from memoradb.core.values import Node, Path, Relationship
 from memoradb.memql.session import Options
+from tests.memql.work import calls
 from tests.waiting import eventually
 
 
@@ -44,15 +44,13 @@ def count(db, pattern="(n)") -> int:
 # --- opening and closing
 
 
-def test_a_database_in_memory_opens_in_under_a_millisecond():
+def test_a_database_in_memory_opens_in_a_few_hundred_calls(monkeypatch):
+    # The cost of reading the real limit depends on how deeply the machine nests its control groups.
+    monkeypatch.setattr("memoradb.core.machine.machine_memory", lambda: 2**34)
     memoradb.open(None).close()
-    fastest = float("inf")
-    for _ in range(30):
-        started = time.perf_counter()
-        database = memoradb.open(None)
-        fastest = min(fastest, time.perf_counter() - started)
-        database.close()
-    assert fastest < 0.001
+    opened = []
+    assert calls(lambda: opened.append(memoradb.open(None))) < 700
+    opened[0].close()
 
 
 def test_what_was_committed_is_there_after_reopening(tmp_path):
