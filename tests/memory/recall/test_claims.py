@@ -158,6 +158,12 @@ def test_a_reply_takes_its_subject_from_its_prompt(db):
     assert [memory.content for memory in db.memory.recent() if memory.repeats == id] == ["Priya chose 2."]
 
 
+def test_a_long_reply_takes_no_subject_from_its_prompt(db):
+    db.memory.update(db.memory.store("The retry limit of exports is 2").id, "The retry limit of exports is 5")
+    turn(db, "What is the retry limit of exports?", "I could not find it. " * 10 + "The folder has 2 files.")
+    assert not any(memory.repeats for memory in db.memory.recent())
+
+
 def test_a_question_that_got_the_current_value_needs_no_line(db):
     db.memory.update(db.memory.store("The hallway is painted ochre").id, "The hallway is painted sage")
     turn(db, "What rug suits the hallway?", "Jute goes well with sage walls.")
