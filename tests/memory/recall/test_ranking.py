@@ -200,6 +200,29 @@ def test_memories_in_other_states_are_as_if_they_were_not_there(seed):
         assert recall(index, question, 100) == recall(current, question, 100, EVERYTHING)
 
 
+@pytest.mark.parametrize("is_small", [True, False])
+def test_another_space_changes_no_score_and_no_fit(is_small, monkeypatch):
+    if not is_small:
+        monkeypatch.setattr("memoradb.memory.recall.corpus.SMALL_ROWS_MAX", 0)
+    chance = random.Random(0)
+    asked = questions(chance)
+
+    def fill(db, space):
+        for number in range(30):
+            text = " ".join(chance.choices(WORDS, k=chance.randint(2, 12)))
+            db.memory.store(text, space=space, speaker=chance.choice(SPEAKERS), session=f"chat-{number // 10}")
+
+    def scores(db):
+        found = [db.memory.recall(question, space="ours") for question in asked]
+        return [[(hit.id, hit.score, hit.parts, hit.fit) for hit in hits] for hits in found]
+
+    with memoradb.open() as db:
+        fill(db, "ours")
+        before = scores(db)
+        fill(db, "theirs")
+        assert any(before) and scores(db) == before
+
+
 def test_of_equal_memories_the_newer_comes_first():
     index = stored([Memory(id, "The ski trip.") for id in (1, 2, 3)])
     assert [hit.slot for hit in recall(index, "ski trip").hits] == [3, 2, 1]
