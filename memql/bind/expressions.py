@@ -213,9 +213,6 @@ class ExpressionBinder:
         for item in expr.items:
             match item.kind:
                 case e.ProjectionItemKind.ALL:
-                    if entries:
-                        parts.append(b.MapOf(tuple(entries)))
-                        entries = []
                     parts.append(b.Case(((b.IsNull(subject), b.MapOf(())),), b.AllProperties(subject)))
                 case e.ProjectionItemKind.PROPERTY:
                     self.uses.note_read(item.span, subject, kind)
@@ -225,7 +222,7 @@ class ExpressionBinder:
                 case e.ProjectionItemKind.LITERAL:
                     assert item.expression is not None
                     entries.append((item.key, self.bind(item.expression, scope, aggregation)[0]))
-        if entries:
+        if entries:  # last, because a written entry overrides `.*` wherever that stands
             parts.append(b.MapOf(tuple(entries)))
         return b.MergedMap(tuple(parts)), Type.MAP | Type.NULL
 

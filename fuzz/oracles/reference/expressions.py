@@ -178,19 +178,20 @@ class Expressions:
         subject = self.evaluate(expr.subject, row, group)
         if subject is None:
             return None
-        out: dict[str, Value] = {}
+        copied: dict[str, Value] = {}
+        written: dict[str, Value] = {}
         for item in expr.items:
             match item.kind:
                 case e.ProjectionItemKind.ALL:
-                    out.update(properties_of(self._run.graph, subject, "properties"))
+                    copied.update(properties_of(self._run.graph, subject, "properties"))
                 case e.ProjectionItemKind.PROPERTY:
-                    out[item.key] = self.property(subject, item.key)
+                    written[item.key] = self.property(subject, item.key)
                 case e.ProjectionItemKind.VARIABLE:
-                    out[item.key] = read(row, item.key)
+                    written[item.key] = read(row, item.key)
                 case e.ProjectionItemKind.LITERAL:
                     assert item.expression is not None
-                    out[item.key] = self.evaluate(item.expression, row, group)
-        return out
+                    written[item.key] = self.evaluate(item.expression, row, group)
+        return copied | written
 
     def _has_labels(self, expr: e.HasLabels, row: Row, group: list[Row] | None) -> Value:
         subject = self.evaluate(expr.operand, row, group)
