@@ -29,7 +29,6 @@ FAILED: Final = "the compiler has failed with"
 """The start of the reason that tells of a bug. Tests look for it."""
 
 _EXECUTE: Final = StatementMode.EXECUTE
-_NOTHING_CHANGED: Final = Counters()
 
 
 class Compiler:
@@ -123,7 +122,7 @@ class Compiler:
         self.runs += 1
         if tier.credit < CREDIT_MAX:
             tier.credit += 1
-        return columns, count, _NOTHING_CHANGED if writer is None else writer.statement_counters(before)
+        return columns, count, Counters() if writer is None else writer.statement_counters(before)
 
     def report(self, plan: PhysicalPlan) -> Mapping[str, Value]:
         """Describe the compiled form of a plan, without counting a run."""
