@@ -1,4 +1,7 @@
-"""Validate client parameters and convert them to engine values."""
+"""Validate client parameters and convert them to engine values.
+
+Values enter the engine here, also those that a user's procedure returns. The result shares nothing mutable with them.
+"""
 
 from __future__ import annotations
 
@@ -12,6 +15,7 @@ from memoradb.core.errors import ArithmeticOverflow, LimitError, ParameterMissin
 from memoradb.core.extras import import_extra
 from memoradb.core.pieces import ITEMS, fair_step, paced, slices, spend, text_pieces
 from memoradb.core.spans import Span
+from memoradb.core.spatial import Point
 from memoradb.core.temporal import DateTime, from_python
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Node, NodeRef, Path, PathRef, Relationship, Value
 
@@ -78,6 +82,8 @@ def normalise_parameters(parameters: Mapping[str, Any]) -> dict[str, Value]:
 
 _PIECE = 4_096
 _SCALARS = frozenset((str, float, bool, int, type(None), DateTime))
+_PANDAS_NULLS = frozenset(("NaTType", "NAType"))
+"""The types of ``pandas.NaT`` and ``pandas.NA``, by name, since pandas is optional and slow to import."""
 
 
 def _is_plain(values: Collection[Any]) -> bool:
@@ -207,10 +213,14 @@ def normalise(value: Any, where: str = "value", depth: int = 0) -> Value:
         for some in slices(value, fair_step(_PIECE)):
             made += _items(some, len(made), where, depth)
         return made
+    if kind.__name__ in _PANDAS_NULLS and kind.__module__.startswith("pandas"):  # before dates, since NaT is one
+        return None
     if isinstance(value, (datetime.date, datetime.time, datetime.timedelta)):
         return from_python(value)
     if kind is dict or isinstance(value, Mapping):
         return _entries(value, where, depth)
+    if kind is Point:  # its constructor also accepts a list
+        return Point(value.srid, tuple(value.coordinates))
     if kind.__module__.startswith("memoradb.core") and not isinstance(
         value, (Node, Relationship, Path, NodeRef, PathRef)
     ):
@@ -233,6 +243,8 @@ def normalise(value: Any, where: str = "value", depth: int = 0) -> Value:
         from memoradb.core.semantics import order_key
 
         return sorted((normalise(v, where, depth + 1) for v in value), key=order_key)
+    if kind.__module__.startswith("pyarrow") and (as_py := getattr(value, "as_py", None)):  # an item of an Arrow array
+        return normalise(_cell(as_py()), where, depth)
     if (rows := _frame_rows(value, where)) is not None:
         return normalise(rows, where, depth)
     raise TypeMismatch(
@@ -243,14 +255,14 @@ def normalise(value: Any, where: str = "value", depth: int = 0) -> Value:
 
 
 def _frame_rows(value: Any, where: str) -> list[Any] | None:
-    """Return a data frame as a list of maps and a column as a list, or None for any other value.
+    """Return a data frame as a list of maps and a column, index or array as a list, or None for any other value.
 
     As in an import, decimals become floats, and a pandas index becomes a column unless it only numbers the rows.
     """
     libraries = {kind.__module__.partition(".")[0] for kind in type(value).__mro__}
-    if "pandas" in libraries and hasattr(value, "notna"):
-        if not hasattr(value, "columns"):
-            return [_cell(item) if is_set else None for item, is_set in zip(value, value.notna(), strict=True)]
+    if "pandas" in libraries and hasattr(value, "isna"):
+        if value.ndim == 1:
+            return _pandas_items(value)
         levels = [i for i, name in enumerate(value.index.names) if name not in value.columns]
         if levels and not (value.index.names == [None] and value.index.dtype.kind in "iu"):
             value = value.reset_index(levels)
@@ -269,6 +281,14 @@ def _frame_rows(value: Any, where: str) -> list[Any] | None:
         raise TypeMismatch(f"{where} has two columns of the same name.", detail="InvalidParameterType")
     lists = [_frame_rows(column, where) or [] for column in columns]
     return [dict(zip(names, row, strict=True)) for row in zip(*lists, strict=True)]
+
+
+def _pandas_items(column: Any) -> list[Any]:
+    """Return the items of a series, index or extension array, with None for the missing ones."""
+    if hasattr(type(column), "levels"):  # a MultiIndex, which does not implement ``isna``
+        levels = [_pandas_items(column.get_level_values(level)) for level in range(column.nlevels)]
+        return list(zip(*levels, strict=True))
+    return [None if is_missing else _cell(item) for item, is_missing in zip(column, column.isna(), strict=True)]
 
 
 def _cell(value: Any) -> Any:
