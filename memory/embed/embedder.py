@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from contextlib import suppress
 from inspect import iscoroutinefunction
 from typing import Any, Final, Protocol, TypeAlias, runtime_checkable
@@ -62,15 +62,20 @@ class FunctionEmbedder:
         Raises:
             ArgumentError: the function did not return one finite vector per text.
         """
-        found = checked_vectors(self._function(list(texts)), len(texts), self.name)
+        found = checked_vectors(self._function, texts, self.name)
         self._dimensions = found.shape[1]
         return found / np.maximum(np.linalg.norm(found, axis=1, keepdims=True), np.finfo(np.float32).tiny)
 
 
-def checked_vectors(vectors: Any, count: int, name: str) -> NDArray[np.float32]:
-    """Convert an embedder's answer to a matrix of ``count`` storable vectors, or raise ``ArgumentError``."""
-    found = np.asarray(vectors, "<f4")
-    if found.ndim != 2 or len(found) != count or not found.shape[1] or not np.isfinite(found).all():
+def vectors_of(embed: EmbeddingFunction, texts: Iterable[str]) -> NDArray[np.float32]:
+    """Call an embedder with copies in both directions, since it may modify its list and use its array again."""
+    return np.asarray(embed(list(texts)), "<f4").copy()
+
+
+def checked_vectors(embed: EmbeddingFunction, texts: Collection[str], name: str) -> NDArray[np.float32]:
+    """Call an embedder, and return a matrix with a storable vector for each text, or raise ``ArgumentError``."""
+    found = vectors_of(embed, texts)
+    if found.ndim != 2 or len(found) != len(texts) or not found.shape[1] or not np.isfinite(found).all():
         raise ArgumentError(f"The embedder `{name}` has to return a vector of numbers for each text.")
     if found.shape[1] > VECTOR_DIMENSIONS_MAX:
         raise ArgumentError(f"A vector has 1 to {VECTOR_DIMENSIONS_MAX} dimensions, not {found.shape[1]}.")

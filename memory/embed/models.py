@@ -106,7 +106,7 @@ class Model(FunctionEmbedder):
         if new := [text for text in dict.fromkeys(texts) if text not in known]:
             without_surrogates = [text.encode(errors="replace").decode() for text in new]
             try:
-                vectors = checked_vectors(self._held_runner()(without_surrogates), len(new), self.name)
+                vectors = checked_vectors(self._held_runner(), without_surrogates, self.name)
             except Exception:
                 self.is_failing = True
                 raise

@@ -118,7 +118,7 @@ class Questions:
                 return None
         started = time.monotonic()
         with suppress(Exception):
-            vector = checked_vectors(self._embed([question[:TEXT_MAX]]), 1, self.name)[0]
+            vector = checked_vectors(self._embed, [question[:TEXT_MAX]], self.name)[0]
             measured = self.scale.probes.shape[1] if self.scale else self._dimensions
             if measured not in (0, len(vector)):  # another model has taken the name
                 self._dimensions = 0

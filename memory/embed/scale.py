@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from .embedder import EmbeddingFunction
+from .embedder import EmbeddingFunction, vectors_of
 
 _ANSWERS: Final = {
     "What was the weather like?": "It rained all day.",
@@ -83,7 +83,7 @@ def scale_of(embed_questions: EmbeddingFunction, embed_memories: EmbeddingFuncti
     cosines = cosines_of(_ANSWERS, embed_questions, embed_memories)
     if cosines.related - cosines.unrelated <= max(2 * cosines.spread, 0.01):
         return None
-    return Scale(cosines.unrelated, cosines.related, np.asarray(embed_questions([*_UNRELATED]), np.float32))
+    return Scale(cosines.unrelated, cosines.related, vectors_of(embed_questions, _UNRELATED))
 
 
 class Sample(NamedTuple):
@@ -98,6 +98,6 @@ def cosines_of(
     answers: Mapping[str, str], embed_questions: EmbeddingFunction, embed_memories: EmbeddingFunction
 ) -> Sample:
     """Embed some questions and their answers, and compare them."""
-    cosines = np.inner(embed_questions(list(answers)), embed_memories(list(answers.values())))
+    cosines = np.inner(vectors_of(embed_questions, answers), vectors_of(embed_memories, answers.values()))
     others = cosines[~np.eye(len(answers), dtype=np.bool_)]
     return Sample(float(others.mean()), float(others.std()), float(np.median(cosines.diagonal())))

@@ -125,8 +125,7 @@ class StatementEmbedder:
 
         def call() -> None:
             try:
-                # Copied, since the embedder may use its array again.
-                answer.set_result(checked_vectors(embed(texts), len(texts), embedder.name).copy())
+                answer.set_result(checked_vectors(embed, texts, embedder.name))
             except BaseException as error:  # third-party code may raise anything
                 answer.set_exception(error)
             finally:
@@ -160,7 +159,7 @@ def _request(context: Context, text: Value, purpose: Value) -> _Request | None:
     text = text.strip()
     if len(text) > TEXT_MAX:
         description = f"ai.embedding() read only the first {TEXT_MAX:,} characters of a text. Split it into chunks."
-        context.notify(NotificationKind.TEXT_TRUNCATED, description)
+        context.notify(NotificationKind.TEXT_TRUNCATED, description, is_likely_mistake=True)
     return (text[:TEXT_MAX], purpose) if text else None  # services refuse an empty text
 
 

@@ -166,7 +166,7 @@ class VectorUpkeep:
         return min(2.0 ** min(self._failures - 1, 32), PAUSE_SECONDS_MAX)
 
     def _embed(self, texts: dict[int, str]) -> dict[int, Packed]:
-        matrix = checked_vectors(self._embedder.embed_many(list(texts.values())), len(texts), self._embedder.name)
+        matrix = checked_vectors(self._embedder.embed_many, texts.values(), self._embedder.name)
         header = Layout(VECTOR, matrix.shape[1]).header
         return {id: Packed(header + row.tobytes()) for id, row in zip(texts, matrix, strict=True)}
 
