@@ -17,7 +17,7 @@ Null is ``None`` among Python values. Typed columns have a mask that is True for
 from __future__ import annotations
 
 import itertools
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from enum import IntEnum
 from functools import cached_property
 from itertools import repeat
@@ -126,12 +126,16 @@ class ListColumn:
 
 
 class FinishedColumn(ListColumn):
-    """Values that a client can be given as they are: without references to elements, and not shared with anything."""
+    """Values of known size and shape, without references to elements, so that a result need not inspect them.
 
-    __slots__ = ("size_bytes",)
+    ``copy`` makes a deep copy of one, or is None if they are immutable. A client needs copies even of new values,
+    because the statement may also have stored them.
+    """
 
-    def __init__(self, items: list[Value], size_bytes: int) -> None:
-        self.items, self.size_bytes = items, size_bytes
+    __slots__ = ("copy", "size_bytes")
+
+    def __init__(self, items: list[Value], size_bytes: int, copy: Callable[[Value], Value] | None = None) -> None:
+        self.items, self.size_bytes, self.copy = items, size_bytes, copy
 
 
 class RepeatedColumn(ListColumn):

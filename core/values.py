@@ -19,10 +19,14 @@ PATH               ``PathRef`` (slots)                    ``Path``
 
 A *slot* is an element's dense array index, assigned in apply order; it never leaves the engine. An *id* is the
 element's public identity and is never reused. References are materialised once, at the result cursor.
+
+The engine shares lists and maps freely, since it never modifies a value. A user's code gets and gives only copies:
+see ``memql.parameters`` and ``memql.exec.runtime.materialise``.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from itertools import repeat
 from typing import Any, Protocol, TypeAlias
 
@@ -33,6 +37,17 @@ Value: TypeAlias = Any
 
 INTEGER_MIN = -(2**63)
 INTEGER_MAX = 2**63 - 1
+
+
+def unshare_properties(maps: Iterable[dict[str, Value]]) -> None:
+    """Replace the lists in newly built maps of stored properties with copies, which a user's code may modify.
+
+    A flat list is the only mutable value that a property can hold.
+    """
+    for properties in maps:
+        for key in properties:
+            if type(properties[key]) is list:
+                properties[key] = properties[key][:]
 
 
 class NodeRef(Struct, frozen=True, gc=False):

@@ -42,7 +42,8 @@ def _column(by_field: dict[str, tuple[Any, ...]], field: str) -> Column:
     if kinds in ({dict}, {list}):
         items = list(chain.from_iterable(map(dict.values, values) if dict in kinds else values))
         if _SCALARS.issuperset(map(type, items)):
-            return FinishedColumn(list(map(kinds.pop(), values)), ENTRY_BYTES * len(values) + _scalars_bytes(items))
+            copy = kinds.pop()
+            return FinishedColumn(list(map(copy, values)), ENTRY_BYTES * len(values) + _scalars_bytes(items), copy)
     converted = level = list(map(to_value, paced(values)))
     size_bytes = 0
     while level:
@@ -51,7 +52,7 @@ def _column(by_field: dict[str, tuple[Any, ...]], field: str) -> Column:
         size_bytes += _scalars_bytes(level)
         nested = [value.values() if type(value) is dict else value for value in level if type(value) not in _SCALARS]
         level = list(chain.from_iterable(nested))
-    return FinishedColumn(converted, size_bytes)
+    return FinishedColumn(converted, size_bytes, to_value)
 
 
 def _scalars_bytes(values: Sequence[Any]) -> int:

@@ -12,9 +12,10 @@ from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import Column, IntArray
 from memoradb.core.errors import ArgumentError, DatabaseClosed
 from memoradb.core.origin import Origin
+from memoradb.core.pieces import paced
 from memoradb.core.spaces import Spaces
 from memoradb.core.temporal import DateTime
-from memoradb.core.values import Value
+from memoradb.core.values import Value, unshare_properties
 from memoradb.storage.changeset import Changeset
 from memoradb.storage.view import Element, GraphView
 
@@ -167,6 +168,7 @@ def committed_changes(
         HistoryUnavailable: the history following ``after`` is no longer retained.
     """
     for commit, changes in seen_changes(past, after, upto, spaces):
+        unshare_properties(paced([change.properties for change in changes]))
         who = who_and_why(commit.changeset.origin)
         yield CommittedChanges(commit.position, commit.transaction, time_of(commit.time_us), tuple(changes), **who)
 

@@ -22,7 +22,7 @@ from memoradb.core.errors import (
     ProcedureError,
     TypeMismatch,
 )
-from memoradb.core.footprint import value_bytes, weighed
+from memoradb.core.footprint import value_bytes
 from memoradb.core.semantics import type_name
 from memoradb.core.values import INTEGER_MAX, Node, NodeRef, Relationship, RelationshipRef, Value
 from memoradb.storage.view import Element, GraphView
@@ -246,7 +246,7 @@ class Procedure(Struct, frozen=True):
             rows = self.function(*plain)
             if rows is None or self.is_void:
                 return []
-            rows = _gathered(rows, context)  # run a generator inside the try block
+            return _gathered(self._checked_rows(rows, context), context)  # run a generator inside the try block
         except MemoraDBError:
             raise
         except Exception as error:
@@ -256,20 +256,17 @@ class Procedure(Struct, frozen=True):
                 code="Neo.ClientError.Procedure.ProcedureCallFailed",
                 detail="ProcedureCallFailed",
             ) from error
-        return self._checked_rows(weighed(rows), context.view)
 
-    def _checked_rows(self, rows: Iterable[dict[str, Any]], view: GraphView) -> list[dict[str, Value]]:
+    def _checked_rows(self, rows: Iterable[dict[str, Any]], context: Context) -> Iterator[dict[str, Value]]:
+        """Copy each row before asking for the next, for which a generator may use the same map or list."""
         from ..parameters import normalise
 
-        out = []
         for row in rows:
             missing = [f.name for f in self.outputs if f.name not in row]
             if missing:
                 raise ProcedureError(f"Procedure `{self.name}` left out `{missing[0]}`.", phase="runtime")
-            out.append(
-                {f.name: self._reference(row[f.name], view) or normalise(row[f.name], f.name) for f in self.outputs}
-            )
-        return out
+            view = context.view
+            yield {f.name: self._reference(row[f.name], view) or normalise(row[f.name], f.name) for f in self.outputs}
 
     def _reference(self, value: Any, view: GraphView) -> NodeRef | RelationshipRef | None:
         """Convert a returned node or relationship to a slot reference; return None for other values."""

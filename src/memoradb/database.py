@@ -9,6 +9,7 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
+from copy import deepcopy
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Protocol, Self, TypeVar, overload
 
@@ -421,6 +422,7 @@ class Database(Imports, Exports, HasMemory):
         [3, 4]
         """
         self._check_open()
+        inputs, outputs = deepcopy(list(inputs)), deepcopy(list(outputs))  # a forked child registers them again
 
         def register(engine: QueryEngine) -> None:
             called = function if repeatable else engine.without_restart(function)

@@ -1,4 +1,8 @@
-"""Late materialisation: convert the element references in a query's result into client values."""
+"""Late materialisation: convert the element references in a query's result into client values.
+
+Values leave the engine here, as results or as the arguments of a user's procedure. Every list and map is copied, since
+storage, a transaction or a cached plan may hold the original.
+"""
 
 from __future__ import annotations
 
@@ -9,6 +13,7 @@ from sys import getsizeof
 from typing import Any, Final
 
 import numpy as np
+from msgspec import structs
 
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import (
@@ -28,7 +33,7 @@ from memoradb.core.lazy_columns import ElementIds
 from memoradb.core.packed_vectors import PACKABLE
 from memoradb.core.pieces import slices
 from memoradb.core.temporal_columns import TemporalColumn
-from memoradb.core.values import Node, NodeRef, Path, PathRef, Relationship, RelationshipRef, Value
+from memoradb.core.values import Node, NodeRef, Path, PathRef, Relationship, RelationshipRef, Value, unshare_properties
 from memoradb.core.vector_columns import VectorColumn
 from memoradb.storage.view import Element, GraphView
 
@@ -92,19 +97,22 @@ def node_value(slot: int, view: GraphView) -> Node:
     identity, element_id = view.id_of(Element.NODE, slot), view.element_id(Element.NODE, slot)
     if not view.node_is_live(slot):
         return Node(identity, (), {}, element_id)
-    return Node(identity, tuple(view.node_labels(slot)), view.properties(Element.NODE, slot), element_id)
+    properties = view.properties(Element.NODE, slot)
+    unshare_properties((properties,))
+    return Node(identity, tuple(view.node_labels(slot)), properties, element_id)
 
 
 def relationship_value(slot: int, view: GraphView) -> Relationship:
     """Materialise the relationship at ``slot``. A deleted one keeps its id, type and endpoints."""
     type, start, end = view.relationship_at(slot)
-    live = view.relationship_is_live(slot)
+    properties = view.properties(Element.RELATIONSHIP, slot) if view.relationship_is_live(slot) else {}
+    unshare_properties((properties,))
     return Relationship(
         view.id_of(Element.RELATIONSHIP, slot),
         type,
         view.id_of(Element.NODE, start),
         view.id_of(Element.NODE, end),
-        view.properties(Element.RELATIONSHIP, slot) if live else {},
+        properties,
         view.element_id(Element.RELATIONSHIP, slot),
     )
 
@@ -115,7 +123,9 @@ def _element_values(element: Element, slots: list[int], view: GraphView) -> list
     if len(slots) < ELEMENTS_MIN or (view.slots_of_ids(element, ids := view.ids(element, array)) < 0).any():
         return list(map(node_value if is_node else relationship_value, slots, repeat(view)))
     prefix = view.element_id(element, slots[0]).rstrip("0123456789")
-    rest: tuple[list[Any], list[Any]] = view.property_maps(element, array), ElementIds(prefix, ids).items
+    maps = view.property_maps(element, array)
+    unshare_properties(maps)
+    rest: tuple[list[Any], list[Any]] = maps, ElementIds(prefix, ids).items
     if is_node:
         return list(map(Node, ids.tolist(), view.labels_of(array).rows(), *rest))
     starts, ends = (view.ids(Element.NODE, nodes).tolist() for nodes in view.endpoints(array))
@@ -137,7 +147,7 @@ def _elements(column: TypedColumn, view: GraphView, meter: Meter) -> list[Value]
 
 
 def value_of(value: Value, view: GraphView, meter: Meter | None = None) -> Value:
-    """Return ``value`` with all node, relationship and path references materialised, recursively."""
+    """Return a deep copy of ``value``, with all node, relationship and path references materialised."""
     kind = type(value)
     if kind in _PLAIN:
         return value
@@ -162,8 +172,13 @@ def value_of(value: Value, view: GraphView, meter: Meter | None = None) -> Value
             tuple(meter.counted(node_value(n, view)) for n in value.nodes),
             tuple(meter.counted(relationship_value(r, view)) for r in value.relationships),
         )
+    if kind is Node or kind is Relationship:  # a virtual one, whose properties may be any values
+        return structs.replace(value, properties=value_of(value.properties, view, meter))
     if kind is Path:  # stored nodes joined by virtual relationships
-        return Path(tuple(value_of(node, view, meter) for node in value.nodes), value.relationships)
+        return Path(
+            tuple(value_of(node, view, meter) for node in value.nodes),
+            tuple(value_of(relationship, view, meter) for relationship in value.relationships),
+        )
     return value
 
 
@@ -210,7 +225,7 @@ def _materialised(column: Column, view: GraphView, meter: Meter) -> Column:
 def shown(column: Column, view: GraphView, meter: Meter) -> Column | list[Value]:
     """Prepare a result column: return long columns of stable scalars unchanged and materialise the rest."""
     if type(column) is FinishedColumn:
-        return column.items
+        return column.items if column.copy is None else list(map(column.copy, column.items))
     if len(column) >= SHOWN_ROWS_MIN:
         if isinstance(column, TypedColumn) and column.kind not in (Kind.NODE, Kind.RELATIONSHIP):
             return column

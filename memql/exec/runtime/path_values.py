@@ -13,7 +13,7 @@ from typing import Generic, TypeVar
 import numpy as np
 
 from memoradb.core.columns import Column, IntArray, PathColumn
-from memoradb.core.values import Node, Path, Relationship, Value
+from memoradb.core.values import Node, Path, Relationship, Value, unshare_properties
 from memoradb.storage.view import Element, GraphView
 
 T = TypeVar("T")
@@ -93,7 +93,9 @@ def _properties_at(columns: dict[str, Column]) -> Callable[[int], dict[str, Valu
     items = tuple((key, column.item) for key, column in columns.items())
 
     def properties(place: int) -> dict[str, Value]:
-        return {key: value for key, item in items if (value := item(place)) is not None}
+        found = {key: value for key, item in items if (value := item(place)) is not None}
+        unshare_properties((found,))
+        return found
 
     return properties
 
