@@ -37,6 +37,10 @@ class SampledView(GraphView, Protocol):
         """Return the live elements, or those of ``among``, that may have a property. No value is read."""
         ...
 
+    def property_stamp(self, keys: Sequence[str]) -> object | None:
+        """Return a value that two views share only if their common nodes agree in these properties, or None."""
+        ...
+
 
 class Sample(Struct, frozen=True):
     """Some non-null values of a property. If ``is_complete``, there are no others."""

@@ -36,6 +36,8 @@ class _Chunk(Protocol):
     def count(self) -> int: ...
     @property
     def properties(self) -> Mapping[str, Column]: ...
+    @property
+    def names(self) -> tuple[str, ...]: ...
 
 
 class NodeChunk(msgspec.Struct, frozen=True):
@@ -46,6 +48,11 @@ class NodeChunk(msgspec.Struct, frozen=True):
     count: int
     labels: tuple[str, ...]
     properties: Mapping[str, Column]
+
+    @property
+    def names(self) -> tuple[str, ...]:
+        """The labels."""
+        return self.labels
 
 
 class RelationshipChunk(msgspec.Struct, frozen=True):
@@ -62,6 +69,11 @@ class RelationshipChunk(msgspec.Struct, frozen=True):
     def count(self) -> int:
         """The number of relationships."""
         return len(self.sources)
+
+    @property
+    def names(self) -> tuple[str, ...]:
+        """The type."""
+        return (self.type,)
 
 
 C = TypeVar("C", bound=_Chunk)
@@ -83,6 +95,9 @@ class Chunks(Struct, Generic[C]):
     _keyed: dict[str, BitMap] = field(default_factory=dict)
     """For each key, the slots of the chunks that have a column for it, among the first ``_keyed_chunks``."""
     _keyed_chunks: int = 0
+    _named: dict[str, BitMap] = field(default_factory=dict)
+    """For each label or type, the slots that were created with it, among the first ``_named_chunks``."""
+    _named_chunks: int = 0
 
     def __bool__(self) -> bool:
         return bool(self.items)
@@ -99,7 +114,8 @@ class Chunks(Struct, Generic[C]):
         self.sealed = count
         top, self.top = self.top, self.items[-1].start + self.items[-1].count if self.items else self.base
         self._keyed_chunks = min(self._keyed_chunks, count)
-        for slots in self._keyed.values():
+        self._named_chunks = min(self._named_chunks, count)
+        for slots in (*self._keyed.values(), *self._named.values()):
             slots.remove_range(self.top, top)
 
     def replace_at(self, place: int, chunk: C) -> None:
@@ -108,16 +124,29 @@ class Chunks(Struct, Generic[C]):
         if place < self._keyed_chunks:
             self._note_keys(chunk)
 
-    def living(self, dead: BitMap) -> list[C]:
-        """Return the chunks of which a commit would keep an element."""
-        return [c for c in self.items if c.count and not (dead and dead.contains_range(c.start, c.start + c.count))]
+    def by_name(self) -> dict[str, BitMap]:
+        """Map each label or type to the slots that were created with it. Do not modify the result."""
+        if self._named_chunks < len(self.items):
+            for chunk in self.items[self._named_chunks :]:
+                for name in chunk.names:
+                    self._named.setdefault(name, BitMap()).add_range(chunk.start, chunk.start + chunk.count)
+            self._named_chunks = len(self.items)
+        return self._named
 
-    def with_key(self, key: str) -> BitMap:
-        """Return the slots of the chunks that have a column for ``key``. Do not modify the result."""
+    def with_name(self, name: str) -> BitMap:
+        """Return the slots that were created with a label or type. Do not modify the result."""
+        return self.by_name().get(name, _NONE)
+
+    def by_key(self) -> dict[str, BitMap]:
+        """Map each key to the slots of the chunks that have a column for it. Do not modify the result."""
         for chunk in self.items[self._keyed_chunks :]:
             self._note_keys(chunk)
         self._keyed_chunks = len(self.items)
-        return self._keyed.get(key, _NONE)
+        return self._keyed
+
+    def with_key(self, key: str) -> BitMap:
+        """Return the slots of the chunks that have a column for ``key``. Do not modify the result."""
+        return self.by_key().get(key, _NONE)
 
     def _note_keys(self, chunk: C) -> None:
         for key in chunk.properties:
@@ -171,8 +200,6 @@ class Savepoint(Struct, frozen=True):
 class Changes:
     """The buffered writes of one transaction. After the first savepoint, updates are journaled for undo."""
 
-    _labelled = 0
-    """Number of node chunks already indexed in ``created_with``."""
     relabelled = _NONE
     """Nodes targeted by label updates. No-ops count too, so that a concurrent update conflicts."""
     undetached = _NONE
@@ -189,7 +216,8 @@ class Changes:
         self.relationships: Chunks[RelationshipChunk] = Chunks(relationships_top, relationships_top, "relationship")
         self.patches: dict[tuple[Element, str], dict[int, Value]] = {}
         """Property updates of existing and new elements: (element kind, key) -> slot -> value or ``Packed``."""
-        self._created_with: dict[str, BitMap] = {}
+        self._patched: dict[tuple[Element, str], BitMap] = {}
+        """The slots of those ``patches`` for which ``written`` was asked."""
         self.labels_added: dict[str, BitMap] = {}
         self.labels_removed: dict[str, BitMap] = {}
         self.dead: dict[Element, BitMap] = {Element.NODE: _NONE, Element.RELATIONSHIP: _NONE}
@@ -204,16 +232,14 @@ class Changes:
     @property
     def created_with(self) -> dict[str, BitMap]:
         """Maps each label to the new nodes that were created with it."""
-        found, items = self._created_with, self.nodes.items
-        if self._labelled < len(items):
-            for chunk in items[self._labelled :]:
-                for label in chunk.labels:
-                    known = found.get(label)
-                    if known is None:
-                        known = found[label] = BitMap()
-                    known.add_range(chunk.start, chunk.start + chunk.count)
-            self._labelled = len(items)
-        return found
+        return self.nodes.by_name()
+
+    def written(self, element: Element, key: str) -> BitMap:
+        """Return the slots whose property this transaction may have written, including deleted ones."""
+        patched = self._patched.get((element, key))
+        if patched is None:
+            patched = self._patched[element, key] = BitMap(self.patches.get((element, key), ()))
+        return patched | self.chunks(element).with_key(key)
 
     @property
     def dead_nodes(self) -> BitMap:
@@ -250,15 +276,19 @@ class Changes:
         patches = self.patches.setdefault((element, key), {})
         if self._journal is not None:
             before = {slot: patches[slot] for slot in slots if slot in patches}
-            touched = tuple(slots)
+            touched, patched = tuple(slots), self._patched
 
             def take_back() -> None:
                 for slot in touched:
                     patches.pop(slot, None)
                 patches.update(before)
+                if (element, key) in patched:
+                    patched[element, key] -= BitMap(touched) - BitMap(before)
 
             self._journal.append(take_back)
         patches.update(zip(slots, values, strict=True))
+        if self._patched and (element, key) in self._patched:
+            self._patched[element, key].update(slots)
         self._notify((element, key), slots)
 
     def initialise(self, element: Element, key: str, slots: IntArray, values: Column) -> bool:
@@ -359,12 +389,8 @@ class Changes:
         assert self._journal is not None
         while len(self._journal) > mark.journal:
             self._journal.pop()()
-        top = self.nodes.top
         self.nodes.cut(mark.node_chunks)
         self.relationships.cut(mark.relationship_chunks)
-        for bitmap in self._created_with.values():
-            bitmap.remove_range(self.nodes.top, top)
-        self._labelled = min(self._labelled, mark.node_chunks)
         self.undetached = mark.undetached
         self.counters = replace(mark.counters)
         self.rollbacks += 1

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from itertools import chain
 from typing import TYPE_CHECKING, Any
@@ -128,18 +128,23 @@ class OverlayView(TextSearches):
         return Names(lambda: chain(self.base.labels(), own), self.nodes_with_label)
 
     def relationship_types(self) -> Sequence[str]:
-        chunks = self.changes.relationships.living(self.changes.dead_relationships)
-        return _with_names(self.base.relationship_types(), {chunk.type for chunk in chunks})
+        stored, created = self.base.relationship_types(), self.changes.relationships
+        return Names(
+            lambda: chain(stored, created.by_name()),
+            lambda name: name in stored or not created.with_name(name).issubset(self.changes.dead_relationships),
+        )
 
     def property_keys(self) -> Sequence[str]:
-        changes, own = self.changes, set[str]()
-        for element, dead in changes.dead.items():
-            for chunk in changes.chunks(element).living(dead):
-                own.update(chunk.properties)
-        for (element, key), patches in changes.patches.items():
-            if any(slot not in changes.dead[element] for slot in patches):
-                own.add(key)
-        return _with_names(self.base.property_keys(), own)
+        stored, changes = self.base.property_keys(), self.changes
+
+        def candidates() -> Iterable[str]:
+            patched = [key for _, key in changes.patches]
+            return chain(stored, changes.nodes.by_key(), changes.relationships.by_key(), patched)
+
+        def is_written(key: str) -> bool:
+            return any(not changes.written(element, key).issubset(dead) for element, dead in changes.dead.items())
+
+        return Names(candidates, lambda key: key in stored or is_written(key))
 
     # --- nodes
 
@@ -403,12 +408,14 @@ class OverlayView(TextSearches):
 
     def possible_owners(self, element: Element, key: str, among: BitMap | None = None) -> BitMap:
         """Run ``SampledView.possible_owners``."""
-        own = BitMap(self.changes.patches.get((element, key), ()))
-        for chunk in self.changes.chunks(element).items:
-            if key in chunk.properties:
-                own.add_range(chunk.start, chunk.start + chunk.count)
-        owners = self.base.possible_owners(element, key, among) | own
+        owners = self.base.possible_owners(element, key, among) | self.changes.written(element, key)
         return owners - self.changes.dead[element] if among is None else owners & among
+
+    def property_stamp(self, keys: Sequence[str]) -> object | None:
+        """Run ``SampledView.property_stamp``."""
+        if any(self.changes.written(Element.NODE, key) for key in keys):
+            return None
+        return self.base.property_stamp(keys)
 
     def all_properties(self, element: Element, slots: IntArray) -> dict[str, Column]:
         chunks = self.changes.chunks(element)
@@ -629,10 +636,6 @@ class OverlayView(TextSearches):
 
 
 _NONE = BitMap()
-
-
-def _with_names(stored: Sequence[str], own: set[str]) -> Names:
-    return Names(lambda: chain(stored, own), lambda name: name in own or name in stored)
 
 
 def _patched(column: Column, slots: IntArray, patches: dict[int, Value]) -> Column:
