@@ -112,7 +112,7 @@ class MemoraDBError(Exception):
 
 
 class QueryWarning(UserWarning):
-    """A statement ran, but a label, type or property in it is probably misspelt, or it lacked its model."""
+    """A statement ran, but probably did not do what was meant, or it lacked its model."""
 
 
 class MemQLError(MemoraDBError):

@@ -159,20 +159,24 @@ class BatchedRun:
     def _commit(self, work: Callable[[Context], T], rows: Iterable[Batch]) -> tuple[T, Overlay]:
         """Run ``work``, which uses the elements in ``rows``, and commit. Repeat it if another writer overtakes it."""
         slots, restart = referenced(rows), self._plan.logical.batch_restart
+        assert self._reader is not None
+        remarks = self._reader.notifications
 
-        def in_transaction(own: Transaction) -> tuple[T, Overlay]:
+        def in_transaction(own: Transaction) -> tuple[T, Overlay, Context]:
             with self._context(own.view, own.overlay) as context, earlier_deletions(own.overlay, slots):
-                return work(context), own.overlay
+                context.notifications = dict(remarks)  # the rows of an attempt that is rolled back must not count
+                return work(context), own.overlay, context
 
-        found, committed = attempts.commit_batch(
+        (found, overlay, context), committed = attempts.commit_batch(
             self._engine.storage, self._statement, restart, self._origin, in_transaction
         )
+        remarks.update(context.notifications)
         self._commits += 1
         if self._origin is not None:  # a request commits once, so only its first batch names it
             self._origin = replace(self._origin, request=None, answer=None)
         self._counters = Counters(*map(add, astuple(self._counters), astuple(committed.counters)))
         self._position, self._transaction = committed.position, committed.transaction or self._transaction
-        return found
+        return found, overlay
 
     def _commit_for_procedure(self, work: Callable[[Context], T], rows: Iterable[Batch]) -> T:
         assert self._reader is not None

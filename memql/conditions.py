@@ -1,24 +1,31 @@
 """Conditions on the data under which a remark is given.
 
-The binder does not evaluate them. ``preparation`` drops the remarks whose condition is refuted at planning, which is
-the usual case, so that a correct statement pays nothing when it runs. The others are checked again after each run.
+``preparation`` drops the remarks whose condition is refuted at planning, which is the usual case, so that a correct
+statement pays nothing when it runs. The others are checked again after each run, which reads only values that are new.
 """
 
 from __future__ import annotations
 
-from msgspec import Struct
+from typing import ClassVar, cast
 
-from memoradb.storage.samples import SampledView, is_absent, untracked
+from msgspec import Struct
+from pyroaring import BitMap
+
+from memoradb.storage.overlay import Overlay
+from memoradb.storage.samples import SAMPLE_MAX, SampledView, bounded_values, spread, untracked
+from memoradb.storage.store.snapshot import Snapshot
 from memoradb.storage.view import Element, GraphView
 
 
 class Condition(Struct, kw_only=True):
-    """A claim that some nodes do not exist. A cached plan shares it among the callers with the same spaces."""
+    """A claim that some elements do not exist. A cached plan shares it among the callers with the same spaces."""
 
+    is_presumed: ClassVar[bool] = False
+    """Whether the binder's catalog has already suggested it, so that it also counts where there is no view."""
     _is_refuted: bool = False
 
     def is_refuted(self, view: GraphView) -> bool:
-        """Return whether such a node has been seen. The claim is then given up until the statement is planned again."""
+        """Return whether such an element has been seen. The claim is then given up until the statement is planned again."""
         if not self._is_refuted and self._has_counterexample(untracked(view)):
             self._is_refuted = True
         return self._is_refuted
@@ -27,6 +34,10 @@ class Condition(Struct, kw_only=True):
         """Return whether the claim is true, and not merely because a label has no nodes."""
         return not self.is_refuted(view) and self._has_nodes(untracked(view))
 
+    def is_excused(self, view: GraphView) -> bool:
+        """Return whether the data shows that a correct statement can meet the condition too."""
+        return False
+
     def _has_counterexample(self, view: SampledView) -> bool:
         raise NotImplementedError
 
@@ -34,17 +45,87 @@ class Condition(Struct, kw_only=True):
         raise NotImplementedError
 
 
-class NoneHasProperty(Condition):
-    """No node with any of ``labels`` has the property ``key``."""
+class _OnValues(Condition, kw_only=True):
+    """A claim about the property ``key`` of the nodes with any of ``labels``."""
 
     labels: tuple[str, ...]
     key: str
+    _checked: tuple[object, BitMap | None] = (None, None)
+    """A ``property_stamp``, and the nodes that have passed under it."""
 
     def _has_counterexample(self, view: SampledView) -> bool:
-        return not all(is_absent(view, Element.NODE, label, self.key) for label in self.labels)
+        owners = self._owners(view)
+        if not owners:
+            return False
+        stamp = view.property_stamp((self.key,))
+        checked_stamp, checked = self._checked
+        unchecked = owners - checked if checked and stamp is not None and stamp == checked_stamp else owners
+        if unchecked and self._is_refuted_by(view, unchecked):
+            return True
+        self._checked = stamp, owners
+        return False
+
+    def _owners(self, view: SampledView) -> BitMap:
+        owners = BitMap()
+        for label in self.labels:
+            owners |= view.possible_owners(Element.NODE, self.key, view.nodes_with_label(label))
+        return owners
+
+    def _is_refuted_by(self, view: SampledView, nodes: BitMap) -> bool:
+        raise NotImplementedError
 
     def _has_nodes(self, view: SampledView) -> bool:
         return any(map(view.nodes_with_label, self.labels))
+
+
+class NoneHasProperty(_OnValues):
+    """None of the nodes has the property."""
+
+    def is_excused(self, view: GraphView) -> bool:
+        """A property that was removed, such as a lock or a flag, has not been confused with another label's."""
+        view = untracked(view)
+        return bool(self._owners(view)) or not any(view.possible_owners(element, self.key) for element in Element)
+
+    def _is_refuted_by(self, view: SampledView, nodes: BitMap) -> bool:
+        if len(nodes) > SAMPLE_MAX or view.item(Element.NODE, nodes.min(), self.key) is not None:
+            return True
+        nulls = view.property(Element.NODE, spread(nodes, SAMPLE_MAX), self.key).nulls()
+        return nulls is None or not nulls.all()
+
+
+class NoneHasType(_OnValues):
+    """None of a sample of the nodes has a value of one of ``types``."""
+
+    is_presumed: ClassVar[bool] = True
+    types: frozenset[type | None]
+
+    def _is_refuted_by(self, view: SampledView, nodes: BitMap) -> bool:
+        values = bounded_values(view, Element.NODE, spread(nodes, SAMPLE_MAX), self.key)
+        return not self.types.isdisjoint(map(type, values))
+
+
+class NoneLeads(Condition):
+    """No relationship of ``type`` leads from a node with the label ``source`` to one with the label ``target``."""
+
+    is_presumed: ClassVar[bool] = True
+    source: str
+    type: str
+    target: str
+
+    def holds(self, view: GraphView) -> bool:
+        if isinstance(overlay := untracked(view), Overlay):  # statistics know only what is committed
+            added = overlay.changes.labels_added
+            if overlay.changes.relationships.with_name(self.type) or self.source in added or self.target in added:
+                return False
+        return super().holds(view)
+
+    def _has_counterexample(self, view: SampledView) -> bool:
+        # The whole store keeps its counts up to date, whereas a guarded view counts again after each commit.
+        whole = (view.base if isinstance(view, Overlay) else cast("Snapshot", view)).plain
+        return all(part.statistics.relationships_between(self.source, self.type, self.target) for part in (whole, view))
+
+    def _has_nodes(self, view: SampledView) -> bool:
+        return self.type in view.relationship_types()
 
 
 class NoneHasBoth(Condition):

@@ -81,7 +81,7 @@ def result_of(
     summary = Summary(text, logical.statement_type, counters, notifications=prepared.current(view))
     if context.notifications:
         said = {note.description for note in summary.notifications}  # the binder's also have a position
-        new = [note for note in context.notifications.values() if note.description not in said]
+        new = [remark.notification() for remark in context.notifications.values() if remark.description not in said]
         summary.notifications = [*summary.notifications, *new]
     if profile is not None and logical.mode is StatementMode.PROFILE:
         _describe(engine, summary, physical, profile, view)

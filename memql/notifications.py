@@ -156,6 +156,20 @@ class NotificationKind(Enum):
         "GENERIC",
         "A text that is too long to embed whole",
     )
+    REPLACED_BY_NULL = _Kind(
+        "Neo.ClientNotification.Statement.PropertiesReplacedByNull",
+        "01M05",
+        "WARNING",
+        "GENERIC",
+        "A null that removed all properties",
+    )
+    MERGE_ON_NAN = _Kind(
+        "Neo.ClientNotification.Statement.MergeOnNaN",
+        "01M06",
+        "WARNING",
+        "GENERIC",
+        "A MERGE that can never match",
+    )
     OUTDATED_PROJECTION = _Kind(
         "Neo.ClientNotification.Procedure.OutdatedProjection",
         "01N62",
@@ -200,6 +214,23 @@ class Remark(Struct, frozen=True):
     name: str | None = None
     quoted: tuple[Span, ...] = ()
     condition: Condition | None = None
+    is_likely_mistake: bool = False
+
+
+class RuntimeRemark(Struct, frozen=True):
+    """A notification as collected during a run. If it counts ``rows``, its description continues "In 3 rows, "."""
+
+    kind: NotificationKind
+    description: str
+    is_likely_mistake: bool
+    rows: int = 0
+
+    def notification(self) -> Notification:
+        """Return the entry for the summary."""
+        description = self.description
+        if self.rows:
+            description = f"In {self.rows:,} {'row' if self.rows == 1 else 'rows'}, {description}"
+        return Notification(*self.kind.value, description, None, self.is_likely_mistake)
 
 
 class Notification(Struct, frozen=True):
@@ -212,17 +243,19 @@ class Notification(Struct, frozen=True):
     title: str
     description: str
     position: Position | None = None
+    is_likely_mistake: bool = False
+    """Whether the statement probably does not do what was meant. Advice, and data that may yet come, do not count."""
 
     @classmethod
     def of(cls, remark: Remark, position: Position | None, quoted: Sequence[str] = ()) -> Notification:
         """Build a notification from a remark; ``quoted`` holds the source text of its quoted spans."""
         description = remark.description.format(*quoted) if remark.quoted else remark.description
-        return cls(*remark.kind.value, description, position)
+        return cls(*remark.kind.value, description, position, remark.is_likely_mistake)
 
     @property
     def is_misspelling(self) -> bool:
-        """Whether an unknown name resembles a known one. Otherwise the graph may just have no such data yet."""
-        return self.category == "UNRECOGNIZED" and "Did you mean" in self.description
+        """Whether an unknown name is probably the wrong one. Otherwise the graph may just have no such data yet."""
+        return self.category == "UNRECOGNIZED" and self.is_likely_mistake
 
     def to_dict(self) -> dict[str, Any]:
         """Return the wire representation."""
@@ -237,6 +270,7 @@ class Notification(Struct, frozen=True):
             "position": None
             if position is None
             else {"offset": position.offset, "line": position.line, "column": position.column},
+            "likelyMistake": self.is_likely_mistake,
         }
 
     @classmethod
@@ -244,7 +278,11 @@ class Notification(Struct, frozen=True):
         """Rebuild a notification from the output of ``to_dict``."""
         position = fields.get("position")
         texts = (str(fields.get(k, "")) for k in ("code", "gqlstatus", "severity", "category", "title", "description"))
-        return cls(*texts, position=None if position is None else Position(**position))
+        return cls(
+            *texts,
+            position=None if position is None else Position(**position),
+            is_likely_mistake=bool(fields.get("likelyMistake")),
+        )
 
 
 def alternatives(names: Iterable[str]) -> str:

@@ -13,6 +13,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import nullcontext, suppress
+from itertools import chain
 from typing import Final
 
 from msgspec import Struct, field
@@ -97,6 +98,8 @@ class Prepared(Struct, frozen=True):
                 is_said = type(condition) is NoneHasProperty and condition.key in unknown_keys
                 if is_said or not condition.holds(view):
                     continue
+                if condition.is_excused(view):
+                    notification = replace(notification, is_likely_mistake=False)
             current.append(notification)
         return current
 
@@ -155,7 +158,10 @@ class Preparation(Struct):
                 prepared = previous
             self._renewed_at = turn
         if prepared is None:
-            prepared = self._by_fingerprint(text, view, past, version, given)
+            try:
+                prepared = self._by_fingerprint(text, view, past, version, given)
+            except MemQLError as error:
+                raise _with_stored_name(error, text, view) from None
         if prepared.plan.pinned:
             prepared = self._for_pinned(text, prepared, view, past, version, given)
         if prepared.plan.logical.mode is not _EXECUTE:
@@ -340,6 +346,16 @@ class Preparation(Struct):
             }
         found["plans_corrected"] = self.corrected
         return found
+
+
+def _with_stored_name(error: MemQLError, text: str, view: GraphView) -> MemQLError:
+    """Replace an error's hint if its cause is a stored name without backticks."""
+    from .syntax.unquoted import backticks_hint  # only a failing statement needs it
+
+    if error.span is not None:
+        names = chain(view.property_keys(), view.labels(), view.relationship_types())
+        error.hint = backticks_hint(text, error.span, names) or error.hint
+    return error
 
 
 def _with_conditional_remarks(logical: LogicalPlan, view: GraphView) -> LogicalPlan:

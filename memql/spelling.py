@@ -60,13 +60,14 @@ class SpellingCheck:
 
     def notifications(self, items: Iterable[TextComparison], parameters: Mapping[str, Value]) -> list[Notification]:
         """Check the comparisons of one statement."""
-        descriptions: list[str] = []
+        found: list[Notification] = []
         for comparison in items:
             if texts := _compared_texts(comparison, parameters):
-                descriptions += self._describe(comparison, texts)
-        return [Notification(*NotificationKind.OTHER_SPELLING.value, text) for text in dict.fromkeys(descriptions)]
+                found += self._check(comparison, texts)
+        return list(dict.fromkeys(found))
 
-    def _describe(self, comparison: TextComparison, texts: Sequence[str]) -> Iterator[str]:
+    def _check(self, comparison: TextComparison, texts: Sequence[str]) -> Iterator[Notification]:
+        kind = NotificationKind.OTHER_SPELLING.value
         stored, is_complete = self._stored(comparison, texts)
         if not stored:  # other notifications tell of a missing property or another type
             return
@@ -82,17 +83,18 @@ class SpellingCheck:
                 continue
             missed = [value for value in compress(stored, map(test, folded, repeat(wanted))) if value not in exact]
             if named := self._named(comparison, missed, stored):
-                yield (
+                description = (
                     f"Case and accents count, so {shown_string(text)} does not match "
                     f"these stored values in {subject}: {named}."
                 )
+                yield Notification(*kind, description, is_likely_mistake=not exact)
             elif self._is_thorough and is_complete and not exact:
                 longer = sorted(compress(stored, map(operator.contains, folded, repeat(wanted))), key=len)
                 if named := self._named(comparison, longer, stored):
                     advice = f"These stored values contain it: {named}."
                 else:
                     advice = "It may be spelt differently: RETURN DISTINCT lists the values."
-                yield f"No value in {subject} {verb} {shown_string(text)}. {advice}"
+                yield Notification(*kind, f"No value in {subject} {verb} {shown_string(text)}. {advice}")
 
     def _stored(self, comparison: TextComparison, texts: Sequence[str]) -> tuple[dict[str, int], bool]:
         """Return some strings of the property, each with an element that has it, and whether there are no others."""

@@ -272,3 +272,16 @@ def test_a_large_result_without_columns_or_rows_has_none(db):
     assert list(db.execute("MATCH (n:Gone) DETACH DELETE n")) == []
     empty = db.execute("MATCH (n:Gone) RETURN n.i, n")
     assert list(empty) == empty.rows == [] and empty.column("n.i") == []
+
+
+@pytest.mark.parametrize("items", ["i", "i, i * 2 AS names", "i, 'x' AS s, [i]"])
+def test_polars_takes_a_record_for_a_row(db, items):
+    polars = pytest.importorskip("polars")
+    result = db.execute(f"UNWIND range(1, 3) AS i RETURN {items}")
+    for given in (result, result.rows, result.to_arrow()):
+        assert polars.DataFrame(given).to_dicts() == result.to_dicts()
+
+
+def test_a_record_can_be_rebuilt_like_a_named_tuple(db):
+    record = db.execute("RETURN 1 AS a, 2 AS b").single()
+    assert type(record)(*record)._replace(b=3).data() == {"a": 1, "b": 3}

@@ -22,6 +22,7 @@ from ..exec.runtime.calls import Answers, Table
 from ..exec.runtime.context import Context
 from ..exec.writes.maps import add_properties
 from ..exec.writes.merge_keys import hashable, numbered, zipped
+from ..exec.writes.missing_values import warn_of_nan_keys
 from ..syntax.print_expressions import print_name
 from .declare import Map
 from .elements import slots
@@ -190,6 +191,7 @@ def _search(context: Context, rows: list[_Row]) -> None:
     shape, has_ends = rows[0].shape, bool(rows[0].ends)
     values = [(*row.identity.values(), *row.ends) for row in rows]
     columns = [hashable([row.identity[key] for row in rows]) for key in shape.keys]
+    warn_of_nan_keys(shape.keys, columns, context)
     if has_ends:
         columns += [[row.ends[side].slot for row in rows] for side in (0, 1)]
     groups, first = numbered(zipped(columns, len(rows)))

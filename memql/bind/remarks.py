@@ -16,12 +16,15 @@ from memoradb.core.spans import Span
 from memoradb.core.temporal import Date, DateTime, LocalDateTime, LocalTime, Time
 from memoradb.storage.view import Element, IndexKind
 
+from ..conditions import Condition, NoneHasType, NoneLeads
 from ..notifications import NotificationKind, Remark
 from ..syntax import ast as a
 from ..syntax import ast_expr as e
 from ..syntax import ast_pattern as p
 from ..syntax.fingerprint import lifted_type
-from ..syntax.suggest import did_you_mean
+from ..syntax.print_expressions import print_map_key
+from ..syntax.suggest import closest, is_typo
+from ..syntax.unquoted import backticks_hint
 from ..syntax.walk import walk
 from ..types import Type
 from . import empty_reads
@@ -42,11 +45,11 @@ _NAMING: Final = frozenset(
 )
 
 
-def remarks(statement: a.Statement, catalog: Catalog, uses: Uses) -> tuple[Remark, ...]:
+def remarks(statement: a.Statement, text: str, catalog: Catalog, uses: Uses) -> tuple[Remark, ...]:
     """Return all remarks on a bound statement, in source order."""
     if not isinstance(statement.body, (a.SingleQuery, a.Union)):
         return ()
-    reader = _Reader(statement.body, catalog, uses)
+    reader = _Reader(statement.body, text, catalog, uses)
     reader.query(statement.body, set())
     return tuple(sorted((*reader.found.values(), *empty_reads.on_searches(uses)), key=lambda r: r.span.start))
 
@@ -58,9 +61,11 @@ def _variables(node: e.Syntax) -> set[str]:
 class _Reader:
     """Walks one statement and collects its remarks."""
 
-    def __init__(self, query: a.Query, catalog: Catalog, uses: Uses) -> None:
+    def __init__(self, query: a.Query, text: str, catalog: Catalog, uses: Uses) -> None:
+        self._text = text
         self._catalog = catalog
         self._uses = uses
+        self._optional = empty_reads.optional_reads(query, uses) if uses.subjects else set()
         self.found: dict[tuple[NotificationKind, object], Remark] = {}
         self._relationships: set[str] = set()
         """Names of the statement's relationship variables."""
@@ -143,6 +148,16 @@ class _Reader:
     def _deprecated(self, description: str, span: Span) -> None:
         self._add(Remark(NotificationKind.DEPRECATED, description, span), span)
 
+    def _mistake(
+        self,
+        kind: NotificationKind,
+        description: str,
+        span: Span,
+        condition: Condition | None = None,
+        quoted: tuple[Span, ...] = (),
+    ) -> None:
+        self._add(Remark(kind, description, span, None, quoted, condition, is_likely_mistake=True), description)
+
     def _add(self, remark: Remark, key: object) -> None:
         self.found.setdefault((remark.kind, key), remark)
 
@@ -177,10 +192,10 @@ class _Reader:
                     self._deprecated("exists(n.key) is the older form of n.key IS NOT NULL.", node.span)
                 case e.Comparison((_, e.Literal(None)), ("=" | "<>",)):
                     description = "A comparison with null is never true. Write IS NULL or IS NOT NULL."
-                    self._add(Remark(NotificationKind.NEVER_MATCHES, description, node.span), description)
+                    self._mistake(NotificationKind.NEVER_MATCHES, description, node.span)
                 case a.SortItem(e.Literal(int())):
                     description = "A number in ORDER BY is a constant, and sorts nothing. Write the column's name."
-                    self._add(Remark(NotificationKind.CONSTANT_SORT_KEY, description, node.span), description)
+                    self._mistake(NotificationKind.CONSTANT_SORT_KEY, description, node.span)
                 case _:
                     pass
 
@@ -214,7 +229,8 @@ class _Reader:
             # After collect() and UNWIND the type is unknown. A pattern's name then usually means the element again.
             is_named_so = written.name in self._nodes or written.name in self._relationships
             if is_element or (is_named_so and key not in self._map_keys):
-                self._key(key, span, choices if choices and subject.column in self._uses.nodes else ())
+                is_expected = subject.column in self._uses.nodes and (subject.column, key) not in self._optional
+                self._key(key, span, choices if choices and is_expected else ())
 
     def _keys(self, properties: e.MapLiteral | e.Parameter | None, choices: Sequence[Choice] = ()) -> None:
         if isinstance(properties, e.MapLiteral):
@@ -232,13 +248,22 @@ class _Reader:
             self._unknown(kind, "node or relationship has the property", key, known, span)
         for labels in choices:
             if (NotificationKind.UNKNOWN_PROPERTY_KEY, (labels, key)) not in self.found:
-                self._add(empty_reads.on_property(labels, key, span), (labels, key))
+                # Listing the keys is worth it only if the text goes on as a longer name would.
+                may_go_on = self._text.startswith((".", ":", "-", "/"), span.end)
+                hint = backticks_hint(self._text, span, known) if may_go_on else None
+                self._add(empty_reads.on_property(labels, key, span, hint), (labels, key))
 
     def _unknown(self, kind: NotificationKind, what: str, name: str, known: Sequence[str], span: Span) -> None:
-        if (kind, name) not in self.found:
-            guess = did_you_mean(name, known)
-            description = f"No {what} `{name}`." + (f" {guess}" if guess else "")
-            self._add(Remark(kind, description, span, name), name)
+        if (kind, name) in self.found:
+            return
+        description, is_likely_mistake = f"No {what} `{name}`.", False
+        longer = (other for other in known if other.lower().startswith(name.lower()))
+        if hint := backticks_hint(self._text, span, longer):
+            description, is_likely_mistake = f"{description} {hint}", True
+        elif guess := closest(name, known) or _nested_key(name, known):
+            shown = f"`{guess}`" if guess.isidentifier() else f"{print_map_key(guess)}, with the backticks"
+            description, is_likely_mistake = f"{description} Did you mean {shown}?", is_typo(name, guess)
+        self._add(Remark(kind, description, span, name, is_likely_mistake=is_likely_mistake), name)
 
     # --- patterns that are likely slow
 
@@ -275,7 +300,8 @@ class _Reader:
                     connects = self._catalog.connects
                     if not connects(source, type, target) and connects(target, type, source):
                         description = f"`{type}` leads from `{target}` to `{source}`, and never back. Turn the arrow."
-                        self._add(Remark(NotificationKind.NEVER_MATCHES, description, hop.span), description)
+                        condition = NoneLeads(source, type, target)
+                        self._mistake(NotificationKind.NEVER_MATCHES, description, hop.span, condition)
                 case _:
                     pass
 
@@ -303,7 +329,9 @@ class _Reader:
                 if kind not in ("a number", "a boolean") and (function := _TEMPORAL_FUNCTIONS.get(type(stored[0]))):
                     escaped = description.replace("{", "{{").replace("}", "}}")
                     description, quoted = f"{escaped} Write {function}({{}}).", (given.span,)
-                self._add(Remark(NotificationKind.DIFFERENT_TYPES, description, node.span, quoted=quoted), description)
+                comparable = frozenset(type for type, other in _LITERAL_KINDS.items() if other == kind)
+                condition = NoneHasType(comparable, labels=(node.labels.name,), key=key)
+                self._mistake(NotificationKind.DIFFERENT_TYPES, description, node.span, condition, quoted)
 
     def _cartesian(self, clause: a.Match, bound: set[str]) -> None:
         groups: list[tuple[set[str], list[p.PathPattern]]] = []
@@ -358,7 +386,7 @@ class _Reader:
         count = self._catalog.nodes_with_label(label)
         description = (
             f"No index finds nodes `{label}` by `{key}`, so all {count:,} are looked at. "
-            f"CREATE INDEX FOR (n:{label}) ON (n.{key}) makes one."
+            f"CREATE INDEX FOR (n:{print_map_key(label)}) ON (n.{print_map_key(key)}) makes one."
         )
         self._add(Remark(NotificationKind.MISSING_INDEX, description, node.span), (label, key))
 
@@ -372,6 +400,11 @@ _LITERAL_KINDS: Final[dict[type | None, str]] = {
     **{str: "a string", int: "a number", float: "a number", bool: "a boolean"},
     **{kind: f"a {function}" for kind, function in _TEMPORAL_FUNCTIONS.items()},
 }
+
+
+def _nested_key(name: str, known: Sequence[str]) -> str | None:
+    """Return a key such as ``home.city``, which an import makes of a nested map, that has ``name`` as a part."""
+    return next((key for key in known if name in key.split(".")), None)
 
 
 def _literal_kind(given: e.Expression) -> str | None:

@@ -369,7 +369,7 @@ def plan_statement(
     if writes and may_write:
         root, may_write = as_writer(root), False
     kind = ("rw" if columns else "w") if writes else "r"
-    found = remarks(statement, catalog, builder.expressions.uses)
+    found = remarks(statement, text, catalog, builder.expressions.uses)
     is_batched = builder.stages > 0 or builder.calls.only_commits(root)
     reads_files = builder.reads_files or Action.READ_FILES in builder.calls.actions
     of_calls = builder.calls.restart
@@ -385,7 +385,7 @@ def plan_statement(
         not writes,
         frozenset(builder.expressions.parameters),
         kind,
-        tuple(remark for remark in found if remark.condition is None),
+        tuple(remark for remark in found if remark.condition is None or remark.condition.is_presumed),
         statement.verbose,
         may_write,
         is_batched=is_batched,
@@ -394,6 +394,6 @@ def plan_statement(
         procedures=builder.calls.procedures,
         restart=Restart.NEVER if is_batched else restart,
         batch_restart=of_calls,
-        conditional_remarks=tuple(remark for remark in found if remark.condition is not None),
+        conditional_remarks=tuple(remark for remark in found if remark.condition and not remark.condition.is_presumed),
         text_comparisons=None if writes or is_batched else text_comparisons(body, builder.expressions.uses),
     )

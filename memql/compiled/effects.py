@@ -8,6 +8,7 @@ import numpy as np
 
 from memoradb.core.batch import Batch
 from memoradb.core.columns import Column, ListColumn, lift, node_column, relationship_column
+from memoradb.core.semantics import equals
 from memoradb.core.values import NodeRef, RelationshipRef, Value
 from memoradb.storage.view import Element, GraphWriter
 
@@ -28,6 +29,11 @@ def _element(target: Value) -> Element:
     if type(target) is not NodeRef and type(target) is not RelationshipRef:
         raise GiveUp
     return Element.NODE if type(target) is NodeRef else Element.RELATIONSHIP
+
+
+def is_missing(key: Value) -> bool:
+    """Return whether a key of MERGE is null or has NaN, which the batch engine reports."""
+    return equals(key, key) is not True
 
 
 def with_names(fixed: tuple[str, ...], computed: Value) -> tuple[str, ...]:
@@ -65,6 +71,8 @@ def add_properties(view: GraphWriter, target: Value, properties: Value) -> None:
 def replace_properties(view: GraphWriter, target: Value, properties: Value) -> None:
     """Run ``SET target = properties``."""
     if target is not None:
+        if properties is None and view.properties(_element(target), target.slot):
+            raise GiveUp  # it deserves a notification
         view.replace_properties(_element(target), target.slot, _as_map(properties))
 
 

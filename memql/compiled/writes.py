@@ -136,7 +136,7 @@ def _merge(source: Source, operator: Merge, scope: Scope) -> Row:
 
     def write_row(row: Row, pass_on: Callable[[Row], None]) -> None:
         for expr, _ in operator.non_null:
-            source.give_up_if(f"{value(source, expr, row)} is None")
+            source.give_up_if(f"effects.is_missing({value(source, expr, row)})")
         argument = {name: row[name] for name in operator.arguments}
         matches = buffered(source, operator.match, Scope(argument, is_subquery=True))
         if operator.seek is not None:  # at a hub, the batch engine finds them in another order

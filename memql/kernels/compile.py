@@ -420,7 +420,7 @@ def _explain_null_part(context: Context, subject: Value, name: str) -> None:
     if subject is None or (kind, name) in context.notifications:
         return
     if description := describe_unknown_part(TEMPORAL_TYPES[type(subject)], name):
-        context.notify(kind, description, name)
+        context.notify(kind, description, name, is_likely_mistake=True)
 
 
 def _scatter(column: Column, positions: IntArray, length: int) -> Column:

@@ -64,6 +64,28 @@ def _after_check(candidate: str) -> str:
     return candidate
 
 
+def is_typo(name: str, known: str | None) -> bool:
+    """Return whether two names differ only in case, separators and one slip of the keyboard.
+
+    Names that are merely similar often exist side by side, and so do numbered ones.
+
+    >>> is_typo("nmae", "name"), is_typo("order_date", "Order Date"), is_typo("Users", "User")
+    (True, True, True)
+    >>> is_typo("updated_at", "created_at"), is_typo("line2", "line1")
+    (False, False)
+    """
+    if known is None:
+        return False
+    left, right = ("".join(filter(str.isalnum, text.casefold())) for text in (name, known))
+    while left and right and left[0] == right[0]:
+        left, right = left[1:], right[1:]
+    while left and right and left[-1] == right[-1]:
+        left, right = left[:-1], right[:-1]
+    if (left + right).isdigit():
+        return False
+    return max(len(left), len(right)) <= 1 or (len(left) == 2 and left == right[::-1])
+
+
 def did_you_mean(name: str, candidates: Iterable[str]) -> str | None:
     """Return a "Did you mean" hint for the closest candidate, or None."""
     best = closest(name, candidates)

@@ -6,8 +6,8 @@ import sys
 import warnings
 from collections.abc import Callable, Iterator, Sequence
 from functools import lru_cache, wraps
-from itertools import islice
-from typing import TYPE_CHECKING, Any, Final, TypeVar, cast
+from itertools import islice, repeat
+from typing import TYPE_CHECKING, Any, ClassVar, Final, Self, TypeVar, cast
 
 from msgspec.structs import asdict
 
@@ -49,7 +49,7 @@ class Record(tuple[Value, ...]):
     @staticmethod
     def of(names: tuple[str, ...], values: Sequence[Value]) -> Record:
         """Create a record from column names and values."""
-        return _record_class(names)(values)
+        return tuple.__new__(_record_class(names), values)
 
     def __reduce__(self) -> tuple[Callable[..., Record], tuple[tuple[str, ...], tuple[Value, ...]]]:
         return Record.of, (self.names, tuple(self))
@@ -75,9 +75,24 @@ class Record(tuple[Value, ...]):
         return dict(zip(self.names, self, strict=True))
 
 
+class _NamedRecord(Record):
+    """Adds the protocol of named tuples. Without it, Polars takes each record for a column."""
+
+    __slots__ = ()
+    _field_defaults: ClassVar[dict[str, Value]] = {}
+
+    def __new__(cls, *fields: Value) -> Self:
+        return tuple.__new__(cls, fields)
+
+    def _replace(self, **changed: Value) -> Record:
+        return Record.of(self.names, list(map(changed.get, self.names, self)))
+
+
 @lru_cache(maxsize=512)
 def _record_class(names: tuple[str, ...]) -> type[Record]:
-    return type("Record", (Record,), {"__slots__": (), "__module__": __name__, "names": names})
+    # Inherited annotations would be taken for the names and types of the fields.
+    members = {"__slots__": (), "__module__": __name__, "__annotations__": {}, "names": names, "_fields": names}
+    return type("Record", (_NamedRecord,), members)
 
 
 class Result(Sequence[Record]):
@@ -120,7 +135,9 @@ class Result(Sequence[Record]):
 
     def _records(self) -> Iterator[Record]:
         statement = self._statement
-        return map(_record_class(statement.columns), statement.rows()) if statement.columns else iter(())
+        if not statement.columns:
+            return iter(())
+        return map(tuple.__new__, repeat(_record_class(statement.columns)), statement.rows())
 
     def __iter__(self) -> Iterator[Record]:
         return self._records() if self._rows is None else iter(self._rows)
@@ -132,14 +149,15 @@ class Result(Sequence[Record]):
         return self.rows[index]
 
     def __repr__(self) -> str:
-        return f"<Result {', '.join(self.columns) or '(no columns)'}: {_rows(len(self))}>"
+        outline = f"<Result {', '.join(self.columns) or '(no columns)'}: {_rows(len(self))}>"
+        return "\n".join([outline, *self._notes()])
 
     def __str__(self) -> str:
         from .display.tables import preview, text_table
 
         plan = "" if self.summary.plan is None else printable(self.summary.plan) + "\n"
         table = text_table(self.columns, preview(islice(self, PREVIEW_ROWS))) if self.columns else ""
-        return plan + table + self._caption()
+        return plan + table + "\n".join([self._caption(), *self._notes()])
 
     def _repr_pretty_(self, printer: Any, _: bool) -> None:
         printer.text(str(self))
@@ -151,7 +169,12 @@ class Result(Sequence[Record]):
 
         plan = "" if self.summary.plan is None else f"<pre>{escape(printable(self.summary.plan))}</pre>"
         table = html_table(self.columns, preview(islice(self, PREVIEW_ROWS))) if self.columns else ""
-        return f"{plan}{self.draw()}{table}<p>{self._caption()}</p>"
+        # Notebooks typeset what stands between dollar signs, except inside ``pre``.
+        notes = "".join(f'<pre style="white-space: pre-wrap">{escape(note)}</pre>' for note in self._notes())
+        return f"{plan}{self.draw()}{table}<p>{self._caption()}</p>{notes}"
+
+    def _notes(self) -> list[str]:
+        return [printable(f"Note: {note.description}", keep="") for note in self.summary.notifications]
 
     def draw(self, captions: dict[str, str] | None = None) -> str:
         """Return the first nodes and relationships as SVG, which a notebook shows. Without nodes, it is empty.
@@ -235,7 +258,7 @@ class Result(Sequence[Record]):
 def reported(execute: Execute) -> Execute:
     """Decorate a public ``execute`` method, so that the caller's mistakes are reported at the caller's line.
 
-    Misspelt names become warnings. Errors in the statement lose the engine's frames, except under ``python -X dev``.
+    Likely mistakes become warnings. Errors in the statement lose the engine's frames, except under ``python -X dev``.
     """
 
     @wraps(execute)
@@ -248,8 +271,8 @@ def reported(execute: Execute) -> Execute:
             raise error.with_traceback(None) from error.__cause__
         for note in result._statement.summary.notifications:
             # Our own callers show notifications themselves, or pass the result on.
-            if note.is_misspelling and not sys._getframe(1).f_globals.get("__name__", "").startswith("memoradb."):
-                warnings.warn(printable(note.description), QueryWarning, stacklevel=2)
+            if note.is_likely_mistake and not sys._getframe(1).f_globals.get("__name__", "").startswith("memoradb."):
+                warnings.warn(printable(note.description, keep=""), QueryWarning, stacklevel=2)
         return result
 
     return cast("Execute", reporting)

@@ -119,3 +119,10 @@ def test_a_cached_plan_tells_nothing_of_a_node_that_has_been_hidden_since():
         assert all(descriptions(restricted, text) for text in texts)
         db.execute("MATCH (n:Chunk) SET n.space = 'bo'")
         assert [descriptions(restricted, text) for text in texts] == [[], [], []]
+
+
+def test_a_connected_program_is_warned_only_of_likely_mistakes(served):
+    with memoradb.connect(served.wire_url) as db, pytest.warns(memoradb.QueryWarning) as caught:
+        db.execute(OTHER_PROPERTY)
+        db.execute("MATCH (n:Invoice) RETURN n")
+    assert [CAUSES[OTHER_PROPERTY] in str(warning.message) for warning in caught] == [True]

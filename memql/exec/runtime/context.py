@@ -27,7 +27,7 @@ from memoradb.storage.view import GraphView, GraphWriter
 
 from ...functions.registry import FunctionRegistry
 from ...kernels.per_string import Memo
-from ...notifications import Notification, NotificationKind
+from ...notifications import NotificationKind, RuntimeRemark
 from .operator import Frame, Operator
 from .spill import SYSTEM_FILES, Spill, TemporaryFiles
 
@@ -195,7 +195,7 @@ class Context:
     """The implicit transaction started by a procedure's first write; it ends with the statement."""
     commit: Callable[[Callable[[Context], Any], list[Batch]], Any] | None = field(default=None, init=False)
     """Runs work on some rows in a transaction of its own, if the statement's procedures commit; see ``batched``."""
-    notifications: dict[tuple[NotificationKind, str], Notification] = field(default_factory=dict, repr=False)
+    notifications: dict[tuple[NotificationKind, str], RuntimeRemark] = field(default_factory=dict, repr=False)
     """The first notification of each kind and subject at run time; shared by the contexts of one statement."""
     is_nested: bool = False
     """Whether a procedure has issued the statement."""
@@ -218,9 +218,17 @@ class Context:
         if self.cancellation is not None:
             self.memo.check = self.cancellation.check
 
-    def notify(self, kind: NotificationKind, description: str, subject: str = "") -> None:
+    def notify(
+        self, kind: NotificationKind, description: str, subject: str = "", is_likely_mistake: bool = False
+    ) -> None:
         """Add a notification to the statement's summary, unless its run has given one of this kind and subject."""
-        self.notifications.setdefault((kind, subject), Notification(*kind.value, description))
+        self.notifications.setdefault((kind, subject), RuntimeRemark(kind, description, is_likely_mistake))
+
+    def notify_of_rows(self, kind: NotificationKind, description: str, rows: int) -> None:
+        """Count rows with a likely mistake. The summary gets one notification with their total."""
+        if (earlier := self.notifications.get((kind, description))) is not None:
+            rows += earlier.rows
+        self.notifications[kind, description] = RuntimeRemark(kind, description, True, rows)
 
     def advise(self, hint: str) -> None:
         """Say how to ask more cheaply, in case the statement runs into its time limit."""

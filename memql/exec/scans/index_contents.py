@@ -17,7 +17,7 @@ from memoradb.storage.samples import SAMPLE_MAX, Sample, SampledView, first_valu
 from memoradb.storage.view import Element, IndexDefinition, IndexKind
 
 from ...notifications import NotificationKind, alternatives
-from ...syntax.suggest import closest
+from ...syntax.suggest import closest, is_typo
 from ..runtime.context import Context
 
 SEARCH_SAMPLE: Final = 16
@@ -53,12 +53,16 @@ def explain_no_hits(context: Context, index: IndexDefinition, vector: Sequence[f
         return
     found = _sample_of(view, index, SEARCH_SAMPLE)
     kinds = [unsuitable(index, value, dimensions) for value in found.values]
+    is_likely_mistake = True
     if not kinds:
         if not _has_elements(view, index):
             # A procedure's own index is not misspelt, whatever labels the user has.
             cause = None if context.is_nested else _misspelt_label(view, index)
+            known = view.labels() if index.element is Element.NODE else view.relationship_types()
+            is_likely_mistake = cause is not None and _has_typo(index.labels, known)
         elif all(_is_missing(view, index, key) for key in index.fields):
             cause = _no_property(view, index, index.fields)
+            is_likely_mistake = _has_typo(index.fields, view.property_keys())  # otherwise the values may yet come
         else:
             cause = None
         if cause is None:
@@ -71,7 +75,11 @@ def explain_no_hits(context: Context, index: IndexDefinition, vector: Sequence[f
         description = f"The index `{index.name}` holds vectors of {lengths} dimensions, but the query has {dimensions}."
     else:
         description = f"The index `{index.name}` finds nothing. {_mismatch(index, found.values)}"
-    context.notify(NotificationKind.SEARCH_CANNOT_MATCH, description, index.name)
+    context.notify(NotificationKind.SEARCH_CANNOT_MATCH, description, index.name, is_likely_mistake)
+
+
+def _has_typo(names: Sequence[str], known: Sequence[str]) -> bool:
+    return any(is_typo(name, closest(name, known)) for name in names)
 
 
 def check_new_index(context: Context, index: IndexDefinition) -> None:

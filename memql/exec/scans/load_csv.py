@@ -34,7 +34,8 @@ class LoadCsv(Operator):
     place: str | None = None
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
-        source, warn = compile_expression(self.source), partial(context.notify, NotificationKind.EXTRA_FIELDS)
+        source = compile_expression(self.source)
+        warn = partial(context.notify, NotificationKind.EXTRA_FIELDS, is_likely_mistake=True)
         for batch in unweighted(context.batches(self.input, frame), context):
             for i in range(batch.length):
                 url = source(batch.slice(i, i + 1), context).item(0)

@@ -29,6 +29,7 @@ from ..runtime.traversal import element_slots
 from ..runtime.turns import holds_elements, single_rows
 from .merge_keys import KeyColumns, KeyWrites, Place, hashable, numbered, zipped
 from .merge_reads import Lookup, looking_up, lookups_of
+from .missing_values import warn_of_nan_keys
 from .update import Creation, Effect, apply_items, compile_items, end_slots, in_pieces, row_by_row, update_turns
 
 SHARED_ROWS_MIN: Final = 8
@@ -70,7 +71,6 @@ class Merge(Operator):
     _lookups: list[Lookup] = field(default_factory=list)
     _bound: tuple[str, ...] = ()
     _names: list[Evaluator] = field(default_factory=list)
-    _checks: list[tuple[Evaluator, str]] = field(default_factory=list)
     _create: Creation = field(default_factory=Creation)
     _on_create: tuple[Effect, ...] = ()
     _on_match: tuple[Effect, ...] = ()
@@ -78,7 +78,6 @@ class Merge(Operator):
     def __post_init__(self) -> None:
         self._create = Creation(self.nodes, self.relationships)
         self._on_create, self._on_match = compile_items(self.on_create), compile_items(self.on_match)
-        self._checks = [(compile_expression(e), v) for e, v in self.non_null]
         for element in (*self.nodes, *self.relationships):
             if element.dynamic is not None:
                 self._names.append(compile_expression(element.dynamic))
@@ -133,8 +132,11 @@ class Merge(Operator):
     # --- row by row
 
     def _row(self, row: Batch, context: Context) -> Batch:
+        self._warn_of_nan(self._key_values(row, context), context)
+        return self._checked_row(row, context)
+
+    def _checked_row(self, row: Batch, context: Context) -> Batch:
         context.check()
-        self._check(row, context)
         with looking_up(self._lookups, row, context):
             found = self._matches(row, context)
         if found:
@@ -146,15 +148,23 @@ class Merge(Operator):
         apply_items(created, self._on_create, context)
         return created
 
-    def _check(self, batch: Batch, context: Context) -> None:
-        for evaluate, variable in self._checks:
-            if (nulls := evaluate(batch, context).nulls()) is not None and nulls.any():
+    def _key_values(self, batch: Batch, context: Context) -> KeyColumns:
+        """Evaluate the pattern's properties, and reject null."""
+        values: KeyColumns = {}
+        for (variable, key), evaluate in self._keys:
+            column = evaluate(batch, context)
+            if (nulls := column.nulls()) is not None and nulls.any():
                 raise MemQLError(
                     f"Cannot merge: a property of `{show_variable(variable)}` is null.",
                     kind="SemanticError",
                     detail="MergeReadOwnWrites",
                     hint="MERGE finds elements by equality, and null equals nothing.",
                 )
+            values[variable, key] = hashable(column.values())
+        return values
+
+    def _warn_of_nan(self, values: KeyColumns, context: Context) -> None:
+        warn_of_nan_keys((key for _, key in values), list(values.values()), context)
 
     def _joined(self, batch: Batch, inner: Batch) -> Batch:
         """Join the matches in ``inner`` to their rows in ``batch``."""
@@ -171,24 +181,24 @@ class Merge(Operator):
             return [self._row(row, context) for row in single_rows(batch)]
         keys, cuts = planned
         pieces = ((batch.slice(a, b), keys[a:b]) for a, b in pairwise((0, *cuts, batch.length)))
-        return [self._batch(p, own, context) if p.length > 1 else self._row(p, context) for p, own in pieces]
+        return [self._batch(p, own, context) if p.length > 1 else self._checked_row(p, context) for p, own in pieces]
 
     def _keys_and_cuts(self, batch: Batch, context: Context) -> tuple[list[Hashable], list[int]] | None:
         """Return each row's key and the rows that must start a new batch, or None to run row by row."""
         if any(self._may_be_matched(batch.columns[name]) for name in self.subjects):
             return None
         try:
-            self._check(batch, context)
-            values = {place: hashable(evaluate(batch, context).values()) for place, evaluate in self._keys}
+            values = self._key_values(batch, context)
             ends = self._ends(batch)
             names = [evaluate(batch, context).values() for evaluate in self._names]
             changes = [found for writes in self.key_writes if (found := writes.changes(batch, values, context))]
         except MemQLError:
             return None  # an earlier row may fail first, or the failing item may never run
+        # A node has several labels, so it can match rows with other names. One name per row keeps new nodes apart.
+        if names and (changes or set(map(len, names[0])) != {1} or any(node.labels for node in self.nodes)):
+            return None
+        self._warn_of_nan(values, context)
         if names:
-            # A node has several labels, so it can match rows with other names. One name per row keeps new nodes apart.
-            if changes or set(map(len, names[0])) != {1} or any(node.labels for node in self.nodes):
-                return None
             return list(zip(zipped([*values.values(), *ends], batch.length), chain(*names[0]), strict=True)), []
         keys = zipped([*values.values(), *ends], batch.length)
         if len(self.variables) > 1:

@@ -154,8 +154,8 @@ class Tables:
         if os.path.lexists(path):
             raise ArgumentError(f"{path} exists.", hint="Delete it, or choose a new name.")
         for note in lowered.notifications:
-            if note.is_misspelling:  # a number of rows has no place for it
-                warnings.warn(printable(note.description), QueryWarning, stacklevel=2)
+            if note.is_likely_mistake:  # a number of rows has no place for it
+                warnings.warn(printable(note.description, keep=""), QueryWarning, stacklevel=2)
         write = partial(self._engine.write, lowered.sql, self._engine.address(path))
         return self._run(write, schema, lowered, stop, progress)
 
