@@ -25,7 +25,7 @@ class Condition(Struct, kw_only=True):
     _is_refuted: bool = False
 
     def is_refuted(self, view: GraphView) -> bool:
-        """Return whether such an element has been seen. The claim is then given up until the statement is planned again."""
+        """Return whether such an element has been seen. That holds until the statement is planned again."""
         if not self._is_refuted and self._has_counterexample(untracked(view)):
             self._is_refuted = True
         return self._is_refuted

@@ -123,6 +123,6 @@ def test_a_cached_plan_tells_nothing_of_a_node_that_has_been_hidden_since():
 
 def test_a_connected_program_is_warned_only_of_likely_mistakes(served):
     with memoradb.connect(served.wire_url) as db, pytest.warns(memoradb.QueryWarning) as caught:
-        db.execute(OTHER_PROPERTY)
-        db.execute("MATCH (n:Invoice) RETURN n")
+        notes = descriptions(db, "MATCH (n:Chunk) OPTIONAL MATCH (n)-->(:Invoice) RETURN n.name")
+    assert len(notes) == 2
     assert [CAUSES[OTHER_PROPERTY] in str(warning.message) for warning in caught] == [True]
