@@ -240,6 +240,15 @@ def plus(column: TemporalColumn, durations: DurationColumn) -> TemporalColumn:
 # --- differences -------------------------------------------------------------
 
 
+def _in_zone_of(column: TemporalColumn, other: TemporalColumn) -> TemporalColumn:
+    """Give local values the zones of ``other``, and any missing dates, if ``other`` holds datetimes."""
+    if other.kind != TemporalKind.DATETIME or column.kind in (TemporalKind.TIME, TemporalKind.DATETIME):
+        return column
+    dated = column if column.kind in DATED else other
+    seconds, fractions = local_datetimes(dated.local_days(), _ns_of(column)).arrays
+    return _at_instants(_instants(seconds, other, prefers_offset=False), fractions, other)
+
+
 def _pair(a: TemporalColumn, b: TemporalColumn) -> tuple[IntArray, IntArray, IntArray]:
     """Return both dates in a common zone, or zeros if a kind has none, and the difference of the times of day."""
     are_zoned = a.zones is not None and b.zones is not None
@@ -262,6 +271,7 @@ def _whole_months(start: IntArray, end: IntArray, ns: IntArray) -> IntArray:
 
 def between(a: TemporalColumn, b: TemporalColumn) -> DurationColumn:
     """Evaluate ``duration.between``."""
+    a, b = _in_zone_of(a, b), _in_zone_of(b, a)
     start, end, ns = _pair(a, b)
     months = _whole_months(start, end, ns)
     rest = end - _add_months(start, months)
@@ -275,29 +285,21 @@ def between(a: TemporalColumn, b: TemporalColumn) -> DurationColumn:
 
 def in_months(a: TemporalColumn, b: TemporalColumn) -> DurationColumn:
     """Evaluate ``duration.inMonths``."""
+    a, b = _in_zone_of(a, b), _in_zone_of(b, a)
     return DurationColumn.of(_whole_months(*_pair(a, b)), 0, 0, 0)
 
 
 def in_days(a: TemporalColumn, b: TemporalColumn) -> DurationColumn:
     """Evaluate ``duration.inDays``."""
+    a, b = _in_zone_of(a, b), _in_zone_of(b, a)
     start, end, ns = _pair(a, b)
     return DurationColumn.of(0, _whole_days(end - start, ns), 0, 0)
 
 
 def in_seconds(a: TemporalColumn, b: TemporalColumn) -> DurationColumn:
     """Evaluate ``duration.inSeconds``."""
-    kinds = (a.kind, b.kind)
-    if TemporalKind.DATETIME in kinds and TemporalKind.TIME not in kinds:
-        (start, start_ns), (end, end_ns) = _instants_beside(a, b), _instants_beside(b, a)
-        return DurationColumn.of(0, 0, end - start, end_ns - start_ns)
+    a, b = _in_zone_of(a, b), _in_zone_of(b, a)
+    if a.kind == b.kind == TemporalKind.DATETIME:
+        return DurationColumn.of(0, 0, b.arrays[0] - a.arrays[0], b.arrays[1] - a.arrays[1])
     start, end, ns = _pair(a, b)
     return DurationColumn.of(0, 0, (end - start) * DAY_SECONDS, ns)
-
-
-def _instants_beside(column: TemporalColumn, other: TemporalColumn) -> tuple[IntArray, IntArray]:
-    """Return UTC seconds and nanoseconds. A local value takes its zone, and any missing date, from ``other``."""
-    if column.kind == TemporalKind.DATETIME:
-        return column.arrays[0], column.arrays[1]
-    dated = column if column.kind in DATED else other
-    seconds, fractions = local_datetimes(dated.local_days(), _ns_of(column)).arrays
-    return _instants(seconds, other, prefers_offset=False), fractions

@@ -8,8 +8,19 @@ from __future__ import annotations
 from .calendar import DAY_NS, SECOND_NS, add_months, civil_from_days
 from .duration import Duration
 from .errors import TypeMismatch
-from .temporal import Date, DateTime, LocalDateTime, LocalTime, Time, Zone, at_instant, at_zone, days_of, ns_of, zone_of
+from .temporal import Date, DateTime, LocalDateTime, LocalTime, Time, at_instant, at_zone, days_of, ns_of, zone_of
 from .values import Value
+
+
+def _in_zone_of(value: Value, other: Value) -> Value:
+    """Give a local value the zone of ``other``, and any missing date, if ``other`` is a datetime.
+
+    Comparing the two clock readings instead would miss a change of the offset between them.
+    """
+    if not isinstance(other, DateTime) or not isinstance(value, (Date, LocalTime, LocalDateTime)):
+        return value
+    days = other.days if isinstance(value, LocalTime) else value.days
+    return at_zone(LocalDateTime(days, ns_of(value)), other.zone or other.offset)
 
 
 def _pair(a: Value, b: Value) -> tuple[int | None, int, int | None, int]:
@@ -56,6 +67,7 @@ def duration_between(a: Value, b: Value) -> Value:
     """Return the duration from ``a`` to ``b`` as whole months, whole days and the remaining time."""
     if a is None or b is None:
         return None
+    a, b = _in_zone_of(a, b), _in_zone_of(b, a)
     days_a, ns_a, days_b, ns_b = _pair(a, b)
     if days_a is None or days_b is None:
         return Duration.of(0, 0, ns_b - ns_a)
@@ -75,6 +87,7 @@ def duration_in_months(a: Value, b: Value) -> Value:
     """Return the duration from ``a`` to ``b`` in whole months."""
     if a is None or b is None:
         return None
+    a, b = _in_zone_of(a, b), _in_zone_of(b, a)
     days_a, ns_a, days_b, ns_b = _pair(a, b)
     if days_a is None or days_b is None:
         return Duration()
@@ -85,6 +98,7 @@ def duration_in_days(a: Value, b: Value) -> Value:
     """Return the duration from ``a`` to ``b`` in whole days."""
     if a is None or b is None:
         return None
+    a, b = _in_zone_of(a, b), _in_zone_of(b, a)
     days_a, ns_a, days_b, ns_b = _pair(a, b)
     if days_a is None or days_b is None:
         return Duration()
@@ -95,22 +109,9 @@ def duration_in_seconds(a: Value, b: Value) -> Value:
     """Return the duration from ``a`` to ``b`` in seconds and nanoseconds."""
     if a is None or b is None:
         return None
+    a, b = _in_zone_of(a, b), _in_zone_of(b, a)
     if isinstance(a, DateTime) and isinstance(b, DateTime):
         return Duration.of(0, 0, b.utc_ns() - a.utc_ns())
-    if isinstance(a, DateTime) != isinstance(b, DateTime):
-        # Interpret the local value in the other value's zone, since daylight saving time may change between them.
-        zoned, local = (a, b) if isinstance(a, DateTime) else (b, a)
-        assert isinstance(zoned, DateTime)
-        zone: Zone = zoned.zone if zoned.zone else zoned.offset
-        if isinstance(local, (Date, LocalDateTime)):
-            other = at_zone(LocalDateTime(local.days, ns_of(local)), zone)
-        elif isinstance(local, LocalTime):
-            other = at_zone(LocalDateTime(zoned.days, local.ns), zone)
-        else:
-            other = None
-        if other is not None:
-            difference = other.utc_ns() - zoned.utc_ns()
-            return Duration.of(0, 0, difference if isinstance(a, DateTime) else -difference)
     days_a, ns_a, days_b, ns_b = _pair(a, b)
     whole = 0 if days_a is None or days_b is None else (days_b - days_a) * DAY_NS
     return Duration.of(0, 0, whole + ns_b - ns_a)

@@ -270,21 +270,26 @@ def _between(a: Term, b: Term) -> Term:
     def with_time(a: Term, b: Term, calendar_part: Term) -> Term:
         return _sum(calendar_part, _elapsed(_moved(a, calendar_part), b))
 
-    ends = (a, b) if a.kind == b.kind == ZONED else (as_local(a), as_local(b))
-    return with_time(*ends, _months_and_days(*_on_one_clock(a, b)))
-
-
-def _seconds_between(a: Term, b: Term) -> Term:
-    if ZONED not in (a.kind, b.kind):
-        return _elapsed(as_local(a), as_local(b))
-    return _elapsed(a if a.kind == ZONED else at_zone(a, b), b if b.kind == ZONED else at_zone(b, a))
+    return with_time(a, b, _months_and_days(*_on_one_clock(a, b)))
 
 
 def _on_calendar(difference: Callable[[Term, Term], Term], a: Term, b: Term) -> Term:
     return difference(*_on_one_clock(a, b))
 
 
-lowers("duration.between", DATED, DATED)(strict(_between))
-lowers("duration.inmonths", DATED, DATED)(strict(partial(_on_calendar, _whole_months)))
-lowers("duration.indays", DATED, DATED)(strict(partial(_on_calendar, _days_between)))
-lowers("duration.inseconds", DATED, DATED)(strict(_seconds_between))
+def _of_one_kind(difference: Callable[[Term, Term], Term], a: Term, b: Term) -> Term:
+    """Apply ``difference`` to two local datetimes, or to two zoned ones. A local time takes the other's zone."""
+    if ZONED not in (a.kind, b.kind):
+        return difference(as_local(a), as_local(b))
+    start = a if a.kind == ZONED else at_zone(a, b)
+    end = b if b.kind == ZONED else at_zone(b, a)
+    return shared(difference)(start, end)
+
+
+for _name, _difference in (
+    ("duration.between", _between),
+    ("duration.inmonths", partial(_on_calendar, _whole_months)),
+    ("duration.indays", partial(_on_calendar, _days_between)),
+    ("duration.inseconds", _elapsed),
+):
+    lowers(_name, DATED, DATED)(strict(partial(_of_one_kind, _difference)))

@@ -1,12 +1,14 @@
 """Durations between temporal values."""
 
 import pytest
-from hypothesis import assume, given
+from hypothesis import assume, given, settings
 from hypothesis import strategies as st
 
+from memoradb.core import temporal_arrays as arrays
 from memoradb.core.calendar import DAY_MAX
+from memoradb.core.columns import lift
 from memoradb.core.errors import TypeMismatch
-from memoradb.core.temporal import Date, Duration, LocalTime, Time
+from memoradb.core.temporal import Date, Duration, LocalDateTime, LocalTime, Time, at_zone
 from memoradb.core.temporal_between import (
     duration_between,
     duration_in_days,
@@ -17,6 +19,31 @@ from memoradb.core.temporal_parse import parse_date, parse_datetime, parse_local
 from tests.core.core_values import datetimes, local_datetimes, local_times, temporals, times
 
 ALL = (duration_between, duration_in_months, duration_in_days, duration_in_seconds)
+KERNELS = (arrays.between, arrays.in_months, arrays.in_days, arrays.in_seconds)
+CLOCK_CHANGES = (
+    "2024-03-31T03:00[Europe/Berlin]",
+    "2024-10-27T02:00+01:00[Europe/Berlin]",
+    "2024-10-06T02:30[Australia/Lord_Howe]",  # by half an hour
+    "2018-11-04T01:00[America/Sao_Paulo]",  # a day without a midnight
+    "2011-12-31T00:00[Pacific/Apia]",  # after a day that is skipped
+)
+
+
+@st.composite
+def around_a_clock_change(draw):
+    """Draw a datetime, a local value, and the datetime that the local value means beside the first."""
+    change = parse_datetime(draw(st.sampled_from(CLOCK_CHANGES)), 0)
+    half_hours = st.integers(-6, 6).map(lambda count: count * 1800)
+    shifts = st.builds(Duration, st.sampled_from([0, 0, -1, 1]), st.integers(-1, 1), half_hours, st.integers(0, 1))
+    zoned = change.plus(draw(shifts))
+    clock = LocalDateTime(change.days, change.ns).plus(draw(shifts))
+    completions = [
+        (clock, clock),
+        (Date(clock.days), LocalDateTime(clock.days, 0)),
+        (LocalTime(clock.ns), LocalDateTime(zoned.days, clock.ns)),
+    ]
+    local, completed = draw(st.sampled_from(completions))
+    return zoned, local, at_zone(completed, change.zone)
 
 
 @given(local_datetimes, local_datetimes)
@@ -85,3 +112,39 @@ def test_a_change_of_clocks_makes_a_day_longer_or_shorter():
     assert str(duration_in_seconds(parse_date("2017-10-29"), b)) == "PT5H"
     assert str(duration_between(Time(0, 0), Time(0, 3600))) == "PT-1H"
     assert str(duration_between(LocalTime(0), Time(10**9, 3600))) == "PT1S"
+
+
+@pytest.mark.parametrize(
+    ("zoned", "local", "forward", "backward"),
+    [
+        ("2024-03-31T00:00", parse_local_datetime("2024-03-31T12:00"), "PT11H", "PT-11H"),
+        ("2024-10-27T00:00", parse_local_datetime("2024-10-27T12:00"), "PT13H", "PT-13H"),
+        ("2024-03-30T12:00", parse_local_datetime("2024-03-31T12:00"), "P1D", "P-1D"),
+        ("2024-03-31T12:00", parse_date("2024-03-31"), "PT-11H", "PT11H"),
+        ("2024-03-31T12:00", LocalTime(0), "PT-11H", "PT11H"),
+    ],
+)
+def test_a_local_value_takes_the_zone_of_a_datetime(zoned, local, forward, backward):
+    zoned = parse_datetime(f"{zoned}[Europe/Berlin]", 0)
+    assert (str(duration_between(zoned, local)), str(duration_between(local, zoned))) == (forward, backward)
+
+
+@given(around_a_clock_change())
+def test_the_start_plus_the_difference_is_the_end_when_only_one_has_a_zone(values):
+    zoned, local, meant = values
+    for difference in (duration_between, duration_in_seconds):
+        assert zoned.plus(difference(zoned, local)) == meant
+        assert meant.plus(difference(local, zoned)) == zoned
+    for difference in (duration_in_months, duration_in_days):
+        assert difference(zoned, local) == difference(zoned, meant)
+        assert difference(local, zoned) == difference(meant, zoned)
+
+
+@settings(max_examples=40)
+@given(around_a_clock_change(), st.booleans())
+def test_the_kernels_agree_around_a_clock_change(values, starts_local):
+    zoned, local, _ = values
+    a, b = (local, zoned) if starts_local else (zoned, local)
+    columns = lift([a] * arrays.ROWS_PER_ZONE), lift([b] * arrays.ROWS_PER_ZONE)
+    for difference, kernel in zip(ALL, KERNELS, strict=True):
+        assert kernel(*columns).item(0) == difference(a, b)
