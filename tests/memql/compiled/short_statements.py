@@ -114,6 +114,7 @@ VALUES = (
     "labels(b)",
     "b {{.x, from: a.id}}",
     "b {{.*}}",
+    "b {{s: null, .*}}",
     "properties(b).x",
     "coalesce(b.s, b.x, 0)",
     "CASE WHEN b.x = 1 THEN 'one' WHEN b.s < 'te' THEN b.s END",
