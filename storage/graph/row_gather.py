@@ -12,7 +12,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from memoradb.core.columns import IntArray
-from memoradb.core.sparse import sparse_routine
+from memoradb.core.sparse import row_places, sparse_routine
 
 COMPILED_MIN: Final = 64
 """Minimum number of output elements for which the compiled routine beats numpy."""
@@ -48,9 +48,5 @@ def gather_rows_slowly(
     first: NDArray[np.int32], second: NDArray[np.int32], starts: IntArray, ends: IntArray
 ) -> tuple[IntArray, IntArray]:
     """Compute ``gather_rows`` in plain numpy."""
-    count = int(ends[-1]) if len(ends) else 0
-    lengths = ends.copy()
-    lengths[1:] -= ends[:-1]
-    places = (starts - (ends - lengths)).repeat(lengths)
-    places += np.arange(count)
+    places = row_places(starts, ends)
     return first.take(places).astype(np.int64), second.take(places).astype(np.int64)
