@@ -29,9 +29,6 @@ SERVERS_MAX: Final = 10
 
 TOOL_SETS: Final = ("standard", "core", "team", "all", "query", "server-memory")
 
-QUERY_SET_RELEASE: Final = (0, 6, 0)
-"""The release that added the tool set ``query``. An earlier holder would offer all tools instead."""
-
 
 class Client(NamedTuple):
     """Client settings that MCP does not carry. The relay sends them as its first line."""

@@ -14,27 +14,22 @@ from memoradb.core.errors import ConfigurationError, DatabaseLocked
 from memoradb.core.hook_folder import HookFolder
 from memoradb.core.version import OLDEST_PEER, is_older
 from memoradb.server.hook.events import parse
-from memoradb.server.mcp.relay import QUERY_SET_RELEASE
-from memoradb.sharing import bulk
 from memoradb.sharing.holder import holder_of
 from memoradb.sharing.stopping import stop
 from tests.cli.command import memoradb as cli
 from tests.end_to_end.processes import Ports, served
-from tests.released.running import LAST_RELEASE, RELEASE_0_4, RELEASES, release_environment, release_process
+from tests.released.running import LAST_RELEASE, RELEASE_0_5, RELEASES, release_environment, release_process
 from tests.waiting import eventually
 
-FALLBACKS = {
-    "sharing.bulk.VALUE_OPTIONS": bulk.VALUE_OPTIONS_RELEASE,
-    "server.mcp.relay.QUERY_SET_RELEASE": QUERY_SET_RELEASE,
-}
+FALLBACKS: dict[str, tuple[int, int, int]] = {}
 """The code that serves only an older peer, and the first release that does not need it."""
 ORJSON = "from msgspec.json import decode as loads, encode as dumps"
-TOO_OLD = r"it is MemoraDB 0\.4\.0, but this one \(.*\) needs .* or later"
+TOO_OLD = r"it is MemoraDB 0\.5\.0, but this one \(.*\) needs .* or later"
 
 
-@pytest.mark.parametrize("name", FALLBACKS)
-def test_each_fallback_still_serves_a_supported_release(name):
-    assert FALLBACKS[name] > OLDEST_PEER, f"Delete {name}, and the version check that uses it."
+def test_each_fallback_still_serves_a_supported_release():
+    for name, release in FALLBACKS.items():
+        assert release > OLDEST_PEER, f"Delete {name}, and the version check that uses it."
 
 
 @pytest.mark.slow
@@ -74,10 +69,10 @@ def test_an_older_holder_is_named_and_a_turn_waits_until_it_has_ended(home):
     records = [{"type": role, "uuid": role, "message": {"content": text}} for role, text in said.items()]
     transcript.write_text("".join(f"{json.dumps(record)}\n" for record in records))
     ended = event("Stop", home, transcript_path=str(transcript), last_assistant_message=said["assistant"])
-    with release_process(RELEASE_0_4, home) as evaluate:
+    with release_process(RELEASE_0_5, home) as evaluate:
         with pytest.raises(DatabaseLocked, match=f"(?s)^Process {holder_of(store).pid} .*{TOO_OLD}.*upgrade"):
             memoradb.open(store)
-        assert "it is MemoraDB 0.4.0" in hook(store, event("SessionStart", home))
+        assert "it is MemoraDB 0.5.0" in hook(store, event("SessionStart", home))
         with pytest.raises(DatabaseLocked, match=TOO_OLD):
             missed.capture_or_note(parse(ended.encode()), store)
         assert evaluate("len(db.execute('MATCH (m:Memory) RETURN m'))") == 0
@@ -92,7 +87,7 @@ def test_an_older_server_is_told_to_upgrade_before_anything_is_stored(home):
     ports = Ports()
     url = f"http://127.0.0.1:{ports.http}"
     (home / "note.md").write_text("The shop listens on port 8123.")
-    with served(home / "old", ports, env=release_environment(RELEASE_0_4)):
+    with served(home / "old", ports, env=release_environment(RELEASE_0_5)):
         with pytest.raises(ConfigurationError, match=TOO_OLD):
             memoradb.connect(ports.wire_url)
         ended = parse(event("Stop", home, last_assistant_message="Done.").encode())._replace(remote=(url,))
@@ -144,9 +139,9 @@ def test_the_hook_replaces_an_older_background_holder(home, monkeypatch):
         return started[-1]
 
     monkeypatch.setattr(command, "start_background", start_and_keep)
-    with release_process(RELEASE_0_4, home) as evaluate:
+    with release_process(RELEASE_0_5, home) as evaluate:
         evaluate("db.memory.store('Answer briefly', type='preference')")
-    with background_holder(RELEASE_0_4, store) as process:
+    with background_holder(RELEASE_0_5, store) as process:
         try:
             assert "Answer briefly" in hook(store, event("SessionStart", home))
             assert process.wait(60) == 0

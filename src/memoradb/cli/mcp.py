@@ -22,8 +22,7 @@ from typing import TYPE_CHECKING, BinaryIO, Final
 from memoradb.core import model_marks
 from memoradb.core.errors import ConfigurationError, DatabaseLocked, MemoraDBError
 from memoradb.core.local_paths import is_same, path_of
-from memoradb.core.version import is_older
-from memoradb.server.mcp.relay import QUERY_SET_RELEASE, Client, Relay
+from memoradb.server.mcp.relay import Client, Relay
 from memoradb.sharing.attach import attach
 from memoradb.sharing.call import Connection
 from memoradb.sharing.claim import Claim
@@ -94,7 +93,6 @@ class Conversation:
     def __init__(self, directory: str, client: Client) -> None:
         self._directory = directory
         self._relay = Relay(client)
-        self._tool_set = client.tools
         self._input, self._output = _protocol_input(), _protocol_output()
         self._sending = threading.Lock()
         """Guards sending to the server and replacing it."""
@@ -155,13 +153,6 @@ class Conversation:
         if isinstance(found, McpHolder):
             self._holder = found
             return found.connection
-        if self._tool_set == "query" and is_older(found.holder.version, QUERY_SET_RELEASE):
-            found.close()
-            raise DatabaseLocked(
-                f"Process {found.holder.pid} has the database open. It is MemoraDB {found.holder.version}, "
-                "which lacks `--tools query`.",
-                hint="End or upgrade that process.",
-            )
         return found
 
     def _send(self, lines: list[bytes]) -> None:

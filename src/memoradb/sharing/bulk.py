@@ -19,7 +19,6 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.errors import ArgumentError, OutcomeUnknown
-from memoradb.core.version import is_older
 from memoradb.database import Database
 
 from .attach import attach
@@ -30,23 +29,11 @@ if TYPE_CHECKING:
     from memoradb.server.wire.calls import Running
 
     from .call import Connection
-    from .holder import Holder
 
 Report: TypeAlias = Callable[[str, float], None]
 
 _FILES: Final = frozenset(("path", "table", "directory", "nodes", "relationships", "bad_rows"))
 """The arguments of imports and exports that name files."""
-
-VALUE_OPTIONS_RELEASE: Final = (0, 6, 0)
-"""The release that added ``VALUE_OPTIONS``."""
-_OF_ALL_FORMATS: Final = frozenset(("dates", "guess_types", "id_type", "null", "trim", "vectors"))
-VALUE_OPTIONS: Final = {
-    "import_csv": frozenset(("vectors",)),
-    "import_graphml": _OF_ALL_FORMATS | {"encoding"},
-    "import_jsonl": _OF_ALL_FORMATS,
-    "import_tables": _OF_ALL_FORMATS | {"array_delimiter"},
-}
-"""The arguments of each import that an earlier holder lacks."""
 
 
 def run(place: str | Database, operation: str, arguments: Mapping[str, Any], report: Report) -> dict[str, Any]:
@@ -122,17 +109,6 @@ def forward_method(holder: Connection, operation: str, arguments: Mapping[str, A
     return done["rows"] if "rows" in done else (Exported if "files" in done else Imported)(**fields)
 
 
-def _check_value_options(holder: Holder, operation: str, arguments: Mapping[str, Any]) -> None:
-    """Refuse an argument that the holder lacks. The holder itself would report only an internal failure."""
-    lacking = sorted(name for name in arguments if name in VALUE_OPTIONS.get(operation, ()))
-    if lacking and is_older(holder.version, VALUE_OPTIONS_RELEASE):
-        raise ArgumentError(
-            f"Process {holder.pid} has the database open. It is MemoraDB {holder.version}, "
-            f"which lacks the option `{lacking[0]}` for this format.",
-            hint="End or upgrade that process, and run the import again.",
-        )
-
-
 def _forward(holder: Connection, operation: str, arguments: Mapping[str, Any], report: Report) -> dict[str, Any]:
     from memoradb.server.client.connections import send_patiently
     from memoradb.server.wire.calls import Calling
@@ -141,7 +117,6 @@ def _forward(holder: Connection, operation: str, arguments: Mapping[str, Any], r
         if error := holder.silence(since):
             raise error
 
-    _check_value_options(holder.holder, operation, arguments)
     plain = {
         name: value if name == "parameters" else json.loads(json.dumps(value, default=_for_holder))
         for name, value in arguments.items()
