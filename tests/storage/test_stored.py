@@ -15,13 +15,14 @@ from tests.bucket.served import serving
 from tests.cli.command import memoradb as command
 from tests.end_to_end.processes import Ports, served
 from tests.ports import free_port
+from tests.released.running import RELEASES
 from tests.storage.archives import about, ask, unpack
-from tests.storage.stored import sample_aged, sample_types, sample_users
+from tests.storage.stored import sample_aged, sample_documents, sample_types, sample_users
 from tests.storage.stored.sample_database import dump
 from tests.storage.stored.sample_memories import KEY
 from tests.traces import traces
 
-WITH_MEMORIES = pytest.mark.parametrize("release", ["14e83bd", "4312983", "0b76467", "145c3a2", "5c8d172"])
+WITH_MEMORIES = pytest.mark.parametrize("release", RELEASES)
 
 
 @pytest.mark.parametrize("name", ["67932ab-closed", "67932ab-killed"])
@@ -43,6 +44,7 @@ def test_a_database_of_an_earlier_version_has_all_that_it_had(name, tmp_path):
         ("sparse-closed", sample_types),
         (sample_aged.NAME, sample_aged),
         ("split-aged", sample_aged),
+        (sample_documents.NAME, sample_documents),
     ],
 )
 def test_a_graph_with_a_long_history_has_every_state_that_it_had(name, sample, tmp_path):
@@ -68,9 +70,7 @@ def test_a_database_with_redacted_records_and_a_pending_erasure_is_purged(tmp_pa
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    "name", ["67932ab-killed", "14e83bd-closed", "4312983-closed", "0b76467-closed", "145c3a2-closed", "5c8d172-closed"]
-)
+@pytest.mark.parametrize("name", ["67932ab-killed", *(f"{release}-closed" for release in RELEASES)])
 def test_a_database_of_an_earlier_version_can_be_erased_from(name, tmp_path):
     unpack(name, tmp_path)
     (directory,) = {path.parent for path in tmp_path.rglob("log") if path.is_dir()}

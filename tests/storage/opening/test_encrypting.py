@@ -36,6 +36,7 @@ from memoradb.storage.opening.salvage import salvage
 from tests import campaigns
 from tests.cli.command import memoradb as command
 from tests.ports import free_port
+from tests.released.running import RELEASES
 from tests.server.several_databases import several
 from tests.storage.archives import ask, unpack
 from tests.storage.stored.sample_database import dump
@@ -246,9 +247,7 @@ def test_a_half_encrypted_store_says_so_and_a_damaged_one_is_left_alone(tmp_path
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    "name", ["67932ab-killed", "14e83bd-killed", "4312983-killed", "0b76467-killed", "145c3a2-killed", "5c8d172-killed"]
-)
+@pytest.mark.parametrize("name", [f"{release}-killed" for release in ("67932ab", *RELEASES)])
 def test_a_store_of_an_earlier_release_can_be_encrypted(name, tmp_path):
     expected = unpack(name, folder := tmp_path / "stored")
     (path,) = {found.parent for found in folder.rglob("log") if found.is_dir()}

@@ -61,4 +61,4 @@ def answers(db):
 if __name__ == "__main__":
     with TemporaryDirectory() as temporary:
         make(Path(temporary))
-        sample_types.pack(NAME, Path(temporary), STATES)
+        sample_types.pack(NAME, Path(temporary), answers)

@@ -55,24 +55,29 @@ def make(folder):
 
 
 def answers(db, states=STATES):
-    """Yield the count and a hash of the rows of each statement: on the present, the changes and every past state."""
+    """Yield the answers about the present, the changes and every past state."""
     transactions = sorted(set(db.execute(CHANGES).column("transaction")))
     past = [f"AS OF TRANSACTION {number} {statement}" for number in transactions for statement in states]
-    for statement in (*states, CHANGES, *past):
+    return digests(db, (*states, CHANGES, *past))
+
+
+def digests(db, statements):
+    """Yield the count and a hash of the rows of each statement."""
+    for statement in statements:
         rows = sorted(json.dumps(list(row), sort_keys=True) for row in db.execute(statement).rows)
         yield {"statement": statement, "rows": len(rows), "sha256": sha256("\n".join(rows).encode()).hexdigest()}
 
 
-def pack(name, folder, states):
+def pack(name, folder, ask):
     """Write the archive of ``folder/db``, and then its answers, since opening it may write."""
     with tarfile.open(Path(__file__).with_name(f"{name}.tar.gz"), "w:gz") as archive:
         archive.add(folder / "db", "db", filter=without_owner)
     with memoradb.open(folder / "db") as written:
-        lines = [json.dumps(answer) + "\n" for answer in answers(written, states)]
+        lines = [json.dumps(answer) + "\n" for answer in ask(written)]
     Path(__file__).with_name(f"{name}.jsonl").write_text("".join(lines))
 
 
 if __name__ == "__main__":
     with TemporaryDirectory() as temporary:
         make(Path(temporary))
-        pack("145c3a2-types", Path(temporary), STATES)
+        pack("145c3a2-types", Path(temporary), answers)
