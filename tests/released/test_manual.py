@@ -12,31 +12,12 @@ from tests import campaigns
 from tests.docs.doc_blocks import parse_page, read_page
 from tests.docs.doc_rendering import agrees
 from tests.docs.doc_runner import ROOT, PageRun
+from tests.released.changed_outputs import PRINTS_OTHERWISE
 from tests.released.running import RELEASES
 
 _PATHS = re.compile(r"\bfrom (memoradb[\w.]*) import ([\w, ]+)|(?:`|import )(memoradb(?:\.\w+)+)(?=[`(\s])")
 _FILES = (".json", ".toml", ".mcpb", ".yaml", ".service")
 _NODE = re.compile(r"\(((?::\w+)*) ?(?:\{([^{}]*)\})?\)")
-PRINTS_OTHERWISE = {
-    "docs/memory/import.md": "an import says how to undo it",
-    "docs/memory/notes.md": "an import says how to undo it",
-    "docs/memory/server-memory.md": "an import says how to undo it",
-    "docs/memory/hooks.md": "a session's start asks for rules",
-    "docs/guides/first-ten-minutes.md": "the briefing has each day once",
-    "docs/memory/index.md": "times have seconds",
-    "docs/memory/operations.md": "recall has other reasons and memories more properties",
-    "docs/memory/programs.md": "`match` is measured against chance",
-    "docs/memql/aggregates.md": "the hint for a variable beside an aggregate",
-    "docs/memql/call.md": "the version",
-    "docs/memql/explain-profile.md": "the length of a list is estimated through WITH",
-    "docs/memql/search.md": "a full-text index without options has stop words and Lucene's scale",
-    "docs/operations/http-api.md": "the version",
-    "docs/operations/cluster.md": "the cluster's format",
-    "docs/operations/mcp.md": "the schema lists the properties of relationships",
-    "docs/operations/python-api.md": "the hint for an undefined variable",
-    "docs/operations/settings.md": "there are more settings",
-}
-"""The pages whose examples run, but print something else on purpose. The others print what they did."""
 
 
 def released_pages(release):
@@ -101,11 +82,23 @@ def test_the_examples_of_a_released_page_run(release, name, tmp_path, monkeypatc
     with PageRun(page, tmp_path) as run:
         outcomes = [(block, run.run(block)) for block in promised(page)]
     assert outcomes
-    for block, outcome in outcomes if name not in PRINTS_OTHERWISE else ():
+    problems = []
+    for block, outcome in outcomes:
         if block.result and outcome.compared:
             texts = block.result.text, outcome.text
             is_same = agrees(*texts, outcome.ordered) or agrees(*map(with_sorted_nodes, texts), outcome.ordered)
-            assert is_same, f"{block.text}\nprints\n{outcome.text}"
+            example = release, name, block.start + 1
+            if is_same and example in PRINTS_OTHERWISE:
+                problems.append(f"{example} prints what it did. Delete its exemption.")
+            elif not is_same and example not in PRINTS_OTHERWISE:
+                problems.append(f"{example}\n{block.text}\nprints\n{outcome.text}")
+    assert not problems, "\n\n".join(problems)
+
+
+def test_each_exemption_names_an_example_with_an_output():
+    for release, name, line in PRINTS_OTHERWISE:
+        page = parse_page(PAGES[release, name], ROOT / name)
+        assert line in [block.start + 1 for block in promised(page) if block.result], (release, name)
 
 
 def import_paths():
