@@ -36,7 +36,7 @@ def as_column(values: Sequence[Value], name: str) -> Column:
         if values.dtype.kind == "f":
             return TypedColumn(Kind.FLOAT, values.astype(np.float64))
         if values.dtype.kind == "b":
-            return TypedColumn(Kind.BOOLEAN, values.copy())
+            return TypedColumn(Kind.BOOLEAN, values.astype(np.bool_))
     if type(values) is np.ndarray and values.ndim == 2 and values.dtype.char in "efd":
         if lists := float_lists(values):
             return lists
