@@ -2,25 +2,28 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from itertools import chain, islice
-from typing import TypeAlias
+from typing import Final, TypeAlias
 
 from memoradb.core.columns import Column, ListColumn, StringColumn, lift
 from memoradb.core.errors import MemoraDBError
 from memoradb.core.values import Value
 from memoradb.core.vectors import Vector, as_floats
 
-from .guessing import Guess, guessed_note
+from .guessing import NULL_MARKERS, Guess, guessed_note
 from .header import PREVIEW_ROWS, Field, reader_of
 from .rows import NodeRows, R, RelationshipRows, Source, without
 from .text_values import Parser, dimensions_of, parse_vector
 from .value_options import ValueOptions
-from .wording import ADVICE, no_effect, option
+from .wording import ADVICE, counted_rows, no_effect, option
 
 _Table: TypeAlias = tuple[bool, tuple[str, ...]]
 """Whether the rows are nodes, and their labels or type if all rows of a part have the same."""
+_COLUMNS_SHOWN_MAX: Final = 10
+"""Columns that a note names."""
 
 
 class Converted:
@@ -33,6 +36,8 @@ class Converted:
         self._notes: dict[str, None] = {}
         self._parsers: dict[_Table, dict[str, Parser]] = {}
         self._examined: set[tuple[_Table, str]] = set()
+        self._markers: dict[tuple[str, str], Counter[str]] = {}
+        """For a file and a text such as NULL, the number of rows that have it in each column."""
         self._vectors_found: set[str] = set()
         self._id_properties: set[str] = set()
         self._is_id_type_used = False
@@ -44,7 +49,7 @@ class Converted:
 
     @property
     def notes(self) -> Sequence[str]:
-        return [*self._source.notes, *self._notes, *self._unused_options()]
+        return [*self._source.notes, *self._notes, *self._marker_notes(), *self._unused_options()]
 
     def nodes(self) -> Iterator[NodeRows]:
         for rows in self._source.nodes():
@@ -111,7 +116,20 @@ class Converted:
                 rows.columns[name] = _mapped(name, column, partial(_parsed_if_text, parser), wrong)
             elif (table, name) not in self._examined and name not in rows.declared:
                 self._advise_vectors(rows, name)
+        self._count_markers(rows)
         return without(rows, wrong)
+
+    def _count_markers(self, rows: NodeRows | RelationshipRows) -> None:
+        for name, column in rows.columns.items():
+            for marker, count in Counter(filter(NULL_MARKERS.__contains__, _texts_in(column))).items():
+                self._markers.setdefault((rows.describe(0, "").file, marker), Counter())[name] += count
+
+    def _marker_notes(self) -> Iterator[str]:
+        for (file, marker), counts in self._markers.items():
+            columns = [f"`{name}` ({counted_rows(count)})" for name, count in counts.most_common(_COLUMNS_SHOWN_MAX)]
+            more = f" and {len(counts) - len(columns):,} more" if len(counts) > len(columns) else ""
+            way = f"{option('null', marker)} makes it a missing value"
+            yield f"{file}: {marker!r} is stored as text in {', '.join(columns)}{more}; {way}"
 
     def _advise_vectors(self, rows: NodeRows | RelationshipRows, name: str) -> None:
         """Name the option for a column whose first values are equally long lists of numbers, written as text."""

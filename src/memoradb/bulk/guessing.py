@@ -3,15 +3,19 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from datetime import datetime
-from itertools import filterfalse
+from itertools import filterfalse, islice
 from typing import Final
 
 from .spellings import DAY_FIRST, DECIMAL_COMMAS, DIGITS_MAX, MONTH_FIRST, SPELLINGS, Spelling
 from .text_values import dimensions_of
 
 SEE_NULL: Final = "if it holds numbers or dates, see --null"
+NULLS: Final = frozenset(("NULL", "null", "\\N", "N/A", "n/a", "NaN", "nan"))
+"""What programs write for a missing value, and for nothing else."""
+NULL_MARKERS: Final = NULLS | {"NA", "#N/A", "<NA>", "NaT", "None", "Null", "(null)"}
+"""The texts that are reported as possibly missing values. They decide nothing, since NA is also Namibia."""
 
 
 def _lines(form: str) -> re.Pattern[str]:
@@ -172,10 +176,16 @@ class Guess:
         elif "date" in self.type and (impossible := _impossible_date(dict.fromkeys(texts))):
             self.type, self.obstacle = "string", impossible
         elif self.type == "string":
-            sample = texts[:_SAMPLE]
-            if before or 2 * sum(bool(_VALUE.fullmatch(t) or _NUMERIC.fullmatch(t)) for t in sample) >= len(sample):
+            # However many values are missing, their marker counts once at most.
+            distinct = dict.fromkeys(islice(filterfalse(NULL_MARKERS.__contains__, texts), _SAMPLE))
+            if before or _are_mostly_values(texts[:_SAMPLE]) or _are_mostly_values(distinct):
                 others = list(filterfalse(_VALUE.fullmatch, texts))
                 self.obstacle = next(filterfalse(_NUMERIC.fullmatch, others), others[0] if others else None)
+
+
+def _are_mostly_values(texts: Collection[str]) -> bool:
+    """Return whether at least half of the texts look like numbers, dates or booleans."""
+    return 2 * sum(bool(_VALUE.fullmatch(text) or _NUMERIC.fullmatch(text)) for text in texts) >= len(texts) > 0
 
 
 def guessed_note(types: Mapping[str, str]) -> str:

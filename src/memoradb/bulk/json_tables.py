@@ -16,7 +16,7 @@ from .assembly import Assembly
 from .bad_rows import BadRow
 from .flattening import Note, flat_object
 from .foreign import check_record
-from .guessing import SEE_NULL, Guess
+from .guessing import NULL_MARKERS, SEE_NULL, Guess
 from .header import PREVIEW_ROWS, Field, Header, Role
 from .ids import Keys
 from .json_files import Records
@@ -145,7 +145,9 @@ def _possible_nulls(records: list[dict[str, Any]], options: ValueOptions) -> Ite
         guess = Guess()
         guess.see(str(value) for value in values if type(value) in (str, int, float))
         if text := guess.possible_null:
-            yield f"`{name}` has the text {text[:40]!r}; {SEE_NULL}"
+            # ``conversion`` names the option for a usual marker.
+            ending = " among numbers or dates" if text in NULL_MARKERS else f"; {SEE_NULL}"
+            yield f"`{name}` has the text {text[:40]!r}{ending}"
 
 
 def _conversions(record: dict[str, Any], options: ValueOptions) -> list[str]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from typing import Any, Final
 
 import numpy as np
@@ -11,9 +12,34 @@ from memoradb.core.errors import ArgumentError, EntityNotFound, MemoraDBError
 from memoradb.core.semantics import equivalence_key
 
 from .endpoint_keys import NodeKey
+from .wording import counted_rows
 
 TABLE_SPREAD: Final = 8
 """Maximum array entries per key for direct lookup. Sparser integer keys use binary search."""
+
+
+def blank_rows(keys: Column) -> IntArray:
+    """Return the rows whose key is NaN or an empty string. These are values, but often stand for a missing one."""
+    if isinstance(keys, TypedColumn):
+        return np.flatnonzero(keys.data != keys.data)
+    return np.flatnonzero([key == "" or (type(key) is float and math.isnan(key)) for key in keys.values()])
+
+
+def require_keys(keys: Column, what: str, first_row: int) -> None:
+    """Raise ``ArgumentError`` if a key is null, counting the blank ones too. ``what`` names the column."""
+    if (nulls := keys.nulls()) is None:
+        return
+    missing = nulls.copy()
+    missing[blank_rows(keys)] = True
+    raise ArgumentError(
+        f"Row {first_row + int(np.argmax(nulls))}: {what} is null. It is missing (None, NaN, NaT, NA or an empty "
+        f"string) in {counted_rows(int(missing.sum()))} of {len(keys):,}.",
+        hint=f"{_loaded_before(first_row)} Give these rows a key, or leave them out.",
+    )
+
+
+def _loaded_before(first_row: int) -> str:
+    return "Nothing of this part was loaded; the parts before it are." if first_row else "Nothing was loaded."
 
 
 class KeyLookup:
@@ -59,9 +85,7 @@ class KeyLookup:
 
     def ids(self, keys: Column, name: str, first_row: int) -> IntArray:
         """Return the node id for each key. Errors name the first row whose key is null or unknown."""
-        nulls = keys.nulls()
-        if nulls is not None:
-            raise ArgumentError(f"Row {first_row + int(np.argmax(nulls))}: `{name}` is null.")
+        require_keys(keys, f"`{name}`", first_row)
         if isinstance(keys, TypedColumn) and keys.kind == Kind.INTEGER and self._numbers is not None:
             found = self._by_table(keys.data) if self._table is not None else self._by_search(keys.data)
         else:
@@ -72,9 +96,7 @@ class KeyLookup:
             raise EntityNotFound(
                 f"Row {first_row + row}: there is no node {self._what} for `{name}` = {keys.item(row)!r}.",
                 detail="NodeNotFound",
-                hint="Nothing of this part was loaded; the parts before it are."
-                if first_row
-                else "Nothing was loaded.",
+                hint=_loaded_before(first_row),
             )
         return found
 

@@ -7,6 +7,7 @@ an array for dense integers, otherwise by binary search or a dictionary.
 
 from __future__ import annotations
 
+import warnings
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import Any
@@ -15,7 +16,7 @@ import numpy as np
 
 from memoradb.core import signals
 from memoradb.core.columns import Column, IntArray
-from memoradb.core.errors import ArgumentError, EntityNotFound, TypeMismatch, UniqueViolation
+from memoradb.core.errors import ArgumentError, EntityNotFound, QueryWarning, TypeMismatch, UniqueViolation
 from memoradb.core.semantics import check_storable, equivalence_key
 from memoradb.core.values import Value
 from memoradb.storage.engine import Engine
@@ -23,10 +24,10 @@ from memoradb.storage.transactions.transaction import Transaction
 from memoradb.storage.view import Element, IndexDefinition, IndexKind
 
 from . import tables as parts
-from .columns import Columns, as_ids, check_name, named
+from .columns import Columns, as_column, as_ids, check_name, named
 from .endpoint_keys import Endpoint, Execute, NodeKey, node_key_of, parse_endpoint
-from .frames import columns_of
-from .keys import KeyLookup
+from .frames import columns_of, is_pandas
+from .keys import KeyLookup, blank_rows, require_keys
 from .tables import TableParts
 
 Progress = Callable[[int, int], None] | None
@@ -51,7 +52,9 @@ class BulkLoader:
         self._ensure_unique(label, key)
         done = 0
         for columns, rows in tables.parts(parts.PART_ROWS):
-            self._create_nodes((label,), _keyed(columns, key, done), rows, done)
+            _require_key(columns, key, done)
+            self._create_nodes((label,), columns, rows, done)
+            _warn_of_blank_key(columns, key, done, stacklevel=6)
             done += rows
             if progress is not None:
                 progress(done, tables.rows)
@@ -65,19 +68,21 @@ class BulkLoader:
         labels = (label,) if isinstance(label, str) else tuple(label)
         for name in labels:
             check_name(name, "A label")
-        ready, rows = columns_of(columns)
+        ready, rows = _keyed_columns(columns, [key], "the key ")
         if key is not None and key not in ready:
             raise ArgumentError(f"There is no column `{key}` to be the key; there are {named(ready)}.")
         if key is not None and not labels:
             raise ArgumentError(f"A key such as `{key}` identifies nodes of a label: give one.")
+        _require_key(ready, key, 0)
         if labels:
             self._ensure_unique(labels[0], key)
         ids: list[int] = []
         for start in range(0, rows, parts.PART_ROWS):
             stop = min(rows, start + parts.PART_ROWS)
             part = {name: column.slice(start, stop) for name, column in ready.items()}
-            ids.extend(self._create_nodes(labels, _keyed(part, key, start), stop - start, start).tolist())
+            ids.extend(self._create_nodes(labels, part, stop - start, start).tolist())
         self._settle()
+        _warn_of_blank_key(ready, key, 0, stacklevel=4)
         return ids
 
     def _create_nodes(self, labels: Sequence[str], columns: Columns, rows: int, first_row: int) -> IntArray:
@@ -163,7 +168,7 @@ class BulkLoader:
     def relationship_frame(self, type: str, frame: Any, source: object, target: object) -> int:
         """Like ``relationships``, for columns in memory. All keys are looked up before anything is written."""
         check_name(type, "A relationship type")
-        columns, rows = columns_of(frame)
+        columns, rows = _keyed_columns(frame, [source, target], "")
         start = parse_endpoint("source", source, list(columns), "The data frame")
         end = parse_endpoint("target", target, list(columns), "The data frame")
         if not rows:
@@ -176,6 +181,8 @@ class BulkLoader:
 
     def _lookups(self, start: Endpoint, end: Endpoint, columns: Columns) -> tuple[KeyLookup, KeyLookup]:
         starts, ends = columns[start.column], columns[end.column]
+        for name in (start.column, end.column):  # before missing values are sought among the nodes
+            require_keys(columns[name], f"`{name}`", 0)
         start_key, end_key = node_key_of(start, starts, self._execute), node_key_of(end, ends, self._execute)
         if start_key == end_key:
             shared = self._lookup(start_key, [starts, ends])
@@ -224,11 +231,30 @@ class BulkLoader:
             transaction.commit()
 
 
-def _keyed(columns: Columns, key: str | None, first_row: int) -> Columns:
-    """Return the columns after checking that every row has the key."""
-    if key is not None and (nulls := columns[key].nulls()) is not None:
-        raise ArgumentError(f"Row {first_row + int(np.argmax(nulls))}: the key `{key}` is null.")
-    return columns
+def _keyed_columns(frame: Any, keys: Sequence[object], prefix: str) -> tuple[dict[str, Column], int]:
+    """Convert a frame. Empty strings among numeric keys make that fail, and the missing keys are the better error."""
+    try:
+        return columns_of(frame)
+    except TypeMismatch:
+        for key in keys if is_pandas(frame) else ():
+            if isinstance(key, str) and list(frame.columns).count(key) == 1:
+                require_keys(as_column(frame[key], key), f"{prefix}`{key}`", 0)
+        raise
+
+
+def _require_key(columns: Columns, key: str | None, first_row: int) -> None:
+    if key is not None:
+        require_keys(columns[key], f"the key `{key}`", first_row)
+
+
+def _warn_of_blank_key(columns: Columns, key: str | None, first_row: int, stacklevel: int) -> None:
+    if key is not None and len(rows := blank_rows(columns[key])):
+        row = int(rows[0])
+        message = (
+            f"Row {first_row + row}: the key `{key}` is {columns[key].item(row)!r}, which is stored as a value. "
+            "If it means that the key is missing, leave out such rows."
+        )
+        warnings.warn(message, QueryWarning, stacklevel=stacklevel)
 
 
 def _slots(transaction: Transaction, ids: IntArray, first_row: int) -> IntArray:

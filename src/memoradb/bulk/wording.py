@@ -39,6 +39,11 @@ def option(name: str, value: str) -> str:
     return f"--{name} {quoted(value)}"
 
 
+def counted_rows(count: int) -> str:
+    """Put a number of rows into words."""
+    return "1 row" if count == 1 else f"{count:,} rows"
+
+
 def no_effect(given: str, reason: str) -> str:
     """Return the note for an option that the import cannot obey."""
     return f"{given} has no effect: {reason}"
