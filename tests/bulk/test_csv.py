@@ -110,7 +110,7 @@ def test_lists_options_and_several_columns_for_one_property(db, tmp_path, reader
 @pytest.mark.parametrize(
     ("header", "relationships", "message"),
     [
-        ("a:strange", False, "unknown type `strange`"),
+        ("b:int,a:strange", False, "unknown type `strange`"),
         ("a,a", False, "`a` is there twice"),
         (":ID,:ID", False, "2 columns :ID"),
         (":START_ID", False, "a file of nodes has no column :START_ID"),

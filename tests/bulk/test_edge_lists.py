@@ -80,6 +80,7 @@ def test_shared_values_alone_make_no_edge_list(load, text):
         "land_code,land,border_code\nSE,Sweden,NO\nNO,Norway,FI\n",
         "winner,loser\nAda,Bo\nBo,Cy\n",
         "1,2,0.5\n2,3,0.5\n",
+        "Ada\tknows\tBo\nBo\tknows\tCy\n",
     ],
 )
 def test_an_ambiguous_table_names_the_option_that_settles_it(text):
@@ -161,3 +162,20 @@ def test_an_interrupted_edge_list_resumes_without_doubling(db, monkeypatch, part
     with pytest.raises(InterruptedError):
         db.import_csv(path, progress=interrupt)
     assert db.import_csv(path, resume=True).nodes == 10 and edges(db) == chain
+
+
+@pytest.mark.parametrize("line", ["{0}\t{1}\t{2}\n", "{0} {1} {2}\n", "{0},{2},{1}\n"])
+@pytest.mark.parametrize(("argument", "name"), [("relationships", "facts.txt"), ("directory", "edges.txt")])
+def test_triples_need_no_header(db, line, argument, name):
+    triples = [("Ada", "knows", "Bo"), ("Bo", "knows", "Cy"), ("Cy", "likes", "Ada"), ("Di", "likes", "Bo")]
+    db.import_csv(**{argument: saved("".join(line.format(*triple) for triple in triples), name)})
+    assert sorted(db.execute("MATCH (a)-[r]->(b) RETURN a.id, type(r), b.id").rows) == triples
+
+
+def test_a_header_with_a_column_of_types_is_no_triple(db):
+    assert db.import_csv(saved("a,b,type\na,b,X\nb,c,X\n", "edges.csv")).relationships == 2
+
+
+def test_a_first_line_that_may_be_a_triple_is_not_advised_as_column_names():
+    error = memoradb("import", "--relationships", saved("Ada,knows,Bo\nCy,likes,Di\n")).exception
+    assert "put a header line before it" in str(error) and '"Ada"' not in str(error)

@@ -45,3 +45,34 @@ def test_a_query_that_misses_a_label_in_the_own_store_names_the_graph_beside_it(
     assert "For ./graph.memoradb, add --data graph.memoradb" in memoradb("query", "MATCH (c:Customers) RETURN c").stderr
     assert "graph.memoradb" not in memoradb("query", "MATCH (n:Note) RETURN n").stderr
     assert "add --data" not in memoradb("query", "--data", "graph.memoradb", "MATCH (n:Note) RETURN n").stderr
+
+
+@pytest.mark.parametrize("users", [3, 9], ids=["all are ids of films too", "some are not"])
+def test_tables_shaped_like_movielens_become_users_who_rate_films_with_the_printed_command(users):
+    films = range(1, 6)
+    tables = {
+        "movies": ["movieId,title,genres", *(f"{film},Film {film} (1995),Comedy|Drama" for film in films)],
+        "links": ["movieId,imdbId,tmdbId", *(f"{film},011470{film},86{film}" for film in films)],
+        "ratings": ["userId,movieId,rating,timestamp"],
+        "tags": ["userId,movieId,tag,timestamp", "2,1,funny,1445714994", "2,1,long,1445714996", "3,4,sad,1445715000"],
+    }
+    for user in range(1, users + 1):
+        tables["ratings"] += (f"{user},{film},3.5,964982703" for film in films)
+    Path("ml").mkdir()
+    for name, lines in tables.items():
+        Path(f"ml/{name}.csv").write_text("\n".join(lines))
+    again = memoradb(*shlex.split(memoradb("import", "ml").stderr.splitlines()[-1])[1:])
+    assert again.exit_code == 0 and "start over" not in again.stderr
+    with package.open("graph-2.memoradb") as db:
+        rated = db.execute("MATCH (u:User)-[r:RATINGS]->(:Movies) RETURN count(DISTINCT u), sum(r.rating)")
+        assert rated.rows == [(users, users * 5 * 3.5)]
+        assert db.execute("MATCH (:User)-[:TAGS]->(:Movies)<--(:Links) RETURN count(*)").value() == 3
+        assert db.execute("MATCH (u:User) RETURN count(*)").value() == users
+
+
+def test_no_command_is_printed_that_would_leave_out_the_same_rows_again():
+    Path("people.csv").write_text("id,name\n1,Ana\n2,Bo\n")
+    Path("knows.csv").write_text("source,target\n1,2\n2,9\n")
+    Path("pets.csv").write_text("name,person_id\nRex,2\n")
+    result = memoradb("import", ".")
+    assert result.exit_code == 3 and "correct the bad rows" in result.stderr and "memoradb import" not in result.stderr

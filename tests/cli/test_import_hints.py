@@ -93,6 +93,13 @@ HINTS = {
         EDGES,
         "people.csv --relationships R=r.csv",
     ),
+    "an end without a table": Hint(
+        PEOPLE | {"r.csv": "club_id,person_id\n1,2\n"},
+        r'as in (--from "\S+") and (--to "\S+")',
+        ["Bo"],
+        "MATCH (:Club {id: 1})-[:R]->(p:People) RETURN p.name",
+        "people.csv --relationships R=r.csv",
+    ),
     "relationships that are nodes": Hint(
         PEOPLE | {"knows.csv": "from,to\n1,2\n"}, r'for nodes, add (.*")', ["People"] * 3 + ["Knows"], LABELS
     ),

@@ -10,7 +10,7 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
-from functools import partial
+from functools import cached_property, partial
 from typing import TYPE_CHECKING, Final
 
 from memoradb.core.columns import Column, IntArray, lift
@@ -22,7 +22,7 @@ from . import blocks, wording
 from .assembly import Assembly
 from .bad_rows import BadRow
 from .blocks import Block, size_of
-from .csv_headerless import Headerless
+from .csv_headerless import PREDICATE, Headerless
 from .csv_layout import CsvFile, decoded, is_utf8
 from .csv_options import CsvOptions
 from .endpoint_names import names_edges
@@ -70,14 +70,20 @@ class CsvGroup:
         """Decide whether a first row that seems to be an edge is one, or name the option that says so."""
         path = self.files[0]
         named = {end.rpartition("=")[2].partition(":")[0] for end in (*links.sources, *links.targets)}
-        if named.issuperset(edges.first_row[:2]) or named - {"source", "target", "1", "2"}:  # they refer to a header
+        positions = {str(number) for number, name in enumerate(edges.columns, 1) if name}
+        if named.issuperset(edges.first_row[:2]) or named - {"source", "target", *positions}:  # they refer to a header
             return False
         if path not in links.undecided:
             return self.relationships
         if (edges.is_typical and len(links.undecided) == 1) or names_edges(os.path.basename(path)):
             return True
-        way = wording.option("relationships", f"{type_for(self.names[0])}={path}")
-        note(f"{path}: the first row is read as the header; if the file is an edge list without one, add {way}")
+        if len(links.undecided) > 1 or not edges.is_complete:  # as relationships, some rows could be left out
+            way = "put a header line before it"
+        elif PREDICATE in edges.columns:
+            way = f"add {wording.option('relationships', path)}"
+        else:
+            way = f"add {wording.option('relationships', f'{type_for(self.names[0])}={path}')}"
+        note(f"{path}: the first row is read as the header; if the file is an edge list without one, {way}")
         return False
 
 
@@ -244,16 +250,20 @@ def _choice_of_texts(texts: Sequence[str | None]) -> tuple[list[str | None], Int
 
 
 class _Lines:
-    """Maps a block's rows to their lines. It re-parses the block lazily, when the first bad row is reported."""
+    """Maps a block's rows to their lines. It re-parses the block lazily, up to the row that is reported."""
 
     def __init__(self, block: Block, dialect: Dialect) -> None:
         self._block = block
         self._dialect = dialect
-        self._records: list[Record] | None = None
+        self._records: list[Record] = []
+
+    @cached_property
+    def _unread(self) -> Iterator[Record]:
+        return records(decoded(self._block.data), self._dialect, self._block.line)
 
     def __call__(self, row: int, reason: str) -> BadRow:
-        if self._records is None:
-            self._records = list(records(decoded(self._block.data), self._dialect, self._block.line))
+        while len(self._records) <= row:
+            self._records.append(next(self._unread))
         record = self._records[row]
         return BadRow(self._block.file, record.line, reason, record.text)
 

@@ -1,15 +1,18 @@
-"""Recognise an edge list without a header, as SNAP, KONECT and NetworkX write it."""
+"""Recognise an edge list without a header, as SNAP, KONECT and NetworkX write it, or one of triples."""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass
-from itertools import takewhile
+from itertools import compress, takewhile
 from typing import Final
 
 from .endpoint_names import named_pairs
+from .links import USUAL_TYPES
 
+PREDICATE: Final = "predicate"
+"""The name for the column of a triple that holds its type."""
 _DELIMITERS: Final = ",;\t| "
 _COLUMNS_MAX: Final = 4
 """Two endpoints, a weight and a time. A wider file of numbers is more likely a matrix."""
@@ -30,18 +33,19 @@ class Headerless:
     first_row: Sequence[str]
     is_typical: bool
     """Whether the columns share ids, and a comment or the form (two numbers and white space) points to a graph."""
-
-    @property
-    def columns(self) -> list[str]:
-        """The names that stand in for a header. Further columns have none."""
-        return ["source", "target", *[""] * (len(self.first_row) - 2)]
+    columns: list[str]
+    """The names that stand in for a header. Columns such as weights have none."""
+    is_complete: bool
+    """Whether each of the lines has both endpoints, and its type if it is a triple."""
 
 
 def headerless_edges(lines: Sequence[str], delimiter: str | None) -> Headerless | None:
     """Return the layout if a file's first lines are edges. The last line may be cut off.
 
-    >>> headerless_edges(["# friends", "1 2", "2 3"], None), headerless_edges(["x,y", "1,2", "2,3"], None)
-    (Headerless(comments=1, delimiter=' ', first_row=['1', '2'], is_typical=True), None)
+    >>> headerless_edges(["# friends", "1 2", "2 3"], None).comments, headerless_edges(["x,y", "1,2", "2,3"], None)
+    (1, None)
+    >>> headerless_edges(["Ada knows Bo", "Bo knows Cy"], None).columns
+    ['source', 'predicate', 'target']
     """
     if lines[0].startswith("%%MatrixMarket"):  # its first row is the size of the matrix
         return None
@@ -53,20 +57,50 @@ def headerless_edges(lines: Sequence[str], delimiter: str | None) -> Headerless 
     first, *rows = ([cell.strip(' "') for cell in text.split(mark)] for text in texts)
     if len(first) > _COLUMNS_MAX or _has_header(lines[:comments], mark, len(first)):
         return None
-    if not all(first[:2]) or not all(map(_ATTRIBUTE.fullmatch, filter(None, first[2:]))):
-        return None
     rows = [row for row in rows if len(row) == len(first) and row != first]
     if 2 * (len(rows) + 1) <= len(texts) or not rows:
         return None
-    ids = {cell for row in rows for cell in row[:2]}
-    are_numbers = all(map(_WHOLE_NUMBER.fullmatch, (*first[:2], *rows[0][:2])))
+    if not (columns := _columns(first, rows)):
+        return None
+    start, end = columns.index("source"), columns.index("target")
+    ends = first[start], first[end]
+    recurs = any(row[start] in ends or row[end] in ends for row in rows)
+    if PREDICATE in columns:
+        type = columns.index(PREDICATE)
+        recurs = recurs or any(row[type] == first[type] for row in rows)
+    are_numbers = all(map(_WHOLE_NUMBER.fullmatch, (*ends, rows[0][start], rows[0][end])))
     # A network may have a node called `source`, but `n1` that recurs is a node and no column name.
     are_names = bool(named_pairs(first)) and not any(map(str.isdigit, first[0]))
-    is_data = are_numbers or (not ids.isdisjoint(first[:2]) and not are_names)
-    share_ids = not {row[0] for row in (first, *rows)}.isdisjoint(row[1] for row in (first, *rows))
+    if not (are_numbers or (recurs and not are_names)):
+        return None
     is_described = any(map(_OF_A_GRAPH.search, lines[:comments]))
-    is_typical = share_ids and (is_described or (mark.isspace() and len(first) == 2 and are_numbers))
-    return Headerless(comments, mark, first, is_typical) if is_data else None
+    is_pair_of_numbers = mark.isspace() and len(first) == 2 and are_numbers
+    is_typical = _share_ids([first, *rows], start, end) and (is_described or is_pair_of_numbers)
+    is_complete = all(all(compress(row, columns)) for row in rows)
+    return Headerless(comments, mark, first, is_typical, columns, is_complete)
+
+
+def _columns(first: Sequence[str], rows: Sequence[Sequence[str]]) -> list[str]:
+    """Return the names of the columns if the first row has the form of an edge or of a triple."""
+    if not all(first[:2]):
+        return []
+    if all(map(_ATTRIBUTE.fullmatch, filter(None, first[2:]))):
+        return ["source", "target", *[""] * (len(first) - 2)]
+    if len(first) != 3 or any(cell.lower() in (*USUAL_TYPES, "label") for cell in first):
+        return []
+    rows = [first, *rows]
+    columns = ["source", "target"]
+    type = 2 if _share_ids(rows, 0, 1) and not _share_ids(rows, 0, 2) else 1
+    columns.insert(type, PREDICATE)
+    return columns if all(_has_letters(row[type]) for row in rows if row[type]) else []
+
+
+def _has_letters(text: str) -> bool:
+    return any(map(str.isalpha, text))
+
+
+def _share_ids(rows: Sequence[Sequence[str]], start: int, end: int) -> bool:
+    return not {row[start] for row in rows}.isdisjoint(row[end] for row in rows)
 
 
 def _has_header(comments: Sequence[str], delimiter: str, width: int) -> bool:

@@ -88,8 +88,9 @@ class CsvFile:
         if edges and is_edge_list and is_edge_list(edges):
             self.columns, self._skipped = edges.columns, edges.comments
             self.dialect = replace(self.dialect, delimiter=edges.delimiter)
+            *names, last = (f"`{name}`" for name in edges.columns if name)
             self.note(
-                f"line {edges.comments + 1} is read as data, with the columns `source` and `target`; "
+                f"line {edges.comments + 1} is read as data, with the columns {', '.join(names)} and {last}; "
                 f"if it is the header, pass --skip-lines {edges.comments}"
             )
             return

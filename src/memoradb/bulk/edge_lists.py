@@ -19,9 +19,8 @@ from .endpoint_names import Pair, names_edges
 from .endpoint_values import candidates, holds_measures, holds_numbers, own_id, share_values
 from .header import IGNORED, Header, Role
 from .ids import Key, Keys
-from .references import NULLS, Reader, Table
+from .references import Reader, Table
 from .rows import Choice, NodeRows
-from .wording import option
 
 _PANDAS_INTEGER: Final = re.compile(r"(?:0|-?[1-9][0-9]{0,17})\.0")
 _UNNAMED_COLUMNS_MAX: Final = 4
@@ -71,19 +70,24 @@ def _doubt(table: Table, pair: Pair) -> str | None:
 def endpoint_nodes(
     headers: Sequence[Header], read: Reader, id_property: str, guesses_type: bool, note: Callable[[str], None]
 ) -> Iterator[NodeRows]:
-    """Yield a node for each distinct endpoint, labelled with its id space. Whole numbers are stored as integers."""
-    where = headers[0].where
+    """Yield a node for each distinct endpoint that has no table, labelled with its id space.
+
+    Whole numbers are stored as integers.
+    """
     for label, keys in _distinct_endpoints(headers, read).items():
+        where = next(header.where for header in headers if label in _new_spaces(header))
         note(
             f"{where}: each distinct endpoint is a new node with the label `{label}` and the property `{id_property}` "
             "(to link existing nodes instead, use --match LABEL=LABEL.PROPERTY)"
         )
-        for text in sorted(NULLS.intersection(keys.items or ())):
-            note(f"{where}: {text!r} is a node too; {option('null', text)} makes it a missing value")
         for first in range(0, len(keys), tables.PART_ROWS):
             part = keys.take(np.arange(first, min(first + tables.PART_ROWS, len(keys))))
             rows = NodeRows(len(part), Choice([(label,)]), {}, label, part, partial(_bad_node, where, part))
             yield with_ids(rows, id_property, guesses_type and keys.numbers is not None)
+
+
+def _new_spaces(header: Header) -> set[str]:
+    return {field.space for field in header.fields if field.creates_nodes}
 
 
 def _bad_node(where: str, keys: Keys, row: int, reason: str) -> BadRow:
@@ -98,6 +102,8 @@ def _distinct_endpoints(headers: Sequence[Header], read: Reader) -> dict[str, Ke
         for rows in read(replace(header, fields=fields, is_reread=True)):
             complete = np.flatnonzero(~(rows.starts[1].blanks() | rows.ends[1].blanks()))
             for space, keys in (rows.starts, rows.ends):
+                if space not in _new_spaces(header):
+                    continue
                 keys = keys if len(complete) == rows.count else keys.take(complete)
                 ids = keys.items if keys.numbers is None else distinct(keys.numbers).tolist()
                 found.setdefault(space, {}).update(dict.fromkeys(ids))

@@ -94,6 +94,11 @@ def _pairs_at(columns: dict[tuple[str, ...], int], words: tuple[str, ...], at: i
             yield Pair((start, end), bool(rest) and rest <= _NODE_WORDS, names_keys, not names_keys)
 
 
+def is_endpoint_word(word: str) -> bool:
+    """Return whether a word of a column's name only marks an endpoint, as ``source``, ``node`` and ``b`` do."""
+    return any(word in words for words in (_NODE_WORDS, _DIRECTIONS, *_DIRECTIONS.values(), *_SERIES))
+
+
 def names_edges(label: str) -> bool:
     """Return whether a table's name says that it holds edges. ``links`` does not: it often holds addresses."""
     return not _EDGE_WORDS.isdisjoint(_words(label))

@@ -9,10 +9,10 @@ from dataclasses import replace
 from typing import Final
 
 from .endpoint_names import Pair, named_pairs, names_edges
+from .guessing import NULLS
 from .header import Role
 from .ids import Key
 from .references import (
-    NULLS,
     Sample,
     Table,
     fill_nearly_all_rows,

@@ -83,6 +83,10 @@ class Field:
     """The id space in which this column, besides its role, identifies the row's node."""
     selects: bool = False
     """Whether rows without this id belong to something else, rather than being bad."""
+    creates_nodes: bool = False
+    """Whether this endpoint's id space has no table, so that its distinct values become the nodes."""
+    is_fallback: bool = False
+    """Whether this endpoint got its id space without an option or a header that names it."""
 
 
 IGNORED: Final = Field("", Role.IGNORE)
@@ -225,11 +229,12 @@ def parse_headers(
     """Parse a file's column names. A file of APOC has two headers, one for nodes and one for relationships.
 
     Raises:
-        ArgumentError: a column has an unknown type or is malformed.
+        ArgumentError: a column is malformed, or has an unknown type although others declare theirs.
     """
     is_plain, from_apoc = not is_annotated(columns), is_apoc(columns)
     from_neptune = any(c in _NEPTUNE for c in columns) and not any(c.startswith(":") for c in columns)
     fields: list[Field] = []
+    with_colons: list[str] = []
     for number, name in enumerate(columns, 1):
         place = f"{at}, column {number}"
         if from_apoc and name.partition(":")[0] in _APOC:
@@ -239,6 +244,9 @@ def parse_headers(
             one = parse_field(name.replace("(set)[]", "[]").replace("\\:", ":"), place)
             if one.type == "date" and not one.array:  # Neptune's Date may have a time
                 one = Field(one.name, is_guessed=True)
+        elif is_plain and (found := _FIELD.fullmatch(name)) and found["name"] and found["type"]:
+            one = Field(name, is_guessed=True)
+            with_colons.append(name)
         else:
             one = replace(parse_field(name, place), is_guessed=is_plain)
         if relationships and name == ":ID" and any(c.startswith(":START_ID") for c in columns):
@@ -254,6 +262,8 @@ def parse_headers(
         if label := one.options.get("label"):
             names = tuple(dict.fromkeys((*names, label)))
         fields.append(one)
+    if with_colons:  # the note shows a misspelt type
+        note(f"{where}: a colon that no known type follows is part of the name, as in `{with_colons[0]}`")
     header = Header(origin, where, columns, fields, names, relationships, at)
     if from_apoc or from_neptune:
         ids = "" if relationships else " unless you pass --id-property NAME"
@@ -266,7 +276,7 @@ def parse_headers(
     return [edges] if relationships else [header, replace(edges, names=(), is_reread=True)]
 
 
-def check_header(header: Header) -> None:
+def check_header(header: Header, ends_hint: Callable[[], str]) -> None:
     """Raise ``ArgumentError`` if a column is missing, duplicated or not allowed in this kind of file."""
     fields, where, relationships = header.fields, header.at, header.relationships
     wrong = _OF_NODES if relationships else _OF_RELATIONSHIPS
@@ -285,10 +295,9 @@ def check_header(header: Header) -> None:
         if count > 1:
             raise ArgumentError(f"{where}: there are {count} columns :{role.value}; there can be one.")
         if not count and role in (Role.START_ID, Role.END_ID) and relationships:
-            start, end, *_ = *(one.name for one in fields if one.name), "COLUMN", "COLUMN"
             raise ArgumentError(
                 f"{where}: a file of relationships needs a column :{role.value}; found {header.shown}.",
-                hint=f'Name the columns of both endpoints, as in --from "{start}" and --to "{end}".',
+                hint=ends_hint(),
             )
     if relationships and not header.names and header.place(Role.TYPE) is None:
         raise ArgumentError(

@@ -295,6 +295,7 @@ class Imports:
             key: ``[LABEL=]COLUMN``, the column that identifies the nodes of a plain table; one or a list.
                 ``:ROW`` stands for the row's position.
             source: ``[TYPE=]COLUMN[:LABEL]``, the column with each relationship's start; one or a list.
+                If no table or ``match`` has the label, each distinct value becomes a node.
             target: the column with each relationship's end, in the same form.
             foreign_keys: ``TYPE=LABEL.COLUMN:LABEL``, a column of a node table that makes relationships; one or a list.
             delimiter: the field separator.
@@ -598,6 +599,7 @@ class Imports:
         from .bad_rows import BadRows
         from .conversion import Converted
         from .graph_import import GraphImport
+        from .wording import ADVICE
 
         if bad_rows is not None and self.storage.path is not None:
             refuse_inside(self.storage.path, os.fspath(bad_rows), named=self.path)
@@ -612,7 +614,10 @@ class Imports:
         ).run()
         if len(self.storage.snapshot().nodes_with_label("Memory")) > memories:
             self._upgrade_memories()
-        return replace(done, notes=(*notes, *done.notes))
+        notes = (*notes, *done.notes)
+        if done.bad_rows:  # another import would leave them out too
+            notes = tuple(note.replace(ADVICE, f"correct the bad rows and {ADVICE}") for note in notes)
+        return replace(done, notes=notes)
 
 
 def _kuzu_export(directory: str, options: ValueOptions, links: Links, notes: list[str]) -> Source:

@@ -11,6 +11,7 @@ from typing import Any
 
 import numpy as np
 
+from .advice import Advice
 from .edge_lists import endpoint_nodes
 from .header import ARRAY_DELIMITER, Header, Role
 from .ids import ANY_SPACE, IdMap
@@ -36,20 +37,20 @@ class LinkedSource(ABC):
 
         ``guesses_types`` says whether the nodes of edge lists may store their ids as integers.
         """
-        are_plain = all(header.place(Role.START_ID) is None for header in headers)
         recognition = Recognition(headers, links, self._parts, note)
         types = recognition.choose_relationships()
-        self._creates_nodes = are_plain and not links.matched and {h.relationships for h in headers} == {True}
-        self._headers = link(headers, replace(links, creates_nodes=self._creates_nodes), note)
+        advice = Advice(recognition, self._parts, note)
+        self._headers = link(headers, replace(links, creates_nodes=True), note, ends_hint=advice.ends_hint)
         if recognition.unclear_spaces:
             raise unclear_ends(self._headers, recognition.unclear_spaces)
         id_property = options.id_property or "id"
-        self._endpoint_nodes = partial(endpoint_nodes, headers, self._parts, id_property, guesses_types, note)
-        if self._creates_nodes and guesses_types and options.guess_types is False and not options.id_type:
+        creating = [header for header in self._headers if any(field.creates_nodes for field in header.fields)]
+        self._endpoint_nodes = partial(endpoint_nodes, creating, self._parts, id_property, guesses_types, note)
+        if creating and guesses_types and options.guess_types is False and not options.id_type:
             note("--no-guess-types does not apply to the ids of this edge list; --id-type string stores them as text")
         if options.array_delimiter != ARRAY_DELIMITER and not any(map(_splits_cells, headers)):
             note(no_effect("--array-delimiter", "no header has :LABEL or a list such as `tags:string[]`"))
-        recognition.advise()
+        advice.give()
         self._linking: list[object] = [*links.identity(), *types]
         """What the links add to the identity of the import."""
 
@@ -59,10 +60,11 @@ class LinkedSource(ABC):
 
     def nodes(self) -> Iterator[NodeRows]:
         """Yield the node parts."""
-        if self._creates_nodes:
-            return self._endpoint_nodes()
-        _check_spaces(self._headers, self._all_parts(relationships=False))
-        return self._all_parts(relationships=False)
+        _check_spaces(self._headers, self._node_parts())
+        return self._node_parts()
+
+    def _node_parts(self) -> Iterator[NodeRows]:
+        return chain(self._all_parts(relationships=False), self._endpoint_nodes())
 
     def relationships(self) -> Iterator[RelationshipRows]:
         """Yield the relationship parts."""

@@ -8,6 +8,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
+from difflib import get_close_matches
 from typing import Final
 
 from memoradb.core.errors import ArgumentError, ConfigurationError
@@ -22,9 +23,14 @@ ROW: Final = ":ROW"
 """The ``key`` that identifies nodes by their row, for a table in which no column is unique."""
 NODE: Final = "Node"
 """The default label of the nodes that an edge list creates."""
-_ENDS: Final = (Role.START_ID, Role.END_ID)
+PLACEHOLDER: Final = "LABEL"
+"""Stands in a hint for a label that only the user knows."""
+NAME_THE_ENDS: Final = "Name the columns of both endpoints with --from and --to, each as COLUMN or COLUMN:LABEL."
+ENDS: Final = (Role.START_ID, Role.END_ID)
 _USUAL_ENDS: Final = (("source", "target"), ("from", "to"), ("src", "dst"), ("start", "end"), ("subject", "object"))
 USUAL_TYPES: Final = ("rel_type", "relationship", "relation", "predicate", "type", "TYPE")
+_MISSPELT: Final = 0.75
+"""The similarity from which a label may be a misspelling of another, as Flim is of Film."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,7 +45,7 @@ class Links:
     undecided: Collection[str] = ()
     """The tables that were given neither as nodes nor as relationships, each by its first file."""
     creates_nodes: bool = field(default=False, kw_only=True)
-    """Whether the tables are edge lists, whose endpoints become nodes."""
+    """Whether an endpoint whose label has no table gets its nodes. Tables that are queried in place cannot add any."""
 
     def identity(self) -> list[object]:
         """Return what these options add to the identity of an import."""
@@ -50,19 +56,26 @@ class Links:
 NO_LINKS: Final = Links()
 
 
-def link(headers: Sequence[Header], links: Links, note: Callable[[str], None], all_keyed: bool = False) -> list[Header]:
+def link(
+    headers: Sequence[Header],
+    links: Links,
+    note: Callable[[str], None],
+    all_keyed: bool = False,
+    ends_hint: Callable[[Sequence[Header]], str] = lambda _: NAME_THE_ENDS,
+) -> list[Header]:
     """Complete the headers in place, and return them with one more for each foreign key.
 
-    With ``all_keyed``, even a table of nodes that nothing refers to gets a key.
+    With ``all_keyed``, even a table of nodes that nothing refers to gets a key. ``ends_hint`` gives the error's hint
+    for the tables whose endpoints are unknown.
 
     Raises:
         ArgumentError, ConfigurationError: a header is invalid, or the options do not fit the files.
     """
     given_twice = {h.where for h in headers if h.relationships and not h.is_reread}
     headers = [h for h in headers if not (h.is_reread and h.where in given_twice)]
-    linker = _Linker([h for h in headers if not h.relationships], links, note)
+    linker = _Linker(headers, links, note)
     relationships = [h for h in headers if h.relationships]
-    plain = [h for h in relationships if any(h.place(role) is None for role in _ENDS)]
+    plain = [h for h in relationships if any(h.place(role) is None for role in ENDS)]
     if (links.sources or links.targets) and not plain:
         raise ConfigurationError(
             "--from and --to are for files of relationships without :START_ID and :END_ID.",
@@ -70,7 +83,7 @@ def link(headers: Sequence[Header], links: Links, note: Callable[[str], None], a
         )
     groups = list(dict.fromkeys((h.where, h.names) for h in plain))
     for header in relationships:
-        for side, (role, given) in enumerate(zip(_ENDS, (links.sources, links.targets), strict=True)):
+        for side, (role, given) in enumerate(zip(ENDS, (links.sources, links.targets), strict=True)):
             if (place := header.place(role)) is not None:
                 linker.follow(header, place)
             elif len(given) == len(groups) and not any("=" in end for end in given):
@@ -81,13 +94,14 @@ def link(headers: Sequence[Header], links: Links, note: Callable[[str], None], a
             if name := next((name for name in USUAL_TYPES if name in header.columns), None):
                 header.fields[header.columns.index(name)] = Field(name, Role.TYPE)
                 note(f"{header.where}: `{name}` is the type of the relationships")
-            elif links.creates_nodes:
+            elif linker.has_edge_lists:
                 header.names = (type_for(label_of(header.where)),)
                 note(f"{header.where}: the type is `{header.names[0]}` (--relationships TYPE=FILE sets this)")
     if linker.unclear_spaces:
         raise unclear_ends(relationships, linker.unclear_spaces)
+    without_ends = [header for header in plain if None in map(header.place, ENDS)]
     for header in headers:
-        check_header(header)
+        check_header(header, lambda: ends_hint(without_ends))
     for side, (name, given) in enumerate((("from", links.sources), ("to", links.targets))):
         for end in given:
             if (side, end) not in linker.used_ends:
@@ -100,9 +114,13 @@ def link(headers: Sequence[Header], links: Links, note: Callable[[str], None], a
 class _Linker:
     """Resolves columns to id spaces. A plain table gets a key only when one is given or something refers to it."""
 
-    def __init__(self, nodes: list[Header], links: Links, note: Callable[[str], None]) -> None:
+    def __init__(self, headers: Sequence[Header], links: Links, note: Callable[[str], None]) -> None:
+        nodes = [header for header in headers if not header.relationships]
         self._nodes, self._matched, self._note = nodes, links.matched, note
         self._creates_nodes = links.creates_nodes
+        has_own_ids = nodes or links.matched or any(map(_declares_start, headers))
+        self.has_edge_lists = links.creates_nodes and not has_own_ids
+        """Whether all nodes come from the endpoints."""
         self.used_ends: set[tuple[int, str]] = set()
         """The side and the text of each option that has chosen an end."""
         self.unclear_spaces: list[str] = []
@@ -141,8 +159,21 @@ class _Linker:
                 set_key(header, likely_key(header), self._note)
         return space
 
-    def _space_of(self, label: str) -> str:
-        return self.use(label if label in self._spaces else id_space(self._labelled(label)[0]))
+    def _with_label(self, end: Field, label: str) -> Field:
+        """Let an endpoint refer to the nodes with a label, which are new if neither a table nor a match has it."""
+        if label in self._spaces:
+            return replace(end, space=self.use(label))
+        labels = [name for header in self._nodes for name in header.names]
+        # A column of labels may hold this one, and a pasted placeholder is a mistake.
+        may_exist = label in labels or any(header.place(Role.LABEL) is not None for header in self._nodes)
+        if may_exist or not self._creates_nodes or (label == PLACEHOLDER and self._spaces):
+            return replace(end, space=self.use(id_space(self._labelled(label)[0])))
+        known = {name.lower(): name for name in (*labels, *self._matched)}
+        for alike in get_close_matches(label.lower(), known, n=1, cutoff=_MISSPELT):
+            self._note(
+                f"warning: no table has the label `{label}`, so its nodes are new. Did you mean `{known[alike]}`?"
+            )
+        return replace(end, space=label, creates_nodes=True)
 
     def _named_by(self, column: str) -> set[str]:
         """Return the spaces whose label or key a column name such as ``customer_id`` contains."""
@@ -169,7 +200,9 @@ class _Linker:
         """Let an annotated end refer to plain tables, unless its space is declared elsewhere."""
         end = header.fields[place]
         declared = [*self._matched, *(id_space(h) for h in self._nodes if h.place(Role.ID) is not None)]
-        if self._nodes and not end.space and not declared:
+        if self.has_edge_lists:
+            header.fields[place] = replace(end, creates_nodes=True)
+        elif self._nodes and not end.space and not declared:
             header.fields[place] = replace(end, space=self._infer(header, end))
         elif end.space not in declared:
             self.use(end.space)
@@ -178,7 +211,7 @@ class _Linker:
         """Make a column the start (side 0) or the end, as one of the options says or else by its name."""
         typed = [given for given in options if given.rpartition("=")[0] in header.names]
         if own := typed or [given for given in options if not given.rpartition("=")[0]]:
-            ends = {given: given.rpartition("=")[2].partition(":")[::2] for given in own}
+            ends = {given: split_end(header, given.rpartition("=")[2]) for given in own}
             chosen = next((given for given in own if find_column(header, ends[given][0]) is not None), own[0])
             self.used_ends.add((side, chosen))
             column, label = ends[chosen]
@@ -187,13 +220,13 @@ class _Linker:
             place, label = usual[side], ""
         else:
             return
-        end = Field(header.fields[place].name, _ENDS[side])
-        if self._creates_nodes:
-            space = label or NODE
+        end = Field(header.fields[place].name, ENDS[side], is_fallback=not label)
+        if label or self.has_edge_lists:
+            end = self._with_label(end, label or NODE)
         else:
-            space = self._space_of(label) if label else self._infer(header, end)
-        header.fields[place] = replace(end, space=space)
-        among = "" if space in ("", ANY_SPACE) else f", a node of `{space}`"
+            end = replace(end, space=self._infer(header, end))
+        header.fields[place] = end
+        among = "" if end.space in ("", ANY_SPACE) else f", a node of `{end.space}`"
         self._note(f"{header.where}: `{end.name}` is the {('start', 'end')[side]}{among}")
 
     def _usual_ends(self, header: Header) -> Sequence[int]:
@@ -207,11 +240,16 @@ class _Linker:
             is_keyed = header.first_row_key is None
             space, place = self.use(id_space(header)) if is_keyed else "", _require(header, column)
             fields, key = [IGNORED] * len(header.fields), likely_key(header)
-            fields[place] = Field(column, Role.END_ID, space=self._space_of(target), selects=True)
+            fields[place] = self._with_label(Field(column, Role.END_ID, selects=True), target)
             if is_keyed:
                 start = fields[key] if key == place else Field("", Role.START_ID, space=space)
                 fields[key] = replace(start, key_of=space)
             yield replace(header, names=(type,), relationships=True, fields=fields, is_reread=True)
+
+
+def _declares_start(header: Header) -> bool:
+    place = header.place(Role.START_ID)
+    return place is not None and not header.fields[place].is_fallback
 
 
 def set_key(header: Header, place: int, note: Callable[[str], None]) -> None:
@@ -220,6 +258,13 @@ def set_key(header: Header, place: int, note: Callable[[str], None]) -> None:
     is_stored = one.role is Role.PROPERTY
     header.fields[place] = replace(one, key_of=space) if is_stored else Field("", Role.ID, space=space)
     note(f"{header.where}: `{one.name or place + 1}` identifies the nodes (--key sets this)")
+
+
+def split_end(header: Header, given: str) -> tuple[str, str]:
+    """Split ``COLUMN[:LABEL]``. Both may contain colons, so the longest name of a column counts."""
+    names = [one.name for one in header.fields if f"{given}:".startswith(f"{one.name}:")]
+    column = max(names, key=len, default=given.partition(":")[0])
+    return column, given[len(column) + 1 :]
 
 
 def split_foreign_key(given: str) -> Sequence[str]:
@@ -271,7 +316,7 @@ def likely_key(header: Header) -> int:
 
 def find_column(header: Header, column: str) -> int | None:
     """Find a column by its name, by a similar spelling, or by its one-based position."""
-    free = [(i, one.name) for i, one in enumerate(header.fields) if one.role not in _ENDS]
+    free = [(i, one.name) for i, one in enumerate(header.fields) if one.role not in ENDS]
     found = [i for i, name in free if name == column] or [
         i for i, name in free if plain_name(name) == plain_name(column)
     ]
@@ -292,6 +337,13 @@ def column_in_option(header: Header, place: int) -> str:
     return name if is_clear else str(place + 1)
 
 
+def end_option(role: Role, type: str, header: Header, place: int, label: str) -> str:
+    """Write ``--from`` or ``--to`` for a column. The type and the label may be empty."""
+    column = column_in_option(header, place)
+    typed = f"{type}={column}" if type else column
+    return option("from" if role is Role.START_ID else "to", f"{typed}:{label}" if label else typed)
+
+
 def unclear_ends(headers: Sequence[Header], spaces: Iterable[str]) -> ArgumentError:
     """Return the error that lists every file with an end of ``ANY_SPACE``, since these spaces share ids.
 
@@ -301,16 +353,14 @@ def unclear_ends(headers: Sequence[Header], spaces: Iterable[str]) -> ArgumentEr
     options: dict[str, None] = {}
     annotations: dict[str, None] = {}
     for header in headers:
-        ends = [(place, header.fields[place]) for place in map(header.place, _ENDS) if place is not None]
+        ends = [(place, header.fields[place]) for place in map(header.place, ENDS) if place is not None]
         if not (unclear := [f"`{header.columns[place]}`" for place, end in ends if end.space == ANY_SPACE]):
             continue
         places[f"{' and '.join(unclear)} of {header.where}"] = None
         for place, end in ends:
-            label = "LABEL" if end.space == ANY_SPACE else end.space
+            label = PLACEHOLDER if end.space == ANY_SPACE else end.space
             if end.name and not is_annotated([header.columns[place]]):
-                type = f"{header.names[0]}=" if header.names else ""
-                side = "from" if end.role is Role.START_ID else "to"
-                options[option(side, f"{type}{column_in_option(header, place)}:{label}")] = None
+                options[end_option(end.role, next(iter(header.names), ""), header, place, label)] = None
             elif end.space == ANY_SPACE:
                 annotations[f":{end.role.value}(LABEL)"] = None
     ways = [f"write {' and '.join(annotations)} in the header"] if annotations else []

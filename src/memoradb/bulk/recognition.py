@@ -1,12 +1,11 @@
-"""Recognise which tables of a set are relationships, and advise the options that would link the others.
+"""Recognise which tables of a set are relationships.
 
 A table becomes relationships only if the names and the values of two columns agree that they are its ends. Anything
-less stays nodes, with a note: a wrong guess costs more than a second import.
+less stays nodes, with a note from ``advice``: a wrong guess costs more than a second import.
 """
 
 from __future__ import annotations
 
-import os
 from collections import Counter
 from collections.abc import Callable, Sequence
 from functools import cache
@@ -16,70 +15,62 @@ from memoradb.core.errors import ArgumentError
 
 from .edge_lists import judge
 from .endpoint_names import Pair, names_edges
-from .endpoint_values import candidates, endpoint_tables, holds_measures, may_link
+from .endpoint_values import candidates, endpoint_tables, may_link
 from .header import Field, Header, Role
 from .ids import ANY_SPACE, zeros_differ
 from .links import (
+    ENDS,
     NODE,
-    ROW,
     USUAL_TYPES,
     Links,
-    column_in_option,
     default_ends,
-    find_column,
     id_space,
     named_ends,
     plain_name,
     set_key,
+    split_end,
     split_foreign_key,
     type_for,
 )
 from .references import (
-    NULLS,
-    Naming,
     Reader,
     Reference,
     Sample,
     Table,
     holders_of,
-    holds_most,
     holds_nearly_all,
     is_key_name,
     other_keys,
     reference_of,
     share_keys,
-    stem_of,
     words_of,
 )
-from .wording import ADVICE, option
+from .wording import option
 
-_ROLES: Final = (Role.START_ID, Role.END_ID)
 _STARTS: Final = frozenset(("from", "source", "src", "start"))
 _ANY_TYPE: Final = frozenset(("edge", "edges", "links", "relations", "relationships", "rels", "triples"))
 """Words in the name of a table that do not say which relationships it holds."""
 
 
 class Recognition:
-    """The tables that are nodes so far. Call ``choose_relationships`` before ``link``, and ``advise`` after it."""
+    """The tables that are nodes so far. Call ``choose_relationships`` before ``link``."""
 
     def __init__(self, headers: Sequence[Header], links: Links, read: Reader, note: Callable[[str], None]) -> None:
-        self._headers, self._links, self._note = headers, links, note
+        self.headers, self.links, self._note = headers, links, note
         spaces: dict[object, list[Header]] = {}
         for header in headers:
             if not header.relationships and header.fields:
                 spaces.setdefault((id_space(header), header.names), []).append(header)
-        self._tables = [Table(group, links.keys, read) for group in spaces.values()]
-        self._foreign_keys = [split_foreign_key(given) for given in links.foreign_keys]
-        self._references = cache(self._find_references)
-        self._verdict = cache(judge)
+        self.tables = [Table(group, links.keys, read) for group in spaces.values()]
+        self.foreign_keys = [split_foreign_key(given) for given in links.foreign_keys]
+        self.references = cache(self._find_references)
+        self.verdict = cache(judge)
         self.unclear_spaces: list[str] = []
         """The id spaces that share keys to which some end refers. Such an end gets ``ANY_SPACE``."""
 
     def _find_references(self, table: Table) -> dict[int, Reference]:
         places = [i for i, one in enumerate(table.header.fields) if one.is_guessed]
-        return {i: found for i in places if (found := reference_of(table, i, self._tables))}
-
-    # --- relationships
+        return {i: found for i in places if (found := reference_of(table, i, self.tables))}
 
     def choose_relationships(self) -> list[str]:
         """Turn the headers of the undecided tables that hold relationships into such, and return their types.
@@ -87,35 +78,36 @@ class Recognition:
         Raises:
             ArgumentError: the ends fit a table only without their leading zeros.
         """
-        before = list(self._tables)
+        before = list(self.tables)
         self._choose_edge_lists()
         for choose in (self._by_options, self._by_references, self._by_usual_names, self._by_values):
-            for table in [table for table in self._tables if self._is_undecided(table)]:
+            for table in [table for table in self.tables if self.is_undecided(table)]:
                 choose(table)
-        for where, header in {h.where: h for h in self._headers if h.where in self._links.undecided}.items():
+        for where, header in {h.where: h for h in self.headers if h.where in self.links.undecided}.items():
             if not header.relationships:
                 self._note(
                     f"{where}: each row is a node with the label `{header.names[0]}` (--nodes LABEL=FILE sets this)"
                 )
-        return [table.header.names[0] for table in before if table not in self._tables]
+        return [table.header.names[0] for table in before if table not in self.tables]
 
-    def _is_undecided(self, table: Table) -> bool:
-        labels = [key.rpartition("=")[0] for key in self._links.keys]
-        labels += [end.rpartition("=")[2].partition(":")[2] for end in (*self._links.sources, *self._links.targets)]
-        labels += [label for _, own, _, target in self._foreign_keys for label in (own, target)]
+    def is_undecided(self, table: Table) -> bool:
+        """Return whether neither the options nor its header say that a table holds nodes."""
+        labels = [key.rpartition("=")[0] for key in self.links.keys]
+        labels += [end.rpartition("=")[2].partition(":")[2] for end in (*self.links.sources, *self.links.targets)]
+        labels += [label for _, own, _, target in self.foreign_keys for label in (own, target)]
         return table.label not in labels and all(
-            h.where in self._links.undecided and h.place(Role.ID) is None and h.place(Role.LABEL) is None
+            h.where in self.links.undecided and h.place(Role.ID) is None and h.place(Role.LABEL) is None
             for h in table.headers
         )
 
     def _choose_edge_lists(self) -> None:
         """Choose all tables if each is an edge list, so that none holds the nodes of the others."""
-        links, tables = self._links, list(self._tables)
-        if links.sources or links.targets or links.matched[1:] or any(h.relationships for h in self._headers):
+        links, tables = self.links, list(self.tables)
+        if links.sources or links.targets or links.matched[1:] or any(h.relationships for h in self.headers):
             return
         pairs: dict[Table, Pair] = {}
         for table in tables:
-            verdict = self._verdict(table) if self._is_undecided(table) else None
+            verdict = self.verdict(table) if self.is_undecided(table) else None
             if verdict is None or verdict.doubt:
                 return
             is_like_others = all(other.names == table.names for other in tables)
@@ -124,42 +116,45 @@ class Recognition:
             pairs[table] = verdict.pair
         space = links.matched[0] if links.matched else NODE
         for table, pair in pairs.items():
-            roles = zip(pair.places, _ROLES, strict=True)
-            self._convert(table, {place: Field(table.names[place], role, space=space) for place, role in roles})
+            ends: dict[int, Field] = {}
+            for place, role in zip(pair.places, ENDS, strict=True):
+                ends[place] = Field(table.names[place], role, space=space, is_fallback=True)
+            self._convert(table, ends)
 
     def _by_options(self, table: Table) -> None:
         """Choose a table that ``--from`` and ``--to`` name, by its type or by their columns."""
-        sides = [[end.rpartition("=")[::2] for end in side] for side in (self._links.sources, self._links.targets)]
+        sides = [[end.rpartition("=")[::2] for end in side] for side in (self.links.sources, self.links.targets)]
         names = set(map(plain_name, table.names))
-        found = [any(not type and plain_name(end.partition(":")[0]) in names for type, end in side) for side in sides]
+        columns = [[split_end(table.header, end)[0] for type, end in side if not type] for side in sides]
+        found = [not names.isdisjoint(map(plain_name, side)) for side in columns]
         is_named = any(type == type_for(table.label) for side in sides for type, _ in side)
         if is_named or all(found) or (any(found) and not all(sides) and named_ends(table.header)):
             self._convert(table, {})
 
     def _by_references(self, table: Table) -> None:
         """Choose a table that has no key of its own, and two columns that are named after other tables."""
-        others = [other for other in self._tables if other is not table]
+        others = [other for other in self.tables if other is not table]
         named = [i for i, name in enumerate(table.names) if any(other.naming(name, False) for other in others)]
         if table.key not in named or len(named) < 2 or table.has_named_key:
             return
         for place in named:
             self._check_zeros(table, place, [other for other in others if other.naming(table.names[place], False)])
-        found = {i: one for i, one in self._references(table).items() if one.naming and table not in one.tables}
+        found = {i: one for i, one in self.references(table).items() if one.naming and table not in one.tables}
         if len(found) == 2 and table.key in found:
             places = sorted(found, key=lambda i: _STARTS.isdisjoint(words_of(table.names[i])[:1]))
             self._convert(table, self._ends(table, {place: found[place].tables for place in places}))
 
     def _by_usual_names(self, table: Table) -> None:
         """Choose a table with columns such as ``source`` and ``target`` that hold keys, unless others refer to it."""
-        if not (places := _usual_ends(table)):
+        if not (places := usual_ends(table)):
             return
-        others = [other for other in self._tables if other is not table]
-        if self._links.matched:  # the keys are in the database
+        others = [other for other in self.tables if other is not table]
+        if self.links.matched:  # the keys are in the database
             return self._convert(table, {})
         if not others or self._is_referred_to(table):
             return
         # Tables of edges often number their rows too, and these numbers are not what ends mean.
-        others = [other for other in others if not _usual_ends(other)] or others
+        others = [other for other in others if not usual_ends(other)] or others
         found: dict[int, Sequence[Table]] = {}
         for place in places:
             self._check_zeros(table, place, others)
@@ -170,7 +165,7 @@ class Recognition:
 
     def _by_values(self, table: Table) -> None:
         """Choose a table without an id of its own, in which two columns with other names hold keys."""
-        others = [other for other in self._tables if other is not table and not names_edges(other.label)]
+        others = [other for other in self.tables if other is not table and not names_edges(other.label)]
         for pair in candidates(table) if others else ():
             if not may_link(table, pair, others) or self._is_referred_to(table) or self._may_hold_ends(table):
                 continue
@@ -179,14 +174,14 @@ class Recognition:
 
     def _by_other_key(self, table: Table, pair: Pair) -> dict[int, Sequence[Table]]:
         """If a file of edges refers to just one column of the only other table, make that its key, and return it."""
-        if len(self._headers) != 2 or not names_edges(table.label):
+        if len(self.headers) != 2 or not names_edges(table.label):
             return {}
-        (nodes,) = (other for other in self._tables if other is not table)
-        if nodes.has_given_key or nodes.header.place(Role.ID) is not None or self._foreign_keys:
+        (nodes,) = (other for other in self.tables if other is not table)
+        if nodes.has_given_key or nodes.header.place(Role.ID) is not None or self.foreign_keys:
             return {}
         keys: Sample = sum(map(table.sample, pair.places), Counter())
         places = [own for own in other_keys(nodes, keys) if holds_nearly_all(nodes, keys, own)]
-        if len(places) != 1 or nodes.values(places[0])[1] < 1:
+        if len(places) != 1 or nodes.values(places[0]).share < 1:
             return {}
         nodes.key = places[0]
         set_key(nodes.header, nodes.key, self._note)
@@ -194,26 +189,27 @@ class Recognition:
 
     def _is_referred_to(self, table: Table) -> bool:
         """Return whether another table has a column that is named after this one and holds its keys."""
-        others = [other for other in self._tables if other is not table]
+        others = [other for other in self.tables if other is not table]
         naming = [other for other in others if any(table.naming(name, False) for name in other.names)]
-        return any(table in one.tables and one.naming for other in naming for one in self._references(other).values())
+        return any(table in one.tables and one.naming for other in naming for one in self.references(other).values())
 
     def _may_hold_ends(self, table: Table) -> bool:
         """Return whether the relationships that are known so far may refer to a table's rows."""
         spaces: set[str] = set()
-        for header in self._headers:
-            for place in map(header.place, _ROLES) if header.relationships else ():
+        for header in self.headers:
+            for place in map(header.place, ENDS) if header.relationships else ():
                 spaces.add("" if place is None else header.fields[place].space)
         return table.space in spaces or (not spaces.isdisjoint(("", ANY_SPACE)) and table.is_unique)
 
     def _ends(self, table: Table, found: dict[int, Sequence[Table]]) -> dict[int, Field]:
         """Return the fields of both ends. One may refer to several tables only if these share no key."""
         ends: dict[int, Field] = {}
-        for role, (place, tables) in zip(_ROLES, found.items(), strict=True):
+        for role, (place, tables) in zip(ENDS, found.items(), strict=True):
             space = tables[0].space if len({other.space for other in tables}) == 1 else ANY_SPACE
             if space == ANY_SPACE and share_keys(tables, table.sample(place)):
                 self.unclear_spaces += [other.space for other in tables]
-            ends[place] = Field(table.names[place], role, space=space)
+            name = table.names[place]
+            ends[place] = Field(name, role, space=space, is_fallback=is_key_name(name))
         return ends
 
     def _check_zeros(self, table: Table, place: int, others: Sequence[Table]) -> None:
@@ -227,7 +223,7 @@ class Recognition:
                     f"{table.header.where}: `{table.names[place]}` refers to {other.header.where}, but "
                     f"{zeros_differ(*pairs[0])}.",
                     hint=f"A spreadsheet keeps them in cells formatted as text. To import the rows as nodes, add "
-                    f"{_as_nodes(table)}",
+                    f"{as_nodes(table)}",
                 )
 
     def _convert(self, table: Table, ends: dict[int, Field]) -> None:
@@ -238,7 +234,7 @@ class Recognition:
         what = f"the type `{type}`" if column is None else f"the type in `{table.names[column]}`"
         self._note(
             f"{where}: each row is a relationship with {what} (--relationships TYPE=FILE sets this; "
-            f"for nodes, add {_as_nodes(table)})"
+            f"for nodes, add {as_nodes(table)})"
         )
         for (place, end), side in zip(ends.items(), ("start", "end"), strict=False):
             among = "" if end.space in ("", ANY_SPACE) else f", a node of `{end.space}`"
@@ -251,118 +247,11 @@ class Recognition:
             for place, field in fields.items():
                 if (own := table.place_in(header, place)) is not None:
                     header.fields[own] = field
-        self._tables.remove(table)
-        self._references.cache_clear()
-
-    # --- advice
-
-    def advise(self) -> None:
-        """Note the columns of nodes that hold the keys of a table, each with the options that link it."""
-        references = {table: self._unlinked(table) for table in self._tables if table.label}
-        targets = [
-            other for found in references.values() for one in found.values() if one.is_sure for other in one.tables
-        ]
-        for table, found in references.items():
-            where = table.header.where
-            for place, reference in found.items():
-                if labels := [other.label for other in reference.tables if other.label]:
-                    options = self._linking(table, place, reference, table in targets)
-                    whose = " or ".join(f"`{label}`" for label in labels) if len(labels) < 4 else "another table"
-                    verb, way = (
-                        ("holds", f"to link them, {ADVICE}") if reference.is_sure else ("may hold", "if so, add ")
-                    )
-                    self._note(f"{where}: `{table.names[place]}` {verb} keys of {whose}; {way}{options}")
-            for place, name in enumerate(table.names):
-                named = [t for t in self._tables if t is not table and t.naming(name, False) is Naming.LABEL]
-                if named and is_key_name(name) and table.header.fields[place].is_guessed:
-                    if place not in self._references(table) and not self._is_linked(table, place):
-                        self._explain(table, place, named, "it is not linked")
-            if table not in targets and self._is_undecided(table):
-                self._advise_ends(table)
-
-    def _is_linked(self, table: Table, place: int) -> bool:
-        own = (column for _, label, column, _ in self._foreign_keys if label in (*table.header.names, table.space))
-        return any(find_column(table.header, column) == place for column in own)
-
-    def _unlinked(self, table: Table) -> dict[int, Reference]:
-        return {place: one for place, one in self._references(table).items() if not self._is_linked(table, place)}
-
-    def _linking(self, table: Table, place: int, reference: Reference, is_target: bool) -> str:
-        """Return the options that make relationships from a column, without losing rows."""
-        target = reference.tables[0].label if len(reference.tables) == 1 else "LABEL"
-        type = "_".join(stem_of(table.names[place]) or words_of(target)).upper()
-        type = type if type.endswith(("_TO", "_BY", "_IN", "_OF", "_AT")) else f"HAS_{type}"
-        options = [option("foreign-key", f"{type}={table.label}.{column_in_option(table.header, place)}:{target}")]
-        is_keyed = table.header.fields[table.key].key_of is not None or table.header.place(Role.ID) is not None
-        if not (is_target or is_keyed or table.is_numbered or table.is_unique):
-            options.append(option("key", f"{table.label}={ROW}"))
-        nulls = [
-            text for text in sorted(NULLS) if text in table.samples[place] and not reference.tables[0].held([text])
-        ]
-        return " ".join((*options, *(option("null", text) for text in nulls)))
-
-    def _advise_ends(self, table: Table) -> None:
-        """Note why a table with two columns that could be ends stays nodes, or the options that make them ends."""
-        others = [other for other in self._tables if other is not table and other.label]
-        if not others:
-            return self._advise_edge_list(table)
-        likely = [pair for pair in candidates(table) if pair.is_explicit or names_edges(table.label)]
-        pairs = [pair.places for pair in likely if not holds_measures(table, pair)]
-        named = named_ends(table.header) or next(iter(pairs), ())
-        if len(table.names) < 2 or (table.has_named_key and not named):
-            return
-        sure = {place: one.tables for place, one in self._references(table).items() if one.is_sure}
-        labels: dict[int, str] = {}
-        for place in named or (sure if len(sure) == 2 else (0, 1)):
-            keys = table.sample(place)
-            holders = sure.get(place) or [other for other in others if holds_nearly_all(other, keys)]
-            if not holders:
-                if named in pairs or _usual_ends(table):
-                    self._explain(table, place, others, "it could be an endpoint, but the rows stay nodes")
-                return
-            labels[place] = f":{holders[0].label if len(holders) == 1 else 'LABEL'}"
-        way = _as_ends(table, labels)
-        self._note(f"{table.header.where}: if its rows are relationships, import them as such with {way}")
-
-    def _advise_edge_list(self, table: Table) -> None:
-        if len(table.headers) < len(self._headers) or not (verdict := self._verdict(table)) or not verdict.doubt:
-            return
-        if verdict.pair.places == tuple(default_ends(table.header)):
-            way = option("relationships", f"{type_for(table.label)}={_path_of(table)}")
-        else:
-            way = _as_ends(table, dict.fromkeys(verdict.pair.places, ""))
-        self._note(f"{table.header.where}: the rows stay nodes, since {verdict.doubt}; for relationships, add {way}")
-
-    def _explain(self, table: Table, place: int, others: Sequence[Table], outcome: str) -> None:
-        """Note why a column that is named like a reference does not hold the keys of these tables."""
-        keys, begins = table.sample(place), f"{table.header.where}: `{table.names[place]}`"
-        if not keys:
-            return
-        for other in others:
-            for own in other_keys(other, keys):
-                if other.label and other.header.place(Role.ID) is None and holds_most(other, keys, own):
-                    key = option("key", f"{other.label}={column_in_option(other.header, own)}")
-                    column = f"`{other.names[own]}` in {other.header.where}"
-                    self._note(f"{begins} holds values of {column}; to link them, {ADVICE}{key}")
-                    return
-        other = others[0]
-        if pairs := other.lookalikes(keys):
-            cause = zeros_differ(*pairs[0])
-        elif other.values(other.key)[1] < 1 and not other.held(other.sample(other.key)):
-            cause = f"`{other.names[other.key]}` does not identify the rows of {other.header.where} (--key sets this)"
-        else:
-            held = other.held(keys)
-            unknown = next((key for key in keys if key not in held), next(iter(keys)))
-            theirs = "".join(f", which has {_shown(key)}" for key in list(other.sample(other.key))[:1])
-            cause = f"it has {_shown(unknown)}, unlike `{other.names[other.key]}` in {other.header.where}{theirs}"
-        self._note(f"{begins}: {outcome}, since {cause}")
+        self.tables.remove(table)
+        self.references.cache_clear()
 
 
-def _shown(key: object) -> str:
-    return f"the number {key}" if isinstance(key, int) else f"the text {str(key)[:40]!r}"
-
-
-def _usual_ends(table: Table) -> Sequence[int]:
+def usual_ends(table: Table) -> Sequence[int]:
     """Return the columns with the usual names of ends. A bare ``start`` is more often a time or a position."""
     places = named_ends(table.header)
     return () if places and plain_name(table.names[places[0]]) == "start" else places
@@ -377,15 +266,6 @@ def _type_column(table: Table) -> int | None:
     return place if types and all(isinstance(t, str) and not t.lower().endswith("directed") for t in types) else None
 
 
-def _path_of(table: Table) -> str:
-    return table.header.where if len(table.headers) == 1 else os.path.dirname(table.header.where)
-
-
-def _as_nodes(table: Table) -> str:
-    return option("nodes", f"{table.label}={_path_of(table)}")
-
-
-def _as_ends(table: Table, labels: dict[int, str]) -> str:
-    """Return ``--from`` and ``--to`` for two columns, each followed by its ``:LABEL`` if it has one."""
-    ends = (f"{type_for(table.label)}={column_in_option(table.header, place)}{labels[place]}" for place in labels)
-    return " ".join(map(option, ("from", "to"), ends))
+def as_nodes(table: Table) -> str:
+    """Return the option that keeps a table's rows as nodes."""
+    return option("nodes", f"{table.label}={table.path}")

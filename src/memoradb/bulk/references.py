@@ -5,6 +5,7 @@ A name alone misleads (``start`` may be a time), and so do small integers alone,
 
 from __future__ import annotations
 
+import os
 import re
 from collections import Counter
 from collections.abc import Callable, Collection, Iterator, Sequence
@@ -17,6 +18,7 @@ import numpy as np
 
 from memoradb.core.columns import Column
 
+from .guessing import NULL_MARKERS, NULLS
 from .header import IGNORED, PREVIEW_ROWS, Field, Header, Role
 from .ids import IdMap, Key, Keys
 from .links import ROW, find_column, id_space, likely_key, plain_name
@@ -26,8 +28,6 @@ Reader = Callable[[Header], Iterator[Any]]
 Sample = Counter[Key]
 """The distinct values among some rows of a column, each with its number of rows."""
 
-NULLS: Final = frozenset(("NULL", "null", "\\N", "N/A", "n/a", "NaN", "nan"))
-"""What programs write for a missing value."""
 _SAMPLE_ROWS: Final = 1_000
 _MOST: Final = 0.5
 """The share of a column's values that must be keys, if its name points to the table. The rest are bad rows."""
@@ -49,6 +49,17 @@ class Naming(IntEnum):
     LABEL = 3
 
 
+@dataclass(frozen=True, slots=True)
+class Values:
+    """All values of a column."""
+
+    ids: IdMap
+    share: float
+    """The share of the rows that they tell apart."""
+    repeats: int
+    """The number of rows with the value of an earlier row."""
+
+
 class Table:
     """The files of one id space. Columns are those of the first, and values are read only when they are needed."""
 
@@ -63,7 +74,18 @@ class Table:
         given = [place for column in columns if (place := find_column(self.header, column)) is not None]
         self.has_given_key = bool(given) or self.is_numbered
         self.key = given[0] if given and self.header.place(Role.ID) is None else likely_key(self.header)
-        self._values: dict[int, tuple[IdMap, float]] = {}
+        self._values: dict[int, Values] = {}
+        self._unknown: dict[tuple[int, IdMap | None], Counter[Key | None]] = {}
+
+    @property
+    def path(self) -> str:
+        """The file, or the folder of the parts."""
+        return self.header.where if len(self.headers) == 1 else os.path.dirname(self.header.where)
+
+    @property
+    def is_keyed(self) -> bool:
+        """Whether this import already identifies the nodes by a column."""
+        return any(field.key_of is not None or field.role is Role.ID for field in self.header.fields)
 
     def place_in(self, header: Header, place: int) -> int | None:
         """Return the position of a column in another of the table's files."""
@@ -125,42 +147,64 @@ class Table:
         """Return the sample of a column, without what stands for a missing value."""
         return Counter({key: rows for key, rows in self.samples.get(place, {}).items() if key not in NULLS})
 
-    def values(self, place: int) -> tuple[IdMap, float]:
-        """Return all values of a column, and the share of the rows that they tell apart."""
+    def has_numbers(self, place: int) -> bool:
+        """Return whether the sample of a column has only integers."""
+        return all(isinstance(key, int) for key in self.sample(place))
+
+    def _keys(self, place: int) -> Iterator[Keys]:
+        """Yield a column's values as ids, part by part. A file or part that lacks the column has one missing id."""
+        for header in self.headers:
+            own = self.place_in(header, place)
+            for part in [{}] if own is None else self._columns(header, [own]):
+                yield Keys.of_column(part[str(own)]) if str(own) in part else Keys(None, [None])
+
+    def values(self, place: int) -> Values:
+        """Read all values of a column."""
         if place not in self._values:
-            ids, rows, distinct = IdMap(), 0, 0
-            for header in self.headers:
-                own = self.place_in(header, place)
-                for part in () if own is None else self._columns(header, [own]):
-                    if (column := part.get(str(own))) is None:  # no object of this part has the member
-                        rows += 1
-                        continue
-                    keys, nulls = Keys.of_column(column), column.nulls()
-                    distinct += len(keys) - len(ids.repeated(keys)) - (0 if nulls is None else int(nulls.sum()))
-                    rows += len(keys)
-                    ids.add(keys, np.zeros(len(keys), np.int64))
-            self._values[place] = ids, distinct / max(1, rows)
+            ids, repeats, missing = IdMap(), 0, 0
+            for keys in self._keys(place):
+                repeats += len(ids.repeated(keys))
+                missing += (keys.items or []).count(None)
+                ids.add(keys, np.zeros(len(keys), np.int64))
+            self._values[place] = Values(ids, (len(ids) - repeats - missing) / max(1, len(ids)), repeats)
         return self._values[place]
+
+    def unknown(self, place: int, other: Table | None, key: int | None = None) -> Counter[Key | None]:
+        """Count the rows of each value that another table lacks in a column, by default its key.
+
+        Without a table, count the values that are missing or stand for that.
+        """
+        ids = other.values(other.key if key is None else key).ids if other else None
+        if (place, ids) not in self._unknown:
+            counts = self._unknown[place, ids] = Counter()
+            for keys in self._keys(place):
+                if ids is None:
+                    counts.update(keys.take(np.flatnonzero(keys.blanks())).listed())
+                    counts.update(filter(NULL_MARKERS.__contains__, keys.items or ()))
+                else:
+                    absent = keys.take(np.flatnonzero(ids.find(keys) < 0))
+                    counts.update(absent.take(np.flatnonzero(ids.find(absent.respelled()) < 0)).listed())
+        return self._unknown[place, ids]
 
     @property
     def is_unique(self) -> bool:
         """Whether the key identifies every row."""
-        return self.values(self.key)[1] == 1
+        return self.values(self.key).share == 1
 
     def held(self, keys: Collection[Key], place: int | None = None) -> set[Key]:
         """Return those of the keys that the table has in a column, by default its key."""
-        ids, distinct = self.values(self.key if place is None else place)
+        values = self.values(self.key if place is None else place)
         # A column named like a key is meant as one, and its repeated values are bad rows.
         is_meant = place is None and self.has_named_key
-        if self.is_numbered or (distinct < _NEARLY_ALL and not is_meant):
+        if self.is_numbered or (values.share < _NEARLY_ALL and not is_meant):
             return set()
         asked = Keys(None, list(keys))
-        found = np.maximum(ids.find(asked), ids.find(asked.respelled()))
+        found = np.maximum(values.ids.find(asked), values.ids.find(asked.respelled()))
         return {key for key, id in zip(keys, found.tolist(), strict=True) if id >= 0}
 
     def lookalikes(self, keys: Collection[Key]) -> list[tuple[Key, Key]]:
         """Pair the keys that the table has only with other leading zeros with its own."""
-        ids, held = self.values(self.key)[0], self.held(keys)
+        ids, held = self.values(self.key).ids, self.held(keys)
         return [(key, alike) for key in keys if key not in held and (alike := ids.lookalike(key)) not in (None, key)]
 
     @property
@@ -197,14 +241,14 @@ def reference_of(table: Table, place: int, tables: Sequence[Table]) -> Reference
     """Return the tables that a column refers to, or None if nothing suggests that it does."""
     name = table.names[place]
     namings = {other: other.naming(name, other is table) for other in tables}
-    if len(tables) < 2 and not any(namings.values()):
+    if all(other is table for other in tables) and not any(namings.values()):
         return None
     if place == table.key and table.has_named_key and Naming.LABEL not in namings.values():
         return None
     if not (keys := table.sample(place)):
         return None
     # Tables of the same kind, such as a sheet for each month, share their keys without referring to each other.
-    is_own_key = place == table.key and table.is_unique
+    is_own_key = place == table.key and not table.header.relationships and table.is_unique
     least = Naming.KEY if not is_own_key else Naming.LABEL if table.has_named_key else Naming.ENDING
     for naming in (naming for naming in reversed(Naming) if naming >= least):
         named = [other for other in tables if namings[other] is naming and (other is not table or place != table.key)]
@@ -214,7 +258,7 @@ def reference_of(table: Table, place: int, tables: Sequence[Table]) -> Reference
     is_text = fill_nearly_all_rows([key for key in keys if isinstance(key, str) and re.search(r"[^\W\d]", key)], keys)
     if is_own_key or max(namings.values()) >= Naming.ENDING or not (is_text or is_key_name(name)):
         return None
-    others = [other for other in tables if other is not table and not (is_text and _has_numbers(other))]
+    others = [other for other in tables if other is not table and not (is_text and other.has_numbers(other.key))]
     if is_text:
         found = [other for other in others if holds_nearly_all(other, keys)]
     else:
@@ -281,10 +325,6 @@ def other_keys(table: Table, keys: Sample) -> Iterator[int]:
         is_likely = is_key_name(name) or (are_texts and not any(isinstance(key, int) for key in table.sample(place)))
         if place != table.key and place in table.samples and is_likely:
             yield place
-
-
-def _has_numbers(table: Table) -> bool:
-    return all(isinstance(key, int) for key in table.sample(table.key))
 
 
 def words_of(name: str) -> list[str]:

@@ -25,7 +25,7 @@ from .blocks import open_file
 from .file_groups import paths_of
 from .flattening import Note, flat_arrays, flat_lists
 from .frames import table_of
-from .header import PREVIEW_ROWS, Field, Header, Role, parse_headers, reader_of
+from .header import PREVIEW_ROWS, Field, Header, Role, is_annotated, parse_headers, reader_of
 from .identity import file_identity, table_identity
 from .ids import Keys
 from .linked_source import LinkedSource
@@ -90,7 +90,7 @@ class TableGroup:
         for name, array in zip(batch.schema.names, batch.columns, strict=True):
             if name == PANDAS_INDEX and array.type == "int64":
                 self._note(f"`{name}`, the row number of pandas, is left out")
-            elif ":" in name:  # an annotated column means what its header says
+            elif is_annotated([name]):  # an annotated column means what its header says
                 yield name, _cleaned(array, self.options)
             else:
                 for key, flat in flat_arrays(name, array, self._note):

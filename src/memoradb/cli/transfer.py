@@ -149,7 +149,7 @@ def import_command(
 
     SOURCES are CSV, Excel, ODS, Parquet, Arrow, JSON or GraphML files, or folders. Each row becomes a node, labelled
     with the name of its table, or a relationship if two columns such as source and target hold its endpoints. --nodes
-    and --relationships overrule that. An edge list without a table of nodes creates its nodes. An option that does
+    and --relationships overrule that. An endpoint whose label has no table gets new nodes. An option that does
     not apply to the files gets a warning. To run a Cypher script, use memoradb shell --data d < script.cypher.
 
     An interrupted import keeps what it loaded, and --resume continues without losing or duplicating rows.
@@ -218,14 +218,14 @@ def import_command(
             err=True,
         )
     context = click.get_current_context()
+    if left_out and not (loaded["nodes"] or loaded["relationships"]):
+        context.exit(1)
+    if left_out and not bad_rows and context.get_parameter_source("bad_tolerance") is ParameterSource.DEFAULT:
+        context.exit(3)  # without a command to start over with, which would leave out the same rows
     if advice := advised(loaded.get("notes", ())):
         aims = dict.fromkeys("store the vectors" if name == "--vector" else "link the tables" for name, _ in advice)
         command = _advised_command(context, place, advice)
         click.echo(f"To {' and '.join(aims)} as noted above, start over in a new directory:\n  {command}", err=True)
-    if left_out and not (loaded["nodes"] or loaded["relationships"]):
-        context.exit(1)
-    if left_out and not bad_rows and context.get_parameter_source("bad_tolerance") is ParameterSource.DEFAULT:
-        context.exit(3)
 
 
 @click.command(name="export")
