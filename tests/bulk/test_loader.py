@@ -362,3 +362,9 @@ def test_without_pyarrow_the_error_says_what_to_install(db, monkeypatch):
     with pytest.raises(MissingExtra) as caught:
         db.import_parquet("x.parquet", label="A")
     assert "Install the extra `arrow` with: " in (caught.value.hint or "")
+
+
+def test_a_load_that_stores_nothing_leaves_no_constraint(db):
+    with pytest.raises(UniqueViolation, match="Nothing was loaded"):
+        db.import_nodes("P", {"id": [1, 1]}, key="id")
+    assert len(db.import_nodes("P", {"id": [1, 1]})) == 2

@@ -34,11 +34,12 @@ def require_keys(keys: Column, what: str, first_row: int) -> None:
     raise ArgumentError(
         f"Row {first_row + int(np.argmax(nulls))}: {what} is null. It is missing (None, NaN, NaT, NA or an empty "
         f"string) in {counted_rows(int(missing.sum()))} of {len(keys):,}.",
-        hint=f"{_loaded_before(first_row)} Give these rows a key, or leave them out.",
+        hint=f"{loaded_before(first_row)} Give these rows a key, or leave them out.",
     )
 
 
-def _loaded_before(first_row: int) -> str:
+def loaded_before(first_row: int) -> str:
+    """Say what a load has stored when its part that begins at ``first_row`` fails."""
     return "Nothing of this part was loaded; the parts before it are." if first_row else "Nothing was loaded."
 
 
@@ -96,7 +97,7 @@ class KeyLookup:
             raise EntityNotFound(
                 f"Row {first_row + row}: there is no node {self._what} for `{name}` = {keys.item(row)!r}.",
                 detail="NodeNotFound",
-                hint=_loaded_before(first_row),
+                hint=loaded_before(first_row),
             )
         return found
 

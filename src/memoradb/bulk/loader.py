@@ -8,7 +8,7 @@ an array for dense integers, otherwise by binary search or a dictionary.
 from __future__ import annotations
 
 import warnings
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import Any
 
@@ -16,7 +16,15 @@ import numpy as np
 
 from memoradb.core import signals
 from memoradb.core.columns import Column, IntArray
-from memoradb.core.errors import ArgumentError, EntityNotFound, QueryWarning, TypeMismatch, UniqueViolation
+from memoradb.core.errors import (
+    ArgumentError,
+    ConstraintError,
+    EntityNotFound,
+    MemQLError,
+    QueryWarning,
+    TypeMismatch,
+    UniqueViolation,
+)
 from memoradb.core.semantics import check_storable, equivalence_key
 from memoradb.core.values import Value
 from memoradb.storage.engine import Engine
@@ -27,7 +35,7 @@ from . import tables as parts
 from .columns import Columns, as_column, as_ids, check_name, named
 from .endpoint_keys import Endpoint, Execute, NodeKey, node_key_of, parse_endpoint
 from .frames import columns_of, is_pandas
-from .keys import KeyLookup, blank_rows, require_keys
+from .keys import KeyLookup, blank_rows, loaded_before, require_keys
 from .tables import TableParts
 
 Progress = Callable[[int, int], None] | None
@@ -49,15 +57,15 @@ class BulkLoader:
         check_name(label, "A label")
         if key is not None:
             tables.require(key)
-        self._ensure_unique(label, key)
         done = 0
-        for columns, rows in tables.parts(parts.PART_ROWS):
-            _require_key(columns, key, done)
-            self._create_nodes((label,), columns, rows, done)
-            _warn_of_blank_key(columns, key, done, stacklevel=6)
-            done += rows
-            if progress is not None:
-                progress(done, tables.rows)
+        with self._unique((label,), key):
+            for columns, rows in tables.parts(parts.PART_ROWS):
+                _require_key(columns, key, done)
+                self._create_nodes((label,), columns, rows, done)
+                _warn_of_blank_key(columns, key, done, stacklevel=6)
+                done += rows
+                if progress is not None:
+                    progress(done, tables.rows)
         self._settle()
         return done
 
@@ -74,13 +82,12 @@ class BulkLoader:
         if key is not None and not labels:
             raise ArgumentError(f"A key such as `{key}` identifies nodes of a label: give one.")
         _require_key(ready, key, 0)
-        if labels:
-            self._ensure_unique(labels[0], key)
         ids: list[int] = []
-        for start in range(0, rows, parts.PART_ROWS):
-            stop = min(rows, start + parts.PART_ROWS)
-            part = {name: column.slice(start, stop) for name, column in ready.items()}
-            ids.extend(self._create_nodes(labels, part, stop - start, start).tolist())
+        with self._unique(labels, key):
+            for start in range(0, rows, parts.PART_ROWS):
+                stop = min(rows, start + parts.PART_ROWS)
+                part = {name: column.slice(start, stop) for name, column in ready.items()}
+                ids.extend(self._create_nodes(labels, part, stop - start, start).tolist())
         self._settle()
         _warn_of_blank_key(ready, key, 0, stacklevel=4)
         return ids
@@ -120,23 +127,40 @@ class BulkLoader:
                     where = "an existing node" if other is None else f"row {first_row + other}"
                     return UniqueViolation(
                         f"Row {first_row + row}: `{name}` is {value!r}, which {where} has as (:{label} {{{name}}}).",
-                        hint="Nothing of this part was loaded; the parts before it are. To update nodes, use MERGE.",
+                        hint=f"{loaded_before(first_row)} `{name}` must be unique among the nodes `{label}`. "
+                        "Choose another key, or use MERGE to update nodes.",
                     )
                 seen[known] = row
         return error
 
-    def _ensure_unique(self, label: str, key: str | None) -> None:
-        if key is None:
+    @contextmanager
+    def _unique(self, labels: Sequence[str], key: str | None) -> Generator[None]:
+        """Make ``key`` unique in the first label. A load that fails without any node leaves no new constraint."""
+        if key is None or (name := self._create_constraint(labels[0], key)) is None:
+            yield
             return
+        nodes = len(self._engine.snapshot().nodes_with_label(labels[0]))
+        try:
+            yield
+        except (ConstraintError, MemQLError):
+            with signals.held(), self._engine.begin(exclusive=True) as transaction:
+                if len(transaction.view.nodes_with_label(labels[0])) == nodes:
+                    transaction.view.drop_index(name)
+                    transaction.commit()
+            raise
+
+    def _create_constraint(self, label: str, key: str) -> str | None:
+        """Create a uniqueness constraint and return its name, unless there is one."""
         view = self._engine.snapshot()
         for index in view.indexes():
             same = index.element is Element.NODE and index.labels == (label,) and index.keys == (key,)
             if same and index.kind.is_unique:
-                return
+                return None
         definition = IndexDefinition(f"unique_{label}_{key}", IndexKind.UNIQUE, Element.NODE, (label,), (key,))
         with signals.held(), self._engine.begin(exclusive=True) as transaction:
             transaction.view.create_index(definition)
             transaction.commit()
+        return definition.name
 
     # --- relationships
 

@@ -218,6 +218,8 @@ def import_command(
             err=True,
         )
     context = click.get_current_context()
+    if left_out and context.params["foreign_keys"]:
+        click.echo("A row whose foreign key names no node keeps its own node, and lacks only that link.", err=True)
     if left_out and not (loaded["nodes"] or loaded["relationships"]):
         context.exit(1)
     if left_out and not bad_rows and context.get_parameter_source("bad_tolerance") is ParameterSource.DEFAULT:
