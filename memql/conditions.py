@@ -8,11 +8,14 @@ from __future__ import annotations
 
 from typing import ClassVar, cast
 
+import numpy as np
 from msgspec import Struct
 from pyroaring import BitMap
 
+from memoradb.core.arrays import slots_of
+from memoradb.core.columns import IntArray
 from memoradb.storage.overlay import Overlay
-from memoradb.storage.samples import SAMPLE_MAX, SampledView, bounded_values, spread, untracked
+from memoradb.storage.samples import SAMPLE_MAX, SampledView, bounded_values, of_types, spread, untracked
 from memoradb.storage.store.snapshot import Snapshot
 from memoradb.storage.view import Element, GraphView
 
@@ -32,7 +35,7 @@ class Condition(Struct, kw_only=True):
 
     def holds(self, view: GraphView) -> bool:
         """Return whether the claim is true, and not merely because a label has no nodes."""
-        return not self.is_refuted(view) and self._has_nodes(untracked(view))
+        return not self.is_refuted(view) and self._has_elements(untracked(view))
 
     def is_excused(self, view: GraphView) -> bool:
         """Return whether the data shows that a correct statement can meet the condition too."""
@@ -41,23 +44,24 @@ class Condition(Struct, kw_only=True):
     def _has_counterexample(self, view: SampledView) -> bool:
         raise NotImplementedError
 
-    def _has_nodes(self, view: SampledView) -> bool:
+    def _has_elements(self, view: SampledView) -> bool:
         raise NotImplementedError
 
 
 class _OnValues(Condition, kw_only=True):
-    """A claim about the property ``key`` of the nodes with any of ``labels``."""
+    """A claim about the property ``key`` of the elements with any of ``labels``, which may be types."""
 
+    element: Element
     labels: tuple[str, ...]
     key: str
     _checked: tuple[object, BitMap | None] = (None, None)
-    """A ``property_stamp``, and the nodes that have passed under it."""
+    """A ``property_stamp``, and the elements that have passed under it."""
 
     def _has_counterexample(self, view: SampledView) -> bool:
         owners = self._owners(view)
         if not owners:
             return False
-        stamp = view.property_stamp((self.key,))
+        stamp = view.property_stamp((self.key,), self.element)
         checked_stamp, checked = self._checked
         unchecked = owners - checked if checked and stamp is not None and stamp == checked_stamp else owners
         if unchecked and self._is_refuted_by(view, unchecked):
@@ -66,41 +70,60 @@ class _OnValues(Condition, kw_only=True):
         return False
 
     def _owners(self, view: SampledView) -> BitMap:
+        """Return the elements that may have the property. A type has no bitmap, so ``_members`` tests that later."""
+        if self.element is Element.RELATIONSHIP:
+            return view.possible_owners(self.element, self.key)
         owners = BitMap()
         for label in self.labels:
-            owners |= view.possible_owners(Element.NODE, self.key, view.nodes_with_label(label))
+            owners |= view.possible_owners(self.element, self.key, view.nodes_with_label(label))
         return owners
 
-    def _is_refuted_by(self, view: SampledView, nodes: BitMap) -> bool:
+    def _members(self, view: SampledView, owners: IntArray) -> IntArray:
+        return owners if self.element is Element.NODE else of_types(view, owners, self.labels)
+
+    def _is_refuted_by(self, view: SampledView, owners: BitMap) -> bool:
         raise NotImplementedError
 
-    def _has_nodes(self, view: SampledView) -> bool:
-        return any(map(view.nodes_with_label, self.labels))
+    def _has_elements(self, view: SampledView) -> bool:
+        known = view.labels() if self.element is Element.NODE else view.relationship_types()
+        return any(label in known for label in self.labels)
 
 
 class NoneHasProperty(_OnValues):
-    """None of the nodes has the property."""
+    """None of the elements has the property."""
+
+    _was_removed: bool = False
 
     def is_excused(self, view: GraphView) -> bool:
         """A property that was removed, such as a lock or a flag, has not been confused with another label's."""
-        view = untracked(view)
-        return bool(self._owners(view)) or not any(view.possible_owners(element, self.key) for element in Element)
+        return self._was_removed or not any(untracked(view).possible_owners(element, self.key) for element in Element)
 
-    def _is_refuted_by(self, view: SampledView, nodes: BitMap) -> bool:
-        if len(nodes) > SAMPLE_MAX or view.item(Element.NODE, nodes.min(), self.key) is not None:
+    def _is_refuted_by(self, view: SampledView, owners: BitMap) -> bool:
+        if self._any_has_value(view, self._members(view, np.array([owners.min(), owners.max()], np.int64))):
+            return True  # the usual case
+        # Only planning may look for a rare type among all owners. Otherwise many owners count as a refutation.
+        is_first_check = self._checked[1] is None
+        if len(owners) > SAMPLE_MAX and (not is_first_check or len(self._members(view, spread(owners, SAMPLE_MAX)))):
             return True
-        nulls = view.property(Element.NODE, spread(nodes, SAMPLE_MAX), self.key).nulls()
+        members = self._members(view, slots_of(owners))
+        self._was_removed |= len(members) > 0
+        return len(members) > SAMPLE_MAX or self._any_has_value(view, members)
+
+    def _any_has_value(self, view: SampledView, slots: IntArray) -> bool:
+        if not len(slots):
+            return False
+        nulls = view.property(self.element, slots, self.key).nulls()
         return nulls is None or not nulls.all()
 
 
 class NoneHasType(_OnValues):
-    """None of a sample of the nodes has a value of one of ``types``."""
+    """None of a sample of the elements has a value of one of ``types``."""
 
     is_presumed: ClassVar[bool] = True
     types: frozenset[type | None]
 
-    def _is_refuted_by(self, view: SampledView, nodes: BitMap) -> bool:
-        values = bounded_values(view, Element.NODE, spread(nodes, SAMPLE_MAX), self.key)
+    def _is_refuted_by(self, view: SampledView, owners: BitMap) -> bool:
+        values = bounded_values(view, self.element, self._members(view, spread(owners, SAMPLE_MAX)), self.key)
         return not self.types.isdisjoint(map(type, values))
 
 
@@ -124,7 +147,7 @@ class NoneLeads(Condition):
         whole = (view.base if isinstance(view, Overlay) else cast("Snapshot", view)).plain
         return all(part.statistics.relationships_between(self.source, self.type, self.target) for part in (whole, view))
 
-    def _has_nodes(self, view: SampledView) -> bool:
+    def _has_elements(self, view: SampledView) -> bool:
         return self.type in view.relationship_types()
 
 
@@ -141,5 +164,5 @@ class NoneHasBoth(Condition):
                 return True
         return False
 
-    def _has_nodes(self, view: SampledView) -> bool:
+    def _has_elements(self, view: SampledView) -> bool:
         return any(map(view.nodes_with_label, self.labels)) and any(map(view.nodes_with_label, self.others))

@@ -37,8 +37,8 @@ class SampledView(GraphView, Protocol):
         """Return the live elements, or those of ``among``, that may have a property. No value is read."""
         ...
 
-    def property_stamp(self, keys: Sequence[str]) -> object | None:
-        """Return a value that two views share only if their common nodes agree in these properties, or None."""
+    def property_stamp(self, keys: Sequence[str], element: Element = Element.NODE) -> object | None:
+        """Return a value that two views share only if their common elements agree in these properties, or None."""
         ...
 
 
@@ -69,8 +69,14 @@ def sampled_slots(
     owners = view.possible_owners(element, key, members)
     slots = spread(owners, count)
     if labels and members is None and owners:  # a type has no bitmap
-        slots = slots.compress([name in labels for name in view.relationship_type(slots)])
+        slots = of_types(view, slots, labels)
     return slots, len(owners) <= count
+
+
+def of_types(view: GraphView, relationships: IntArray, types: Sequence[str]) -> IntArray:
+    """Return the relationships that have one of some types."""
+    codes, names = view.coded_types(relationships)
+    return relationships.compress(np.array([name in types for name in names], np.bool_).take(codes))
 
 
 def spread(slots: BitMap, count: int) -> IntArray:

@@ -324,10 +324,6 @@ class Statistics(Protocol):
         """Count the live nodes that have the label."""
         ...
 
-    def examples(self, label: str, key: str) -> list[Value]:
-        """Return a property's values in a few nodes with the label, without scanning."""
-        ...
-
     def nodes_with_labels(self, labels: Sequence[str]) -> int:
         """Count the live nodes that have all the labels."""
         ...

@@ -4,13 +4,17 @@ from __future__ import annotations
 
 import weakref
 from collections.abc import Sequence
-from typing import Protocol
+from typing import Final, Protocol
 
 from memoradb.core.values import Value
-from memoradb.storage.view import GraphView, IndexDefinition
+from memoradb.storage.samples import sample, untracked
+from memoradb.storage.view import Element, GraphView, IndexDefinition
 
 from ..functions.registry import FunctionDefinition, FunctionRegistry
 from ..procedures.registry import Procedure, ProcedureRegistry
+
+EXAMPLES_MAX: Final = 32
+"""The relationships among which examples of one type are sought. A much rarer type gets no remark."""
 
 
 class Catalog(Protocol):
@@ -52,8 +56,8 @@ class Catalog(Protocol):
         """Return the property keys known to the graph."""
         ...
 
-    def examples(self, label: str, key: str) -> list[Value]:
-        """Return a property's values in a few nodes with the label, without scanning."""
+    def examples(self, element: Element, label: str, key: str) -> list[Value]:
+        """Return a property's values in a few elements with the label or type, without scanning."""
         ...
 
     def nodes_with_label(self, label: str) -> int:
@@ -113,5 +117,5 @@ class GraphCatalog:
     def connects(self, source: str, type: str, target: str) -> bool:
         return self._view.statistics.relationships_between(source, type, target) > 0
 
-    def examples(self, label: str, key: str) -> list[Value]:
-        return self._view.statistics.examples(label, key)
+    def examples(self, element: Element, label: str, key: str) -> list[Value]:
+        return sample(untracked(self._view), element, label, key, 2 if element is Element.NODE else EXAMPLES_MAX).values

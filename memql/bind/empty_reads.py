@@ -18,12 +18,13 @@ from ..unknown_parts import describe_unknown_part
 from .uses import Choice, Uses
 
 
-def on_property(labels: Choice, key: str, span: Span, hint: str | None) -> Remark:
-    """Return the remark for the case that no node with one of ``labels`` has ``key``."""
+def on_property(element: Element, labels: Choice, key: str, span: Span, hint: str | None) -> Remark:
+    """Return the remark for the case that no element with one of ``labels`` has ``key``."""
     # It suggests no other key: the text is cached, and the caller may lose the right to read the node that has it.
     hint = hint or "CALL db.schema.outline() lists the properties of each label."
-    description = f"No node with the label {alternatives(labels)} has the property `{key}`. {hint}"
-    condition = NoneHasProperty(labels=labels, key=key)
+    elements = "node with the label" if element is Element.NODE else "relationship of the type"
+    description = f"No {elements} {alternatives(labels)} has the property `{key}`. {hint}"
+    condition = NoneHasProperty(element=element, labels=labels, key=key)
     return Remark(NotificationKind.UNKNOWN_PROPERTY_KEY, description, span, condition=condition, is_likely_mistake=True)
 
 

@@ -175,10 +175,10 @@ class _Reader:
                         self._clause(a.Match(patterns, where, span=node.span), set(bound))
                 case p.NodePattern(_, labels, properties):
                     self._labels(labels, False)
-                    self._keys(properties, choices_of(node))
+                    self._keys(properties, Element.NODE, choices_of(node))
                 case p.RelationshipPattern(_, _, types, _, properties):
                     self._labels(types, True)
-                    self._keys(properties)
+                    self._keys(properties, Element.RELATIONSHIP, choices_of(node))
                 case e.HasLabels(operand, labels):
                     of_relationship = isinstance(operand, e.Variable) and operand.name in self._relationships
                     self._labels(labels, of_relationship)
@@ -229,16 +229,17 @@ class _Reader:
             # After collect() and UNWIND the type is unknown. A pattern's name then usually means the element again.
             is_named_so = written.name in self._nodes or written.name in self._relationships
             if is_element or (is_named_so and key not in self._map_keys):
-                is_expected = subject.column in self._uses.nodes and (subject.column, key) not in self._optional
-                self._key(key, span, choices if choices and is_expected else ())
+                element = Element.NODE if subject.column in self._uses.nodes else Element.RELATIONSHIP
+                is_expected = (subject.column, key) not in self._optional
+                self._key(key, span, element, choices if choices and is_expected else ())
 
-    def _keys(self, properties: e.MapLiteral | e.Parameter | None, choices: Sequence[Choice] = ()) -> None:
+    def _keys(self, properties: e.MapLiteral | e.Parameter | None, element: Element, choices: Sequence[Choice]) -> None:
         if isinstance(properties, e.MapLiteral):
             for key, _ in properties.entries:
-                self._key(key, properties.span, choices)
+                self._key(key, properties.span, element, choices)
 
-    def _key(self, key: str, span: Span, choices: Sequence[Choice]) -> None:
-        """Remark on a key that the graph lacks, or that the nodes with the labels of one of ``choices`` lack."""
+    def _key(self, key: str, span: Span, element: Element, choices: Sequence[Choice]) -> None:
+        """Remark on a key that the graph lacks, or that the elements with the labels of one of ``choices`` lack."""
         check_cancelled()
         if key in self._made:
             return
@@ -251,7 +252,7 @@ class _Reader:
                 # Listing the keys is worth it only if the text goes on as a longer name would.
                 may_go_on = self._text.startswith((".", ":", "-", "/"), span.end)
                 hint = backticks_hint(self._text, span, known) if may_go_on else None
-                self._add(empty_reads.on_property(labels, key, span, hint), (labels, key))
+                self._add(empty_reads.on_property(element, labels, key, span, hint), (labels, key))
 
     def _unknown(self, kind: NotificationKind, what: str, name: str, known: Sequence[str], span: Span) -> None:
         if (kind, name) in self.found:
@@ -284,7 +285,9 @@ class _Reader:
                         self._add(Remark(kind, description, element.span, quoted=(pattern.span,)), element.span)
                 elif isinstance(element, p.NodePattern):
                     self._index(element, clause.where)
-                    self._compared(element, clause.where)
+                    self._compared(element, element.labels, clause.where)
+                elif isinstance(element, p.RelationshipPattern):
+                    self._compared(element, element.types, clause.where)
 
     def _arrows(self, pattern: p.PathPattern) -> None:
         """Remark on a relationship that connects two labels only the other way round."""
@@ -305,10 +308,13 @@ class _Reader:
                 case _:
                     pass
 
-    def _compared(self, node: p.NodePattern, where: e.Expression | None) -> None:
+    def _compared(
+        self, node: p.NodePattern | p.RelationshipPattern, label: p.LabelExpression | None, where: e.Expression | None
+    ) -> None:
         """Remark on a constant that is compared with a property of another type, as in ``age > '30'``."""
-        if not isinstance(node.labels, p.LabelName):
+        if not isinstance(label, p.LabelName):
             return
+        element = Element.NODE if isinstance(node, p.NodePattern) else Element.RELATIONSHIP
         pairs = list(node.properties.entries) if isinstance(node.properties, e.MapLiteral) else []
         for term in conjuncts(where):
             if isinstance(term, e.Comparison) and len(term.operands) == 2:
@@ -319,10 +325,10 @@ class _Reader:
             check_cancelled()
             if (kind := _literal_kind(given)) is None:
                 continue
-            stored = [value for value in self._catalog.examples(node.labels.name, key) if value is not None]
+            stored = self._catalog.examples(element, label.name, key)
             if stored and all(_LITERAL_KINDS.get(type(value)) != kind for value in stored):
                 description = (
-                    f"Nodes `{node.labels.name}` have {type_name(stored[0])} values in `{key}`, "
+                    f"{element.value.capitalize()}s `{label.name}` have {type_name(stored[0])} values in `{key}`, "
                     f"which are never equal to, less than or greater than {kind}."
                 )
                 quoted: tuple[Span, ...] = ()
@@ -330,7 +336,7 @@ class _Reader:
                     escaped = description.replace("{", "{{").replace("}", "}}")
                     description, quoted = f"{escaped} Write {function}({{}}).", (given.span,)
                 comparable = frozenset(type for type, other in _LITERAL_KINDS.items() if other == kind)
-                condition = NoneHasType(comparable, labels=(node.labels.name,), key=key)
+                condition = NoneHasType(comparable, element=element, labels=(label.name,), key=key)
                 self._mistake(NotificationKind.DIFFERENT_TYPES, description, node.span, condition, quoted)
 
     def _cartesian(self, clause: a.Match, bound: set[str]) -> None:

@@ -271,7 +271,7 @@ class _Catalog(Struct):
         tables = (table for table in self.schema.relationships if table.name == type)
         return any(source in table.start_labels and target in table.end_labels for table in tables)
 
-    def examples(self, label: str, key: str) -> list[Value]:
+    def examples(self, element: Element, label: str, key: str) -> list[Value]:
         return []
 
     def nodes_with_label(self, label: str) -> int:

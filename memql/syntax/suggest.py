@@ -100,6 +100,8 @@ def did_you_mean_function(name: str, candidates: Iterable[str]) -> str | None:
     """
     if name.lower() in ("year", "quarter", "month", "week", "day", "hour", "minute", "second"):
         return f"Write x.{name.lower()}."
+    if name.lower() == "median":
+        return "Write percentileCont(x, 0.5)."
     namespace, _, last = name.lower().rpartition(".")
     candidates = list(candidates)
     plain = (known for known in candidates if namespace in ("string", "coll") and known.lower() == last)

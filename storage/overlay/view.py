@@ -411,11 +411,11 @@ class OverlayView(TextSearches):
         owners = self.base.possible_owners(element, key, among) | self.changes.written(element, key)
         return owners - self.changes.dead[element] if among is None else owners & among
 
-    def property_stamp(self, keys: Sequence[str]) -> object | None:
+    def property_stamp(self, keys: Sequence[str], element: Element = Element.NODE) -> object | None:
         """Run ``SampledView.property_stamp``."""
-        if any(self.changes.written(Element.NODE, key) for key in keys):
+        if any(self.changes.written(element, key) for key in keys):
             return None
-        return self.base.property_stamp(keys)
+        return self.base.property_stamp(keys, element)
 
     def all_properties(self, element: Element, slots: IntArray) -> dict[str, Column]:
         chunks = self.changes.chunks(element)

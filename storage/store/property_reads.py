@@ -87,10 +87,10 @@ class PropertyReads(Pinned):
             owners = column.owners & among
         return below(owners, self.nodes_top if is_node else self.relationships_top)
 
-    def property_stamp(self, keys: Sequence[str]) -> object | None:
-        """Return a value that two snapshots share only if their common nodes agree in these properties, or None."""
+    def property_stamp(self, keys: Sequence[str], element: Element = Element.NODE) -> object | None:
+        """Return a value that two snapshots share only if their common elements agree in these keys, or None."""
         stamp: list[object] = []
-        for column in map(self.store.columns[Element.NODE].get, keys):
+        for column in map(self.store.columns[element].get, keys):
             if column is None:
                 stamp.append(None)
             elif (changed := column.last_change) <= self.position:

@@ -21,7 +21,6 @@ from memoradb.core.arrays import run_of, slots_of
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import Column, ConstantColumn, IntArray
 from memoradb.core.pieces import fair_step
-from memoradb.core.values import Value
 
 from ..distributions import DegreeSummary, ValueSummary, places_of, summary_of, summary_of_degrees
 from ..graph.bitmaps import bitmap_of, contained, mask_of
@@ -73,10 +72,6 @@ class ViewStatistics:
 
     def nodes_with_label(self, label: str) -> int:
         return len(self._view.nodes_with_label(label))
-
-    def examples(self, label: str, key: str) -> list[Value]:
-        slots = self._view.nodes_with_label(label)
-        return [self._view.item(Element.NODE, slot, key) for slot in (slots.min(), slots.max())] if slots else []
 
     def nodes_with_labels(self, labels: Sequence[str]) -> int:
         if not labels:

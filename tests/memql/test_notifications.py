@@ -20,7 +20,7 @@ def db(request):
             db.query_engine.compiler.hot_runs = 0
         db.execute(
             "CREATE (shop:Shop {name: 'North', home: 1}) WITH shop UNWIND range(1, 3) AS i "
-            "CREATE (:Sale {id: i, day: localdatetime('2024-02-01T00:00'), town: 'Lund'})-[:AT]->(shop)"
+            "CREATE (:Sale {id: i, day: localdatetime('2024-02-01T00:00'), town: 'Lund'})-[:AT {till: '1'}]->(shop)"
         )
         yield db
 
@@ -39,6 +39,8 @@ def warned(runner, text):
         (WRONG_ARROW, "Turn the arrow"),
         ("MATCH (s:Sale {town: 'lund'}) RETURN s", "Case and accents count"),
         ("MATCH (s:Sale) RETURN s.name", "has the property `name`"),
+        ("MATCH ()-[a:AT]->() WHERE a.id > 1 RETURN count(*)", "No relationship of the type `AT`"),
+        ("MATCH ()-[a:AT]->() WHERE a.till > 0 RETURN count(*)", "Relationships `AT` have STRING"),
         ("MATCH (s:Sale) WHERE s.twon IS NULL RETURN s.id", "Did you mean `town`"),
         ("MATCH (s:Sale) WHERE s.town = null RETURN s", "IS NULL"),
         ("MATCH (s:Sale) RETURN s.day.colour", "has no part"),
@@ -87,6 +89,15 @@ def test_a_program_that_starts_on_an_empty_database_sees_no_warning():
 )
 def test_a_property_that_is_read_as_optional_gets_no_notification(db, rest):
     assert not db.execute(f"MATCH (s:Sale) {rest}").summary.notifications
+
+
+def test_a_rare_type_is_told_apart_from_the_many_owners_of_a_key(db):
+    many = "UNWIND range(1, 3000) AS i CREATE ()-[:PAID {year: i}]->()"
+    for text in (many, "CREATE ()-[:WON {year: 1}]->()", many):
+        db.execute(text)
+    for _ in range(2):
+        assert warned(db, "MATCH ()-[r:AT]->() RETURN r.year")
+        assert not warned(db, "MATCH ()-[r:WON]->() RETURN r.year")
 
 
 def test_only_the_tested_property_is_optional(db):

@@ -19,6 +19,7 @@ from memoradb.memql.procedures.registry import Procedure, ProcedureRegistry
 from memoradb.memql.syntax import ast as a
 from memoradb.memql.syntax import ast_expr as e
 from memoradb.memql.syntax.parser import parse
+from memoradb.storage.view import Element
 
 from .checks import Checks
 from .clauses import Clauses, updates_in
@@ -76,8 +77,8 @@ class _Catalog:
     def connects(self, source: str, type: str, target: str) -> bool:
         return True  # only notifications ask, and the reference gives none
 
-    def examples(self, label: str, key: str) -> list[Value]:
-        return [node.properties.get(key) for node in self._graph.nodes.values() if label in node.labels]
+    def examples(self, element: Element, label: str, key: str) -> list[Value]:
+        return []
 
     def nodes_with_label(self, label: str) -> int:
         return sum(label in node.labels for node in self._graph.nodes.values())

@@ -39,9 +39,6 @@ class ScrambledStatistics:
     def nodes_with_label(self, label: str) -> int:
         return self._count("label", label)
 
-    def examples(self, label: str, key: str) -> list[object]:
-        return []
-
     def nodes_with_labels(self, labels: Sequence[str]) -> int:
         return self._count("labels", tuple(labels))
 
