@@ -6,7 +6,7 @@ statement pays nothing when it runs. The others are checked again after each run
 
 from __future__ import annotations
 
-from typing import ClassVar, cast
+from typing import ClassVar
 
 import numpy as np
 from msgspec import Struct
@@ -14,9 +14,7 @@ from pyroaring import BitMap
 
 from memoradb.core.arrays import slots_of
 from memoradb.core.columns import IntArray
-from memoradb.storage.overlay import Overlay
 from memoradb.storage.samples import SAMPLE_MAX, SampledView, bounded_values, of_types, spread, untracked
-from memoradb.storage.store.snapshot import Snapshot
 from memoradb.storage.view import Element, GraphView
 
 
@@ -135,17 +133,8 @@ class NoneLeads(Condition):
     type: str
     target: str
 
-    def holds(self, view: GraphView) -> bool:
-        if isinstance(overlay := untracked(view), Overlay):  # statistics know only what is committed
-            added = overlay.changes.labels_added
-            if overlay.changes.relationships.with_name(self.type) or self.source in added or self.target in added:
-                return False
-        return super().holds(view)
-
     def _has_counterexample(self, view: SampledView) -> bool:
-        # The whole store keeps its counts up to date, whereas a guarded view counts again after each commit.
-        whole = (view.base if isinstance(view, Overlay) else cast("Snapshot", view)).plain
-        return all(part.statistics.relationships_between(self.source, self.type, self.target) for part in (whole, view))
+        return view.may_connect(self.source, self.type, self.target)
 
     def _has_elements(self, view: SampledView) -> bool:
         return self.type in view.relationship_types()

@@ -37,6 +37,10 @@ class SampledView(GraphView, Protocol):
         """Return the live elements, or those of ``among``, that may have a property. No value is read."""
         ...
 
+    def may_connect(self, source: str, type: str, target: str) -> bool:
+        """Return False if no relationship of a type leads from a node with one label to a node with the other."""
+        ...
+
     def property_stamp(self, keys: Sequence[str], element: Element = Element.NODE) -> object | None:
         """Return a value that two views share only if their common elements agree in these properties, or None."""
         ...

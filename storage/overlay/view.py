@@ -263,6 +263,13 @@ class OverlayView(TextSearches):
             starts[i], ends[i] = chunk.sources[slot - chunk.start], chunk.targets[slot - chunk.start]
         return starts, ends
 
+    def may_connect(self, source: str, type: str, target: str) -> bool:
+        """Run ``SampledView.may_connect``."""
+        changes = self.changes
+        if changes.relationships.with_name(type) or source in changes.labels_added or target in changes.labels_added:
+            return True
+        return self.base.may_connect(source, type, target)
+
     def relationship_is_live(self, slot: int) -> bool:
         return self._is_live(Element.RELATIONSHIP, slot)
 

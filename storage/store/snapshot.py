@@ -80,6 +80,11 @@ class Snapshot(Elements, TextSearches):
             self._statistics = weakref.ref(found)
         return found
 
+    def may_connect(self, source: str, type: str, target: str) -> bool:
+        """Run ``SampledView.may_connect``."""
+        # The whole store keeps its counts up to date, whereas a guarded view counts again after each commit.
+        return all(view.statistics.relationships_between(source, type, target) for view in (self.plain, self))
+
     def measured(self) -> Statistics:
         return SnapshotStatistics(self, shares=False)
 

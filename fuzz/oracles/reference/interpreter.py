@@ -19,7 +19,6 @@ from memoradb.memql.procedures.registry import Procedure, ProcedureRegistry
 from memoradb.memql.syntax import ast as a
 from memoradb.memql.syntax import ast_expr as e
 from memoradb.memql.syntax.parser import parse
-from memoradb.storage.view import Element
 
 from .checks import Checks
 from .clauses import Clauses, updates_in
@@ -77,7 +76,7 @@ class _Catalog:
     def connects(self, source: str, type: str, target: str) -> bool:
         return True  # only notifications ask, and the reference gives none
 
-    def examples(self, element: Element, label: str, key: str) -> list[Value]:
+    def examples(self, element: object, label: str, key: str) -> list[Value]:
         return []
 
     def nodes_with_label(self, label: str) -> int:
