@@ -3,9 +3,9 @@
 from collections.abc import Callable
 from dataclasses import replace
 
+from memoradb.fuzz import thresholds
 from memoradb.fuzz.campaign import QUERIES_PER_GRAPH, Report, Settings
 from memoradb.fuzz.examine import Tally
-from tests import thresholds
 
 
 def assert_finds_nothing(campaign: Callable[[Settings], Report], settings: Settings) -> Tally:

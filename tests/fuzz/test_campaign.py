@@ -6,13 +6,13 @@ from pathlib import Path
 import pytest
 
 from memoradb.core.errors import ConfigurationError
-from memoradb.fuzz import campaign
+from memoradb.fuzz import campaign, thresholds
 from memoradb.fuzz.campaign import REGRESSIONS, Settings, quick, regression, replay, scripts_in, stress
 from memoradb.fuzz.examine import MODES
 from memoradb.fuzz.oracles.engine import Bench
 from memoradb.fuzz.oracles.outcomes import Outcome
 from memoradb.memql.exec.runtime import materialise
-from tests import campaigns, thresholds
+from tests import campaigns
 from tests.fuzz.by_graph import assert_finds_nothing
 
 

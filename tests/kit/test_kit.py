@@ -8,7 +8,8 @@ from functools import partial
 
 import pytest
 
-from tests import campaigns, thresholds
+from memoradb.fuzz import thresholds
+from tests import campaigns
 from tests.external import OPENCYPHER_KIT
 from tests.kit.engines import ConfiguredDatabase
 from tests.kit.kit_queries import kit_scenarios

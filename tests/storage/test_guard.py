@@ -11,6 +11,7 @@ from memoradb.core.cancellation import Cancellation
 from memoradb.core.clock import SystemClock
 from memoradb.core.errors import DeadlineExceeded, LimitError, MemoraDBError
 from memoradb.core.spaces import Spaces
+from memoradb.fuzz import thresholds
 from memoradb.fuzz.oracles.engine import Bench
 from memoradb.fuzz.oracles.metamorphic import INDEXES
 from memoradb.fuzz.strategies.drawing import RandomDraw
@@ -19,7 +20,7 @@ from memoradb.fuzz.strategies.queries import generate_query
 from memoradb.memql.options import Options
 from memoradb.storage import guard
 from memoradb.storage.view import Direction, Element
-from tests import campaigns, thresholds
+from tests import campaigns
 
 QUERIES_PER_GRAPH = 20
 CLOCK, LIMIT_NS = SystemClock(), 5 * 10**9

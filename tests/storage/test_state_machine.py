@@ -13,10 +13,10 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, precondition, rule
 
 from memoradb.core.errors import ReadOnlyDatabase, StorageError
+from memoradb.fuzz import thresholds
 from memoradb.storage.disk.vfs_memory import Crashed, Fault
 from memoradb.storage.opening.check import check as check_files
 from memoradb.storage.opening.integrity import inconsistencies
-from tests import thresholds
 from tests.storage.graph_model import check
 from tests.storage.workload import PATH, open_engine
 from tests.storage.world import World

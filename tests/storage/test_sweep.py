@@ -2,9 +2,10 @@
 
 import pytest
 
+from memoradb.fuzz import thresholds
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.opening.check import check
-from tests import campaigns, thresholds
+from tests import campaigns
 from tests.storage.disk_script import LENGTH, PATH, open_engine
 from tests.storage.disk_sweep import Sweep
 

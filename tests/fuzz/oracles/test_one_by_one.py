@@ -2,6 +2,7 @@
 
 import pytest
 
+from memoradb.fuzz import thresholds
 from memoradb.fuzz.campaign import Settings, imports
 from memoradb.fuzz.oracles.one_by_one import one_by_one
 from memoradb.fuzz.strategies.drawing import RandomDraw
@@ -9,7 +10,7 @@ from memoradb.fuzz.strategies.imports import LARGE_THRESHOLDS, generate_base, ge
 from memoradb.memql.exec.rows.procedure import ProcedureCall
 from memoradb.memql.exec.runtime.traversal import unweighted
 from memoradb.memql.exec.writes.merge import SHARED_ROWS_MIN, Merge
-from tests import campaigns, thresholds
+from tests import campaigns
 
 
 @pytest.mark.timeout(300)

@@ -1,5 +1,6 @@
 """All spellings of repeated patterns are generated, and give the rows of the reference interpreter."""
 
+from memoradb.fuzz import thresholds
 from memoradb.fuzz.campaign import Settings, paths
 from memoradb.fuzz.strategies.drawing import RandomDraw
 from memoradb.fuzz.strategies.graphs import generate_cyclic_graph, generate_path_graph
@@ -7,7 +8,7 @@ from memoradb.fuzz.strategies.queries import generate_path_query
 from memoradb.memql.exec.paths import groups
 from memoradb.memql.exec.paths.witnessed import Witnessed
 from memoradb.memql.exec.runtime.sparse_array import SparseArray
-from tests import campaigns, thresholds
+from tests import campaigns
 from tests.fuzz.by_graph import assert_finds_nothing
 
 

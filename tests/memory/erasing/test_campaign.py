@@ -7,10 +7,10 @@ from itertools import count
 import pytest
 
 import memoradb
+from memoradb.fuzz import thresholds
 from memoradb.memory.activity.question_log import Asked
 from memoradb.storage.opening.check import check
 from memoradb.storage.store.graph_store import GraphStore
-from tests import thresholds
 from tests.campaigns import seeds
 from tests.traces import traces
 

@@ -4,6 +4,7 @@ import random
 
 import pytest
 
+from memoradb.fuzz import thresholds
 from memoradb.fuzz.oracles.agreement import Comparison, Verdict
 from memoradb.fuzz.oracles.engine import Bench, Prepared
 from memoradb.fuzz.oracles.outcomes import same
@@ -12,7 +13,7 @@ from memoradb.fuzz.strategies.queries import Query
 from memoradb.memql.exec.paths import gathering, intersect
 from memoradb.memql.session import Options
 from memoradb.memql.syntax import parser
-from tests import campaigns, thresholds
+from tests import campaigns
 
 
 def a_graph(draw: random.Random) -> str:

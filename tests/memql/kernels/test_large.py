@@ -17,10 +17,11 @@ from memoradb.core.temporal_arrays import DAYS_MAX, SECONDS_MAX
 from memoradb.core.temporal_parse import parse_datetime
 from memoradb.core.temporal_parts import look_up_part
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN
+from memoradb.fuzz import thresholds
 from memoradb.memql.functions.registry import lookup
 from memoradb.memql.kernels import large
 from memoradb.memql.kernels.compile import apply_scalar
-from tests import campaigns, thresholds
+from tests import campaigns
 from tests.memql.exec.simple_graph import SimpleGraph, a_context
 
 ROWS = 24

@@ -9,6 +9,7 @@ import pytest
 
 import memoradb
 from memoradb.core.errors import ArithmeticOverflow, MemQLError
+from memoradb.fuzz import thresholds
 from memoradb.fuzz.oracles.agreement import Comparison, Verdict
 from memoradb.fuzz.oracles.engine import Bench, Prepared
 from memoradb.fuzz.oracles.metamorphic import EAGER_COSTS, EAGER_RIVALS
@@ -19,7 +20,7 @@ from memoradb.fuzz.strategies.queries import Query
 from memoradb.memql.exec.rows.merge_rows import representatives
 from memoradb.memql.options import Options
 from memoradb.memql.syntax import parser
-from tests import campaigns, thresholds
+from tests import campaigns
 
 NAME = "eager_aggregation"
 CHAIN = "MATCH (a:N)-->(b)<--(c)-->(d) WHERE a.id < 9"

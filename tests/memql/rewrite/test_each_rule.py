@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from memoradb.fuzz import thresholds
 from memoradb.memql.rewrite.switches import KERNEL, switches
-from tests import campaigns, thresholds
+from tests import campaigns
 from tests.memql.rewrite.biased import BIASED
 from tests.memql.rewrite.each_switch import check_switch
 

@@ -14,6 +14,7 @@ import memoradb
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import DeadlineExceeded, DuplicateRequest, StorageError
 from memoradb.core.origin import FINGERPRINT, Origin
+from memoradb.fuzz import thresholds
 from memoradb.memql.options import Options
 from memoradb.memql.session import QueryEngine
 from memoradb.storage.checkpoint.beginning import PAST, UNPURGED
@@ -26,7 +27,7 @@ from memoradb.storage.erasure import purger as module
 from memoradb.storage.log import cut
 from memoradb.storage.log.groups import GroupState
 from memoradb.storage.opening.check import check
-from tests import campaigns, thresholds
+from tests import campaigns
 from tests.campaigns import seeds
 from tests.traces import traces
 from tests.waiting import eventually

@@ -7,10 +7,11 @@ import pytest
 
 import memoradb
 from memoradb.core.spaces import Spaces, SpaceSet
+from memoradb.fuzz import thresholds
 from memoradb.storage.checkpoint.manifest import DENSE_FORMAT, FORMAT
 from memoradb.storage.opening.integrity import inconsistencies
 from memoradb.storage.view import Direction, EndsLabelled, LoopFree, NeverNull, part_of, sums_of
-from tests import campaigns, thresholds
+from tests import campaigns
 from tests.released.running import RELEASE_0_4, release_process
 
 NODES = 200

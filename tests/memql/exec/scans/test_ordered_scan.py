@@ -7,10 +7,11 @@ import pytest
 
 import memoradb
 from memoradb.core.errors import MemQLError, WriteConflict
+from memoradb.fuzz import thresholds
 from memoradb.fuzz.oracles.metamorphic import SLOW_SORTS
 from memoradb.memql.session import Options
 from memoradb.storage.store.snapshot import Snapshot
-from tests import campaigns, thresholds
+from tests import campaigns
 
 NAN = float("nan")
 POOLS = (

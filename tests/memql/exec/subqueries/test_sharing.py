@@ -5,11 +5,11 @@ import pytest
 import memoradb
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import MemQLError
+from memoradb.fuzz import thresholds
 from memoradb.memql.exec.runtime.context import Context
 from memoradb.memql.exec.subqueries import memoize
 from memoradb.memql.explain.lines import physical_lines
 from memoradb.memql.session import Options
-from tests import thresholds
 
 OFF = ("memoize", "shared_join", "shared_hops")
 WRITERS = "UNWIND [3, 4] AS d MATCH (t:Topic {id: 0})<-[:ON]-(:Note {day: d})<-[:WROTE]-(u) "

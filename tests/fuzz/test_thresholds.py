@@ -5,11 +5,11 @@ from importlib import import_module
 
 import pytest
 
+from memoradb.fuzz import thresholds
 from memoradb.fuzz.strategies import imports
+from memoradb.fuzz.thresholds import TINY, tiny
 from memoradb.memql.exec.paths import bidirectional, groups
 from memoradb.storage.index import frozen, upkeep
-from tests import thresholds
-from tests.thresholds import TINY, tiny
 
 FIRST_SEARCHES = "memql.exec.paths.groups.FIRST_SEARCHES"
 
