@@ -8,6 +8,7 @@ from collections import Counter
 
 import pytest
 from hypothesis import HealthCheck, settings
+from hypothesis.internal import conjecture
 
 from memoradb.clients.registry import ASSISTANT_VARIABLES
 
@@ -16,6 +17,12 @@ pytest_plugins = ["tests.harness.plugin"]
 settings.register_profile("default", deadline=None, derandomize=True, suppress_health_check=[HealthCheck.too_slow])
 settings.register_profile("thorough", settings.get_profile("default"), derandomize=False, max_examples=1000)
 settings.load_profile(os.environ.get("HYPOTHESIS_PROFILE", "default"))
+
+# Hypothesis also draws the constants of all imported project modules, and has no setting against it. A test's examples
+# would then depend on which other tests were collected, and the scan takes seconds. Old versions have no such pool.
+providers = getattr(conjecture, "providers", None)
+if settings().derandomize and hasattr(providers, "_local_constants"):
+    providers._get_local_constants = lambda: providers._local_constants
 
 os.environ["MEMORADB_DATA"] = os.path.join(os.devnull, "none")
 """An invalid default path, so that a test which names no database fails instead of writing to the developer's."""
