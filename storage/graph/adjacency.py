@@ -103,29 +103,16 @@ class AdjacencyState(Struct):
         """Return what ``follow`` does as lists, or None if that would take longer."""
         if len(sources) > FEW_SOURCES:
             return None
-        delta, keys = self.delta, sources.tolist()
-        csr, chains = (self.outgoing, delta.outgoing) if outgoing else (self.incoming, delta.incoming)
-        added = chains.few_edges(keys, FEW_EDGES)
-        if added is None:
-            return None
-        ends = delta.target if outgoing else delta.source  # read after the chains, so that it has all their edges
         positions: list[int] = []
         nodes: list[int] = []
         relationships: list[int] = []
-        base_nodes, base_relationships, room = csr.node, csr.relationship, FEW_EDGES
-        for position, key in enumerate(keys):
-            row = csr.row(key)
-            degree = row.stop - row.start
-            room -= degree
-            if room < 0:
+        for position, source in enumerate(sources.tolist()):
+            hops = self.follow_one(source, outgoing, FEW_EDGES - len(nodes))
+            if hops is None:
                 return None
-            nodes += base_nodes[row].tolist()
-            relationships += base_relationships[row].tolist()
-            if key in added:
-                degree += len(added[key])
-                nodes += map(ends.item, added[key])
-                relationships += map(delta.relationship.item, added[key])
-            positions += [position] * degree
+            positions += [position] * len(hops[0])
+            nodes += hops[0]
+            relationships += hops[1]
         return positions, nodes, relationships
 
     def follow_one(self, node: int, outgoing: bool, most: int) -> tuple[list[int], list[int]] | None:
@@ -141,7 +128,7 @@ class AdjacencyState(Struct):
             if chains.length.item(newest) > most:
                 return None
             added = chains.edges_up_to(newest)
-            ends = delta.target if outgoing else delta.source  # read after the chains, as above
+            ends = delta.target if outgoing else delta.source  # read after the chains, so that it has all their edges
             nodes += map(ends.item, added)
             relationships += map(delta.relationship.item, added)
         return nodes, relationships

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import partial, reduce
 from itertools import compress, product
 from operator import add, or_
-from typing import Any
+from typing import Any, TypeVar
 
 import numpy as np
 from numpy.typing import NDArray
@@ -34,6 +34,8 @@ from .pinned import Pinned
 
 _NONE = np.zeros(0, np.int64)
 _NO_SLOTS = BitMap()
+
+_Lists = TypeVar("_Lists", Listed, Hops)
 
 
 class RelationshipReads(Pinned):
@@ -136,14 +138,16 @@ class RelationshipReads(Pinned):
     def _follow_few(self, state: AdjacencyState, sources: IntArray, outgoing: bool) -> Listed | None:
         """Return what ``_follow`` does as lists, or None if that would take longer."""
         found = state.follow_few(sources, outgoing)
-        if found is None or not found[2]:
-            return found
-        positions, nodes, slots = found
-        top, dead = self.relationships_top, self._dead_relationships
-        if max(slots) < top and not (self._may_hide(state) and any(map(dead.__contains__, slots))):
-            return found
-        keep = [slot < top and slot not in dead for slot in slots]
-        return list(compress(positions, keep)), list(compress(nodes, keep)), list(compress(slots, keep))
+        return None if found is None else self._visible_lists(state, found)
+
+    def _visible_lists(self, state: AdjacencyState, found: _Lists) -> _Lists:
+        """Filter parallel lists in place, like ``_visible_part``. The last one has the relationships."""
+        slots, top, dead = found[-1], self.relationships_top, self._dead_relationships
+        if slots and (max(slots) >= top or (dead and self._may_hide(state) and any(map(dead.__contains__, slots)))):
+            keep = [slot < top and slot not in dead for slot in slots]
+            for values in found:
+                values[:] = compress(values, keep)
+        return found
 
     def _ends(self, state: AdjacencyState, sources: IntArray, outgoing: bool) -> IntArray:
         """Return only the neighbour array of ``_follow``."""
@@ -191,13 +195,7 @@ class RelationshipReads(Pinned):
 
     def _hops_in(self, state: AdjacencyState, outgoing: bool, node: int, most: int) -> Hops | None:
         found = state.follow_one(node, outgoing, most)
-        if found is None or not (slots := found[1]):
-            return found
-        top, dead = self.relationships_top, self._dead_relationships
-        if slots[-1] < top and not (dead and self._may_hide(state) and any(map(dead.__contains__, slots))):
-            return found
-        keep = [slot < top and slot not in dead for slot in slots]
-        return list(compress(found[0], keep)), list(compress(slots, keep))
+        return None if found is None else self._visible_lists(state, found)
 
     def relationship_at(self, slot: int) -> tuple[str, int, int]:
         table = self.store.relationships
