@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from traceback import clear_frames
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeVar, TypeVarTuple
 
 from memoradb.core.allocation import LEDGER, Ledger
 from memoradb.core.cancellation import uninterrupted
@@ -29,14 +30,15 @@ from .syntax.fingerprint import in_text
 if TYPE_CHECKING:
     from .session import QueryEngine
 
+_Arguments = TypeVarTuple("_Arguments")
+_Result = TypeVar("_Result")
 
-def accounted(
-    engine: QueryEngine, text: str, prepared: Prepared, physical: PhysicalPlan, context: Context
-) -> StatementResult:
-    """Run the operators with a ledger for their large values, and then free those gradually."""
+
+def accounted(context: Context, work: Callable[[*_Arguments], _Result], *arguments: *_Arguments) -> _Result:
+    """Run operators or a compiled function with a ledger for their large values, and then free those gradually."""
     previous = LEDGER.set(ledger := Ledger(context))
     try:
-        return result_of(engine, text, prepared, physical, context)
+        return work(*arguments)
     except (MemoraDBError, MemoryError) as error:
         clear_frames(error.__traceback__)  # otherwise whoever keeps the error keeps the operators' memory
         if isinstance(error.__context__, Cancelled | DeadlineExceeded):  # plan feedback was cancelled too
@@ -58,6 +60,7 @@ def result_of(
     writer = None if logical.read_only or context.commit is not None else context.writer
     before = Counters() if writer is None else writer.statement_counters()
     endings = context.endings = None if writer is None else []
+    has_answer = False
     try:
         pieces, count = _drain(physical, context, logical.columns)
         if writer is not None:
@@ -65,6 +68,7 @@ def result_of(
                 ending()
             writer.check_deletes()
             context.check()  # the last chance to cancel: a commit cannot be interrupted
+        has_answer = True
     except MemQLError as error:
         if prepared.fingerprinted and error.span is not None and error.position is None:
             error.span = in_text(prepared.plain_text or text, error.span)
@@ -72,6 +76,8 @@ def result_of(
     except RecursionError:
         raise too_complex() from None
     finally:
+        if physical.tier.awaits_batches:
+            physical.tier.settle(has_answer)
         view = context.overlay or context.view  # only now, since a procedure that commits replaces it
         if profile is not None and prepared.plan.runs.watched:
             with uninterrupted():  # a cancelled run is worth learning from too

@@ -345,7 +345,7 @@ class QueryEngine:
             if snapshot.schema_version != schema_version:
                 prepared = self.plan(execution, snapshot)
             execution.compiled_ns = self.clock.monotonic_ns()
-        if prepared.plan.tier.is_brief:
+        if prepared.plan.tier.starts_unregistered:
             try:
                 if prepared.plan.logical.read_only:  # it meets no other writer, and needs none of ``attempts``
                     given, options = execution.given, execution.options
@@ -436,7 +436,7 @@ class QueryEngine:
         context = self.context(view, parameters, options, overlay, profile, caller)
         context.unchanging = logical.read_only
         try:
-            result = driver.accounted(self, text, prepared, physical, context)
+            result = driver.accounted(context, driver.result_of, self, text, prepared, physical, context)
             if compared is not None:
                 compared.check(result, view, parameters, is_model, self.clock, self.procedures.disclosure)
             if context.own is not None:

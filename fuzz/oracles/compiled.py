@@ -11,8 +11,7 @@ from zlib import crc32
 
 from memoradb.core.errors import MemoraDBError, WriteConflict
 from memoradb.core.rng import SeededRandom
-from memoradb.memql.compiled.runner import FAILED
-from memoradb.memql.compiled.tier import FIRST_CREDIT, Engines, Tier
+from memoradb.memql.compiled.tier import FAILED, FIRST_CREDIT, Engines, Tier
 from memoradb.memql.notifications import NotificationKind
 from memoradb.memql.options import Options
 from memoradb.memql.parameters import normalise_parameters

@@ -146,7 +146,7 @@ def _applied(source: Source, name: str, arguments: list[str]) -> str:
         arguments = [source.hoisted("context", "run.context()"), *arguments]
     code = f"{source.constant('function', _BOUNDED.get(name, definition.evaluate))}({', '.join(arguments)})"
     if name not in _BRIEF and name not in _BRIEF_READS:
-        source.is_brief = False
+        source.needs_ledger = True
         code = f"(check_cancelled() or {code})"
     return f"(None if {' | '.join(nulls)} else {code})" if nulls else code
 
@@ -250,7 +250,7 @@ def _quantifier(expr: e.Quantifier, source: Source, row: Row) -> str:
 
 @_code.register
 def _reduce(expr: e.Reduce, source: Source, row: Row) -> str:
-    source.is_brief = False  # each step can double the accumulator
+    source.needs_ledger = True  # each step can double the accumulator
     with source.function("reduction") as function:
         total = new_local(source, None)
         source.line(f"{total.code} = {value(source, expr.initial, row)}")

@@ -3,17 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from traceback import walk_tb
 from typing import TYPE_CHECKING, Final
 
-from memoradb.core.allocation import LEDGER, Ledger
-from memoradb.core.errors import Cancelled, DeadlineExceeded, SnapshotTooOld
+from memoradb.core.errors import Cancelled, DeadlineExceeded, MemoraDBError, SnapshotTooOld
 from memoradb.core.values import Value
 from memoradb.storage.view import Counters
 
+from ..driver import accounted
 from ..exec.runtime.context import writer_of
 from ..syntax.ast import StatementMode
 from .support import Run
-from .tier import CREDIT_MAX, Engines, GiveUp
+from .tier import CREDIT_MAX, FIRST_PAUSE, Engines, GiveUp, report_bug
 
 if TYPE_CHECKING:
     from ..functions.registry import FunctionRegistry
@@ -25,8 +26,8 @@ if TYPE_CHECKING:
 HOT_RUNS: Final = 20
 """The runs of a plan before it is compiled, which takes as long as ten to twenty of them."""
 
-FAILED: Final = "the compiler has failed with"
-"""The start of the reason that tells of a bug. Tests look for it."""
+_EXPECTED: Final = (GiveUp, MemoraDBError, MemoryError, RecursionError, OSError)
+"""The exceptions that a statement, its data or the machine can cause. Any other is a bug."""
 
 _EXECUTE: Final = StatementMode.EXECUTE
 
@@ -50,6 +51,9 @@ class Compiler:
             return None
         if plan.logical.mode is not _EXECUTE:
             return None
+        if (pause := plan.tier.pause) > 0:
+            plan.tier.pause = pause - 1
+            return None
         function = plan.tier.function or self._compiled_if_hot(plan)
         return function if function is None or function.is_brief or engines is Engines.BOTH else None
 
@@ -60,9 +64,9 @@ class Compiler:
         if not tier.is_point and tier.runs < self.hot_runs:
             tier.runs += 1
         elif isinstance(found := self.translate(plan), str):
-            tier.refuse(found)
+            tier.refusal = found
         else:
-            tier.function, tier.is_brief = found, found.is_brief
+            tier.function = found
             self.plans += 1
         return tier.function
 
@@ -81,8 +85,10 @@ class Compiler:
             return "it is nested too deeply"
         except (Cancelled, DeadlineExceeded):
             raise
+        except _EXPECTED as error:
+            return f"compiling it was stopped by {type(error).__name__}"
         except Exception as error:  # a statement must not begin to fail because it has become hot
-            return f"{FAILED} {type(error).__name__}"
+            return report_bug(type(error).__name__, _trace(error))
 
     def run(
         self, plan: PhysicalPlan, function: Function, run: Run, must_undo: bool
@@ -99,7 +105,7 @@ class Compiler:
         savepoint = writer.savepoint() if writer is not None and must_undo else None
         try:
             if function.needs_ledger:
-                columns, count = _with_ledger(function, run)
+                columns, count = accounted(run.context(), function.call, run.view, run.parameters, run)
             else:
                 columns, count = function.call(run.view, run.parameters, run)
             if not function.is_brief and run.options.cancellation is not None:
@@ -113,7 +119,7 @@ class Compiler:
         except Exception as error:  # whatever it was, the batch engine decides whether and how the statement fails
             if writer is not None and must_undo:
                 writer.rollback_to(savepoint)
-            tier.gave_up(type(error).__name__)
+            tier.gave_up(type(error).__name__, "" if isinstance(error, _EXPECTED) else _trace(error))
             self.give_ups += 1
             return None
         finally:
@@ -122,6 +128,8 @@ class Compiler:
         self.runs += 1
         if tier.credit < CREDIT_MAX:
             tier.credit += 1
+        else:
+            tier.next_pause = FIRST_PAUSE
         return columns, count, Counters() if writer is None else writer.statement_counters(before)
 
     def report(self, plan: PhysicalPlan) -> Mapping[str, Value]:
@@ -132,17 +140,14 @@ class Compiler:
         if isinstance(found, str):
             return {"compiled": False, "reason": found, "source": None, **counts}
         reason = None if tier.function else "it has not run often enough"
+        if tier.pause:
+            reason = "it gave up too often"
         names = {name: value for name, value in found.constants.items() if isinstance(value, str | tuple)}
         legend = "".join(f"# {name} = {value!r}\n" for name, value in names.items())
         return {"compiled": reason is None, "reason": reason, "source": legend + found.source, **counts}
 
 
-def _with_ledger(function: Function, run: Run) -> tuple[list[list[Value]], int]:
-    """Call a function whose values may be large, within the statement's memory limit."""
-    previous = LEDGER.set(ledger := Ledger(run.context()))
-    try:
-        return function.call(run.view, run.parameters, run)
-    finally:
-        LEDGER.reset(previous)
-        if ledger.bytes:
-            ledger.sweep()
+def _trace(error: Exception) -> str:
+    """Return the code locations of an exception. Its message is left out, since that can quote the user's values."""
+    places = walk_tb(error.__traceback__)
+    return "\n".join(f"  {frame.f_code.co_filename}:{line} in {frame.f_code.co_name}" for frame, line in places)

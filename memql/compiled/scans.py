@@ -93,7 +93,7 @@ def _index_range(source: Source, scan: NodeIndexRange, scope: Scope) -> Row:
         "None" if end is None else f"RangeBound({value(source, end[0], row)}, {source.constant('closed', end[1])})"
         for end in (scan.low, scan.high)
     ]
-    source.is_brief = False  # the whole range is listed before it is counted
+    source.needs_ledger = True  # the whole range is listed before it is counted
     slots = f"searches.in_range(view, {source.constant('index', scan.index)}, {', '.join(ends)})"
     return bound(row, (scan.variable, _each_node(source, slots, scan.labels, scope)))
 
@@ -101,7 +101,7 @@ def _index_range(source: Source, scan: NodeIndexRange, scope: Scope) -> Row:
 @piece("NodeIndexPrefix")
 def _index_prefix(source: Source, scan: NodeIndexPrefix, scope: Scope) -> Row:
     row = produce(source, scan.input, scope)
-    source.is_brief = False
+    source.needs_ledger = True
     slots = f"searches.with_prefix(view, {source.constant('index', scan.index)}, {value(source, scan.prefix, row)})"
     return bound(row, (scan.variable, _each_node(source, slots, scan.labels, scope)))
 
@@ -115,7 +115,7 @@ def _searched(source: Source, search: Search, operands: Sequence[Expr], row: Row
         if search.is_seek:
             return f"view.index_find({source.constant('index', search.index)}, {values[0]})"
     elif not search.is_by_key:
-        source.is_brief = False
+        source.needs_ledger = True
     return f"searches.found(view, {source.constant('search', search)}, {tuple_of(values)})"
 
 
@@ -149,13 +149,13 @@ def _search_procedure(source: Source, call: ProcedureCall, scope: Scope) -> Row:
     row, values = replayed(source, calls, scope.argument)
     fields = source.constant("fields", [field for field, _ in call.yields])
     elements = {field.name: Element.__members__.get(field.type_text) for field in procedure.outputs}
-    if procedure.name.startswith("db.index.vector."):
+    if procedure.is_vector_search:
         from .nearest import nearest
 
         search = source.constant("nearest", partial(nearest, Element[procedure.outputs[0].type_text]))
         source.searches_vectors = True
     else:
-        search, source.is_brief = "searches.hits", False
+        search, source.needs_ledger = "searches.hits", True
     hits = f"{search}(run, {source.constant('procedure', procedure)}, {tuple_of(values)}, {fields})"
     yielded = {variable: new_local(source, elements[field]) for field, variable in call.yields}
     loop(source, tuple_of(local.code for local in yielded.values()), hits, scope)

@@ -42,6 +42,7 @@ class Function(Struct, frozen=True):
     source: str
     constants: Mapping[str, object]
     is_brief: bool
+    """Its work is bounded, so a run needs no registration or token, and may keep the writer lock."""
     needs_ledger: bool
 
 
@@ -50,8 +51,8 @@ class Source:
 
     def __init__(self, functions: FunctionRegistry, procedures: ProcedureRegistry) -> None:
         self.functions, self.procedures = functions, procedures
-        self.is_brief = True
-        """False once the function does something whose time or memory the budget of rows does not bound."""
+        self.needs_ledger = False
+        """Whether the function does something whose time or memory the budget of rows does not bound."""
         self.searches_vectors = False
         """Whether it searches a vector index. The budget of rows bounds the memory of that, but not its time."""
         self.shuffled: str | None = None
@@ -153,8 +154,8 @@ class Source:
             bind = _binder(text)
         except (SyntaxError, MemoryError):  # Python allows 20 nested loops, 100 indents and 200 brackets
             raise Unsupported("it is nested too deeply") from None
-        call, is_brief = bind(*self._constants.values()), self.is_brief and not self.searches_vectors
-        return Function(call, text, self._constants, is_brief, needs_ledger=not self.is_brief)
+        call, is_brief = bind(*self._constants.values()), not (self.needs_ledger or self.searches_vectors)
+        return Function(call, text, self._constants, is_brief, self.needs_ledger)
 
 
 @lru_cache(SHAPES_MAX)

@@ -26,6 +26,13 @@ FIRST_CREDIT: Final = 8
 CREDIT_MAX: Final = 32
 """A finished run earns one credit, and giving up costs one, since it wastes about as much time as finishing saves."""
 
+FIRST_PAUSE: Final = 8
+PAUSE_MAX: Final = 128
+"""The runs for which a function without credit is not tried. At the longest pause, under 1 % of runs waste a try."""
+
+FAILED: Final = "the compiler has failed with"
+"""The start of the reason that tells of a bug."""
+
 
 class GiveUp(Exception):
     """Leave this run to the batch engine."""
@@ -45,27 +52,54 @@ class Tier(Struct):
 
     is_point: bool = False
     """The plan is so simple that even its first run is compiled."""
-    is_brief: bool = False
-    """The function's work is bounded, so a run needs no registration or token, and may keep the writer lock."""
     runs: int = 0
     function: Function | None = None
     refusal: str = ""
     """Why the plan is left to the batch engine for good."""
     credit: int = FIRST_CREDIT
+    pause: int = 0
+    """The runs that are left to the batch engine before the function is tried again."""
+    next_pause: int = FIRST_PAUSE
     give_ups: int = 0
+    awaits_batches: bool = False
+    """The function has given up, and the batch engine has yet to show whether the statement itself fails."""
     last_cause: str = ""
+    """The class of the exception with which the function last gave up."""
+    last_trace: str = ""
+    """The code locations of that exception, if only a bug explains it."""
 
-    def refuse(self, reason: str) -> None:
-        """Stop trying the plan."""
-        self.refusal, self.is_brief, self.function = reason, False, None
+    @property
+    def starts_unregistered(self) -> bool:
+        """Whether the next run will try a brief function."""
+        if (function := self.function) is None:
+            return self.is_point and not self.refusal
+        return function.is_brief and not self.pause
 
-    def gave_up(self, cause: str) -> None:
+    def gave_up(self, cause: str, trace: str) -> None:
         """Record a run that was left to the batch engine."""
         self.give_ups += 1
-        self.credit -= 1
-        self.last_cause = cause
-        if self.credit <= 0:
-            self.refuse("it gave up too often")
+        self.last_cause, self.last_trace, self.awaits_batches = cause, trace, True
+
+    def settle(self, has_answer: bool) -> None:
+        """Judge the last giving up by the batch engine's outcome. A statement that fails there too costs no credit."""
+        self.awaits_batches = False
+        if not has_answer:
+            return
+        if self.last_trace:
+            self.refusal, self.function = report_bug(self.last_cause, self.last_trace), None
+        elif self.credit > 1:
+            self.credit -= 1
+        else:
+            self.pause, self.next_pause = self.next_pause, min(2 * self.next_pause, PAUSE_MAX)
+
+
+def report_bug(cause: str, trace: str) -> str:
+    """Log a bug of the compiler, and return the reason why its plan is not compiled."""
+    import logging  # opening a database does not need it
+
+    message = "The compiler has failed with %s, so a statement runs in batches. Please report this bug.\n%s"
+    logging.getLogger(__package__).error(message, cause, trace)
+    return f"{FAILED} {cause}"
 
 
 def is_point(root: Operator) -> bool:

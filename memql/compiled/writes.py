@@ -161,7 +161,7 @@ def _merge(source: Source, operator: Merge, scope: Scope) -> Row:
 @piece("Foreach")
 def _foreach(source: Source, operator: Foreach, scope: Scope) -> Row:
     """Its body runs for many rows as a rule, so only the rest of the statement is compiled."""
-    source.is_brief = False
+    source.needs_ledger = True
     return _written(source, operator, scope, {}, None, takes_several=False)
 
 
@@ -179,6 +179,6 @@ def _delete(source: Source, operator: Delete, scope: Scope) -> Row:
     if only_relationships:
         source.line(f"effects.delete_relationships(view, [slot for row in {rows.name} for slot in row[0]])")
     else:
-        source.is_brief = False  # a node can have any number of relationships
+        source.needs_ledger = True  # a node can have any number of relationships
         source.line(f"effects.delete(run, [row[0] for row in {rows.name}], detach={bool(operator.detach)})")
     return replayed(source, rows, scope.argument)[0]

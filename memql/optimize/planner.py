@@ -197,7 +197,7 @@ def _tier_of(logical: LogicalPlan, root: Operator, catalog: PlanningCatalog) -> 
     if not is_point(root):
         return Tier()
     catalog.use(SWITCH)
-    return Tier(is_point=True, is_brief=True)
+    return Tier(is_point=True)
 
 
 def _cost_ns(root: Operator) -> float:

@@ -96,6 +96,7 @@ def create_vector_index(context: Context, index: str, label: str, key: str, dime
     inputs=[("indexName", "STRING"), ("numberOfNearestNeighbours", "INTEGER"), ("query", "VECTOR")],
     outputs=[("node", "NODE"), ("score", "FLOAT")],
     can_restart=True,
+    is_vector_search=True,
 )
 def query_vector(context: Context, index: Value, count: Value, vector: Value, name: str = "node") -> Table:
     """Find the nodes most similar to a vector."""
@@ -116,6 +117,7 @@ def query_vector(context: Context, index: Value, count: Value, vector: Value, na
     inputs=[("indexName", "STRING"), ("numberOfNearestNeighbours", "INTEGER"), ("query", "VECTOR")],
     outputs=[("relationship", "RELATIONSHIP"), ("score", "FLOAT")],
     can_restart=True,
+    is_vector_search=True,
 )
 def query_vector_relationships(context: Context, index: Value, count: Value, vector: Value) -> Table:
     """Find the relationships most similar to a vector."""

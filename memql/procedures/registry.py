@@ -171,6 +171,8 @@ class Procedure(Struct, frozen=True):
     """A faster way to make the calls of many rows."""
     can_restart: bool = False
     """Whether it only searches its statement's view for elements and scores, and announces waits by ``before_wait``."""
+    is_vector_search: bool = False
+    """Whether it takes an index, a count and a vector, and yields the hits of the view's ``vector_search``."""
     is_user_defined: bool = False
 
     @property
@@ -438,6 +440,7 @@ def procedure(
     awaits_purge: bool = False,
     batching: Batching | None = None,
     can_restart: bool = False,
+    is_vector_search: bool = False,
 ) -> Callable[[_Function], _Function]:
     """Declare a built-in procedure. The function takes the context, then the inputs.
 
@@ -455,6 +458,7 @@ def procedure(
             awaits_purge=awaits_purge,
             batching=batching,
             can_restart=can_restart,
+            is_vector_search=is_vector_search,
         )
         if family_of(name):
             _OF_FAMILIES[name.lower()] = made

@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from .compiler import CompilerCheck
 from .processor_time import ProcessorTime
 from .results import Record
 from .rotation import SUITES, chosen_suites
@@ -19,10 +20,18 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--only-listed", type=Path, metavar="FILE", help="run only the tests and files that it lists")
     parser.addoption("--rotate", action="store_true", help="run only one third of the tests with the mark `rotating`")
     parser.addoption("--processor-time", action="store_true", help="print the processor time of each file")
+    parser.addoption("--compile-at-once", action="store_true", help="compile every statement at its first run")
 
 
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", "rotating(suite): only varies the environment; see tests/harness/rotation.py")
+    config.pluginmanager.register(CompilerCheck(), "compiler-check")
+    if config.getoption("--compile-at-once"):
+        if config.getoption("--remember") or config.getoption("--resume"):
+            raise pytest.UsageError("A run with --compile-at-once cannot be recorded or resumed.")
+        patch = pytest.MonkeyPatch()
+        patch.setattr("memoradb.memql.compiled.runner.HOT_RUNS", 0)
+        config.add_cleanup(patch.undo)
     if config.getoption("--processor-time"):
         config.pluginmanager.register(ProcessorTime(), "processor-time")
     is_worker = hasattr(config, "workerinput")

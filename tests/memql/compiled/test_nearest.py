@@ -20,7 +20,7 @@ from memoradb.memql.compiled import nearest
 )
 def test_both_engines_agree(call: str, tmp_path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("memoradb.memql.compiled.runner.HOT_RUNS", 0)
-    monkeypatch.setattr("memoradb.memql.compiled.tier.Tier.gave_up", lambda *_: None)  # errors keep the plan compiled
+    monkeypatch.setattr("memoradb.memql.compiled.tier.Tier.gave_up", lambda *_: None)  # notifications pause nothing
     monkeypatch.setattr(nearest, "nearest", search := Mock(wraps=nearest.nearest))
     with memoradb.open(tmp_path / "db") as database:
         database.execute("UNWIND range(1, 5) AS i CREATE (:A {id: i, v: [1.0, i]})-[:R {v: [i, 1.0]}]->()")

@@ -53,10 +53,49 @@ def test_a_plan_is_tried_for_as_long_as_it_finishes_as_often_as_it_gives_up(db, 
     for _ in range(2 * tier.CREDIT_MAX):
         assert (len(db.execute(text, HUB)), len(db.execute(text, LEAF))) == (999, 2)
     assert compiler.runs == compiler.give_ups == 2 * tier.CREDIT_MAX
-    for parameters in [LEAF] * 2 * tier.CREDIT_MAX + [HUB] * 2 * tier.CREDIT_MAX:
+    for parameters in [LEAF] * 2 * tier.CREDIT_MAX + [HUB] * (tier.CREDIT_MAX + tier.FIRST_PAUSE - 1):
         db.execute(text, parameters)
     assert db.query_engine.metrics()["compiled_runs_given_up"] == report(db, text)["giveUps"] == 3 * tier.CREDIT_MAX
     assert report(db, text)["reason"] == "it gave up too often"
+
+
+@pytest.mark.parametrize("text", ["RETURN f.id", "RETURN toString(f.id)", "SET p.x = 1 RETURN f.id"])
+def test_a_hub_pauses_a_function_for_a_growing_but_bounded_number_of_runs(db, compiler, monkeypatch, text):
+    monkeypatch.setattr(tier, "PAUSE_MAX", 16)
+    text = f"MATCH (p:P {{id: $id}})-[:K]->(f) {text}"
+    for _ in range(50):
+        assert len(db.execute(text, HUB)) == 999
+    assert compiler.give_ups == tier.FIRST_CREDIT + 2
+    for _ in range(tier.PAUSE_MAX + 10):
+        assert len(db.execute(text, LEAF)) == 2
+    assert compiler.runs >= 10 and report(db, text, LEAF)["compiled"]
+
+
+@pytest.mark.parametrize("text", ["RETURN 1 / $n", "RETURN p.id LIMIT $n - 1", "MERGE (:Q {x: [null, 1][$n]})"])
+def test_the_errors_of_one_client_do_not_slow_down_the_others(db, compiler, text):
+    text = f"MATCH (p:P {{id: 1}}) {text}"
+    for _ in range(2 * tier.CREDIT_MAX):
+        with pytest.raises(MemoraDBError):
+            db.execute(text, {"n": 0})
+    db.execute(text, {"n": 1})
+    assert compiler.runs == 1
+
+
+def test_a_bug_in_a_function_is_logged_once_without_values(db, compiler, monkeypatch, compiler_bugs):
+    monkeypatch.setattr(type(db.snapshot()), "hop_reader", lambda *_: {}["swordfish"])
+    assert [db.execute(FRIENDS, LEAF).value() for _ in range(3)] == [2, 2, 2]
+    assert report(db, FRIENDS, LEAF)["reason"] == f"{tier.FAILED} KeyError"
+    message = compiler_bugs.pop()
+    assert "KeyError" in message and "test_runner.py" in message and "swordfish" not in message
+
+
+@pytest.mark.parametrize("error", [MemoryError, OSError, RecursionError])
+def test_a_fault_of_the_machine_is_no_bug(db, compiler, monkeypatch, error):
+    def fail(*_):
+        raise error
+
+    monkeypatch.setattr(type(db.snapshot()), "hop_reader", fail)
+    assert db.execute(FRIENDS, LEAF).value() == 2 and report(db, FRIENDS, LEAF)["compiled"]
 
 
 @pytest.mark.parametrize(
@@ -280,10 +319,11 @@ def test_the_statements_of_memory_operations_are_compiled(db, compiler):
     assert compiler.runs > runs
 
 
-def test_a_fault_of_the_compiler_leaves_the_statement_to_the_batch_engine(db, compiler, monkeypatch):
+def test_a_fault_of_the_compiler_leaves_the_statement_to_the_batch_engine(db, compiler, monkeypatch, compiler_bugs):
     monkeypatch.setattr(source.Source, "finished", lambda _: {}["fault"])
     assert db.execute(FRIENDS, LEAF).value() == 2
-    assert report(db, FRIENDS, LEAF)["reason"] == f"{runner.FAILED} KeyError"
+    assert report(db, FRIENDS, LEAF)["reason"] == f"{tier.FAILED} KeyError"
+    assert "KeyError" in compiler_bugs.pop()
 
 
 @pytest.mark.parametrize(
