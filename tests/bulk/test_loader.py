@@ -230,6 +230,7 @@ def test_a_key_that_a_node_has_already(db, tmp_path):
     db.execute("CREATE (:P {id: 'b'})")
     with pytest.raises(UniqueViolation, match=r"Row 1: `id` is 'b', which an existing node has as \(:P {id}\)"):
         db.import_parquet(a_file(tmp_path, {"id": ["a", "b"]}), label="P", key="id")
+    db.execute("CREATE CONSTRAINT FOR (p:P) REQUIRE p.id IS UNIQUE")  # the failed load left none
     with pytest.raises(UniqueViolation, match="Row 0"):
         db.import_nodes("P", {"id": ["b"]})
     assert count(db) == 1
@@ -366,5 +367,11 @@ def test_without_pyarrow_the_error_says_what_to_install(db, monkeypatch):
 
 def test_a_load_that_stores_nothing_leaves_no_constraint(db):
     with pytest.raises(UniqueViolation, match="Nothing was loaded"):
+        db.import_nodes("P", {"id": [1, 1]}, key="id")
+    assert len(db.import_nodes("P", {"id": [1, 1]})) == 2
+
+
+def test_a_key_that_repeats_can_be_left_out_as_the_hint_says(db):
+    with pytest.raises(UniqueViolation, match="leave `key` out"):
         db.import_nodes("P", {"id": [1, 1]}, key="id")
     assert len(db.import_nodes("P", {"id": [1, 1]})) == 2

@@ -128,7 +128,8 @@ class BulkLoader:
                     return UniqueViolation(
                         f"Row {first_row + row}: `{name}` is {value!r}, which {where} has as (:{label} {{{name}}}).",
                         hint=f"{loaded_before(first_row)} `{name}` must be unique among the nodes `{label}`. "
-                        "Choose another key, or use MERGE to update nodes.",
+                        "Choose another key, or use MERGE to update nodes. If the values may repeat, leave `key` out "
+                        "and drop any unique constraint on them.",
                     )
                 seen[known] = row
         return error
