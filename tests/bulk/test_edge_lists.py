@@ -179,3 +179,21 @@ def test_a_header_with_a_column_of_types_is_no_triple(db):
 def test_a_first_line_that_may_be_a_triple_is_not_advised_as_column_names():
     error = memoradb("import", "--relationships", saved("Ada,knows,Bo\nCy,likes,Di\n")).exception
     assert "put a header line before it" in str(error) and '"Ada"' not in str(error)
+
+
+@pytest.mark.parametrize("name", ["regions.csv", "links.csv"])
+@pytest.mark.parametrize("row", ["Indonesia,Asia,ID", "Peru,Group,PE"])
+def test_a_header_of_which_one_name_recurs_is_no_triple(db, name, row):
+    done = db.import_csv(saved(f"Country,Group,ID\nAngola,Africa,AO\n{row}\n", name))
+    assert (done.nodes, done.relationships) == (2, 0) and "edge list without one" not in str(done.notes)
+
+
+def test_relationships_keep_a_header_of_which_one_name_recurs(db):
+    nodes = {"User": saved("id\nAda\nBo\n", "users.csv"), "Team": saved("id\nred\n", "teams.csv")}
+    db.import_csv(nodes=nodes, relationships={"IN": saved("user,team,role\nAda,red,admin\nBo,red,user\n")})
+    assert sorted(db.execute("MATCH (:User)-[r:IN]->(:Team) RETURN r.role").rows) == [("admin",), ("user",)]
+
+
+def test_one_recurring_value_shows_triples_where_a_header_would_give_no_type(db):
+    db.import_csv(relationships=saved("Ada,knows,Bo\nCy,knows,Di\n"))
+    assert edges(db) == [("Ada", "Bo"), ("Cy", "Di")]

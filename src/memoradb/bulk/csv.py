@@ -73,6 +73,8 @@ class CsvGroup:
         positions = {str(number) for number, name in enumerate(edges.columns, 1) if name}
         if named.issuperset(edges.first_row[:2]) or named - {"source", "target", *positions}:  # they refer to a header
             return False
+        if edges.is_doubtful:  # a header comes first, unless it would leave the relationships without a type
+            return self.relationships and not self.names and not named
         if path not in links.undecided:
             return self.relationships
         if (edges.is_typical and len(links.undecided) == 1) or names_edges(os.path.basename(path)):

@@ -37,6 +37,8 @@ class Headerless:
     """The names that stand in for a header. Columns such as weights have none."""
     is_complete: bool
     """Whether each of the lines has both endpoints, and its type if it is a triple."""
+    is_doubtful: bool
+    """Whether only one sign points to a triple. A header may show one too, as `ID` does above Indonesia's code."""
 
 
 def headerless_edges(lines: Sequence[str], delimiter: str | None) -> Headerless | None:
@@ -64,20 +66,23 @@ def headerless_edges(lines: Sequence[str], delimiter: str | None) -> Headerless 
         return None
     start, end = columns.index("source"), columns.index("target")
     ends = first[start], first[end]
-    recurs = any(row[start] in ends or row[end] in ends for row in rows)
+    recurring = {row[place] for row in rows for place in (start, end)}.intersection(ends)
     if PREDICATE in columns:
         type = columns.index(PREDICATE)
-        recurs = recurs or any(row[type] == first[type] for row in rows)
+        recurring |= {row[type] for row in rows} & {first[type]}
     are_numbers = all(map(_WHOLE_NUMBER.fullmatch, (*ends, rows[0][start], rows[0][end])))
     # A network may have a node called `source`, but `n1` that recurs is a node and no column name.
     are_names = bool(named_pairs(first)) and not any(map(str.isdigit, first[0]))
-    if not (are_numbers or (recurs and not are_names)):
+    if not (are_numbers or (recurring and not are_names)):
+        return None
+    is_doubtful = PREDICATE in columns and len(recurring) < (1 if are_numbers else 2)
+    if is_doubtful and named_pairs(first):
         return None
     is_described = any(map(_OF_A_GRAPH.search, lines[:comments]))
     is_pair_of_numbers = mark.isspace() and len(first) == 2 and are_numbers
     is_typical = _share_ids([first, *rows], start, end) and (is_described or is_pair_of_numbers)
     is_complete = all(all(compress(row, columns)) for row in rows)
-    return Headerless(comments, mark, first, is_typical, columns, is_complete)
+    return Headerless(comments, mark, first, is_typical, columns, is_complete, is_doubtful)
 
 
 def _columns(first: Sequence[str], rows: Sequence[Sequence[str]]) -> list[str]:
