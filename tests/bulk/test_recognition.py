@@ -105,3 +105,33 @@ def test_bad_rows_do_not_shift_the_rows_that_are_linked(db, tmp_path, reader, mo
     (tmp_path / "tips.csv").write_text("to,name,sum:int\n" + "1,x,many\n\n2,Bo,1\n1,2,3,4\n3,Cy,2\n" * 5)
     db.import_csv(tmp_path, foreign_keys="TO=Tips.to:People", key="Tips=:ROW", bad_tolerance=20)
     assert edges(db) == [("Bo", "TO", "Bo")] * 5 + [("Cy", "TO", "Cy")] * 5
+
+
+REGIONS = "name,ID\nPeru,PE\nChad,TD\n"
+YEARS = "country,name\nPeru,x\nPeru,y\nChad,z\n"
+OF_REGION = "OF=Years.country:Regions"
+
+
+def test_a_first_column_that_repeats_costs_no_rows_unless_it_is_chosen_or_referred_to(db, load):
+    tables = {"regions": REGIONS, "years": YEARS}
+    assert load(tables, foreign_keys=OF_REGION, key="Regions=name").nodes == 5
+    assert edges(db) == [("x", "OF", "Peru"), ("y", "OF", "Peru"), ("z", "OF", "Chad")]
+    assert load(tables, foreign_keys=OF_REGION, key=["Regions=name", "Years=country"], bad_tolerance=1).bad_rows == 1
+    done = load(tables, foreign_keys=[OF_REGION, "IN=Regions.name:Years"], key="Regions=name", bad_tolerance=1)
+    assert done.bad_rows == 1 and ":ROW" not in said(done)
+
+
+@pytest.mark.parametrize(
+    ("years", "hint"),
+    [
+        (YEARS, 'add key="Regions=name"'),
+        (YEARS + "Mars,w\n", "`key` sets this, but even then `country` has a value that names no node in 1 row"),
+        ("id,country\n1,PE\n1,PE\n1,TD\n", 'add key="Years=:ROW"'),
+    ],
+)
+def test_a_default_key_that_causes_bad_rows_is_named_instead_of_the_tolerance(load, years, hint):
+    tables = {"regions": REGIONS, "years": years}
+    with pytest.raises(ArgumentError) as caught:
+        load(tables, foreign_keys=OF_REGION, bad_tolerance=1)
+    assert hint in str(caught.value) and "bad_tolerance" not in str(caught.value)
+    assert hint in said(load(tables, foreign_keys=OF_REGION, bad_tolerance=9, resume=False))

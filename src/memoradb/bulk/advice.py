@@ -15,8 +15,8 @@ from .endpoint_labels import is_id_name, kind_of, names_role, suggested_label, w
 from .endpoint_names import names_edges
 from .endpoint_values import candidates, holds_measures, own_id, share_values
 from .guessing import NULL_MARKERS
-from .header import Header
-from .ids import zeros_differ
+from .header import Header, Role
+from .ids import ANY_SPACE, zeros_differ
 from .links import (
     ENDS,
     NAME_THE_ENDS,
@@ -45,6 +45,7 @@ from .references import (
 from .wording import ADVICE, counted_rows, option
 
 _FILL_IN: Final = f"with the right label in place of {PLACEHOLDER}, "
+_START_OVER: Final = "start over in a new directory and add "
 
 
 @dataclass(frozen=True, slots=True)
@@ -168,9 +169,13 @@ class Advice:
         type = "_".join(stem_of(table.names[place]) or words_of(target.label)).upper()
         type = type if type.endswith(("_TO", "_BY", "_IN", "_OF", "_AT")) else f"HAS_{type}"
         link = option("foreign-key", f"{type}={table.label}.{column_in_option(table.header, place)}:{target.label}")
-        markers = self._null_markers.intersection(table.unknown(place, target.table, target.key))
-        options += (option("null", text) for text in sorted(markers))
+        options += self._nulls(table, place, target)
         self._note(f"{begins}; {way}{' '.join((link, *options))}")
+
+    def _nulls(self, table: Table, place: int, target: Target) -> list[str]:
+        """Return ``--null`` for each text that stands for a missing value in a foreign key."""
+        markers = self._null_markers.intersection(table.unknown(place, target.table, target.key))
+        return [option("null", text) for text in sorted(markers)]
 
     def _keep_nodes(self, rekeyed: Table, linked: Table) -> Iterator[str]:
         """Yield ``--nodes`` for the tables that could turn into unchecked relationships once a table's key changes."""
@@ -223,6 +228,57 @@ class Advice:
             theirs = "".join(f", which has {_shown(key)}" for key in list(other.sample(other.key))[:1])
             cause = f"it has {_shown(unknown)}, unlike `{other.names[other.key]}` in {other.header.where}{theirs}"
         self._note(f"{table.header.where}: `{table.names[place]}`: {outcome}, since {cause}")
+
+    # --- default keys that do not fit the given foreign keys
+
+    def key_hints(self, linked: Sequence[Header]) -> Iterator[str]:
+        """Yield a hint for each default key that makes a foreign key report bad rows. Call it after ``give``."""
+        for _, label, column, target in self._recognition.foreign_keys:
+            table, nodes = self._labelled(label), self._labelled(target)
+            if table is None or (place := find_column(table.header, column)) is None:
+                continue
+            if _has_default_key(table) and not self._references_to(table, linked):
+                if repeats := table.values(table.key).repeats:
+                    yield (
+                        f"{table.header.where}: the key `{table.names[table.key]}` repeats in {counted_rows(repeats)}; "
+                        f"to keep each row as a node, {_START_OVER}{option('key', f'{label}={ROW}')}"
+                    )
+            if nodes and _has_default_key(nodes) and (hint := self._other_key_hint(table, place, nodes, linked)):
+                yield hint
+
+    def _labelled(self, label: str) -> Table | None:
+        return next((table for table in self._tables if label in (*table.header.names, table.space)), None)
+
+    def _references_to(self, table: Table, linked: Sequence[Header]) -> int:
+        """Count the given and the advised links that rely on a table's key, except as the start of a foreign key."""
+        ends: set[tuple[str, str]] = set()
+        for header in linked:
+            for field in header.fields:
+                is_own_start = field.role is Role.START_ID and field.key_of is not None
+                if field.role in ENDS and field.space in (table.space, ANY_SPACE) and not is_own_start:
+                    ends.add((header.where, field.name))
+        return len(ends) + (1 if table in self._keys else 0)
+
+    def _other_key_hint(self, table: Table, place: int, nodes: Table, linked: Sequence[Header]) -> str | None:
+        """Name the unique column that holds the values of a foreign key, if the key of its target lacks them."""
+        keys = table.sample(place)
+        if not keys or holds_most(nodes, keys):
+            return None
+        for key in other_keys(nodes, keys):
+            if (nodes, key) == (table, place) or nodes.values(key).share < 1 or not holds_most(nodes, keys, key):
+                continue
+            target = Target(nodes.label, nodes, key)
+            finding = (
+                f"{table.header.where}: `{table.names[place]}` {_holds_values(target)}, "
+                f"not of its key `{nodes.names[nodes.key]}`"
+            )
+            if self._references_to(nodes, linked) > 1:
+                return f"{finding} (--key sets this, for all columns that refer to the table)"
+            if obstacle := self._obstacle(table, place, target):
+                return f"{finding} (--key sets this, but even then {obstacle})"
+            options = [*_key_options(target), *self._keep_nodes(nodes, table), *self._nulls(table, place, target)]
+            return f"{finding}; to link them, {_START_OVER}{' '.join(options)}"
+        return None
 
     # --- endpoints
 
@@ -441,6 +497,10 @@ def _shown(key: object) -> str:
 def _holds_values(target: Target) -> str:
     assert target.table is not None and target.key is not None
     return f"holds values of `{target.table.names[target.key]}` in {target.table.header.where}"
+
+
+def _has_default_key(table: Table) -> bool:
+    return table.is_keyed and not table.has_given_key and table.header.place(Role.ID) is None
 
 
 def _key_options(target: Target) -> list[str]:

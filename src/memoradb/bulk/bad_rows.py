@@ -48,8 +48,12 @@ class BadRows:
     truncates the report to its size at the last commit.
     """
 
-    def __init__(self, path: str | os.PathLike[str] | None, tolerance: int, inputs: Sequence[str] = ()) -> None:
+    def __init__(
+        self, path: str | os.PathLike[str] | None, tolerance: int, inputs: Sequence[str] = (), hints: Sequence[str] = ()
+    ) -> None:
         """Set the report's path and the number of rows that may be skipped.
+
+        ``hints`` are known causes of bad rows. The error names them instead of advising a higher tolerance.
 
         Raises:
             ConfigurationError: ``tolerance`` is negative, or ``path`` is one of the ``inputs``.
@@ -61,6 +65,7 @@ class BadRows:
             if any(os.path.samefile(self._path, (split_archive(read) or [read])[0]) for read in inputs):
                 raise ConfigurationError(f"The file for bad rows, {self._path}, is one of those that are imported.")
         self._tolerance = tolerance
+        self._hints = hints
         self._file: IO[bytes] | None = None
         self._kinds: dict[tuple[str, str], tuple[str, int]] = {}
         self.count = 0
@@ -111,6 +116,9 @@ class BadRows:
         if self.count > self._tolerance:
             # If an earlier attempt had a higher tolerance, even the first of these rows exceeds it.
             row = rows[-min(len(rows), self.count - self._tolerance)]
+            if self._hints:
+                loaded = "Nothing of this part was loaded; the parts before it are."
+                raise TooManyBadRows(f"{row}.", hint="\n".join((*self._hints, loaded)))
             allowed = (
                 f" Only {self._tolerance:,} bad rows are tolerated; see --bad-tolerance." if self._tolerance else ""
             )

@@ -599,15 +599,17 @@ class Imports:
         from .bad_rows import BadRows
         from .conversion import Converted
         from .graph_import import GraphImport
+        from .linked_source import LinkedSource
         from .wording import ADVICE
 
         if bad_rows is not None and self.storage.path is not None:
             refuse_inside(self.storage.path, os.fspath(bad_rows), named=self.path)
         memories = len(self.storage.snapshot().nodes_with_label("Memory"))
+        hints = source.key_hints if isinstance(source, LinkedSource) else ()
         done = GraphImport(
             self.storage,
             Converted(source, options),
-            bad_rows=BadRows(bad_rows, bad_tolerance, source.files),
+            bad_rows=BadRows(bad_rows, bad_tolerance, source.files, hints),
             resume=resume,
             match=match,
             report=progress,

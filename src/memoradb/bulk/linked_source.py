@@ -40,7 +40,13 @@ class LinkedSource(ABC):
         recognition = Recognition(headers, links, self._parts, note)
         types = recognition.choose_relationships()
         advice = Advice(recognition, self._parts, note)
-        self._headers = link(headers, replace(links, creates_nodes=True), note, ends_hint=advice.ends_hint)
+        self._headers = link(
+            headers,
+            replace(links, creates_nodes=True),
+            note,
+            ends_hint=advice.ends_hint,
+            lacks_key=lambda header: not options.id_property and recognition.lacks_key(header),  # it stores the key
+        )
         if recognition.unclear_spaces:
             raise unclear_ends(self._headers, recognition.unclear_spaces)
         id_property = options.id_property or "id"
@@ -51,6 +57,10 @@ class LinkedSource(ABC):
         if options.array_delimiter != ARRAY_DELIMITER and not any(map(_splits_cells, headers)):
             note(no_effect("--array-delimiter", "no header has :LABEL or a list such as `tags:string[]`"))
         advice.give()
+        self.key_hints: list[str] = list(dict.fromkeys(advice.key_hints(self._headers)))
+        """The notes on default keys that cause bad rows. An import that stops shows them in its error."""
+        for hint in self.key_hints:
+            note(hint)
         self._linking: list[object] = [*links.identity(), *types]
         """What the links add to the identity of the import."""
 

@@ -62,11 +62,12 @@ def link(
     note: Callable[[str], None],
     all_keyed: bool = False,
     ends_hint: Callable[[Sequence[Header]], str] = lambda _: NAME_THE_ENDS,
+    lacks_key: Callable[[Header], bool] = lambda _: False,
 ) -> list[Header]:
     """Complete the headers in place, and return them with one more for each foreign key.
 
     With ``all_keyed``, even a table of nodes that nothing refers to gets a key. ``ends_hint`` gives the error's hint
-    for the tables whose endpoints are unknown.
+    for the tables whose endpoints are unknown. ``lacks_key`` says whether a table's default key is unfit for its rows.
 
     Raises:
         ArgumentError, ConfigurationError: a header is invalid, or the options do not fit the files.
@@ -108,6 +109,10 @@ def link(
                 note(no_effect(option(name, end), "no table of relationships with that type or column is left for it"))
     if all_keyed:
         linker.use(ANY_SPACE)
+    for header in filter(lacks_key, linker.only_referring(links.foreign_keys)):
+        linker.number_rows(header)
+        name = header.fields[likely_key(header)].name
+        note(f"{header.where}: `{name}` does not identify every row, so each row is its own node (--key sets this)")
     return [*headers, *(header for given in links.foreign_keys for header in linker.foreign_key(given))]
 
 
@@ -136,10 +141,24 @@ class _Linker:
                 note(no_effect(option("key", given), "the nodes have a key already, or there is no table of nodes"))
             for header in without_key:
                 if column == ROW:
-                    # Far from real ids and from those of other files, since an end of any label is sought in all.
-                    header.first_row_key = -(1 << 62) + (nodes.index(header) << 46)
+                    self.number_rows(header)
                 else:
                     set_key(header, _require(header, column), note)
+
+    def number_rows(self, header: Header) -> None:
+        """Identify the nodes of a table by their row."""
+        # Far from real ids and from those of other files, since an end of any label is sought in all.
+        header.first_row_key = -(1 << 62) + (self._nodes.index(header) << 46)
+
+    def only_referring(self, foreign_keys: Sequence[str]) -> list[Header]:
+        """Return the tables that need a key only as the start of their own foreign keys."""
+        starts: set[str] = set()
+        settled = {id_space(h) for h in self._nodes if _key(h) is not None or h.first_row_key is not None}
+        settled.update(self._matched)
+        for _, label, _, target in map(split_foreign_key, foreign_keys):
+            starts.update(map(id_space, self._labelled(label)))
+            settled.update(id_space(h) for h in self._nodes if target in (*h.names, id_space(h)))
+        return [header for header in self._nodes if id_space(header) in starts - settled]
 
     def _labelled(self, label: str) -> list[Header]:
         if found := [h for h in self._nodes if label in (*h.names, id_space(h))]:

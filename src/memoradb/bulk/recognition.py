@@ -100,6 +100,13 @@ class Recognition:
             for h in table.headers
         )
 
+    def lacks_key(self, header: Header) -> bool:
+        """Return whether a table's default key is merely its first column, and does not identify every row."""
+        table = next((table for table in self.tables if header in table.headers), None)
+        if table is None or table.has_named_key:
+            return False
+        return len(table.values(table.key).ids) > 0 and not table.is_unique
+
     def _choose_edge_lists(self) -> None:
         """Choose all tables if each is an edge list, so that none holds the nodes of the others."""
         links, tables = self.links, list(self.tables)

@@ -70,7 +70,7 @@ class Table:
         self.names = [one.name for one in self.header.fields]
         split = [given.rpartition("=")[::2] for given in sorted(keys, key=lambda given: "=" not in given)]
         columns = [column for label, column in split if label in ("", self.space, *self.header.names)]
-        self.is_numbered = ROW in columns
+        self._is_row_given = ROW in columns
         given = [place for column in columns if (place := find_column(self.header, column)) is not None]
         self.has_given_key = bool(given) or self.is_numbered
         self.key = given[0] if given and self.header.place(Role.ID) is None else likely_key(self.header)
@@ -81,6 +81,11 @@ class Table:
     def path(self) -> str:
         """The file, or the folder of the parts."""
         return self.header.where if len(self.headers) == 1 else os.path.dirname(self.header.where)
+
+    @property
+    def is_numbered(self) -> bool:
+        """Whether the nodes are identified by their row."""
+        return self._is_row_given or self.header.first_row_key is not None
 
     @property
     def is_keyed(self) -> bool:
