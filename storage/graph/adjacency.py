@@ -7,7 +7,7 @@ without the deleted ones. Only later snapshots get it, while readers keep the st
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any, Final, TypeAlias
 
 import numpy as np
@@ -43,6 +43,23 @@ EARLY_FOLD_MIN: Final = 1_024
 
 FOLD_SHARE: Final = 8
 """A merge rewrites the whole base, and so waits until one in this many of its relationships has changed."""
+
+
+def list_hops(sources: IntArray, follow: Callable[[int, int], tuple[list[int], list[int]] | None]) -> Listed | None:
+    """Join what a reader like ``follow_one`` gives for each source, or return None if arrays would be faster."""
+    if len(sources) > FEW_SOURCES:
+        return None
+    positions: list[int] = []
+    nodes: list[int] = []
+    relationships: list[int] = []
+    for position, source in enumerate(sources.tolist()):
+        hops = follow(source, FEW_EDGES - len(nodes))
+        if hops is None:
+            return None
+        positions += [position] * len(hops[0])
+        nodes += hops[0]
+        relationships += hops[1]
+    return positions, nodes, relationships
 
 
 class NeighbourSet(Struct, frozen=True):
@@ -98,22 +115,6 @@ class AdjacencyState(Struct):
         positions, nodes, relationships = (np.concatenate(pair) for pair in zip(found, more, strict=True))
         order = (positions << 32 | relationships).argsort(kind="stable")  # fast on sorted runs
         return positions.take(order), nodes.take(order), relationships.take(order)
-
-    def follow_few(self, sources: IntArray, outgoing: bool) -> Listed | None:
-        """Return what ``follow`` does as lists, or None if that would take longer."""
-        if len(sources) > FEW_SOURCES:
-            return None
-        positions: list[int] = []
-        nodes: list[int] = []
-        relationships: list[int] = []
-        for position, source in enumerate(sources.tolist()):
-            hops = self.follow_one(source, outgoing, FEW_EDGES - len(nodes))
-            if hops is None:
-                return None
-            positions += [position] * len(hops[0])
-            nodes += hops[0]
-            relationships += hops[1]
-        return positions, nodes, relationships
 
     def follow_one(self, node: int, outgoing: bool, most: int) -> tuple[list[int], list[int]] | None:
         """Return a node's neighbours and relationships in slot order, or None if there are more than ``most``."""

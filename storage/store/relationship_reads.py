@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import partial, reduce
 from itertools import compress, product
 from operator import add, or_
-from typing import Any, TypeVar
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -16,7 +16,7 @@ from memoradb.core.array_sets import is_in
 from memoradb.core.arrays import all_true, distinct, slots_of
 from memoradb.core.columns import BoolArray, IntArray
 
-from ..graph.adjacency import AdjacencyState, Listed
+from ..graph.adjacency import AdjacencyState, Listed, list_hops
 from ..graph.bitmaps import bitmap_of, contained
 from ..graph.sums import listed_sums, neighbour_sums
 from ..view import (
@@ -34,8 +34,6 @@ from .pinned import Pinned
 
 _NONE = np.zeros(0, np.int64)
 _NO_SLOTS = BitMap()
-
-_Lists = TypeVar("_Lists", Listed, Hops)
 
 
 class RelationshipReads(Pinned):
@@ -137,17 +135,7 @@ class RelationshipReads(Pinned):
 
     def _follow_few(self, state: AdjacencyState, sources: IntArray, outgoing: bool) -> Listed | None:
         """Return what ``_follow`` does as lists, or None if that would take longer."""
-        found = state.follow_few(sources, outgoing)
-        return None if found is None else self._visible_lists(state, found)
-
-    def _visible_lists(self, state: AdjacencyState, found: _Lists) -> _Lists:
-        """Filter parallel lists in place, like ``_visible_part``. The last one has the relationships."""
-        slots, top, dead = found[-1], self.relationships_top, self._dead_relationships
-        if slots and (max(slots) >= top or (dead and self._may_hide(state) and any(map(dead.__contains__, slots)))):
-            keep = [slot < top and slot not in dead for slot in slots]
-            for values in found:
-                values[:] = compress(values, keep)
-        return found
+        return list_hops(sources, partial(self._hops_in, state, outgoing))
 
     def _ends(self, state: AdjacencyState, sources: IntArray, outgoing: bool) -> IntArray:
         """Return only the neighbour array of ``_follow``."""
@@ -195,7 +183,13 @@ class RelationshipReads(Pinned):
 
     def _hops_in(self, state: AdjacencyState, outgoing: bool, node: int, most: int) -> Hops | None:
         found = state.follow_one(node, outgoing, most)
-        return None if found is None else self._visible_lists(state, found)
+        if found is None or not (slots := found[1]):
+            return found
+        top, dead = self.relationships_top, self._dead_relationships
+        if slots[-1] < top and not (dead and self._may_hide(state) and any(map(dead.__contains__, slots))):
+            return found
+        keep = [slot < top and slot not in dead for slot in slots]
+        return list(compress(found[0], keep)), list(compress(slots, keep))
 
     def relationship_at(self, slot: int) -> tuple[str, int, int]:
         table = self.store.relationships

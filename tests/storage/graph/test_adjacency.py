@@ -8,7 +8,7 @@ from pyroaring import BitMap
 
 from memoradb.core.columns import IntArray
 from memoradb.storage.checkpoint.container import decode_section
-from memoradb.storage.graph.adjacency import FEW_EDGES, FEW_SOURCES, Adjacency, AdjacencyState, fresh_section
+from memoradb.storage.graph.adjacency import FEW_EDGES, FEW_SOURCES, Adjacency, AdjacencyState, fresh_section, list_hops
 from memoradb.storage.graph.csr import Csr
 from memoradb.storage.graph.delta import Delta
 from memoradb.storage.graph.row_gather import gather_rows_slowly
@@ -245,7 +245,9 @@ def with_base(size, added=0, nodes=0):
     ],
 )
 def test_only_few_relationships_of_few_nodes_are_followed_with_lists(size, added, sources, is_listed):
-    assert (with_base(size, added).state.follow_few(np.arange(sources), True) is not None) == is_listed
+    state = with_base(size, added).state
+    listed = list_hops(np.arange(sources), lambda node, most: state.follow_one(node, True, most))
+    assert (listed is not None) == is_listed
 
 
 def test_following_one_hub_does_not_sort_its_base_again():

@@ -10,7 +10,7 @@ from memoradb.core.array_sets import is_in
 from memoradb.core.arrays import all_true
 from memoradb.core.columns import ConstantColumn
 from memoradb.core.spaces import Spaces
-from memoradb.storage.graph.adjacency import FEW_SOURCES, AdjacencyState
+from memoradb.storage.graph.adjacency import FEW_SOURCES, AdjacencyState, list_hops
 from memoradb.storage.graph.bitmaps import mask_of
 from memoradb.storage.graph.csr import Csr
 from memoradb.storage.store.snapshot import Snapshot
@@ -121,7 +121,7 @@ def test_only_a_large_expansion_of_a_type_with_deletions_builds_their_mask(state
         assert calls_to(mask_of, state(db).expand, np.arange(101), [type], OUT) == masks
 
 
-@pytest.mark.parametrize("avoided", [AdjacencyState.follow_few, all_true, np.ndarray.argsort])
+@pytest.mark.parametrize("avoided", [list_hops, all_true, np.ndarray.argsort])
 @pytest.mark.parametrize("read", [Snapshot.expand, Snapshot.far_ends])
 def test_a_row_of_a_plain_base_is_neither_listed_nor_filtered_nor_sorted(read, avoided):
     with a_graph(10, A=star(9)) as db:
