@@ -8,5 +8,6 @@ gives up without effect, and the batch engine runs the statement. See docs/archi
 - ``source`` writes Python text. ``pipeline`` has the produce and consume scheme that all pieces follow.
 - One *piece* translates each operator: ``scans``, ``hops``, ``clauses``, ``subqueries`` and ``writes``. ``statement``
   translates the root, and ``expressions`` each kind of expression.
+- ``prices`` says what each kind of work takes from the budget of a run.
 - Generated code calls the functions of ``support``, ``searches``, ``nearest`` and ``effects``.
 """

@@ -10,7 +10,8 @@ from memoradb.storage.view import Element
 
 from ..exec.runtime.operator import Operator
 from ..plan.expr import Expr
-from .expressions import evaluated, keep_if, local, value
+from . import prices
+from .expressions import element_of, evaluated, keep_if, local, value, weighed
 from .pipeline import (
     Buffer,
     Local,
@@ -37,6 +38,7 @@ if TYPE_CHECKING:
     from ..exec.rows.sort import Sort, Top
     from ..exec.rows.union import Union
     from ..exec.rows.unwind import Unwind
+    from ..exec.subqueries.uncorrelated import Once
     from ..plan.nodes import Aggregate
 
 # --- one row at a time
@@ -68,10 +70,26 @@ def _unwind(source: Source, unwinding: Unwind, scope: Scope) -> Row:
     return row | {unwinding.variable: item}
 
 
-@piece("ExpandWeights", "MergeRows", "Once", "Memoize")
+@piece("ExpandWeights", "MergeRows", "Memoize")
 def _pass_on(source: Source, operator: Operator, scope: Scope) -> Row:
-    """These only save the batch engine work. Here no row has a weight, and a subquery simply runs again."""
+    """These only save the batch engine work. Here no row has a weight, and a subquery runs again, at its price."""
     return produce(source, operator.children[0], scope)
+
+
+@piece("Once")
+def _once(source: Source, operator: Once, scope: Scope) -> Row:
+    level = source.invariant_level(())
+    if level is None or scope.may_stop:
+        return produce(source, operator.input, scope)
+    buffers: list[Buffer] = []
+
+    def all_rows() -> str:
+        buffers.append(buffered(source, operator.input, replace(scope, argument={})))
+        return buffers[0].name
+
+    rows = source.let("rows", source.once(level, all_rows))
+    source.spend(f"len({rows})")
+    return replayed(source, buffers[0], scope.argument, rows)[0]
 
 
 @piece("Eager")
@@ -89,15 +107,23 @@ def _distinct(source: Source, operator: Distinct, scope: Scope) -> Row:
 
 
 def _unless_seen(source: Source, seen: str, row: Row) -> Row:
-    key = source.let("key", _key_of(row))
+    key = source.let("key", _key_of(source, row))
     source.enter(f"if {key} not in {seen}")
     source.line(f"{seen}.add({key})")
     return row
 
 
-def _key_of(row: Row) -> str:
-    keys = [column.key for column in row.values()]
+def _key_of(source: Source, row: Row) -> str:
+    keys = [_weighed_column(source, column).key for column in row.values()]
     return keys[0] if len(keys) == 1 else tuple_of(keys)
+
+
+def _weighed_column(source: Source, column: Local) -> Local:
+    """Return a column whose values are hashed or compared, and charge for that."""
+    if column.element is not None:
+        return column
+    source.charge(prices.OPERATOR)
+    return Local(source.let("value", source.weighed(column.code)))
 
 
 @piece("Union")
@@ -166,7 +192,8 @@ def _sorted(source: Source, operator: Sort | Top, start: str, stop: str, scope: 
     """The order of the input only decides between equal keys. If it is not certain, a tie is a reason to give up."""
 
     def keys(row: Row) -> list[str]:
-        return [value(source, key.expression, row) for key in operator.keys]
+        source.charge(prices.OPERATOR * len(operator.keys))
+        return [weighed(source, key.expression, row) for key in operator.keys]
 
     rows = buffered(source, operator.input, scope.whole(needs_order=False), keys)
     descending = source.constant("descending", [key.descending for key in operator.keys])
@@ -193,7 +220,7 @@ def _aggregation(source: Source, operator: Aggregation, scope: Scope) -> Row:
         row = produce(source, operator.input, scope.whole(collects or (scope.needs_order and bool(operator.keys))))
         keys = evaluated(source, operator.keys, row)
         if keys:
-            key, first = source.let("key", _key_of(keys)), ", ".join((*(k.code for k in keys.values()), *empty))
+            key, first = source.let("key", _key_of(source, keys)), ", ".join((*(k.code for k in keys.values()), *empty))
             source.line(f"if ({group} := {groups}.get({key})) is None: {group} = {groups}[{key}] = [{first}]")
         for place, aggregate in enumerate(aggregates, len(keys)):
             source.line(_added(source, aggregate, f"{group}[{place}]", row))
@@ -209,5 +236,11 @@ def _aggregation(source: Source, operator: Aggregation, scope: Scope) -> Row:
 def _added(source: Source, aggregate: Aggregate, state: str, row: Row) -> str:
     if not aggregate.arguments:
         return f"{state} += 1"
-    argument = local(source, aggregate.arguments[0], row)
+    (expr,) = aggregate.arguments
+    if aggregate.function in ("min", "max"):
+        source.charge(prices.OPERATOR)
+    is_compared = aggregate.distinct or aggregate.function in ("min", "max")
+    if is_compared and not element_of(expr, row):
+        return f"{state}.append({weighed(source, expr, row)})"
+    argument = local(source, expr, row)
     return f"{state}.append({argument.code if aggregate.function == 'count' else argument.value})"

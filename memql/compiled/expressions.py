@@ -6,7 +6,7 @@ run only if the expression comes to call them.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Hashable, Iterable, Sequence
 from functools import singledispatch
 from typing import Final
 
@@ -14,10 +14,10 @@ from memoradb.storage.view import Element
 
 from ..exec.runtime.operator import Operator
 from ..functions.registry import FunctionDefinition, lookup
-from ..kernels.compile import is_constant
+from ..kernels.repeated import key_of
 from ..plan import expr as e
 from ..syntax.ast_expr import SubqueryKind
-from . import support
+from . import prices, support
 from .pipeline import Local, Row, Scope, has_label, loop, new_local, produce, tuple_of
 from .source import Source, Unsupported
 
@@ -27,11 +27,53 @@ _BRIEF_READS: Final = frozenset(("id", "elementid", "type", "labels", "startnode
 """With ``_BRIEF``, the functions that build no large value and take no longer than reading their arguments."""
 _BOUNDED: Final = {"IN": support.in_short_list, "range": support.short_range, "+": support.short_sum}
 """Replacements that give up where the batch engine has a quicker way for long values, or must account for them."""
+_CONSTANT_TIME: Final = frozenset(("size", "isempty", "index", "head", "last", "as list"))
+"""The functions that take no longer for a long argument."""
 
 
 def local(source: Source, expr: e.Expr, row: Row) -> Local:
     """Return the code for an expression, which is a slot if it names an element that cannot be null."""
-    return row[expr.name] if type(expr) is e.Variable else Local(_code(expr, source, row))
+    if type(expr) is e.Variable:
+        return row[expr.name]
+    if isinstance(expr, e.Literal | e.Parameter):
+        return Local(_code(expr, source, row))
+    return Local(source.once(invariant_level(source, (expr,), row), lambda: _code(expr, source, row)))
+
+
+def invariant_level(source: Source, exprs: Sequence[e.Expr], row: Row) -> int | None:
+    """Return the outermost loop in which all of ``exprs`` keep their values, for ``Source.once``."""
+    names = frozenset[str]().union(*map(e.free_variables, exprs))
+    level = source.invariant_level(row[name].code for name in names)
+    return level if level is not None and all(_is_repeatable(source, expr) for expr in exprs) else None
+
+
+def _is_repeatable(source: Source, expr: e.Expr) -> bool:
+    """Return whether an expression is known to give the same value for the same row."""
+    if type(expr) is e.Subquery:
+        return _is_cached(expr.plan)
+    if type(expr) is e.Call and _definition(source, expr.function).volatile:
+        return False
+    return all(_is_repeatable(source, child) for child in e.children(expr))
+
+
+def _is_cached(plan: object) -> bool:
+    """Return whether the batch engine reuses the result of a subquery, which therefore is not volatile."""
+    return type(plan).__name__ in ("Once", "Memoize")
+
+
+def weighed(source: Source, expr: e.Expr, row: Row, site: Hashable = None) -> str:
+    """Return the code for a value that its consumer goes through, at a price that depends on its size."""
+    if element_of(expr, row) or _is_boolean(expr):
+        return value(source, expr, row)
+    if type(expr) is e.Property and invariant_level(source, (expr,), row) is None:
+        return source.weighed(_read(expr, source, row), site)  # one charge covers the read too
+    return source.weighed(value(source, expr, row), site)
+
+
+def _is_boolean(expr: e.Expr) -> bool:
+    if type(expr) is e.Call:
+        return expr.function in _PREDICATES
+    return isinstance(expr, e.And | e.Or | e.IsNull | e.HasLabels | e.Quantifier)
 
 
 def value(source: Source, expr: e.Expr, row: Row) -> str:
@@ -41,8 +83,7 @@ def value(source: Source, expr: e.Expr, row: Row) -> str:
 
 def truth(source: Source, expr: e.Expr, row: Row) -> str:
     """Return code that gives True, False or None, and fails for any other value."""
-    is_boolean = isinstance(expr, e.And | e.Or | e.IsNull | e.HasLabels | e.Quantifier)
-    if is_boolean or (type(expr) is e.Call and expr.function in _PREDICATES):
+    if _is_boolean(expr):
         return value(source, expr, row)
     return f"truth({value(source, expr, row)})"
 
@@ -62,7 +103,7 @@ def evaluated(source: Source, items: Iterable[tuple[str, e.Expr]], row: Row) -> 
     return columns
 
 
-def _element(expr: e.Expr, row: Row) -> Local | None:
+def element_of(expr: e.Expr, row: Row) -> Local | None:
     """Return the column that an expression names, if it holds a slot."""
     return row[expr.name] if type(expr) is e.Variable and row[expr.name].element is not None else None
 
@@ -86,11 +127,16 @@ def _given(expr: e.Literal | e.Parameter, source: Source, row: Row) -> str:
 
 @_code.register
 def _property(expr: e.Property, source: Source, row: Row) -> str:
+    return source.weighed(_read(expr, source, row))
+
+
+def _read(expr: e.Property, source: Source, row: Row) -> str:
+    source.charge(prices.OPERATOR)
     match expr.subject:
-        case e.AllProperties(subject) | e.Call("properties", (subject,)) if _element(subject, row):
-            owner = _element(subject, row)  # the element stands for its map, which is not built
+        case e.AllProperties(subject) | e.Call("properties", (subject,)) if element_of(subject, row):
+            owner = element_of(subject, row)  # the element stands for its map, which is not built
         case subject:
-            owner = _element(subject, row)
+            owner = element_of(subject, row)
     if owner is None:
         return f"support.property_of(view, {value(source, expr.subject, row)}, {source.constant('key', expr.key)})"
     read = source.hoisted("read", "view.property_reader({element}, {key})", element=owner.element, key=expr.key)
@@ -104,14 +150,17 @@ def _all_properties(expr: e.AllProperties, source: Source, row: Row) -> str:
 
 @_code.register
 def _has_labels(expr: e.HasLabels, source: Source, row: Row) -> str:
-    node = _element(expr.operand, row)
+    node = element_of(expr.operand, row)
     if node is not None and node.element is Element.NODE and expr.test.operator is e.LabelOperator.NAME:
+        source.charge(prices.OPERATOR)
         return has_label(source, node.code, expr.test.name)
+    source.charge(prices.ARRAY_CALL)
     return f"labels_hold({source.constant('test', expr.test)}, {value(source, expr.operand, row)}, run.context())"
 
 
 @_code.register
 def _path(expr: e.PathOf, source: Source, row: Row) -> str:
+    source.charge(prices.ARRAY_CALL)
     return f"path_of_row({tuple_of(row[name].value for name in expr.elements)}, run.context())"
 
 
@@ -120,33 +169,41 @@ def _path(expr: e.PathOf, source: Source, row: Row) -> str:
 
 @_code.register
 def _call(expr: e.Call, source: Source, row: Row) -> str:
-    match expr.function, [_element(argument, row) for argument in expr.arguments]:
+    match expr.function, [element_of(argument, row) for argument in expr.arguments]:
         case (("=" | "<>") as operator, [Local() as a, Local() as b]) if a.element is b.element:
             return f"({a.code} {'==' if operator == '=' else '!='} {b.code})"
         case ("labels", [Local(slot, Element.NODE)]):
+            source.charge(prices.FUNCTION)
             return f"support.labels_of(view, {slot})"
         case ("id", [Local() as element]):
+            source.charge(prices.OPERATOR)
             return f"view.id_of({source.constant('element', element.element)}, {element.code})"
-        case _:
-            code = _applied(source, expr.function, [value(source, argument, row) for argument in expr.arguments])
-    if not is_constant(expr) or e.free_variables(expr):
-        return code
-    known, key = source.hoisted("known", "dict()"), repr(source.name("call"))  # evaluated once, and only if needed
-    return f"({known}[{key}] if {key} in {known} else {known}.setdefault({key}, {code}))"
+        case (name, _) if name in _CONSTANT_TIME:
+            return _applied(source, name, [value(source, argument, row) for argument in expr.arguments])
+        case (name, _):
+            call = key_of(expr) or id(expr)
+            arguments = [weighed(source, argument, row, (call, place)) for place, argument in enumerate(expr.arguments)]
+            return _applied(source, name, arguments)
 
 
 def _applied(source: Source, name: str, arguments: list[str]) -> str:
     """Return the code that calls a function. All arguments are evaluated, even after a null."""
     definition = _definition(source, name)
+    source.charge(prices.OPERATOR if name in _BRIEF else prices.of_function(definition))
     nulls: list[str] = []
     for position, argument in enumerate(arguments if definition.null_propagates else ()):
         arguments[position] = source.name("argument")
         nulls.append(f"(({arguments[position]} := {argument}) is None)")
     if definition.needs_context:
         arguments = [source.hoisted("context", "run.context()"), *arguments]
-    code = f"{source.constant('function', _BOUNDED.get(name, definition.evaluate))}({', '.join(arguments)})"
+    function = source.constant("function", _BOUNDED.get(name, definition.evaluate))
+    if name == "=~":
+        function, arguments = "support.per_text", [source.hoisted("matches", "dict()"), function, *arguments]
+    code = f"{function}({', '.join(arguments)})"
     if name not in _BRIEF and name not in _BRIEF_READS:
         source.needs_ledger = True
+        if name == "properties":  # it reads values of any size
+            code = source.weighed(code)
         code = f"(check_cancelled() or {code})"
     return f"(None if {' | '.join(nulls)} else {code})" if nulls else code
 
@@ -266,6 +323,11 @@ def _reduce(expr: e.Reduce, source: Source, row: Row) -> str:
 
 def exists(source: Source, plan: Operator, argument: Row) -> str:
     """Return code that tells whether a plan has a row."""
+    level = source.invariant_level(column.code for column in argument.values()) if _is_cached(plan) else None
+    return source.once(level, lambda: _has_row(source, plan, argument))
+
+
+def _has_row(source: Source, plan: Operator, argument: Row) -> str:
     with source.function("exists") as function:
         with source.block():
             produce(source, plan, Scope(argument, needs_order=False, may_stop=True, is_subquery=True))

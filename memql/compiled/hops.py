@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from memoradb.storage.view import Direction, Element
 
+from . import prices
 from .expressions import keep_if
 from .pipeline import (
     Local,
@@ -39,10 +40,14 @@ def _reader(source: Source, types: tuple[str, ...], direction: Direction) -> str
 
 def _hops(source: Source, node: str, types: tuple[str, ...], direction: Direction, scope: Scope) -> str:
     """Return the name of two lists: the neighbours of a node, and its relationships to them."""
+    source.charge(prices.LOOKUP)
     hops = source.let("hops", f"{_reader(source, types, direction)}({node}, fuel)")
     if scope.may_stop:
         way = f"{source.constant('types', types or None)}, {source.constant('direction', direction)}"
-        source.line(f"if {hops} is None: {hops} = searches.first_hops(view, {node}, {way}, fuel + 1)")
+        with source.block():
+            source.enter(f"if {hops} is None")
+            source.charge(prices.SEARCH)
+            source.line(f"{hops} = searches.first_hops(view, {node}, {way}, fuel + 1)")
     else:
         source.give_up_if(f"{hops} is None")
     return hops
@@ -86,6 +91,7 @@ def _expand_into(source: Source, hop: ExpandInto, scope: Scope) -> Row:
     start, end = node_slot(source, row[hop.source]), node_slot(source, row[hop.target])
     template = "view.link_reader({types}, {direction})"
     reader = source.hoisted("links", template, types=hop.types or None, direction=hop.direction)
+    source.charge(prices.LOOKUP)
     found = source.let("found", f"{reader}({start}, {end}, support.ROWS_MAX)")
     source.give_up_if(f"{found} is None")
     relationship = new_local(source, Element.RELATIONSHIP)
@@ -130,6 +136,7 @@ def _search_arguments(source: Source, repetition: Repetition, row: Row) -> str:
 
 def _search(source: Source, call: str) -> str:
     """Run a search, which returns what it has found and the fuel that is left."""
+    source.charge(prices.LOOKUP)
     source.line(f"{(found := source.name('found'))}, fuel = {call}")
     return found
 
@@ -145,7 +152,7 @@ def _each_trail(source: Source, repetition: Repetition, scope: Scope) -> Row:
         if repetition.relationship is not None:
             order_differs_if(source, f"len({trails}) > 1", scope)  # the batch engine searches from both ends
     end, slots = source.name("node"), source.name("slots")
-    source.enter(f"for {end}, {slots} in {trails}")
+    source.enter_loop(f"{end}, {slots}", trails)
     row = bound(row, (repetition.target, with_labels(source, end, repetition.target_labels)))
     if repetition.relationship is None:
         return row
@@ -166,11 +173,11 @@ def _each_end(source: Source, reach: Reach, scope: Scope) -> Row:
     ends = _search(source, f"searches.ends({_search_arguments(source, reach, row)}, {is_undirected}, fuel)")
     end, length = source.name("node"), source.name("length")
     if reach.target is not None:
-        source.enter(f"for {end}, {length} in {ends}")
+        source.enter_loop(f"{end}, {length}", ends)
         target = with_labels(source, end, reach.target_labels)
         return bound(row, (reach.target, target), (reach.relationship, Local(length)))
     with source.function("has_end") as has_end:
-        source.enter(f"for {end}, {length} in {ends}")
+        source.enter_loop(f"{end}, {length}", ends)
         with_labels(source, end, reach.target_labels)
         source.line("return True")
     source.enter(f"if {has_end}()")

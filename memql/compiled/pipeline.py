@@ -124,7 +124,7 @@ def _repeated(source: Source, operator: Any, translate: Piece, scope: Scope) -> 
         source.line(f"return {total}")
     weight = source.let("weight", f"{count}()")
     order_differs_if(source, f"{weight} > 1", scope)
-    source.enter(f"for _ in range({weight})")
+    source.enter_loop("_", f"range({weight})")
     return row
 
 
@@ -167,7 +167,7 @@ def replayed(source: Source, buffer: Buffer, outer: Row, rows: str | None = None
     """Loop over a buffer, or over the ``rows`` of it. Return the row, and the names of its leading values."""
     leading = [source.name("value") for _ in range(buffer.leading)]
     own = {name: new_local(source, element) for name, element in buffer.columns.items()}
-    source.enter(f"for {tuple_of((*leading, *(local.code for local in own.values())))} in {rows or buffer.name}")
+    source.enter_loop(tuple_of((*leading, *(local.code for local in own.values()))), rows or buffer.name)
     return outer | own, leading
 
 
@@ -192,7 +192,7 @@ def one_row_if_ordered(source: Source, operator: Operator, scope: Scope) -> Row:
 def loop(source: Source, targets: str, items: str, scope: Scope, count: str | None = None) -> None:
     """Loop over ``items`` within the budget of rows. ``count`` is their number, if ``len`` does not give it."""
     if scope.may_stop:
-        source.enter(f"for {targets} in {items}")
+        source.enter_loop(targets, items)
         source.spend("1")
         return
     if count is None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
@@ -10,7 +10,8 @@ from memoradb.storage.view import Element
 
 from ..exec.scans.index_lookup import Lookup, Search
 from ..plan.expr import Expr
-from .expressions import value
+from . import prices
+from .expressions import invariant_level, value, weighed
 from .pipeline import (
     Local,
     Row,
@@ -52,11 +53,13 @@ def _argument_scan(source: Source, scan: ArgumentScan, scope: Scope) -> Row:
 @piece("NodeScan")
 def _label_scan(source: Source, scan: NodeScan, scope: Scope) -> Row:
     row = produce(source, scan.input, scope)
-    nodes = source.let("found", f"labelled({source.constant('labels', scan.labels)}, view)")
+    labels = source.constant("labels", scan.labels)
+    nodes = source.let("found", source.once(source.invariant_level(()), lambda: f"labelled({labels}, view)"))
     if not scope.may_stop:
         source.spend(f"{SCAN_SURCHARGE} * len({nodes})")
     node = _each_node(source, nodes, (), scope)
     if scan.test is not None:
+        source.charge(prices.ARRAY_CALL)
         source.enter(f"if labels_hold({source.constant('test', scan.test)}, {node.value}, run.context())")
     return bound(row, (scan.variable, node))
 
@@ -75,6 +78,7 @@ def _by_id(source: Source, seek: NodeById, scope: Scope) -> Row:
     if seek.many:
         slots = _searched(source, seek.search, (seek.value,), row, scope)
     else:
+        source.charge(prices.LOOKUP)
         slots = f"{source.constant('search', seek.search)}.one({value(source, seek.value, row)}, view)"
     return bound(row, (seek.variable, _each_node(source, slots, seek.labels, scope)))
 
@@ -89,34 +93,59 @@ def _index_search(source: Source, search: NodeIndexSearch, scope: Scope) -> Row:
 @piece("NodeIndexRange")
 def _index_range(source: Source, scan: NodeIndexRange, scope: Scope) -> Row:
     row = produce(source, scan.input, scope)
-    ends = [
-        "None" if end is None else f"RangeBound({value(source, end[0], row)}, {source.constant('closed', end[1])})"
-        for end in (scan.low, scan.high)
-    ]
-    source.needs_ledger = True  # the whole range is listed before it is counted
-    slots = f"searches.in_range(view, {source.constant('index', scan.index)}, {', '.join(ends)})"
+
+    def search() -> str:
+        ends = [
+            "None" if end is None else f"RangeBound({value(source, end[0], row)}, {source.constant('closed', end[1])})"
+            for end in (scan.low, scan.high)
+        ]
+        return f"searches.in_range(view, {source.constant('index', scan.index)}, {', '.join(ends)})"
+
+    slots = _listed(source, search, [end[0] for end in (scan.low, scan.high) if end is not None], row)
     return bound(row, (scan.variable, _each_node(source, slots, scan.labels, scope)))
 
 
 @piece("NodeIndexPrefix")
 def _index_prefix(source: Source, scan: NodeIndexPrefix, scope: Scope) -> Row:
     row = produce(source, scan.input, scope)
-    source.needs_ledger = True
-    slots = f"searches.with_prefix(view, {source.constant('index', scan.index)}, {value(source, scan.prefix, row)})"
+
+    def search() -> str:
+        return f"searches.with_prefix(view, {source.constant('index', scan.index)}, {value(source, scan.prefix, row)})"
+
+    slots = _listed(source, search, (scan.prefix,), row)
     return bound(row, (scan.variable, _each_node(source, slots, scan.labels, scope)))
+
+
+def _listed(source: Source, search: Callable[[], str], operands: Sequence[Expr], row: Row) -> str:
+    """Return the code for a search that lists all its hits before they are counted, however few of them are used."""
+    source.needs_ledger = True
+
+    def charged() -> str:
+        source.charge(prices.SEARCH)
+        return source.weighed(search())
+
+    return source.once(invariant_level(source, operands, row), charged)
 
 
 def _searched(source: Source, search: Search, operands: Sequence[Expr], row: Row, scope: Scope) -> str:
     """Return the code for the ascending slots that a search finds."""
-    values = [value(source, operand, row) for operand in operands]
-    if isinstance(search, Lookup) and search.is_one_value:
+
+    def values() -> list[str]:
+        return [weighed(source, operand, row) for operand in operands]
+
+    def found() -> str:
+        return f"searches.found(view, {source.constant('search', search)}, {tuple_of(values())})"
+
+    is_one_value = isinstance(search, Lookup) and search.is_one_value
+    if not is_one_value and not search.is_by_key:
+        return _listed(source, found, operands, row)
+    source.charge(prices.LOOKUP * len(operands))
+    if isinstance(search, Lookup) and is_one_value:
         if scope.may_stop and not search.unique:
-            return f"searches.holders(view, {source.constant('index', search.index)}, {tuple_of(values)})"
+            return f"searches.holders(view, {source.constant('index', search.index)}, {tuple_of(values())})"
         if search.is_seek:
-            return f"view.index_find({source.constant('index', search.index)}, {values[0]})"
-    elif not search.is_by_key:
-        source.needs_ledger = True
-    return f"searches.found(view, {source.constant('search', search)}, {tuple_of(values)})"
+            return f"view.index_find({source.constant('index', search.index)}, {values()[0]})"
+    return found()
 
 
 @piece("RelationshipIndexSearch")
@@ -156,6 +185,7 @@ def _search_procedure(source: Source, call: ProcedureCall, scope: Scope) -> Row:
         source.searches_vectors = True
     else:
         search, source.needs_ledger = "searches.hits", True
+    source.charge(prices.SEARCH)
     hits = f"{search}(run, {source.constant('procedure', procedure)}, {tuple_of(values)}, {fields})"
     yielded = {variable: new_local(source, elements[field]) for field, variable in call.yields}
     loop(source, tuple_of(local.code for local in yielded.values()), hits, scope)

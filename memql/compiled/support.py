@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from itertools import chain, pairwise
 from operator import itemgetter
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, NoReturn
 
 import numpy as np
 from msgspec import Struct
@@ -13,13 +13,21 @@ from msgspec import Struct
 from memoradb.core import arithmetic, semantics
 from memoradb.core.allocation import SHORT_LIST, SHORT_TEXT
 from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import StringColumn, TypedColumn, node_column, relationship_column
-from memoradb.core.values import INTEGER_MAX, NodeRef, RelationshipRef, Value
+from memoradb.core.columns import StringColumn, TypedColumn, lift, node_column, relationship_column
+from memoradb.core.values import INTEGER_MAX, NodeRef, PathRef, RelationshipRef, Value
 from memoradb.storage.view import Element, GraphView, GraphWriter, RangeBound, reads_of
 
 from ..exec.runtime.calls import Engine
 from ..exec.runtime.context import Context
-from ..exec.runtime.materialise import ELEMENTS_MIN, Meter, materialise, node_value, relationship_value, value_of
+from ..exec.runtime.materialise import (
+    ELEMENTS_MIN,
+    PATHS_MIN,
+    Meter,
+    materialise,
+    node_value,
+    relationship_value,
+    value_of,
+)
 from ..exec.runtime.traversal import labelled
 from ..functions.aggregate import AGGREGATES
 from ..functions.registry import lookup
@@ -28,6 +36,7 @@ from ..kernels.lists import verdict
 from ..kernels.paths import path_of_row
 from ..syntax.ast_expr import QuantifierKind
 from ..unknown_parts import TEMPORAL_TYPES
+from . import prices
 from .tier import GiveUp
 
 if TYPE_CHECKING:
@@ -58,6 +67,15 @@ class Run(Struct):
     caller: Context | None
     is_read_only: bool
     made_context: Context | None = None
+    weighed_sites: int = 0
+    """A bit for each site that has called ``price``."""
+
+    def price(self, site: int, value: Value, most: float) -> float:
+        """Return the steps for the size of a value. A site's first is free, since batches go through that too."""
+        if self.weighed_sites & site:
+            return prices.of_value(value, most)
+        self.weighed_sites |= site
+        return 0
 
     def context(self) -> Context:
         """Return what functions and operators need. Most runs never ask, and save building it."""
@@ -71,7 +89,12 @@ class Run(Struct):
         """Return a column of the result."""
         if _PLAIN.issuperset(map(type, values)) or self.options.is_subquery:
             return values
-        are_short_lists = set(map(type, values)) == {list} and sum(map(len, values)) <= SHORT_LIST
+        kinds = set(map(type, values))
+        if PathRef in kinds and len(values) >= PATHS_MIN and not self.view.is_writable:
+            raise GiveUp  # batches read the elements of paths by column
+        if len(values) >= ELEMENTS_MIN and (NodeRef in kinds or RelationshipRef in kinds):
+            return materialise(lift(values), self.view, _limited_meter())
+        are_short_lists = kinds == {list} and sum(map(len, values)) <= SHORT_LIST
         if are_short_lists and _PLAIN.issuperset(map(type, chain.from_iterable(values))):
             return list(map(list.copy, values))
         meter = _limited_meter()
@@ -111,6 +134,11 @@ def _limited_meter() -> Meter:
 
 
 # --- values
+
+
+def give_up() -> NoReturn:
+    """Give up from within an expression."""
+    raise GiveUp
 
 
 def slot_of_node(value: Value) -> int:
@@ -180,6 +208,15 @@ def short_sum(left: Value, right: Value) -> Value:
         if type(operand) in _SHORT_LENGTHS and len(operand) > _SHORT_LENGTHS[type(operand)]:
             raise GiveUp
     return arithmetic.add(left, right)
+
+
+def per_text(known: dict[Any, Value], function: Callable[[Value, Value], Value], text: Value, pattern: Value) -> Value:
+    """Match each distinct text once, as batches do. No price could bound the time of a regular expression."""
+    if type(text) is not str or type(pattern) is not str:
+        return function(text, pattern)
+    if (text, pattern) not in known:
+        known[text, pattern] = function(text, pattern)
+    return known[text, pattern]
 
 
 def row_count(value: Value) -> int:

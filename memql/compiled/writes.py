@@ -47,7 +47,9 @@ def _written(
     if write_row is not None:
         with source.block():
             source.enter(f"if len({rows.name}) == 1{condition}")
+            source.is_writing = True
             write_row(replayed(source, rows, {})[0], pass_on)
+            source.is_writing = False
     with source.block():
         source.enter(f"{'if' if write_row is None else 'elif'} {rows.name}")
         alone = source.constant("operator", operator.with_fields(input=ArgumentScan()))
