@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, Final
 
 from .drawing import Draw
 from .expressions import SCALARS, Expressions
@@ -14,6 +14,8 @@ from .patterns import Patterns
 from .projections import Projections
 from .repeated_patterns import many_starts_query, repeated_pattern_query
 from .searched_paths import searched_match
+from .shared_work import shared_hops, shared_subquery
+from .short_statements import short_statement
 from .updates import Updates
 from .values import Kind, generate_value
 from .vocabulary import ID_KEY, LABELS, PARAMETERS, TYPES, VECTOR_KEY, WORDS
@@ -32,6 +34,8 @@ class Query:
     text: str
     parameters: dict[str, Any] = field(default_factory=dict)
     writes: bool = False
+    made_for: str = ""
+    """An oracle that always checks it, although other queries only take turns at that."""
 
 
 @dataclass
@@ -73,6 +77,33 @@ def generate_path_query(draw: Draw) -> Query:
     """Generate a query with a repeated pattern, with values for its parameters."""
     generate = draw.weighted(((3, repeated_pattern_query), (1, many_starts_query)))
     return _with_parameters(draw, Query(generate(draw)))
+
+
+def generate_sharing_query(draw: Draw) -> Query:
+    """Generate a query whose rows can share the work of a subquery or of some hops."""
+    if draw.chance(12):
+        return Query(shared_hops(draw), made_for="rules")
+    return Query(shared_subquery(draw))
+
+
+def generate_short_query(draw: Draw) -> Query:
+    """Generate a statement that is likely to be compiled."""
+    writes = draw.chance(20)
+    return Query(short_statement(draw, writes), writes=writes, made_for="compiled")
+
+
+Generator = Callable[[Draw], Query]
+
+MIX: Final[tuple[Generator, ...]] = (
+    generate_query,
+    generate_sharing_query,
+    generate_query,
+    generate_short_query,
+    generate_query,
+    generate_sharing_query,
+    generate_query,
+)
+"""The generators that take turns in a campaign. Their number is prime, so that each meets every oracle."""
 
 
 def _with_parameters(draw: Draw, query: Query) -> Query:
