@@ -3,16 +3,17 @@
 ``tables`` is like ``stress``, with cases that are made for DuckDB or Spark to judge. ``imports`` compares a batch of
 rows with the same rows one by one. ``paths`` is ``stress`` with only repeated patterns, on forests and cyclic graphs.
 
-A seed determines the cases and, apart from timings, the report. Each finding is shrunk and saved as a script.
+A seed determines the cases and, apart from timings, the report. Each finding is announced and saved as a script at
+once, and that script is replaced as the case shrinks.
 """
 
 from __future__ import annotations
 
 import itertools
 import time
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import closing, suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 from hashlib import sha256
 from pathlib import Path
@@ -21,6 +22,7 @@ from typing import Any, Final
 from memoradb.core.errors import ConfigurationError
 from memoradb.core.extras import import_extra
 
+from . import thresholds
 from .examine import MODES, Tally, examine
 from .oracles.agreement import Finding, Verdict
 from .oracles.engine import Bench
@@ -28,11 +30,11 @@ from .oracles.on_tables import RAN
 from .oracles.one_by_one import one_by_one
 from .oracles.round_trip import encoded
 from .script import Script, read_script, script_of
-from .shrink import ATTEMPTS, shrink
+from .shrink import ATTEMPTS, Case, neighbours, shrink
 from .strategies.drawing import Draw, RandomDraw
 from .strategies.graphs import GraphSpec, generate_graph, generate_path_graph
 from .strategies.imports import generate_base, generate_import
-from .strategies.queries import Query, generate_path_query, generate_query
+from .strategies.queries import MIX, Generator, Query, generate_path_query, generate_query
 from .strategies.values import VALUES, generate_value
 
 QUERIES_PER_GRAPH: Final = 20
@@ -49,6 +51,9 @@ GENERATED_PER_RUN_MAX: Final = 10
 FINDINGS_MAX: Final = 20
 """Number of findings after which a campaign stops, since further ones usually share a cause."""
 
+NEVER_RAN_QUERIES_MIN: Final = 20
+"""A brief summary of fewer queries does not list what never ran, which is nearly everything."""
+
 _RARE: Final = frozenset({"reopen", "tables"})
 
 REGRESSIONS: Final = Path(__file__).parent / "regressions"
@@ -59,11 +64,12 @@ REGRESSIONS: Final = Path(__file__).parent / "regressions"
 class Settings:
     """The options of a campaign.
 
-    ``smallest`` and ``largest`` bound the node count of a graph. ``timeout_seconds`` limits the time for new cases.
+    ``smallest`` and ``largest`` bound the node count of a graph. ``timeout_seconds`` limits generating and shrinking.
     ``modes`` names the oracles to run. If ``save_dir`` is set, findings are saved there as scripts.
     ``engine`` is the address of a Spark Connect server, which the ``tables`` campaign then uses instead of DuckDB.
     ``interrupts`` gets the report so far before each case, and ends the campaign by returning True.
-    ``first`` is the number of the first case of ``stress`` and ``paths``, which can so be run in parts.
+    ``announce`` gets a line when a finding is made, and another when it is shrunk.
+    With ``varies_thresholds``, every second graph of ``stress`` and ``paths`` has some tiny thresholds.
     """
 
     iterations: int = 200
@@ -75,7 +81,8 @@ class Settings:
     seed: int = 0
     engine: str | None = None
     interrupts: Callable[[Report], bool] = lambda _: False
-    first: int = 0
+    announce: Callable[[str], None] = lambda _: None
+    varies_thresholds: bool = True
 
     def check(self) -> None:
         """Raise ConfigurationError if the size range is empty or a mode is unknown."""
@@ -127,23 +134,34 @@ class Report:
                 lines.append(f"{title}: {', '.join(f'{count} {what}' for what, count in counts.most_common())}.")
         if coverage and parts:
             lines.append(tally.coverage.text())
+        if parts and (coverage or tally.queries >= NEVER_RAN_QUERIES_MIN):
+            lines.append(tally.coverage.never_ran())
         for i, (script, finding) in enumerate(self.findings):
             where = f" (saved as {self.saved[i]})" if i < len(self.saved) else ""
             lines.append(f"\nFOUND by {finding.oracle}{where}:\n{script.text()}")
         lines.append(f"{len(self.findings)} findings." if self.findings else "Nothing found.")
         return "\n".join(lines)
 
-    def add(self, graph: str, query: Query, finding: Finding, save_dir: Path | None) -> None:
-        """Record a finding unless it is a duplicate, and save its script if ``save_dir`` is set."""
-        script = script_of(graph, query, finding)
-        if any(known.text() == script.text() for known, _ in self.findings):
-            return
+    def add(self, script: Script, finding: Finding, save_dir: Path | None) -> None:
+        """Record a finding, and save its script if ``save_dir`` is set."""
         self.findings.append((script, finding))
         if save_dir is not None:
             save_dir.mkdir(parents=True, exist_ok=True)
             path = save_dir / f"{finding.oracle}_{sha256(script.text().encode()).hexdigest()[:12]}.mql"
             path.write_text(script.text(), "utf-8")
             self.saved.append(path)
+
+    def remove(self, position: int) -> None:
+        """Forget a finding, and delete its script unless another finding has the same."""
+        del self.findings[position]
+        if self.saved and (path := self.saved.pop(position)) not in self.saved:
+            path.unlink(missing_ok=True)
+
+    def drop_duplicate(self) -> None:
+        """Forget the last finding if an earlier one has the same script."""
+        *earlier, last = (script.text() for script, _ in self.findings)
+        if last in earlier:
+            self.remove(-1)
 
 
 def _must_stop(settings: Settings, report: Report) -> bool:
@@ -152,55 +170,158 @@ def _must_stop(settings: Settings, report: Report) -> bool:
     return settings.interrupts(report) or is_late
 
 
+def _is_over(settings: Settings, report: Report) -> bool:
+    """Return whether a campaign takes no further case."""
+    return _must_stop(settings, report) or len(report.findings) >= FINDINGS_MAX
+
+
+class _Stopped(BaseException):
+    """Ends generating or shrinking early. Hypothesis would take an ``Exception`` or ``SystemExit`` for a failure."""
+
+
+# --- findings ----------------------------------------------------------------
+
+
+def _announce(settings: Settings, report: Report, finding: Finding) -> None:
+    settings.announce(f"{report.timed().seconds:.0f} s: FOUND by {finding.oracle}: {finding.what}")
+
+
+def _record(settings: Settings, report: Report, graph: str, query: Query, finding: Finding) -> None:
+    """Report a finding that cannot be shrunk."""
+    _announce(settings, report, finding)
+    report.add(script_of(graph, query, finding), finding, settings.save_dir)
+    report.drop_duplicate()
+
+
+def _record_and_shrink(
+    settings: Settings, report: Report, case: Case, modes: Collection[str], finding: Finding
+) -> None:
+    """Report a finding, and then shrink it. No thresholds may be tiny at the call."""
+    attempts = ATTEMPTS // 5 if finding.oracle == "tables" else ATTEMPTS  # each exports its graph
+    reduction = _Reduction(settings, report, modes, case, finding, attempts)
+    reduction.record()
+    _announce(settings, report, finding)
+    try:
+        ending = "Shrunk" if reduction.run() else "Not shrunk, because it does not recur in a new database"
+    except _Stopped:
+        ending = "Shrinking was cut short"
+    where = f"; saved as {report.saved[-1]}" if report.saved else ""
+    settings.announce(f"{report.timed().seconds:.0f} s: {ending}{where}. The report follows at the end, or on Ctrl-C.")
+    report.drop_duplicate()
+
+
+@dataclass
+class _Reduction:
+    """The simplest failing case so far. It is also the report's last finding, so the campaign may end at any time."""
+
+    settings: Settings
+    report: Report
+    modes: Collection[str]
+    case: Case
+    finding: Finding
+    attempts_left: int
+
+    def record(self) -> None:
+        """Add the present case to the report."""
+        script = script_of(self.case.graph.statement(), self.case.query, self.finding, self.case.tiny)
+        self.report.add(script, self.finding, self.settings.save_dir)
+
+    def run(self) -> bool:
+        """Shrink the case, if possible to one that the shell can show. Return False if it does not fail again."""
+        first = self.case
+        if first.tiny:  # if statements were compiled at once, any oracle may have met a bug of the compiler
+            self._try(replace(first, tiny=()), {*self.modes, "compiled"}, is_any_fault_kept=True)
+        if not self._still_fails(self.case):
+            return False
+        shrink(self.case, self._still_fails)
+        if (self.case.tiny or self.finding.steps is None) and "reference" in self.modes:
+            # For a slightly different query, the planner may choose the faulty plan by itself.
+            similar = neighbours(replace(self.case, graph=first.graph, tiny=()))
+            if any(self._try(other, ("reference",), is_any_fault_kept=True) for other in similar):
+                shrink(self.case, self._still_fails)
+        return True
+
+    def _still_fails(self, case: Case) -> bool:
+        oracle = self.finding.oracle  # the others would only slow down each attempt
+        return self._try(case, (oracle,) if oracle in MODES else self.modes)
+
+    def _try(self, case: Case, modes: Collection[str], is_any_fault_kept: bool = False) -> bool:
+        """Check a case in a new database. If it fails, let it replace the present one, and return True."""
+        if not self.attempts_left or _must_stop(self.settings, self.report):
+            raise _Stopped
+        self.attempts_left -= 1
+        graph = case.graph.statement()
+        with thresholds.tiny(case.tiny), closing(Bench(graph, sql_engine=self.settings.engine)) as bench:
+            finding = examine(bench, case.query, modes)
+        if finding is None or not (is_any_fault_kept or _is_same_fault(self.finding, finding)):
+            return False
+        self.case, self.finding = case, finding
+        self.record()
+        self.report.remove(-2)
+        return True
+
+
+def _is_same_fault(first: Finding, now: Finding) -> bool:
+    """Return whether a smaller case may stand for a finding."""
+    if now.oracle != first.oracle or (now.steps is None and first.steps is not None):
+        return False
+    if now.oracle == "crash":  # it must keep its exception's type
+        return now.found.split("(")[0] == first.found.split("(")[0]
+    return now.oracle != "tables" or now.what == first.what
+
+
 # --- stress ------------------------------------------------------------------
 
 
 def stress(settings: Settings) -> Report:
     """Run cases from a seeded generator, which is much faster than Hypothesis."""
-    return _seeded("stress", settings, generate_graph, generate_query)
+    return _seeded("stress", settings, generate_graph, MIX)
 
 
 def paths(settings: Settings) -> Report:
     """Run the spellings of repeated patterns on forests and on graphs with cycles."""
-    return _seeded("paths", settings, generate_path_graph, generate_path_query)
+    return _seeded("paths", settings, generate_path_graph, (generate_path_query,))
 
 
 def _seeded(
-    name: str, settings: Settings, new_graph: Callable[[Draw, int, int], GraphSpec], new_query: Callable[[Draw], Query]
+    name: str, settings: Settings, new_graph: Callable[[Draw, int, int], GraphSpec], generators: Sequence[Generator]
 ) -> Report:
     settings.check()
     report = Report(name, settings.seed)
-    bench: Bench | None = None
-    graph = GraphSpec((), ())
-    try:
-        for i in range(settings.first, settings.first + settings.iterations):
-            if _must_stop(settings, report) or len(report.findings) >= FINDINGS_MAX:
-                break
-            if i % QUERIES_PER_GRAPH == 0 or bench is None:
-                draw = RandomDraw(f"graph {settings.seed} {i // QUERIES_PER_GRAPH}")
-                graph = new_graph(draw, settings.smallest, settings.largest)
-                if bench is not None:
-                    bench.close()
-                bench = Bench(graph.statement())
-                for kind in VALUES:
-                    finding = encoded(generate_value(draw, kind))
-                    if finding is not None:
-                        report.add("", Query("RETURN 1"), finding, settings.save_dir)
-            draw = RandomDraw(f"query {settings.seed} {i}")
-            query = new_query(draw)
-            modes = _modes(settings.modes, i, query)
-            finding = examine(bench, query, modes, report.tally)
-            if finding is not None:
-                small, query, finding = _smaller(
-                    settings, report, graph, query, draw.decisions, modes, finding, new_query
-                )
-                report.add(small.statement(), query, finding, settings.save_dir)
-                bench.close()
-                bench = Bench(graph.statement())
-    finally:
-        if bench is not None:
-            bench.close()
+    for number, first in enumerate(range(0, settings.iterations, QUERIES_PER_GRAPH)):
+        if _is_over(settings, report):
+            break
+        draw = RandomDraw(f"graph {settings.seed} {number}")
+        graph = new_graph(draw, settings.smallest, settings.largest)
+        for kind in VALUES:
+            if (finding := encoded(generate_value(draw, kind))) is not None:
+                _record(settings, report, "", Query("RETURN 1"), finding)
+        tiny = thresholds.subset(settings.seed + number) if settings.varies_thresholds else []
+        waiting = iter(range(first, min(first + QUERIES_PER_GRAPH, settings.iterations)))
+        while failure := _next_failure(settings, report, graph, tiny, generators, waiting):
+            _record_and_shrink(settings, report, *failure)
     return report.timed()
+
+
+def _next_failure(
+    settings: Settings,
+    report: Report,
+    graph: GraphSpec,
+    tiny: Sequence[str],
+    generators: Sequence[Generator],
+    waiting: Iterator[int],
+) -> tuple[Case, Collection[str], Finding] | None:
+    """Run the cases with the ``waiting`` numbers in a new database, up to the first that fails."""
+    with thresholds.tiny(tiny), closing(Bench(graph.statement())) as bench:
+        for i in waiting:
+            if _is_over(settings, report):
+                break
+            generate, draw = generators[i % len(generators)], RandomDraw(f"query {settings.seed} {i}")
+            query = generate(draw)
+            modes = _modes(settings.modes, i, query)
+            if (finding := examine(bench, query, modes, report.tally)) is not None:
+                return Case(graph, generate, draw.decisions, tiny), modes, finding
+    return None
 
 
 def _modes(wanted: Collection[str], i: int, query: Query) -> list[str]:
@@ -214,52 +335,13 @@ def _modes(wanted: Collection[str], i: int, query: Query) -> list[str]:
     for mode, clause in (("spill", "ORDER BY"), ("rename", "GROUP BY"), ("rename", "WITH DISTINCT")):
         if mode in wanted and mode not in modes and clause in query.text:
             modes.append(mode)
+    if query.made_for in wanted and query.made_for not in modes:
+        modes.append(query.made_for)
     if "reopen" in wanted and i % REOPEN_EVERY == 0:
         modes.append("reopen")
     if "tables" in wanted and (len(wanted) == 1 or i // QUERIES_PER_GRAPH % 5 == 4):  # one export serves a graph
         modes.append("tables")
     return modes
-
-
-def _smaller(
-    settings: Settings,
-    report: Report,
-    graph: GraphSpec,
-    query: Query,
-    decisions: list[int],
-    modes: Collection[str],
-    finding: Finding,
-    new_query: Callable[[Draw], Query],
-) -> tuple[GraphSpec, Query, Finding]:
-    """Shrink a failing case and return it with its finding. After an interrupt, return it as it is."""
-    if finding.oracle in modes:  # the other oracles would only slow down each attempt
-        modes = (finding.oracle,)
-
-    def found(graph: GraphSpec, query: Query) -> Finding | None:
-        bench = Bench(graph.statement(), sql_engine=settings.engine)
-        try:
-            now = examine(bench, query, modes)
-        finally:
-            bench.close()
-        if now is None or now.oracle != finding.oracle or (now.oracle == "tables" and now.what != finding.what):
-            return None
-        # A crash must keep its exception type while shrinking.
-        same = now.oracle != "crash" or now.found.split("(")[0] == finding.found.split("(")[0]
-        return now if same else None
-
-    def still_fails(graph: GraphSpec, query: Query) -> bool:
-        if settings.interrupts(report):
-            raise _Stopped
-        return found(graph, query) is not None
-
-    if found(graph, query) is None:
-        return graph, query, finding
-    attempts = ATTEMPTS // 5 if finding.oracle == "tables" else ATTEMPTS  # each exports its graph
-    try:
-        small, less = shrink(graph, decisions, still_fails, attempts, new_query)
-    except _Stopped:
-        return graph, query, finding
-    return small, less, found(small, less) or finding
 
 
 # --- tables ------------------------------------------------------------------
@@ -281,8 +363,7 @@ def tables(settings: Settings) -> Report:
         return (
             tally.on_tables[RAN] >= settings.iterations
             or tally.queries >= GENERATED_PER_RUN_MAX * settings.iterations
-            or len(report.findings) >= FINDINGS_MAX
-            or _must_stop(settings, report)
+            or _is_over(settings, report)
         )
 
     for number in itertools.takewhile(lambda _: not is_done(), itertools.count(1)):
@@ -295,10 +376,7 @@ def tables(settings: Settings) -> Report:
                 draw = RandomDraw(f"tables {settings.seed} {number} {i}")
                 query = new_query(draw)
                 if not query.writes and (finding := examine(bench, query, modes, tally)) is not None:
-                    small, query, finding = _smaller(
-                        settings, report, graph, query, draw.decisions, modes, finding, new_query
-                    )
-                    report.add(small.statement(), query, finding, settings.save_dir)
+                    _record_and_shrink(settings, report, Case(graph, new_query, draw.decisions), modes, finding)
     return report.timed()
 
 
@@ -309,14 +387,14 @@ def imports(settings: Settings) -> Report:
     """Run statements that write for each of many rows, at once and one by one."""
     report = Report("imports", settings.seed)
     for number in range(settings.iterations):
-        if _must_stop(settings, report) or len(report.findings) >= FINDINGS_MAX:
+        if _is_over(settings, report):
             break
         draw = RandomDraw(f"import {settings.seed + number}")
         graph, schema = generate_base(draw)
         query = generate_import(draw)
         report.tally.queries += 1
         if (finding := one_by_one(graph, schema, query)) is not None:
-            report.add(graph, query, finding, settings.save_dir)
+            _record(settings, report, graph, query, finding)
     return report.timed()
 
 
@@ -324,7 +402,7 @@ def imports(settings: Settings) -> Report:
 
 
 def quick(settings: Settings) -> Report:
-    """Run cases generated and shrunk by Hypothesis. All oracles except ``reopen`` and ``tables`` check every case.
+    """Run cases from Hypothesis up to the first finding. All oracles but ``reopen`` and ``tables`` check every case.
 
     Raises:
         MissingExtra: Hypothesis is not installed.
@@ -338,7 +416,6 @@ def quick(settings: Settings) -> Report:
     from .strategies.given import graphs, queries, values
 
     report = Report("quick", settings.seed)
-    last: list[tuple[str, Query, Finding]] = []
 
     @with_seed(settings.seed)
     @hypothesis_settings(
@@ -346,44 +423,32 @@ def quick(settings: Settings) -> Report:
         deadline=None,
         database=None,
         suppress_health_check=_all(HealthCheck),
-        phases=(Phase.generate, Phase.shrink),
+        phases=(Phase.generate,),
         print_blob=False,
     )
     @given(graphs(settings.smallest, settings.largest), queries(), values())
-    def campaign(graph: GraphSpec, query: Query, value: Any) -> None:
-        is_shrinking = bool(last)  # which the time limit does not cut short, as in the other campaigns
-        if settings.interrupts(report) or (not is_shrinking and _must_stop(settings, report)):
+    def campaign(graph: GraphSpec, query: tuple[Generator, list[int]], value: Any) -> None:
+        if _must_stop(settings, report):
             raise _Stopped
-        finding = encoded(value)
-        if finding is None:
-            modes = _modes(settings.modes, report.tally.queries, query)
-            bench = Bench(graph.statement())
-            try:
-                finding = examine(bench, query, set(settings.modes) - _RARE | set(modes), report.tally)
-            finally:
-                bench.close()
+        if (finding := encoded(value)) is not None:
+            _record(settings, report, "", Query("RETURN 1"), finding)
+            raise _Stopped
+        case = Case(graph, *query)
+        modes = set(settings.modes) - _RARE | set(_modes(settings.modes, report.tally.queries, case.query))
+        with closing(Bench(graph.statement())) as bench:
+            finding = examine(bench, case.query, modes, report.tally)
         if finding is not None:
-            last[:] = [(graph.statement(), query, finding)]
-            raise _Found(finding.text())
+            _record_and_shrink(settings, report, case, modes, finding)
+            raise _Stopped
 
-    with suppress(_Found, _Stopped):
+    with suppress(_Stopped):
         campaign()
-    if last:
-        report.add(*last[0], settings.save_dir)
     return report.timed()
 
 
 def _all(checks: Any) -> list[Any]:
     """List the members of an enum that type checkers do not recognise as iterable."""
     return list(checks)
-
-
-class _Found(AssertionError):
-    """Signals a failing case to Hypothesis."""
-
-
-class _Stopped(BaseException):
-    """Ends generating or shrinking early. Hypothesis would take an ``Exception`` or ``SystemExit`` for a failure."""
 
 
 # --- scripts -----------------------------------------------------------------
@@ -395,13 +460,11 @@ def scripts_in(directory: Path) -> Iterator[Path]:
 
 
 def replay(path: Path, modes: Collection[str] = MODES, tally: Tally | None = None) -> tuple[Script, Finding | None]:
-    """Run one script through the oracles."""
+    """Run one script through the oracles. With a finding, return the script that shows it."""
     script = read_script(path)
-    bench = Bench(script.graph)
-    try:
-        return script, examine(bench, script.query, modes, tally)
-    finally:
-        bench.close()
+    with thresholds.tiny(script.tiny), closing(Bench(script.graph)) as bench:
+        finding = examine(bench, script.query, modes, tally)
+    return script if finding is None else script_of(script.graph, script.query, finding, script.tiny), finding
 
 
 def regression(settings: Settings) -> Report:
@@ -413,6 +476,7 @@ def regression(settings: Settings) -> Report:
             break
         script, finding = replay(path, settings.modes, report.tally)
         if finding is not None:
-            report.add(script.graph, script.query, finding, None)
+            _announce(settings, report, finding)
+            report.add(script, finding, None)
             report.saved.append(path)
     return report.timed()

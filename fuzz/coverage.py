@@ -1,13 +1,20 @@
-"""Counts how often a campaign exercised each language feature and rewrite rule."""
+"""Counts how often a campaign exercised each language feature, optimizer rule and plan operator."""
 
 from __future__ import annotations
 
+import pkgutil
+import textwrap
 from collections import Counter
 from collections.abc import Iterable, Iterator
+from functools import cache
+from importlib import import_module
 from typing import Any, Final
 
+from memoradb.memql import exec as execution
+from memoradb.memql.exec.runtime.operator import Operator
 from memoradb.memql.functions.registry import all_functions
 from memoradb.memql.rewrite.driver import RULES
+from memoradb.memql.rewrite.switches import ALTERNATIVES
 from memoradb.memql.syntax import ast as a
 from memoradb.memql.syntax import ast_expr as e
 from memoradb.memql.syntax import ast_pattern as p
@@ -31,6 +38,8 @@ FORMS: Final = (
     *("named path", "shortestPath()", "allShortestPaths()", "property map", "inline WHERE", "&", "|", "!", "%"),
     *("dynamic label", "quantified path", "WHEN > x"),
 )
+_WIDTH: Final = 110
+"""The most characters in a line of the summary."""
 _NO_FUNCTIONS: Final = frozenset(("index", "slice", "in", "not", "xor", "contains", "starts with", "ends with"))
 
 
@@ -38,6 +47,17 @@ def functions() -> tuple[str, ...]:
     """Return the lower-case names of all functions, including aggregates."""
     names = {f.name.lower() for f in all_functions() if f.name[0].isalpha() and " " not in f.name}
     return tuple(sorted((names - _NO_FUNCTIONS) | {"coalesce"}))
+
+
+@cache
+def plan_operators() -> tuple[str, ...]:
+    """Return the names of the batch engine's operators. Most are imported on demand, so this imports them all."""
+    names: set[str] = set()
+    for module in pkgutil.walk_packages(execution.__path__, f"{execution.__name__}."):
+        for value in vars(import_module(module.name)).values():
+            if isinstance(value, type) and issubclass(value, Operator) and value.run is not Operator.run:
+                names.add(value.__name__)
+    return tuple(sorted(name for name in names if not name.startswith("_")))
 
 
 class Coverage:
@@ -54,6 +74,18 @@ class Coverage:
         """Record the rewrite rules that fired for one statement."""
         self.counts.update({("rule", rule) for rule in rules})
 
+    def note_operators(self, operators: Iterable[type[Operator]]) -> None:
+        """Record the operators that ran for one statement, and their base classes."""
+        self.counts.update({("plan operator", base.__name__) for operator in operators for base in operator.__mro__})
+
+    def never_ran(self) -> str:
+        """Name the rules and plan operators in which the campaign cannot have found a bug."""
+        rows, lines = dict(self.rows()), []
+        for kind in ("rule", "plan operator"):
+            names = ", ".join(name for name, count in rows[kind] if not count) or "none"
+            lines += textwrap.wrap(f"{kind.capitalize()}s that never ran: {names}.", _WIDTH, subsequent_indent="  ")
+        return "\n".join(lines)
+
     def rows(self) -> Iterator[tuple[str, list[tuple[str, int]]]]:
         """Yield each category with its (feature, count) pairs, rarest first, including unused features."""
         universe = {
@@ -61,7 +93,8 @@ class Coverage:
             "operator": OPERATORS,
             "form": FORMS,
             "function": functions(),
-            "rule": (*(r.__name__ for r in RULES), "eager_aggregation"),
+            "rule": (*(r.__name__ for r in RULES), *ALTERNATIVES),
+            "plan operator": plan_operators(),
         }
         for kind, names in universe.items():
             yield kind, sorted(((n, self.counts[kind, n]) for n in names), key=lambda pair: (pair[1], pair[0]))
@@ -76,7 +109,7 @@ class Coverage:
             line = "  "
             for name, count in pairs:
                 cell = f"{name} {count}{'!' if count < wanted else ''}"
-                if len(line) + len(cell) > 110:
+                if len(line) + len(cell) > _WIDTH:
                     lines.append(line.rstrip(", ") + ",")
                     line = "  "
                 line += cell + ", "

@@ -15,9 +15,11 @@ from .oracles.compiled import compiled_and_in_batches
 from .oracles.engine import Bench, Prepared
 from .oracles.metamorphic import VARIANTS, partitioning
 from .oracles.on_tables import on_tables
+from .oracles.outcomes import contrasted
 from .oracles.reference.run import Exhausted
 from .oracles.round_trip import printed
 from .oracles.spilling import spilling
+from .oracles.steps import Steps
 from .strategies.queries import Query
 
 MODES: Final = (
@@ -63,14 +65,27 @@ def examine(bench: Bench, query: Query, modes: Collection[str], tally: Tally | N
     """Run the oracles named in ``modes`` and return the first finding, or None."""
     tally = tally or Tally()
     bench.fired.clear()
+    bench.operators.clear()
     try:
         return _examine(bench, query, modes, tally)
     except Exception as error:
         # Any exception that gets here is a finding, whether the engine or an oracle raised it.
         trace = traceback.format_tb(error.__traceback__)[-1].strip()
-        return Finding("crash", "An exception that is no error of MemoraDB.", "rows or an error", f"{error!r}\n{trace}")
+        what = "An exception that is no error of MemoraDB."
+        steps = Steps() if _crashes_by_itself(bench, query) else None
+        return Finding("crash", what, "rows or an error", f"{error!r}\n{trace}", steps)
     finally:
         tally.coverage.note_rules(bench.fired)
+        tally.coverage.note_operators(bench.operators)
+
+
+def _crashes_by_itself(bench: Bench, query: Query) -> bool:
+    """Return whether a query raises a Python error without any oracle's options."""
+    try:
+        bench.engine(query)
+    except Exception:
+        return True
+    return False
 
 
 def _examine(bench: Bench, query: Query, modes: Collection[str], tally: Tally) -> Finding | None:
@@ -93,14 +108,13 @@ def _examine(bench: Bench, query: Query, modes: Collection[str], tally: Tally) -
     tally.with_rows += bool(comparison.expected.rows)
     tally.errors += comparison.expected.error is not None
     engine = bench.engine(query)
-    expected = comparison.expected.text()
     verdict = comparison.judge(engine)
     tally.verdicts[verdict] += 1
     tally.comparisons += 1
     if verdict is Verdict.WRONG and "reference" in modes:
         alike = comparison.expected.rows == engine.rows and comparison.expected.columns == engine.columns
         what = "The graphs after the statement differ." if alike and not engine.error else "Answers differ."
-        return Finding("reference", what, expected, engine.text())
+        return Finding("reference", what, *contrasted(comparison.expected, engine), Steps())
     if "partition" in modes and (finding := partitioning(bench, prepared)) is not None:
         return finding
     if "commit" in modes and (finding := before_and_after_commit(bench, query)) is not None:
@@ -115,8 +129,8 @@ def _examine(bench: Bench, query: Query, modes: Collection[str], tally: Tally) -
     for mode, variants in VARIANTS.items():
         if mode not in modes:
             continue
-        for what, outcome in variants(bench, query):
+        for what, outcome, steps in variants(bench, query):
             tally.comparisons += 1
             if comparison.judge(outcome) is Verdict.WRONG:
-                return Finding(mode, f"The answer {what} differs.", expected, outcome.text())
+                return Finding(mode, f"The answer {what} differs.", *contrasted(comparison.expected, outcome), steps)
     return None

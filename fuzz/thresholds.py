@@ -4,19 +4,20 @@ A threshold chooses between two implementations or cuts work into pieces, so no 
 calls these metamorphic constants. A campaign runs each seed inside ``for_seed``, and opens its databases there: a
 structure that was built under one value may be invalid under another.
 
-A failure lists its tiny thresholds as a section of a fuzz script. Keep that section with the script when you add it to
-``fuzz/regressions/``, or pass the names to ``tiny`` in a regression test.
+A finding's script lists the tiny thresholds that it needs, and ``memoradb fuzz replay`` applies them. An exception
+lists them in a note of the same form. Pass these names to ``tiny`` in a regression test.
 """
 
 import ast
 import random
 import sys
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager
 from functools import cache
 from importlib import import_module
 from importlib.util import resolve_name
+from inspect import getfile
 from pathlib import Path
 from types import ModuleType
 
@@ -204,7 +205,10 @@ A copy that is made on import, such as a default argument, keeps its value. ``KE
 which the option ``kernels="always"`` overrides.
 """
 
-_SECTION = "// --- tiny thresholds\n"
+SECTION = "tiny thresholds"
+"""The title of their section in a script."""
+
+_HEADING = f"// --- {SECTION}\n"
 
 
 def subset(seed: int) -> list[str]:
@@ -214,7 +218,12 @@ def subset(seed: int) -> list[str]:
     chance = random.Random(f"thresholds {seed}")
     # Some code is behind several thresholds, and some is bypassed when an earlier one is tiny.
     share = chance.choice((0.3, 0.6, 0.9))
-    names = {name for name in TINY if chance.random() < share}
+    return completed(name for name in TINY if chance.random() < share)
+
+
+def completed(chosen: Iterable[str]) -> list[str]:
+    """Return some thresholds, and those that must be tiny with them."""
+    names = set(chosen)
     if "memql.exec.rows.sorted_runs.LISTED_RUN_ROWS" in names:  # a run holds at least one block
         names.add("memql.exec.rows.sorted_runs.FENCE_ROWS")
     return sorted(names)
@@ -234,7 +243,7 @@ def under(*prefixes: str) -> list[str]:
 
 def recorded(text: str) -> list[str]:
     """Return the thresholds that a script or the text of a failure lists."""
-    section = text.partition(_SECTION)[2].partition("// --- ")[0]
+    section = text.partition(_HEADING)[2].partition("// --- ")[0]
     return section.replace("//", "").split()
 
 
@@ -248,7 +257,7 @@ def tiny(names: Sequence[str]) -> Iterator[None]:
         yield
     except BaseException as error:  # pytest's failures and timeouts are no Exception
         if names:
-            error.add_note(_SECTION + "".join(f"// {name}\n" for name in names))
+            error.add_note(_HEADING + "".join(f"// {name}\n" for name in names))
         raise
     finally:
         _assign(usual)  # for the modules that were imported meanwhile
@@ -264,6 +273,8 @@ def definition(name: str) -> tuple[ModuleType, str]:
 
 def _assign(values: dict[str, float]) -> list[tuple[ModuleType, str, float]]:
     """Set thresholds wherever they are defined or imported by name, and return what was there."""
+    if not values:
+        return []
     constants = {name.rpartition(".")[2] for name in values}
     holders = defaultdict(list)
     for module_name, module in sys.modules.copy().items():
@@ -292,5 +303,5 @@ def _origin(module: ModuleType, constant: str) -> ModuleType:
 
 @cache
 def _imports(module: ModuleType) -> list[ast.ImportFrom]:
-    tree = ast.parse(Path(module.__file__).read_text("utf-8"))
+    tree = ast.parse(Path(getfile(module)).read_text("utf-8"))
     return [statement for statement in tree.body if isinstance(statement, ast.ImportFrom)]

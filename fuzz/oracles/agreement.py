@@ -20,6 +20,7 @@ from typing import Final
 from .engine import Bench, Prepared
 from .outcomes import Outcome, same, similar
 from .reference.run import Exhausted, StandIn
+from .steps import Steps
 
 SHUFFLES: Final = 24
 SHUFFLES_OF_SIMILAR: Final = 400
@@ -49,6 +50,8 @@ class Finding:
     what: str
     expected: str
     found: str
+    steps: Steps | None = None
+    """How the shell shows it, or None if that takes options, files or a second session."""
 
     def text(self) -> str:
         """Format the finding for a report."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from contextlib import closing
+from dataclasses import replace
 from typing import Any, Final
 
 from memoradb.core.errors import MemoraDBError
@@ -13,8 +14,9 @@ from memoradb.database import Database, Transaction
 from ..strategies.queries import Query
 from .agreement import Comparison, Finding, Verdict
 from .engine import CHANGES, TIMEOUT_MS, Bench, Prepared
-from .outcomes import Outcome, same
+from .outcomes import Outcome, contrasted, same
 from .reference.run import Exhausted
+from .steps import Steps
 
 RENAMINGS: Final = (
     "CREATE (n:Z:Y {z: 1, y: 2}) DELETE n",
@@ -35,15 +37,19 @@ NAME_READS: Final = (
 def before_and_after_commit(bench: Bench, query: Query) -> Finding | None:
     """Run a read after some writes, or reads after a write, inside the transaction and after its commit."""
     if query.writes:
-        return None if "IN TRANSACTIONS" in query.text else _compare(bench.graph, [query], NAME_READS)
+        if "IN TRANSACTIONS" in query.text:
+            return None
+        return _compare(bench.graph, [query], NAME_READS, Steps((":begin",)))
     graph = [Query(bench.graph, {})] if bench.graph else []
     renamings = [Query(text, {}) for text in RENAMINGS]
     changes = [Query(text, {}) for text in CHANGES]
     reads = [query, *NAME_READS]
-    return _compare("", graph + renamings, reads) or _compare(bench.graph, changes + renamings, reads)
+    finding = _compare("", graph + renamings, reads, Steps(RENAMINGS, before_graph=(":begin",)))
+    return finding or _compare(bench.graph, changes + renamings, reads, Steps((":begin", *CHANGES, *RENAMINGS)))
 
 
-def _compare(graph: str, writes: Sequence[Query], reads: Sequence[Query]) -> Finding | None:
+def _compare(graph: str, writes: Sequence[Query], reads: Sequence[Query], steps: Steps) -> Finding | None:
+    """Compare each read before and after the commit of ``writes``, which the shell makes by ``steps``."""
     with closing(Bench(graph)) as own:
         try:
             with own.database.transaction() as transaction:
@@ -59,8 +65,9 @@ def _compare(graph: str, writes: Sequence[Query], reads: Sequence[Query]) -> Fin
             before.rows = own.forms(before.shown)  # the new elements are known by now
             after = _read(own, own.database, read)
             if _differs(own, read, before, after):
-                what = f"The answer to {read.text} differs before the commit of {'; '.join(w.text for w in writes)}."
-                return Finding("commit", what, after.text(), before.text())
+                what = f"The answer to {read.text} differs before the commit."
+                steps = replace(steps, after=(read.text, ":commit", read.text))
+                return Finding("commit", what, *contrasted(after, before), steps)
     return None
 
 

@@ -6,21 +6,26 @@ import builtins
 from collections import Counter
 from collections.abc import Sequence
 from contextlib import closing
+from dataclasses import dataclass, field
 from typing import Any, Final
 from zlib import crc32
 
 from memoradb.core.errors import MemoraDBError, WriteConflict
 from memoradb.core.rng import SeededRandom
-from memoradb.memql.compiled.tier import FAILED, FIRST_CREDIT, Engines, Tier
+from memoradb.memql.compiled.runner import HOT_RUNS
+from memoradb.memql.compiled.tier import FAILED, FIRST_CREDIT, SWITCH, Engines, Tier
 from memoradb.memql.notifications import NotificationKind
 from memoradb.memql.options import Options
 from memoradb.memql.parameters import normalise_parameters
 from memoradb.memql.plan.restart import Restart
+from memoradb.result import Result, changes
 from memoradb.storage.transactions.transaction import Transaction
 
 from ..strategies.queries import Query
 from .agreement import Finding
 from .engine import CHANGES, Bench
+from .outcomes import Outcome, contrasted
+from .steps import Steps
 
 FINISHED, GAVE_UP, NOT_COMPILED = "finished", "gave up", "were not compiled"
 
@@ -37,6 +42,23 @@ CONCURRENT: Final = (
 _WHOLE: Final = "MATCH (n) OPTIONAL MATCH (n)-[r]->(m) RETURN n, keys(n), r, m"
 
 
+@dataclass
+class _Seen:
+    """All that a caller can see of a run. ``notes`` are its update counters and notifications."""
+
+    outcome: Outcome
+    notes: list[str] = field(default_factory=list)
+    stored: list[Any] = field(default_factory=list)
+    """The graph after a write, with the order of its elements and keys."""
+
+    def key(self) -> tuple[object, ...]:
+        return self.outcome.error, self.outcome.rows, self.notes, self.stored
+
+    def text(self, other: _Seen) -> str:
+        notes = self.notes if self.notes != other.notes else []
+        return "\n".join([self.outcome.text(other.outcome), *notes])
+
+
 def compiled_and_in_batches(bench: Bench, query: Query, runs: Counter[str]) -> Finding | None:
     """Compare the engines on a snapshot, in transactions, and beside another writer. Count the compiled ``runs``."""
     try:
@@ -47,14 +69,42 @@ def compiled_and_in_batches(bench: Bench, query: Query, runs: Counter[str]) -> F
         runs[NOT_COMPILED] += 1
         return None
     for earlier in ((), CHANGES) if query.writes else (None, CHANGES):
-        expected, found = (_alone(bench, query, earlier, engines, runs) for engines in (Engines.BATCH, Engines.BOTH))
-        if expected != found:
-            place = "" if not earlier else " after the transaction's own writes"
-            return Finding("compiled", f"The compiled function differs{place}.", str(expected), str(found))
+        if (finding := _difference(bench, query, earlier, runs)) is not None:
+            return _with_fewest_writes(bench, query, earlier or (), finding)
     return None if query.writes else _missed_conflict(bench.graph, query)
 
 
-def _alone(bench: Bench, query: Query, earlier: Sequence[str] | None, engines: Engines, runs: Counter[str]) -> Any:
+def _difference(bench: Bench, query: Query, earlier: Sequence[str] | None, runs: Counter[str]) -> Finding | None:
+    expected, found = (_alone(bench, query, earlier, engines, runs) for engines in (Engines.BATCH, Engines.BOTH))
+    if expected.key() == found.key():
+        return None
+    place = " after the transaction's own writes" if earlier else ""
+    what = f"The compiled function differs{place}. A statement is compiled after {HOT_RUNS} runs."
+    return Finding("compiled", what, expected.text(found), found.text(expected), _heating(query, earlier))
+
+
+def _with_fewest_writes(bench: Bench, query: Query, earlier: Sequence[str], finding: Finding) -> Finding:
+    """Return the finding without those of the ``earlier`` writes that it does not need."""
+    for write in tuple(earlier):
+        others = [text for text in earlier if text != write]
+        if (simpler := _difference(bench, query, others, Counter())) is not None:
+            earlier, finding = others, simpler
+    return finding
+
+
+def _heating(query: Query, earlier: Sequence[str] | None) -> Steps:
+    """Return the steps that run a query until it is compiled, each time on the same graph."""
+    line = query.text.replace("\n", " ")
+    if earlier is None:
+        return Steps((line,) * HOT_RUNS)
+    opening = (":begin", *earlier)
+    if query.writes:
+        undone = "; ".join((*opening, line, ":rollback"))
+        return Steps((undone,) * HOT_RUNS + opening, (":rollback",))
+    return Steps(opening + (line,) * HOT_RUNS, (":rollback",))
+
+
+def _alone(bench: Bench, query: Query, earlier: Sequence[str] | None, engines: Engines, runs: Counter[str]) -> _Seen:
     """Return all that can be seen of a run on a snapshot or, after some ``earlier`` writes, in a transaction."""
     if earlier is None:
         return _observed(bench, query, None, engines, runs)
@@ -63,14 +113,17 @@ def _alone(bench: Bench, query: Query, earlier: Sequence[str] | None, engines: E
         for text in earlier:
             engine.execute(text, transaction=transaction)
         seen = _observed(bench, query, transaction, engines, runs)
-        if not query.writes or isinstance(seen, str):
-            return seen
-        return seen, bench.forms(list(engine.execute(_WHOLE, transaction=transaction).rows()))
+        if query.writes and seen.outcome.error is None:
+            seen.stored = bench.forms(list(engine.execute(_WHOLE, transaction=transaction).rows()))
+            bench.add_graph(seen.outcome, transaction)
+        return seen
     finally:
         transaction.rollback()
 
 
-def _observed(bench: Bench, query: Query, transaction: Transaction | None, engines: Engines, runs: Counter[str]) -> Any:
+def _observed(
+    bench: Bench, query: Query, transaction: Transaction | None, engines: Engines, runs: Counter[str]
+) -> _Seen:
     engine, given = bench.database.query_engine, normalise_parameters(query.parameters)
     overlay = transaction and transaction.overlay
     view = transaction.view if transaction else bench.database.snapshot()
@@ -86,7 +139,7 @@ def _observed(bench: Bench, query: Query, transaction: Transaction | None, engin
         finally:
             check_for_bugs(prepared.plan.tier)
     except MemoraDBError as error:
-        return str(error)
+        return _Seen(Outcome(str(error)))
     finally:
         compiler.hot_runs = hot_runs
         if engines is Engines.BOTH:
@@ -94,9 +147,11 @@ def _observed(bench: Bench, query: Query, transaction: Transaction | None, engin
                 FINISHED if compiler.runs > finished else GAVE_UP if compiler.give_ups > given_up else NOT_COMPILED
             )
             runs[outcome] += 1
+            if outcome == FINISHED:
+                bench.fired.add(SWITCH)
     rate_limited = NotificationKind.OTHER_SPELLING.value.code
     notifications = [note.description for note in result.summary.notifications if note.code != rate_limited]
-    return bench.forms(list(result.rows())), result.summary.counters, notifications
+    return _Seen(bench.outcome_of(Result(result)), changes(result.summary) + notifications)
 
 
 def check_for_bugs(tier: Tier) -> None:
@@ -113,18 +168,19 @@ def _missed_conflict(graph: str, query: Query) -> Finding | None:
     with closing(Bench(graph)) as bench:
         storage, ignored = bench.database.storage, Counter[str]()
         transactions = {engines: storage.begin() for engines in (Engines.BATCH, Engines.BOTH)}
-        before = [
-            _observed(bench, query, transaction, engines, ignored) for engines, transaction in transactions.items()
+        _, before = [
+            _observed(bench, query, transaction, engines, ignored).outcome
+            for engines, transaction in transactions.items()
         ]
         bench.database.execute(change)
         in_batches, compiled = (_conflicts(transaction) for transaction in transactions.values())
-        if compiled or not in_batches or isinstance(before[1], str):
+        if compiled or not in_batches or before.error is not None:
             return None
-        after = _observed(bench, query, None, Engines.BATCH, ignored)
-        if isinstance(after, str) or Counter(map(repr, before[1][0])) == Counter(map(repr, after[0])):
+        after = _observed(bench, query, None, Engines.BATCH, ignored).outcome
+        if after.error is not None or Counter(before.rows) == Counter(after.rows):
             return None
         return Finding(
-            "compiled", f"The compiled function misses a conflict with {change}.", str(after), str(before[1])
+            "compiled", f"The compiled function misses a conflict with {change}.", *contrasted(after, before)
         )
 
 

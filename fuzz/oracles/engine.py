@@ -3,24 +3,28 @@
 from __future__ import annotations
 
 import random
-from collections.abc import Callable, Sequence
-from contextlib import ExitStack, closing
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass
 from functools import cached_property
 from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, Any, Final
 
 import memoradb
+from memoradb.core.batch import Batch
 from memoradb.core.clock import ManualClock, SystemClock
 from memoradb.core.errors import MemoraDBError, TransactionError
 from memoradb.core.limits import QUERY_MEMORY_BYTES
 from memoradb.core.rng import SeededRandom
 from memoradb.core.values import Node, Path, Relationship
+from memoradb.memql.exec.runtime.context import Context
+from memoradb.memql.exec.runtime.operator import Frame, Operator
 from memoradb.memql.parameters import normalise_parameters
 from memoradb.memql.session import Options
 from memoradb.memql.syntax import ast as a
 from memoradb.memql.syntax.parser import parse
 from memoradb.result import Result
+from memoradb.storage.transactions.transaction import Transaction
 
 from ..strategies.queries import Query
 from .outcomes import Known, Outcome
@@ -87,7 +91,7 @@ class Prepared:
 class Bench:
     """One graph loaded into both the engine and the reference interpreter, with identical ids.
 
-    ``fired`` collects the rewrite rules that were applied.
+    ``fired`` collects the optimizer's rules that were applied, and ``operators`` the classes of operators run.
     """
 
     def __init__(self, graph: str, path: str | None = None, sql_engine: str | None = None) -> None:
@@ -99,6 +103,7 @@ class Bench:
         self.sql_engine = sql_engine
         self._resources = ExitStack()
         self.fired: set[str] = set()
+        self.operators: set[type[Operator]] = set()
         self._changed: tuple[Bench, int] | None = None
         self.database = memoradb.open(
             path,
@@ -184,8 +189,8 @@ class Bench:
         if "IN TRANSACTIONS" in query.text:  # its commits cannot be rolled back, so it gets a database of its own
             with closing(Bench(self.graph)) as own:
                 outcome = own.engine(Query(query.text, query.parameters), options)
-                if outcome.error is None:
-                    outcome.graph = own.fingerprint()
+                self.operators |= own.operators
+                own.add_graph(outcome)
                 return outcome
         storage = self.database.storage.begin(exclusive=True)
         try:
@@ -195,17 +200,40 @@ class Bench:
                 return Result(run(query.text, query.parameters, transaction=storage, options=options))
 
             outcome = self.outcome(written)
-            if outcome.error is None:
-                found = [run(text, {}, transaction=storage).values for text in _WHOLE]
-                outcome.graph = self.known.graph(*(list(values[0]) for values in found))
+            self.add_graph(outcome, storage)
             return outcome
         finally:
             storage.rollback()
 
+    def add_graph(self, outcome: Outcome, transaction: Transaction | None = None) -> None:
+        """Record in the outcome of a write, unless that has failed, the graph that it has left."""
+        if outcome.error is None:
+            run = self.database.query_engine.execute
+            nodes, relationships = (list(run(text, transaction=transaction).values[0]) for text in _WHOLE)
+            outcome.elements = nodes, relationships
+            outcome.graph = self.known.graph(nodes, relationships)
+
+    @contextmanager
+    def _noting_operators(self) -> Iterator[None]:
+        """Collect the operators that start. A plan also lists those that no row reaches, and lacks late subplans."""
+        batches = Context.batches
+
+        def noted(context: Context, operator: Operator, frame: Frame) -> Iterator[Batch]:
+            self.operators.add(type(operator))
+            self.fired.update(operator.switches)
+            return batches(context, operator, frame)
+
+        Context.batches = noted  # pyright: ignore[reportAttributeAccessIssue]
+        try:
+            yield
+        finally:
+            Context.batches = batches
+
     def outcome(self, execute: Callable[[], Result]) -> Outcome:
         """Run a statement, and normalise its rows or its error."""
         try:
-            result = execute()
+            with self._noting_operators():
+                result = execute()
         except TransactionError:
             raise
         except MemoraDBError as error:
@@ -269,7 +297,8 @@ class Bench:
         keys = None if query.writes else answer.keys
         outcome = Outcome(None, answer.columns, self.forms(answer.rows), keys, None, answer.rows)
         if query.writes:
-            outcome.graph = self.known.graph(*whole(reference.graph))
+            outcome.elements = whole(reference.graph)
+            outcome.graph = self.known.graph(*outcome.elements)
         return outcome
 
 

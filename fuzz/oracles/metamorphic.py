@@ -31,15 +31,16 @@ from memoradb.memql.syntax.printer import print_query
 
 from ..strategies.queries import Query
 from .agreement import Finding
-from .engine import Bench, Prepared
+from .engine import CHANGES, Bench, Prepared
 from .outcomes import Outcome
 from .reference.matching import FUNCTIONS
 from .scoping import idle_with, renamed
+from .steps import Steps, Variant
 
 PLAIN: Final = tuple(name for name in switches() if not name.startswith(KERNEL))
 """The switches to disable for an unoptimised plan."""
 
-Variants = Iterator[tuple[str, Outcome]]
+Variants = Iterator[Variant]
 
 BATCH_ROWS: Final = (1, 2, 3)
 INDEXES: Final = (
@@ -67,30 +68,36 @@ EAGER_COSTS: Final = Costs(group_row_ns=1e9, apply_row_ns=1e6)
 
 EAGER_RIVALS: Final = ("factorised_aggregation", "count_by_subtraction")
 
+SLOW_HOPS: Final = Costs(expand_source_ns=1e6)
+"""Costs under which hops below a grouping are shared even in a tiny graph, unless one of ``HOP_RIVALS`` is chosen."""
+
+HOP_RIVALS: Final = (*EAGER_RIVALS, "eager_aggregation", "hash_join", "fold_patterns", "memoize", "shared_join")
+
 
 def batch_bounds(bench: Bench, query: Query) -> Variants:
     """Run the query with very small batch sizes."""
     for rows in BATCH_ROWS:
-        yield f"with batches of {rows}", bench.engine(query, Options(batch_rows=rows))
+        yield Variant(f"with batches of {rows}", bench.engine(query, Options(batch_rows=rows)))
 
 
 def rules_off(bench: Bench, query: Query) -> Variants:
-    """Run the query without each rule that fired, without any rule or alternative, and with eager aggregation."""
+    """Run the query without each rule that fired, without any rule or alternative, and with rarely chosen plans."""
     fired = dict.fromkeys(bench.fired_rules(query))
     for rule in fired:
-        yield f"without {rule}", bench.engine(query, Options(disabled_rules=(rule,)))
+        yield Variant(f"without {rule}", bench.engine(query, Options(disabled_rules=(rule,))))
     if fired:
-        yield "without rewriting", bench.engine(query, Options(disabled_rules=PLAIN))
+        yield Variant("without rewriting", bench.engine(query, Options(disabled_rules=PLAIN)))
     if "MATCH" in query.text and any(
         word in query.text for word in ("DISTINCT", "count(", "sum(", "avg(", "min(", "max(")
     ):
-        yield "with eager aggregation", _with_costs(bench, query, EAGER_COSTS, EAGER_RIVALS)
+        yield Variant("with eager aggregation", _with_costs(bench, query, EAGER_COSTS, EAGER_RIVALS))
+        yield Variant("with shared hops", _with_costs(bench, query, SLOW_HOPS, HOP_RIVALS))
 
 
 def kernels(bench: Bench, query: Query) -> Variants:
     """Run the query with vectorised kernels forced on, then off."""
-    yield "with kernels everywhere", bench.engine(query, Options(kernels="always"))
-    yield "without kernels", bench.engine(query, Options(kernels="never"))
+    yield Variant("with kernels everywhere", bench.engine(query, Options(kernels="always")))
+    yield Variant("without kernels", bench.engine(query, Options(kernels="never")))
 
 
 def indexes(bench: Bench, query: Query) -> Variants:
@@ -99,19 +106,23 @@ def indexes(bench: Bench, query: Query) -> Variants:
         bench.database.execute(statement)
     try:
         bench.fired_rules(query)
-        yield "with indexes", bench.engine(query)
+        yield Variant("with indexes", bench.engine(query), Steps(INDEXES))
         yield from _in_index_order(bench, query)
     finally:
         for statement in INDEXES:
-            name = next(word for word in statement.split() if word.startswith("fuzz_"))
-            bench.database.execute(f"DROP {'CONSTRAINT' if 'CONSTRAINT' in statement else 'INDEX'} {name}")
-    yield "with indexes dropped", bench.engine(query)
+            bench.database.execute(_dropping(statement))
+    yield Variant("with indexes dropped", bench.engine(query), Steps((*INDEXES, *map(_dropping, INDEXES))))
+
+
+def _dropping(creation: str) -> str:
+    name = next(word for word in creation.split() if word.startswith("fuzz_"))
+    return f"DROP {'CONSTRAINT' if 'CONSTRAINT' in creation else 'INDEX'} {name}"
 
 
 def _in_index_order(bench: Bench, query: Query) -> Variants:
     if not any(word in query.text for word in ("LIMIT", "min(", "max(")):
         return
-    yield "with ordered index scans", _with_costs(bench, query, SLOW_SORTS, ("factorised_aggregation",))
+    yield Variant("with ordered index scans", _with_costs(bench, query, SLOW_SORTS, ("factorised_aggregation",)))
 
 
 def _with_costs(bench: Bench, query: Query, costs: Costs, rivals: tuple[str, ...]) -> Outcome:
@@ -134,9 +145,10 @@ def reopened(bench: Bench, query: Query) -> Variants:
         again = Bench(bench.graph, path)
         try:
             if again.database.storage.store.state_hash() != state:
-                yield "reopened: another state", Outcome("another state")
-            yield "reopened", again.engine(query)
-            yield from _looking_back(again, query, again.write_on())
+                yield Variant("reopened: another state", Outcome("another state"))
+            yield Variant("reopened", again.engine(query))
+            for variant in _looking_back(again, query, again.write_on()):
+                yield Variant(f"reopened and {variant.what}", variant.outcome)
         finally:
             again.close()
     finally:
@@ -152,8 +164,9 @@ def past(bench: Bench, query: Query) -> Variants:
 def _looking_back(bench: Bench, query: Query, transaction: int) -> Variants:
     if query.writes or not transaction:
         return
-    yield "as of then", bench.engine(query, Options(as_of=transaction))
-    yield "as of then, in the text", bench.engine(replace(query, text=f"AS OF TRANSACTION {transaction} {query.text}"))
+    text = f"AS OF TRANSACTION {transaction} {query.text}"
+    yield Variant("as of then, in the text", bench.engine(replace(query, text=text)), Steps(after=(*CHANGES, text)))
+    yield Variant("as of then", bench.engine(query, Options(as_of=transaction)))
 
 
 VARIANTS: Final[dict[str, Callable[[Bench, Query], Variants]]] = {
@@ -183,16 +196,16 @@ def partitioning(bench: Bench, prepared: Prepared) -> Finding | None:
     if not plain or any(contains_aggregate(i.expression) for i in shown.items):
         return None
 
-    def rows(where: e.Expression | None) -> Outcome:
-        query = print_query(structs.replace(body, clauses=(structs.replace(match, where=where), returned)))
-        return bench.engine(replace(prepared.query, text=query))
+    def filtered(where: e.Expression | None) -> str:
+        return print_query(structs.replace(body, clauses=(structs.replace(match, where=where), returned)))
 
     predicate = match.where
-    parts = [rows(x) for x in (predicate, e.Unary("NOT", predicate), e.IsNull(predicate, False))]
-    whole = rows(None)
+    texts = tuple(map(filtered, (predicate, e.Unary("NOT", predicate), e.IsNull(predicate, False), None)))
+    *parts, whole = (bench.engine(replace(prepared.query, text=text)) for text in texts)
     if any(part.error is not None for part in (whole, *parts)):
         return None
     if Counter(row for part in parts for row in part.rows) == Counter(whole.rows):
         return None
     found = "\n".join(part.text() for part in parts)
-    return Finding("partition", "The rows with p, NOT p and p IS NULL are not all rows.", whole.text(), found)
+    what = "The rows with p, NOT p and p IS NULL are not all rows."
+    return Finding("partition", what, whole.text(), found, Steps(after=texts[1:]))

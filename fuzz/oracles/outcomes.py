@@ -14,9 +14,13 @@ from dataclasses import dataclass, field
 from typing import Any, Final
 
 from memoradb.core.values import Node, Path, Relationship, Value
+from memoradb.display.notation import notation
 
 ZERO_MAX: Final = 1e-14
 """Smaller floats count as zero. A difference of equal sums, as in a deviation, leaves such a rest."""
+
+SHOWN_MAX: Final = 12
+"""The most rows that a report lists together."""
 
 
 @dataclass
@@ -29,31 +33,41 @@ class Outcome:
     keys: list[Any] | None = None
     graph: Any = None
     shown: list[tuple[Value, ...]] = field(default_factory=list)
+    elements: tuple[Sequence[Node], Sequence[Relationship]] | None = None
+    """The graph after writes, for reports."""
 
-    def text(self, most: int = 12) -> str:
-        """Format the error, or the first ``most`` rows."""
+    def text(self, other: Outcome | None = None) -> str:
+        """Format the error or the rows. Given the ``other`` outcome, also show a difference that these would hide."""
         if self.error is not None:
             return self.error
-        lines = [", ".join(map(_show, row)) for row in self.shown[:most]]
-        more = len(self.shown) - most
         names = f" of {', '.join(self.columns)}" if self.columns else ""
-        return "\n".join([f"{len(self.shown)} rows{names}", *lines, *([f"and {more} more"] if more > 0 else [])])
+        rows = self._row_texts()
+        lines = [f"{len(rows)} {'row' if len(rows) == 1 else 'rows'}{names}", *_first(rows)]
+        if other is None or other.error is not None:
+            return "\n".join(lines)
+        if len(rows) > SHOWN_MAX and (only_here := Counter(rows) - Counter(other._row_texts())):
+            lines += ["Only in this result:", *_first(list(only_here.elements()))]
+        if self.graph != other.graph and self.elements is not None:
+            lines += ["The graph afterwards:", *_graph_lines(*self.elements)]
+        return "\n".join(lines)
+
+    def _row_texts(self) -> list[str]:
+        return [" | ".join(map(notation, row)) for row in self.shown]
 
 
-def _show(value: Value) -> str:
-    match value:
-        case Node():
-            return f"({value.id}{''.join(f':{x}' for x in sorted(value.labels))} {value.properties})"
-        case Relationship():
-            return f"[{value.id}:{value.type} {value.start}->{value.end} {value.properties}]"
-        case Path():
-            return f"<{' '.join(map(_show, (*value.nodes, *value.relationships)))}>"
-        case list():
-            return f"[{', '.join(map(_show, value))}]"
-        case str():
-            return repr(value)
-        case _:
-            return str(value)
+def contrasted(expected: Outcome, found: Outcome) -> tuple[str, str]:
+    """Format two outcomes that differ."""
+    return expected.text(found), found.text(expected)
+
+
+def _first(lines: list[str]) -> list[str]:
+    more = len(lines) - SHOWN_MAX
+    return [*lines[:SHOWN_MAX], f"and {more} more"] if more > 0 else lines
+
+
+def _graph_lines(nodes: Sequence[Node], relationships: Sequence[Relationship]) -> list[str]:
+    lines = [f"n{node.id} = {notation(node)}" for node in nodes]
+    return lines + [f"(n{r.start})-{notation(r)}->(n{r.end})" for r in relationships]
 
 
 @dataclass(frozen=True)

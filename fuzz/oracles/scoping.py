@@ -22,8 +22,8 @@ from memoradb.memql.syntax.walk import walk
 from ..strategies.queries import Query
 from .declarations import NameClash
 from .engine import Bench, Prepared
-from .outcomes import Outcome
 from .renamings import Renamings
+from .steps import Variant, respelled
 
 _SINGLE_RENAMINGS_MAX: Final = 6
 """The most variants of one query in which a single variable of a projection shadows another."""
@@ -36,18 +36,18 @@ _UNUSED: Final = (
 """Items that turn the single first row of a subquery into a single row, each with whether it is DISTINCT."""
 
 
-def idle_with(bench: Bench, query: Query) -> Iterator[tuple[str, Outcome]]:
+def idle_with(bench: Bench, query: Query) -> Iterator[Variant]:
     """Run the query with ``WITH *`` between its clauses, and with a WITH of an unused value first in each subquery."""
     body = _valid_body(bench, query)
     if body is None:
         return
-    yield "with WITH * between its clauses", bench.engine(replace(query, text=print_query(_mapped(body, _spaced))))
+    yield _variant("with WITH * between its clauses", bench, query, print_query(_mapped(body, _spaced)))
     for item, distinct in _UNUSED:
         if (changed := _with_unused(body, item, distinct)) != body:
-            yield "with a WITH first in its subqueries", bench.engine(replace(query, text=print_query(changed)))
+            yield _variant("with a WITH first in its subqueries", bench, query, print_query(changed))
 
 
-def renamed(bench: Bench, query: Query) -> Iterator[tuple[str, Outcome]]:
+def renamed(bench: Bench, query: Query) -> Iterator[Variant]:
     """Run the query with its variables renamed, wherever that is legal, to the names of other variables."""
     body = _valid_body(bench, query)
     if body is None or any(map(_returns_all, walk(body))):
@@ -60,10 +60,14 @@ def renamed(bench: Bench, query: Query) -> Iterator[tuple[str, Outcome]]:
     variants = [_with_names(body, names) for names in namings]
     columns = bench.engine(query).columns
     for text in dict.fromkeys(print_query(variant) for variant in variants if variant != body):
-        outcome = bench.engine(replace(query, text=text))
-        if outcome.error is None:
-            outcome.columns = columns
-        yield f"with other names ({text})", outcome
+        run = _variant(f"with other names ({text})", bench, query, text)
+        if run.outcome.error is None:
+            run.outcome.columns = columns
+        yield run
+
+
+def _variant(what: str, bench: Bench, query: Query, text: str) -> Variant:
+    return Variant(what, bench.engine(replace(query, text=text)), respelled(query, text))
 
 
 def _with_names(node: Any, names: Mapping[int, str]) -> Any:

@@ -17,6 +17,7 @@ from memoradb.memql.session import Options
 from ..strategies.queries import Query
 from .agreement import Comparison, Finding, Verdict
 from .engine import Bench
+from .outcomes import contrasted
 
 MEMORY_BYTES: Final = (64_000, 32_000, 16_000, 8_000, 4_000, 2_000)
 """The limits to try. An operator spills at a quarter of the limit and fails at all of it, so halving skips none."""
@@ -56,8 +57,8 @@ def spilling(bench: Bench, query: Query, comparison: Comparison) -> tuple[bool, 
         has_spilled = True
         if comparison.judge(limited) is Verdict.WRONG:
             what = f"The answer with {limit} bytes of memory differs."
-            return True, Finding("spill", what, comparison.expected.text(), limited.text())
+            return True, Finding("spill", what, *contrasted(comparison.expected, limited))
         if "ORDER BY" in query.text and (limited.error, limited.rows) != (unlimited.error, unlimited.rows):
             what = f"The order with {limit} bytes of memory is not that of an unlimited run."
-            return True, Finding("spill", what, unlimited.text(), limited.text())
+            return True, Finding("spill", what, *contrasted(unlimited, limited))
     return has_spilled, None

@@ -6,16 +6,19 @@ from hypothesis import strategies as st
 
 from .drawing import Draw
 from .graphs import GraphSpec, generate_graph
-from .queries import Query, generate_query
+from .queries import MIX, Generator
 from .values import VALUES, Kind, generate_value
 
 
 class _HypothesisDraw(Draw):
     def __init__(self, draw: st.DrawFn) -> None:
         self._draw = draw
+        self.decisions: list[int] = []
 
     def integer(self, low: int, high: int) -> int:
-        return self._draw(st.integers(low, high))
+        value = self._draw(st.integers(low, high))
+        self.decisions.append(value - low)
+        return value
 
 
 @st.composite
@@ -25,9 +28,12 @@ def graphs(draw: st.DrawFn, smallest: int = 1, largest: int = 8) -> GraphSpec:
 
 
 @st.composite
-def queries(draw: st.DrawFn) -> Query:
-    """Generate queries over the labels, types and keys that ``graphs`` uses."""
-    return generate_query(_HypothesisDraw(draw))
+def queries(draw: st.DrawFn) -> tuple[Generator, list[int]]:
+    """Generate a query for ``graphs``. Return its generator and decisions, from which it is rebuilt and shrunk."""
+    generate = _HypothesisDraw(draw).choice(MIX)
+    source = _HypothesisDraw(draw)
+    generate(source)
+    return generate, source.decisions
 
 
 @st.composite

@@ -9,11 +9,13 @@ from memoradb.core.errors import ConfigurationError
 from memoradb.fuzz import campaign, thresholds
 from memoradb.fuzz.campaign import REGRESSIONS, Settings, quick, regression, replay, scripts_in, stress
 from memoradb.fuzz.examine import MODES
+from memoradb.fuzz.oracles.agreement import Finding
 from memoradb.fuzz.oracles.engine import Bench
 from memoradb.fuzz.oracles.outcomes import Outcome
+from memoradb.fuzz.oracles.steps import Steps
 from memoradb.memql.exec.runtime import materialise
 from tests import campaigns
-from tests.fuzz.by_graph import assert_finds_nothing
+from tests.fuzz.finding_nothing import assert_finds_nothing
 
 
 @campaigns.seeds(quick=0, long=100, soak=3_000)
@@ -38,21 +40,20 @@ def test_the_same_seed_gives_the_same_campaign():
     assert first == again != other
 
 
-def test_a_campaign_in_parts_has_the_same_cases(monkeypatch):
+def test_a_campaign_has_the_same_cases_under_any_thresholds(monkeypatch):
     cases = []
     monkeypatch.setattr(
         campaign, "examine", lambda bench, query, modes, _: cases.append((bench.graph, query.text, modes))
     )
+    stress(Settings(iterations=30, varies_thresholds=False))
     stress(Settings(iterations=30))
-    assert_finds_nothing(stress, Settings(iterations=30))
     assert cases[:30] == cases[30:]
 
 
 @pytest.mark.parametrize("path", sorted(scripts_in(REGRESSIONS)), ids=lambda path: path.stem)
 def test_what_was_found_stays_fixed(path):
-    with thresholds.tiny(thresholds.recorded(path.read_text("utf-8"))):
-        _, finding = replay(path, set(MODES) - {"tables"})  # what that oracle finds becomes a trap of the lowering
-        assert finding is None, finding.text()
+    _, finding = replay(path, set(MODES) - {"tables"})  # what that oracle finds becomes a trap of the lowering
+    assert finding is None, finding.text()
 
 
 def test_a_campaign_ends_in_time():
@@ -107,21 +108,47 @@ def test_a_bug_behind_a_threshold_is_found_only_with_tiny_ones_and_replays_with_
 
     monkeypatch.setattr(materialise, "_element_values", planted)
     monkeypatch.setattr(campaign, "FINDINGS_MAX", 1)
-    monkeypatch.setattr(campaign, "ATTEMPTS", 0)
+    monkeypatch.setattr(campaign, "ATTEMPTS", 40)
+    subset = thresholds.subset  # shrinking all of it would take a hundred attempts
+    monkeypatch.setattr(thresholds, "subset", lambda seed: [name for name in subset(seed) if "materialise" in name])
     settings = Settings(iterations=60, seed=1, modes=("reference",), save_dir=tmp_path)
-    assert not stress(settings).findings
-    with pytest.raises(AssertionError, match="FOUND by reference") as failure:
-        assert_finds_nothing(stress, settings)
+    assert not stress(dataclasses.replace(settings, varies_thresholds=False)).findings
+    assert "memoradb fuzz replay FILE" in stress(settings).text()
 
     (path,) = scripts_in(tmp_path)
-    path.write_text(path.read_text("utf-8") + failure.value.__notes__[0], "utf-8")
+    script, finding = replay(path, settings.modes)
+    assert finding.oracle == "reference"
+    assert script.tiny == ["memql.exec.runtime.materialise.ELEMENTS_MIN"]
+    path.write_text(dataclasses.replace(script, tiny=()).text(), "utf-8")
     assert replay(path, settings.modes)[1] is None
-    with thresholds.tiny(thresholds.recorded(path.read_text("utf-8"))):
-        assert replay(path, settings.modes)[1] is not None
+
+
+@pytest.mark.parametrize("run", [stress, quick])
+def test_a_finding_is_announced_and_saved_at_once_and_the_time_limit_ends_its_shrinking(run, monkeypatch, tmp_path):
+    cases, announced = [], []
+
+    def examine(bench, query, *_):
+        cases.append((bench.graph, query.text))
+        return Finding("reference", "Answers differ.", "1", "2", Steps())
+
+    def timed(report):
+        report.seconds = len(cases)
+        return report
+
+    def announce(line):
+        announced.append((line, len(list(scripts_in(tmp_path)))))
+
+    monkeypatch.setattr(campaign, "examine", examine)
+    monkeypatch.setattr(campaign.Report, "timed", timed)
+    ((script, _),) = run(Settings(timeout_seconds=2.5, save_dir=tmp_path, announce=announce)).findings
+    assert announced[0] == ("1 s: FOUND by reference: Answers differ.", 1)
+    assert announced[1][0].startswith("3 s: Shrinking was cut short")
+    assert cases[0] != cases[-1] == (script.graph, script.query.text)
+    assert [path.read_text("utf-8") for path in scripts_in(tmp_path)] == [script.text()]
 
 
 @pytest.mark.slow
-def test_hypothesis_shrinks_too(broken, tmp_path):
+def test_a_case_from_hypothesis_is_shrunk_too(broken, tmp_path):
     report = quick(Settings(iterations=100, largest=4, save_dir=tmp_path, modes=("reference",)))
     (path,) = report.saved
     script, finding = replay(path)

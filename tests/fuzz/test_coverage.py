@@ -1,4 +1,10 @@
+import re
+from contextlib import closing
+
 from memoradb.fuzz.coverage import CLAUSES, FORMS, OPERATORS, Coverage, functions
+from memoradb.fuzz.examine import Tally, examine
+from memoradb.fuzz.oracles.engine import Bench
+from memoradb.fuzz.strategies.queries import Query
 from memoradb.memql.syntax.parser import parse
 
 
@@ -37,3 +43,12 @@ def test_the_table_names_everything_and_marks_what_is_rare():
         assert name in text
     assert "MATCH 1," in text
     assert "UNION 0!" in text
+
+
+def test_the_rules_and_operators_that_never_ran_are_named():
+    tally = Tally()
+    with closing(Bench("CREATE ({x: 1})")) as bench:
+        examine(bench, Query("MATCH (n) RETURN n.x ORDER BY n.x LIMIT 1"), ("reference",), tally)
+    named = set(re.findall(r"\w+", tally.coverage.never_ran()))
+    assert {"unnest_apply", "shared_join", "SharedJoin", "Create"} <= named
+    assert not {"order_by_limit_to_top", "Top", "NodeScan"} & named

@@ -34,3 +34,16 @@ def test_a_file_that_is_no_script_is_refused(tmp_path):
     path.write_text("MATCH (n) RETURN n", "utf-8")
     with pytest.raises(ConfigurationError, match="is no fuzz script"):
         read_script(path)
+
+
+def test_parameters_are_also_read_from_a_return(tmp_path):
+    path = tmp_path / "older.mql"
+    path.write_text("// --- parameters\nRETURN 1 AS `p`;\n// --- query\nRETURN $p;\n", "utf-8")
+    assert read_script(path).query.parameters == {"p": 1}
+
+
+def test_an_unknown_threshold_is_refused(tmp_path):
+    path = tmp_path / "unknown.mql"
+    path.write_text(script_of("", Query("RETURN 1"), FINDING, ["core.GONE"]).text(), "utf-8")
+    with pytest.raises(ConfigurationError, match="no threshold core"):
+        read_script(path)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
@@ -23,7 +24,7 @@ def fuzz() -> None:
     """Test the database with generated graphs and queries.
 
     Each result is compared with a simple reference interpreter, and with runs under options that must not change it.
-    Progress goes to standard error. Ctrl-C or SIGTERM ends a campaign early, with its tally so far.
+    Progress and new findings go to standard error. Ctrl-C or SIGTERM ends a campaign early, with its tally so far.
 
     Exits with status 1 if there are findings, and otherwise with 130 after Ctrl-C and 143 after SIGTERM.
     """
@@ -45,7 +46,7 @@ def _options(iterations: int | None, modes: bool = True) -> Any:
             help="Run only this oracle; may be repeated: reference, batch, rules, kernels, index, partition, print, "
             "past, reopen, with, rename, spill, commit, compiled, tables.",
         ),
-        click.option("--timeout", type=click.FloatRange(min=0), metavar="SECONDS", help="Time limit for the campaign."),
+        click.option("--timeout", type=click.FloatRange(min=0), metavar="SECONDS", help="Time limit, with shrinking."),
         click.option(
             "--max-size", "largest", type=click.IntRange(min=0), default=8, show_default=True, help="Maximum nodes."
         ),
@@ -94,7 +95,10 @@ def _run(
         return Status(f"{done}{total} queries", report.timed().text(coverage), len(report.findings))
 
     watch = Watch(status)
-    settings = Settings(modes=modes or MODES, timeout_seconds=timeout, interrupts=interrupts, **given)
+    announce = partial(click.echo, err=True)
+    settings = Settings(
+        modes=modes or MODES, timeout_seconds=timeout, interrupts=interrupts, announce=announce, **given
+    )
     watch.run(lambda: campaign(settings))
 
 
@@ -167,7 +171,7 @@ def replay(file: Path) -> None:
     def check() -> None:
         nonlocal outcome
         script, finding = run(file, tally=tally)
-        verdict = "Nothing found." if finding is None else f"FOUND by {finding.oracle}: {finding.text()}"
+        verdict = "Nothing found." if finding is None else f"FOUND by {finding.oracle}: {finding.what}"
         outcome = Status("finished", f"{script.text()}\n{verdict}", int(finding is not None))
 
     def status() -> Status:

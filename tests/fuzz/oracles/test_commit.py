@@ -6,7 +6,7 @@ from memoradb.fuzz import campaign
 from memoradb.fuzz.campaign import Settings, stress
 from memoradb.storage.overlay import view
 from tests import campaigns
-from tests.fuzz.by_graph import assert_finds_nothing
+from tests.fuzz.finding_nothing import assert_finds_nothing
 
 
 @campaigns.seeds(quick=0, long=60, soak=2_000)

@@ -21,7 +21,9 @@ def finding(text):
 
 @campaigns.seeds(quick=0, long=40, soak=3_000)
 def test_compiled_runs_are_like_those_in_batches(seeds):
-    report = stress(Settings(iterations=len(seeds), seed=700 + seeds.start, modes=("compiled",)))
+    report = stress(
+        Settings(iterations=len(seeds), seed=700 + seeds.start, modes=("compiled",), varies_thresholds=False)
+    )
     assert not report.findings, report.text()
     assert report.tally.compiled_runs[compiled.FINISHED] > len(seeds) / 2 and "Compiled at once: " in report.text()
 

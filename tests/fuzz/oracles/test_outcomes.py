@@ -60,3 +60,7 @@ def test_graphs_are_compared_up_to_the_ids_of_new_elements(types):
 
     assert graph(5, 6, 5) == graph(7, 8, 7)
     assert graph(5, 6, 5) != graph(5, 6, 6)
+
+
+def test_a_report_shows_a_difference_beyond_its_first_rows():
+    assert outcome(*range(20), None).text(outcome(*range(21))).endswith("and 9 more\nOnly in this result:\nnull")

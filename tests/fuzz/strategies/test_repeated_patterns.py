@@ -9,7 +9,7 @@ from memoradb.memql.exec.paths import groups
 from memoradb.memql.exec.paths.witnessed import Witnessed
 from memoradb.memql.exec.runtime.sparse_array import SparseArray
 from tests import campaigns
-from tests.fuzz.by_graph import assert_finds_nothing
+from tests.fuzz.finding_nothing import assert_finds_nothing
 
 
 @campaigns.seeds(quick=20, long=100, soak=4_000)
@@ -41,7 +41,10 @@ def test_a_campaign_of_paths_crosses_each_change_of_strategy(seeds, monkeypatch)
     note(groups.Group, "next_size", "abandoned", lambda group, _: group.is_abandoned)
     note(groups, "_numbering_for", "renumbered", lambda _, numbering: numbering is not None)
     with thresholds.tiny(thresholds.under("memql.exec.paths.groups.", "memql.exec.runtime.sparse_array.")):
-        report = paths(Settings(iterations=len(seeds), seed=9_000 + seeds.start, largest=12, modes=("reference",)))
+        settings = Settings(
+            iterations=len(seeds), seed=9_000 + seeds.start, largest=12, modes=("reference",), varies_thresholds=False
+        )
+        report = paths(settings)
         assert not report.findings, report.text()
     assert len(seeds) < 150 or changes == {"sparse", "dense", "searched", "abandoned", "renumbered"}
 
