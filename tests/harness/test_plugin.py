@@ -86,3 +86,20 @@ def test_half_a_line_is_no_pass(tmp_path):
     record.path.write_text("\na\t0.10 s\nb\t0.1")
     record.add("c", 1)
     assert record.passed() == {"a", "c"}
+
+
+HIDDEN_BUG = """\
+import memoradb
+from memoradb.memql.compiled import support
+
+def test_right_answer(monkeypatch):
+    monkeypatch.delattr(support, "unwound")
+    with memoradb.open(None) as db:
+        assert db.execute("UNWIND [1, 2] AS i RETURN sum(i)").value() == 3
+"""
+
+
+def test_a_bug_of_the_compiler_fails_a_test_whose_answers_are_right(tmp_path, monkeypatch):
+    files = {"pyproject.toml": FILES["pyproject.toml"], "tests/test_bug.py": HIDDEN_BUG}
+    done = run_pytest(make_project(tmp_path / "project", monkeypatch, files), "--compile-at-once")
+    assert "1 passed, 1 error" in done.stdout and "The compiler has failed with AttributeError" in done.stdout
