@@ -49,6 +49,7 @@ from .compiled.support import Run
 from .compiled.tier import Engines, GiveUp
 from .cost.constants import DEFAULT_COSTS, Costs
 from .depth import STACK_ROOM
+from .exec.runtime.accounting import accounted
 from .exec.runtime.calls import Active, Running
 from .exec.runtime.context import Context
 from .exec.runtime.profile import Profile
@@ -436,7 +437,7 @@ class QueryEngine:
         context = self.context(view, parameters, options, overlay, profile, caller)
         context.unchanging = logical.read_only
         try:
-            result = driver.accounted(context, driver.result_of, self, text, prepared, physical, context)
+            result = accounted(context, driver.result_of, self, text, prepared, physical, context)
             if compared is not None:
                 compared.check(result, view, parameters, is_model, self.clock, self.procedures.disclosure)
             if context.own is not None:

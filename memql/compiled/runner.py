@@ -10,7 +10,7 @@ from memoradb.core.errors import Cancelled, DeadlineExceeded, MemoraDBError, Sna
 from memoradb.core.values import Value
 from memoradb.storage.view import Counters
 
-from ..driver import accounted
+from ..exec.runtime.accounting import accounted
 from ..exec.runtime.context import writer_of
 from ..syntax.ast import StatementMode
 from .support import Run
