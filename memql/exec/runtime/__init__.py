@@ -3,6 +3,7 @@
 - ``operator``: the operator protocol and frames.
 - ``arguments``: which argument rows of a frame are the same.
 - ``context``: per-statement state, cancellation and memory accounting.
+- ``accounting``: the ledger of large values around a run of either engine.
 - ``calls``: the interfaces through which procedures run nested statements.
 - ``deferred_errors``: row-at-a-time error semantics for batches.
 - ``spill``, ``partitions``, ``arrival``: temporary files, hash partitioning, and the order of rows after it.
