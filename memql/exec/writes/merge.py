@@ -158,7 +158,8 @@ class Merge(Operator):
                     f"Cannot merge: a property of `{show_variable(variable)}` is null.",
                     kind="SemanticError",
                     detail="MergeReadOwnWrites",
-                    hint="MERGE finds elements by equality, and null equals nothing.",
+                    hint=f"MERGE finds elements by equality, and null equals nothing. Move `{key}` to SET, "
+                    "or skip such rows with IS NOT NULL.",
                 )
             values[variable, key] = hashable(column.values())
         return values

@@ -14,7 +14,7 @@ from memoradb.core.values import Value
 from memoradb.storage.samples import untracked
 from memoradb.storage.view import Element
 
-from ...notifications import NotificationKind, alternatives
+from ...notifications import NotificationKind
 from ..runtime.context import Context
 from .maps import Maps
 
@@ -45,12 +45,18 @@ def warn_of_null_maps(element: Element, slots: IntArray, values: list[Value], ma
 
 def warn_of_nan_keys(keys: Iterable[str], columns: Sequence[list[Any]], context: Context) -> None:
     """Count the rows of a MERGE that have NaN among their keys, which ``hashable`` has made a bare object."""
-    masks = [list(map(is_, map(type, column), repeat(object))) for column in columns if object in map(type, column)]
-    if not masks:
-        return
-    description = (
-        f"MERGE had NaN in {alternatives(dict.fromkeys(keys))}. "
-        "NaN equals nothing, so such rows create new elements on every run. "
-        "To skip them, write `FILTER value = value` before MERGE, or call `dropna()` on a data frame."
-    )
-    context.notify_of_rows(NotificationKind.MERGE_ON_NAN, description, int(np.any(masks, axis=0).sum()))
+    masks = [
+        (key, list(map(is_, map(type, column), repeat(object))))
+        for key, column in zip(keys, columns, strict=True)
+        if object in map(type, column)
+    ]
+    is_counted = np.False_
+    for key, mask in masks:  # a row counts for its first such key
+        if rows := np.count_nonzero(mask & ~is_counted):
+            value = f"row.{key}" if key.isidentifier() else f"row.`{key}`"
+            description = (
+                f"MERGE had NaN in `{key}`. NaN equals nothing, so such rows create new elements on every run. "
+                f"Move the property to SET, or skip them before MERGE, as in FILTER {value} = {value}."
+            )
+            context.notify_of_rows(NotificationKind.MERGE_ON_NAN, description, int(rows))
+        is_counted = is_counted | mask
