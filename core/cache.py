@@ -19,6 +19,8 @@ from typing import Final, Generic, Protocol, TypeVar
 
 from msgspec import Struct
 
+from .single_flight import SingleFlight
+
 K = TypeVar("K", bound=Hashable)
 V = TypeVar("V")
 
@@ -69,7 +71,7 @@ class Cache(Generic[K, V]):
         self._policy = policy
         self._lock = threading.Lock()
         self._entries: dict[K, tuple[V, int]] = {}
-        self._loading: dict[K, threading.Event] = {}
+        self._loading = SingleFlight()
         self._bytes = 0
         self._hits = self._misses = 0
 
@@ -93,11 +95,20 @@ class Cache(Generic[K, V]):
     def put(self, key: K, value: V, size: int) -> None:
         """Cache a ``value`` of ``size`` bytes if the policy admits it. Any previous value is dropped."""
         with self._lock:
-            self._forget(key)
-            self._entries[key] = (value, size)
-            self._bytes += size
-            for gone in self._policy.add(key, size):
-                self._bytes -= self._entries.pop(gone)[1]
+            self._put(key, value, size)
+
+    def resize(self, key: K, value: V, size: int) -> None:
+        """Record the new size of a value, unless it has been removed or replaced."""
+        with self._lock:
+            if key in self._entries and self._entries[key][0] is value:
+                self._put(key, value, size)
+
+    def _put(self, key: K, value: V, size: int) -> None:
+        self._forget(key)
+        self._entries[key] = (value, size)
+        self._bytes += size
+        for gone in self._policy.add(key, size):
+            self._bytes -= self._entries.pop(gone)[1]
 
     def get_or_load(self, key: K, load: Callable[[], tuple[V, int]], check: Callable[[], None] = lambda: None) -> V:
         """Return the value of ``key``; on a miss, call ``load`` for the value and its size.
@@ -105,28 +116,16 @@ class Cache(Generic[K, V]):
         If several threads miss on the same key, one loads while the others wait. If it fails, the next one tries.
         Waiting threads call ``check`` every few milliseconds.
         """
-        while True:
-            found = self.get(key)
-            if found is not None:
-                return found
-            with self._lock:
-                entry = self._entries.get(key)
-                if entry is not None:
-                    return entry[0]
-                busy = self._loading.get(key)
-                if busy is None:
-                    done = self._loading[key] = threading.Event()
-                    break
-            while not busy.wait(0.005):
-                check()
-        try:
-            value, size = load()
-            self.put(key, value, size)
+        if (found := self.get(key)) is not None:
+            return found
+
+        def loaded() -> V:
+            if (value := self.peek(key)) is None:
+                value, size = load()
+                self.put(key, value, size)
             return value
-        finally:
-            with self._lock:
-                del self._loading[key]
-            done.set()
+
+        return self._loading.run(key, loaded, check)
 
     def remove(self, key: K) -> None:
         """Remove ``key`` if it is cached."""

@@ -90,6 +90,13 @@ def before_wait() -> None:
         cancellation.before_wait()
 
 
+def while_waiting() -> None:
+    """Raise if the current statement must not wait for another thread, or not any longer."""
+    if (cancellation := CURRENT.get()) is not None:
+        cancellation.before_wait()
+        cancellation.check_asleep()
+
+
 @contextmanager
 def uninterrupted() -> Generator[None]:
     """Suspend ``check_cancelled`` for a block that holds a shared lock or must not stop half-way."""
