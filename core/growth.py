@@ -21,7 +21,7 @@ def grown(array: NDArray[Any], length: int, used: int, fill: Any = 0) -> NDArray
     if length <= len(array) and array.flags.writeable:
         return array
     size = max(length, CAPACITY_MIN, 2 * len(array) if length > len(array) else len(array))
-    if array.ndim > 1 or fill != 0:
+    if array.ndim > 1 or fill != 0 or array.dtype.hasobject:
         larger = np.full((size, *array.shape[1:]), fill, array.dtype)
     else:
         larger = allocate(size, array.dtype)  # untouched pages use no memory

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import threading
 from collections.abc import Callable
 from typing import Any, Final
 
 import numpy as np
-from msgspec import Struct
+from msgspec import Struct, field
+from msgspec.structs import replace
 from numpy.typing import NDArray
 from pyroaring import BitMap
 
@@ -20,7 +20,7 @@ from memoradb.storage.view import GraphView
 ENTRIES_MAX: Final = 8_192
 """A ``table`` with more entries starts empty again."""
 STEP_ROWS: Final = 4_096
-"""The rows that one statement adds to a ``GraphCache``."""
+"""The rows that one statement adds to a cache by ``take``."""
 
 
 class Arrays(dict[str, "Cache"]):
@@ -33,11 +33,16 @@ def stamp_of(view: GraphView, keys: tuple[str, ...]) -> object | None:
 
 
 class Cache(Struct):
-    """The last result of one computation that gives an array entry per node. Racing readers need no lock."""
+    """The results of one computation, usually an array entry per node. Racing readers need no lock.
+
+    A cache serves only one of ``get``, ``take`` and ``gather``.
+    """
 
     keys: tuple[str, ...]
     """The properties that the computation reads."""
-    _last: tuple[object, IntArray, NDArray[Any]] | None = None
+    types: tuple[str, ...] = ()
+    """The types of the outgoing relationships that it reads, which only ``take`` supports."""
+    _last: _Entries | None = None
     _table: tuple[object, dict[Any, Any]] | None = None
 
     def table(self, view: GraphView, *inputs: object) -> dict[Any, Any]:
@@ -59,35 +64,62 @@ class Cache(Struct):
         stamp, last = stamp_of(view, self.keys), self._last
         if stamp is None:
             return compute(slots)
-        if last is None or last[0] != (stamp, inputs) or not np.array_equal(last[1], slots[: len(last[1])]):
-            values = compute(slots).copy()
-        elif len(values := last[2]) < len(slots):
-            values = np.concatenate((values, compute(slots[len(values) :])))
-        else:
-            return values
-        self._last = (stamp, inputs), slots.copy(), values  # views of stored data would keep its files mapped
-        return values
+        if last is None or last.stamp != (stamp, inputs) or not np.array_equal(last.slots, slots[: len(last.slots)]):
+            # Views of stored data would keep its files mapped.
+            last = self._last = _Entries((stamp, inputs), slots.copy(), compute(slots).copy())
+        elif len(new := slots[len(last.slots) :]):
+            last = self._last = last.extended(new, compute(new))
+        return last.values
+
+    def take(
+        self,
+        view: GraphView,
+        slots: IntArray,
+        rows: IntArray,
+        compute: Callable[[IntArray], NDArray[Any]],
+        *inputs: object,
+    ) -> NDArray[Any]:
+        """Return ``compute(rows)`` for some rows of an index, where ``slots`` has the node of every row.
+
+        The cache fills in steps while it is used, so no statement pays for all rows.
+        """
+        stamp, last = stamp_of(view, self.keys), self._last
+        if stamp is None or not isinstance(view, Snapshot):
+            return compute(rows)
+        extent = _Extent(view.nodes_top, view.relationships_top, view.deleted_nodes, view.deleted_relationships)
+        if last and last.stamp == (stamp, inputs) and last.extent:
+            if last.extent != extent and last.extent.holds_in(view, self.types):
+                last = self._last = replace(last, extent=extent)
+            if last.extent == extent:
+                needed = largest(rows) + 1 if len(rows) else 0
+                if len(last.slots) < needed:
+                    last = self._last = last.with_next_rows(slots, view.nodes_top, compute)
+                if len(last.slots) < needed:
+                    return compute(rows)
+                if last.slots.take(rows).tobytes() == slots.take(rows).tobytes():  # a rebuilt index has other rows
+                    return last.values.take(rows)
+        # Filling begins with the next use, so that it wastes nothing while every commit outdates the entries.
+        found = compute(rows)
+        self._last = _Entries((stamp, inputs), slots[:0].copy(), found[:0].copy(), extent)
+        return found
 
     def gather(self, view: GraphView, slots: IntArray, compute: Callable[[IntArray], NDArray[Any]]) -> NDArray[Any]:
-        """Return ``compute(slots)`` for callers that each ask for other nodes. Only unknown ones are computed.
-
-        A cache serves either this method or ``get``.
-        """
+        """Return ``compute(slots)`` for callers that each ask for other nodes. Only unknown ones are computed."""
         stamp, last = stamp_of(view, self.keys), self._last
         if stamp is None or not len(slots):
             return compute(slots)
-        if last is None or last[0] != stamp:
+        if last is None or last.stamp != stamp:
             known = distinct(slots)
             values = compute(known).copy()
         else:
-            _, known, values = last
+            known, values = last.slots, last.values
             places = known.searchsorted(slots)
             unknown = distinct(slots.compress(known.take(places, mode="clip") != slots))
             if not len(unknown):
                 return values.take(places, axis=0)
             gaps = known.searchsorted(unknown)
             known, values = np.insert(known, gaps, unknown), np.insert(values, gaps, compute(unknown), axis=0)
-        self._last = stamp, known, values
+        self._last = _Entries(stamp, known, values)
         return values.take(known.searchsorted(slots), axis=0)
 
 
@@ -112,70 +144,35 @@ class _Extent(Struct, frozen=True):
         return set(types).isdisjoint(view.relationship_type(changed))
 
 
-class _Filled(Struct):
-    """The nodes and entries of the first ``count`` rows, in arrays with room for more."""
+class _Entries(Struct, frozen=True):
+    """Nodes and their entries, as computed under ``stamp``."""
 
     stamp: object
-    extent: _Extent
     slots: IntArray
     values: NDArray[Any]
-    count: int = 0
+    extent: _Extent | None = None
+    buffers: list[tuple[IntArray, NDArray[Any]]] = field(default_factory=list)
+    """The longer arrays that begin with these two, until one reader takes them to append to them."""
 
-    def fill_step(self, slots: IntArray, compute: Callable[[IntArray], NDArray[Any]]) -> None:
-        """Compute the entries of the next rows."""
-        start, stop = self.count, min(len(slots), self.count + STEP_ROWS)
-        self.slots = grown(self.slots, len(slots), start)
-        self.values = grown(self.values, len(slots), start)
-        # The temporary index of a past state may have dead rows of nodes that do not exist yet.
-        exists = slots[start:stop] < self.extent.nodes_top
-        if len(rows := start + exists.nonzero()[0]):
-            self.values[rows] = compute(rows)
-        self.slots[start:stop], self.count = np.where(exists, slots[start:stop], -1), stop
-
-
-class GraphCache:
-    """An entry for each row of an index, computed from properties and from the outgoing relationships of its node.
-
-    It fills in steps while it is used, so no statement pays for all rows. A reader that finds it busy does without it.
-    """
-
-    def __init__(self, keys: tuple[str, ...], types: tuple[str, ...]) -> None:
-        self._keys, self._types, self._lock = keys, types, threading.Lock()
-        self._filled: _Filled | None = None
-
-    def take(
-        self,
-        view: GraphView,
-        slots: IntArray,
-        rows: IntArray,
-        compute: Callable[[IntArray], NDArray[Any]],
-        *inputs: object,
-    ) -> NDArray[Any]:
-        """Return ``compute(rows)``. ``slots`` has the node of every row, and ``inputs`` are as for ``Cache.get``."""
-        if not isinstance(view, Snapshot) or (properties := view.property_stamp(self._keys)) is None:
-            return compute(rows)
-        stamp = properties, inputs
-        extent = _Extent(view.nodes_top, view.relationships_top, view.deleted_nodes, view.deleted_relationships)
-        if not self._lock.acquire(blocking=False):
-            return compute(rows)
+    def extended(self, slots: IntArray, values: NDArray[Any]) -> _Entries:
+        """Return these entries followed by more."""
         try:
-            filled = self._filled
-            if (
-                filled
-                and filled.stamp == stamp
-                and (filled.extent == extent or filled.extent.holds_in(view, self._types))
-            ):
-                filled.extent = extent
-                last_row = largest(rows) if len(rows) else -1
-                if filled.count <= last_row:
-                    filled.fill_step(slots, compute)
-                if filled.count <= last_row:
-                    return compute(rows)
-                if filled.slots.take(rows).tobytes() == slots.take(rows).tobytes():  # a rebuilt index has other rows
-                    return filled.values.take(rows)
-            # Filling begins with the next use, so that it wastes nothing while every commit outdates the entries.
-            found = compute(rows)
-            self._filled = _Filled(stamp, extent, slots[:0].copy(), found[:0])
-            return found
-        finally:
-            self._lock.release()
+            all_slots, all_values = self.buffers.pop()
+        except IndexError:
+            all_slots, all_values = self.slots, self.values  # they have no room, so they are copied
+        start, stop = len(self.slots), len(self.slots) + len(slots)
+        if values.dtype != all_values.dtype:  # such as longer strings
+            all_values = self.values.astype(np.result_type(all_values, values))
+        all_slots, all_values = grown(all_slots, stop, start), grown(all_values, stop, start)
+        all_slots[start:stop], all_values[start:stop] = slots, values
+        return _Entries(self.stamp, all_slots[:stop], all_values[:stop], self.extent, [(all_slots, all_values)])
+
+    def with_next_rows(self, slots: IntArray, nodes_top: int, compute: Callable[[IntArray], NDArray[Any]]) -> _Entries:
+        """Add the next ``STEP_ROWS`` of an index."""
+        start = len(self.slots)
+        new = slots[start : start + STEP_ROWS]
+        exists = new < nodes_top  # the temporary index of a past state may have dead rows of later nodes
+        values = np.zeros(len(new), self.values.dtype)
+        if len(places := exists.nonzero()[0]):
+            values[places] = compute(start + places)
+        return self.extended(np.where(exists, new, -1), values)

@@ -23,7 +23,7 @@ from memoradb.storage.text.corpus import Postings
 from memoradb.storage.text.scoring import Scorer
 from memoradb.storage.text.tokens import tokens
 
-from ..cache import GraphCache
+from ..cache import Cache
 from ..embed.choice import questions_of
 from ..schema import CLEAR_FIT
 from .baseline import Searched
@@ -53,7 +53,7 @@ Lap: TypeAlias = Callable[[str, int], None]
 
 _CONSTANT: Final = np.dtype([("session", np.int64), ("faded", np.float64)])
 _FADING: Final = ("at", "checked_at", "pinned", "held", "importance")
-_ConstantSignals: Final = partial(GraphCache, _FADING, ("IN_SESSION", "FROM"))
+_ConstantSignals: Final = partial(Cache, _FADING, ("IN_SESSION", "FROM"))
 """Keeps the signals that do not depend on the question."""
 _MATCHES: Final = ("text", "exact", "subject", "link", "cited")
 """The components by which a passage itself matches a question without a date."""

@@ -6,6 +6,7 @@ from types import SimpleNamespace
 from typing import Any
 
 import numpy as np
+import pytest
 
 import memoradb
 from memoradb.memory.cache import Arrays, Cache
@@ -67,3 +68,18 @@ def test_a_recall_while_a_speaker_is_being_added_does_not_hide_that_speaker_late
         db.memory.store("A dog chased the postman.", speaker="Bob")
         assert {hit.speaker for hit in db.memory.recall("dog")} == {"Ada", "Bob"}
         assert {hit.speaker for hit in meanwhile} == {"Ada"}
+
+
+@pytest.mark.parametrize("dtype", [np.int64, np.object_, np.str_])
+def test_a_growing_cache_computes_each_entry_once_and_changes_no_earlier_result(dtype):
+    cache, computed, results = Cache(()), [], []
+
+    def compute(slots):
+        computed.append(len(slots))
+        return np.array(slots.tolist(), dtype)
+
+    with memoradb.open() as db:
+        for count in (3, 5, 12, 200_000):
+            results.append(cache.get(db.snapshot(), np.arange(count), compute))
+    assert sum(computed) == 200_000
+    assert all(np.array_equal(result, compute(np.arange(len(result)))) for result in results)
