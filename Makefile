@@ -274,7 +274,7 @@ options.window = --memories $(MEMORIES) --stores '$(STORES)'
 options.years = --beam '$(BEAM)' --stores '$(STORES)' --only '$(ONLY)'
 before.retrieval = -$(PIP) apsw sqlite-vec tantivy
 after.cluster = $(if $(ONLY),,$(BIN)/python -m bench cluster faults)
-ONE_BLAS_THREAD := beliefs ldbc manual mixed retrieval
+ONE_BLAS_THREAD := beliefs ldbc manual mixed retrieval users
 COMPARING = --rounds $(ROUNDS) --scale $(SCALE) --packages '$(PACKAGES)'
 # With AGAINST, these subjects are tables of `bench against`.
 AS_TABLE = $(if $(AGAINST),$(if $(filter $*,real small),against '$(AGAINST)' --only $* --statements '$(ONLY)' $(COMPARING)))

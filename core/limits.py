@@ -107,6 +107,9 @@ CHEAPEST_PATHS_MAX: Final = 1_000
 PLAN_CACHE_ENTRIES: Final = 1_000
 """Maximum entries at each level of the plan cache."""
 
+SPACES_CACHE_BYTES: Final = 256 << 20
+"""What a database caches for all restricted callers together: hidden elements, plans and the memory's caches."""
+
 PLAN_CACHE_TEXT_BYTES: Final = 100_000
 """Maximum length of a cached statement. Longer statements are planned on every execution."""
 

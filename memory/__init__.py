@@ -23,7 +23,8 @@ Each line below imports only from those after it; ``pyproject.toml`` has the exa
   ``result_columns`` turns an operation's results into the columns of its procedure.
 - ``activity/`` records what clients asked, and ``local_time`` has the store's time zone.
 - ``text/`` normalises texts, finds dates and masks secrets. ``model_server`` reaches language models and embedders.
-- ``cache`` keeps what was computed from properties until one of them is overwritten.
+- ``cache`` keeps what was computed from properties until one of them is overwritten, and ``cache_size`` measures
+  caches. ``planning`` declares the graph for which statements are planned.
 
 ``model/`` holds the rules that cut across all of them: a memory's fields, its status, who sees it and how it changes.
 """

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping
 from functools import cached_property, partial
-from typing import TYPE_CHECKING, Any, Final, Protocol, TypeVar
+from typing import TYPE_CHECKING, Any, Final, Protocol, TypeVar, cast
 
 from msgspec.structs import replace
 
@@ -22,6 +22,7 @@ from .state import State
 
 if TYPE_CHECKING:
     from memoradb.memql.exec.runtime.context import Context
+    from memoradb.memql.session import QueryEngine
 
 _UNKNOWN: Final = Origin()
 
@@ -42,6 +43,7 @@ class Call:
         self.context = context
         self.state = state.seen_by(context.caller.spaces)
         self._unguarded: Call | None = None
+        self.constants: dict[str, Value] = {}
         self.given: list[tuple[str, str | None]] | None = None
         """The id and text of each memory in the answer. Reads that set this are recorded in the ``question_log``."""
         self.why: dict[str, str] = {}
@@ -75,6 +77,7 @@ class Call:
         context = self.context.guarded(replace(spaces, hides_withheld=True))
         call = Call(context, self.state, is_repeat=self._is_repeat)
         call._unguarded = Call(self.context, self.state)  # not self: a cycle would keep the snapshot until a collection
+        call.constants = call._unguarded.constants = self.constants
         return call
 
     @property
@@ -91,7 +94,7 @@ class Call:
     def fresh(self) -> Call:
         """Return a call on the same view, for an answer that is recorded by itself."""
         call = Call(self.context, self.state, is_repeat=self._is_repeat)
-        call._unguarded, call.session = self._unguarded, self.session
+        call._unguarded, call.session, call.constants = self._unguarded, self.session, self.constants
         return call
 
     def as_asked(self, operation: str, inputs: Mapping[str, Any], time_ns: int) -> Asked | None:
@@ -116,8 +119,19 @@ class Call:
         return found
 
     def rows(self, text: str, **parameters: Any) -> list[tuple[Value, ...]]:
-        """Run a statement in the caller's transaction and return its rows."""
-        return list(self.context.execute(text, parameters).rows())
+        """Run a statement in the caller's transaction and return its rows.
+
+        All callers and databases share its plan, so stored and given values must be parameters, never part of the text.
+        """
+        parameters |= self.constants
+        engine = cast("QueryEngine", self.context.engine)
+        return list(engine.execute(text, parameters, caller=self.context, plans=self.state.plans).rows())
+
+    def constant(self, value: Value) -> str:
+        """Return a parameter that has this value in all later statements, for functions that make a part of one."""
+        name = next((name for name, known in self.constants.items() if known == value), f"c{len(self.constants)}")
+        self.constants[name] = value
+        return f"${name}"
 
     @cached_property
     def shares_nodes(self) -> bool:

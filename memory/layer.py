@@ -34,9 +34,6 @@ if TYPE_CHECKING:
     from .distilling.worker import Distiller
     from .embed.embedder import Embedder
 
-_fields_of = cache(msgspec.structs.fields)
-"""Cached because it evaluates annotations, which every database would repeat for every operation."""
-
 
 class MemoryLayer(State):
     """Offers the operations on a database's state as procedures."""
@@ -149,6 +146,9 @@ class MemoryLayer(State):
                 answer = operation.function(call, **checked)
             finally:
                 MEMOS.reset(memos)
+                call.state.account()
+                if call.unguarded is not call:
+                    call.unguarded.state.account()
             results = answer if operation.is_list else [answer]
             if call.withdrawals and not operation.rearranges:
                 from .editing.repeats import follow_withdrawals  # loads NumPy
@@ -174,29 +174,35 @@ class MemoryLayer(State):
                     result.masked = count or None
             return table_of(results) if results else []
 
-        inputs = [(p.name, _argument_type(p)) for p in operation.parameters if not p.is_option]
-        optional = sum(not p.is_required for p in operation.parameters if not p.is_option)
-        if OPTIONS in operation.arguments:
-            inputs.append((OPTIONS, "MAP?"))
-            optional += 1
-        fields = [field for field in _fields_of(operation.result) if field.name in operation.fields]
-        return make_procedure(
-            f"memory.{operation.name}",
-            inputs,
-            [(field.name, memql_type(field.type)) for field in fields],
-            run,
-            mode="WRITE" if operation.writes else "READ",
-            description=operation.summary,
-            wants_context=True,
-            optional=optional,
-            stages=operation.stages and partial(operation.stages, self),
-            action=operation.action,
-            catch_up=CatchUp.BRIEFLY if operation.postpones else CatchUp.ALWAYS,
-        )
+        stages = operation.stages and partial(operation.stages, self)
+        return msgspec.structs.replace(_declaration(operation), function=run, stages=stages)
 
     def _tell_if_outdated(self, context: Context) -> None:
         if self.engine.arrivals is not None and (notice := self.engine.arrivals.notice()):
             context.notify(NotificationKind.CHANGES_MAY_WAIT, f"{notice.capitalize()}.")
+
+
+@cache
+def _declaration(operation: Operation[Any, Any]) -> Procedure:
+    """Return an operation's procedure without its function. Every database would repeat this for every operation."""
+    inputs = [(p.name, _argument_type(p)) for p in operation.parameters if not p.is_option]
+    optional = sum(not p.is_required for p in operation.parameters if not p.is_option)
+    if OPTIONS in operation.arguments:
+        inputs.append((OPTIONS, "MAP?"))
+        optional += 1
+    fields = [field for field in msgspec.structs.fields(operation.result) if field.name in operation.fields]
+    return make_procedure(
+        f"memory.{operation.name}",
+        inputs,
+        [(field.name, memql_type(field.type)) for field in fields],
+        list,
+        mode="WRITE" if operation.writes else "READ",
+        description=operation.summary,
+        wants_context=True,
+        optional=optional,
+        action=operation.action,
+        catch_up=CatchUp.BRIEFLY if operation.postpones else CatchUp.ALWAYS,
+    )
 
 
 def _quoting(call: Call, results: list[Any], writes: bool) -> list[Any]:

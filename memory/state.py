@@ -13,9 +13,12 @@ from .ids import Ids
 
 if TYPE_CHECKING:
     from memoradb.memql.session import QueryEngine
+    from memoradb.memql.shared_plans import SharedPlans
 
-GUARDS_MAX: Final = 64
-"""Sets of rights whose caches are kept."""
+STATE_BYTES: Final = 2_000
+"""The size of a state with empty caches."""
+MEASURED_EVERY: Final = 16
+"""The operations after which a restricted caller's caches are measured again. That costs a tenth of a recall."""
 
 T = TypeVar("T")
 
@@ -30,7 +33,8 @@ class State:
         self.unedited: dict[str, int] = {}
         """For each group that the store syncs with, the log position that its last idle round has read."""
         self._services: dict[object, Any] = {}
-        self._whole, self._guarded = self, dict[Spaces, Self]()
+        self._whole = self
+        self._spaces: Spaces | None = None
         self._start_caches()
         if engine is not None:
             engine.storage.purger.listeners.append(self.forget)
@@ -40,15 +44,33 @@ class State:
         whole = self._whole
         if spaces is None:
             return whole
-        if (found := whole._guarded.pop(spaces, None)) is None:
-            found = copy(whole)
-            found._start_caches()
+
+        def started() -> tuple[Self, int]:
+            state = copy(whole)
+            state._spaces = spaces
+            state._start_caches()
             if whole._question_log is not None and spaces.read != ALL:
-                found._question_log = VisibleQuestions(whole._question_log, spaces.read)
-        whole._guarded[spaces] = found
-        for oldest in list(whole._guarded)[:-GUARDS_MAX]:
-            whole._guarded.pop(oldest, None)
-        return found
+                state._question_log = VisibleQuestions(whole._question_log, spaces.read)
+            return state, STATE_BYTES
+
+        return self.engine.storage.spaces_cache().get_or_load((State, spaces), started)
+
+    def account(self) -> None:
+        """Count a restricted caller's caches against the bound for all such callers, after an operation."""
+        if self._spaces is None:
+            return
+        self._unmeasured += 1
+        if self._unmeasured >= MEASURED_EVERY or len(self._caches) != self._measured_caches:
+            from .cache_size import cache_bytes  # loads NumPy
+
+            self._unmeasured, self._measured_caches = 0, len(self._caches)
+            size_bytes = STATE_BYTES + sum(map(cache_bytes, list(self._caches.values())))
+            self.engine.storage.spaces_cache().resize((State, self._spaces), self, size_bytes)
+
+    @property
+    def plans(self) -> SharedPlans:
+        """The plans of the layer's statements, for all callers."""
+        return self.service(_shared_plans)
 
     def cache(self, kind: Callable[[], T]) -> T:
         """Return the one cache of a class for these rights. A purge drops it, as it may hold what was erased."""
@@ -62,11 +84,12 @@ class State:
 
     def forget(self) -> None:
         """Drop the caches."""
-        self._guarded.clear()
+        self.engine.storage.spaces_cache().remove_all(State)
         self._start_caches()
 
     def _start_caches(self) -> None:
         self._caches: dict[object, Any] = {}
+        self._unmeasured = self._measured_caches = 0
         self.schema_seen: int | None = None
         """The last ``schema_version`` known to include all of the layer's indexes."""
 
@@ -86,3 +109,11 @@ class State:
     def may_migrate(self) -> bool:
         """Whether every member of a cluster understands what a migration leaves."""
         return self.engine.storage.is_finalized()
+
+
+def _shared_plans(_: State) -> SharedPlans:
+    from memoradb.memql.shared_plans import SharedPlans  # declarations must load without the parser
+
+    from .planning import TYPICAL_GRAPH
+
+    return SharedPlans(TYPICAL_GRAPH)

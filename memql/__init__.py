@@ -7,6 +7,7 @@ plans. ``functions`` and ``procedures`` declare what queries can call, in terms 
 - ``execution`` is the state of one statement; ``attempts`` runs it in its transaction, and again after contention;
   ``sources`` keeps its files open for that. ``driver`` pulls its operators and builds the result.
 - ``preparation`` compiles statements and caches their plans; ``depth`` makes room for very long ones.
+- ``shared_plans`` prepares the memory layer's statements once for all callers and databases.
 - ``options`` and ``parameters`` are a statement's inputs; ``result`` and ``notifications`` are its outputs.
 - ``conditions`` decide the notifications that depend on which nodes have a label or property.
 - ``comparisons`` and ``spelling`` find strings that are stored in another spelling; ``disclosure`` limits quoting.

@@ -38,7 +38,11 @@ from .result import StatementResult
 from .syntax.ast import StatementMode
 
 if TYPE_CHECKING:
+    from memoradb.storage.view import GraphView
+
+    from .preparation import Prepared
     from .session import QueryEngine
+    from .shared_plans import SharedPlans
 
 
 def limited(options: Options, caller: Context) -> Options:
@@ -93,7 +97,7 @@ def _refused(procedure: Procedure, what: str) -> MemQLError:
     )
 
 
-def run(engine: QueryEngine, execution: Execution, caller: Context) -> StatementResult:
+def run(engine: QueryEngine, execution: Execution, caller: Context, plans: SharedPlans | None) -> StatementResult:
     """Run a nested statement whose options are ``limited``."""
     text, given, options = execution.text, execution.given, execution.options
     procedure = caller.procedure
@@ -105,7 +109,13 @@ def run(engine: QueryEngine, execution: Execution, caller: Context) -> Statement
         view = engine.storage.snapshot(view.spaces)
     past = view is caller.view and caller.is_past
     turn = None if overlay is None else engine.storage.position
-    prepared = engine.preparation.prepare(text, overlay or view, options.disabled_rules, past, given, turn)
+
+    def prepare(on: GraphView) -> Prepared:
+        if plans is None or options.disabled_rules:
+            return engine.preparation.prepare(text, on, options.disabled_rules, past, given, turn)
+        return plans.prepare(text, on, past)
+
+    prepared = prepare(overlay or view)
     execution.compiled_ns = engine.clock.monotonic_ns()
     logical = prepared.plan.logical
     if logical.mode is StatementMode.EXPLAIN or not logical.writes(options.read_only):
@@ -121,7 +131,7 @@ def run(engine: QueryEngine, execution: Execution, caller: Context) -> Statement
                 statement.restart = min(statement.restart, Restart.AFTER_CONFLICT)
                 caller.own = attempts.begin(engine.storage, statement, caller.options.origin)
         view, overlay = caller.own.view, caller.own.overlay
-        prepared = engine.preparation.prepare(text, overlay, options.disabled_rules, given=given)
+        prepared = prepare(overlay)
     with overlay.nested():
         if options.origin is not None:
             overlay.put_origin(options.origin)

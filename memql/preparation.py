@@ -2,6 +2,7 @@
 
 The first level is keyed by the exact text. The second is keyed by fingerprint, so statements that differ only in
 literals share a plan. A miss parses, binds, rewrites and plans. AS OF statements have separate caches.
+One thread plans a new fingerprint while the others wait. The statements of our own layers use ``shared_plans`` instead.
 
 A plan may *pin* parameters that supply labels, types or keys: it is correct only for their values. Other values get
 plans of their own, cached under the same keys with the values appended. All other parameters affect only estimates;
@@ -11,7 +12,7 @@ plans of their own, cached under the same keys with the values appended. All oth
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Hashable, Mapping, Sequence
 from contextlib import nullcontext, suppress
 from itertools import chain
 from typing import Final
@@ -19,10 +20,13 @@ from typing import Final
 from msgspec import Struct, field
 from msgspec.structs import replace
 
-from memoradb.core.cancellation import check_cancelled
+from memoradb.core.cancellation import check_cancelled, while_waiting
 from memoradb.core.errors import Cancelled, DeadlineExceeded, MemoraDBError, MemQLError, QueryTooComplex
 from memoradb.core.limits import PLAN_CACHE_TEXT_BYTES, STATEMENT_DEPTH_MAX
+from memoradb.core.single_flight import SingleFlight
+from memoradb.core.spaces import Spaces
 from memoradb.core.values import Value
+from memoradb.storage.store.spaces_cache import SpacesCache
 from memoradb.storage.view import GraphView
 
 from .as_of import Timed, take_apart
@@ -40,7 +44,7 @@ from .plan.logical import LogicalPlan
 from .plan.memo import remembering
 from .procedures.registry import ProcedureRegistry
 from .syntax.ast import StatementMode
-from .syntax.fingerprint import fingerprint, places_in_text
+from .syntax.fingerprint import Fingerprint, fingerprint, places_in_text
 from .syntax.text import statement_text
 from .types import Type
 
@@ -50,8 +54,8 @@ VARIANTS_MAX: Final = 32
 Dynamic labels are exempt, because their general plan cannot use an index.
 """
 
-GUARDED_MAX: Final = 64
-"""The sets of spaces whose plans are kept, least recently used first out."""
+PLAN_BYTES, PLAN_BYTES_A_CHARACTER, TEXT_BYTES = 5_000, 70, 800
+"""The memory of a cached plan, what each character of its statement adds, and that of a text that shares the plan."""
 
 _EXECUTE: Final = StatementMode.EXECUTE
 _COMMENT: Final = r"//[^\n]*+|(?>/\*.*?\*/)"
@@ -109,6 +113,14 @@ class Plans(Struct):
 
     by_text: PlanCache[Prepared] = field(default_factory=PlanCache)
     by_fingerprint: PlanCache[PlanChoice] = field(default_factory=PlanCache)
+    planning: SingleFlight = field(default_factory=SingleFlight)
+
+    @property
+    def memory_bytes(self) -> int:
+        """The estimated size. A text's lifted literals are at most as long as itself."""
+        plans, texts = self.by_fingerprint, self.by_text
+        of_plans = PLAN_BYTES * len(plans) + PLAN_BYTES_A_CHARACTER * plans.characters
+        return of_plans + TEXT_BYTES * (len(texts) + 1) + 2 * texts.characters
 
 
 class Preparation(Struct):
@@ -116,14 +128,14 @@ class Preparation(Struct):
 
     functions: FunctionRegistry
     procedures: ProcedureRegistry
+    spaces_cache: Callable[[], SpacesCache]
+    """Has the plans of guarded views. Names and estimates in a plan tell of the data that it was made for."""
     costs: Costs = DEFAULT_COSTS
     present: Plans = field(default_factory=Plans)
     past: Plans = field(default_factory=Plans)
     """The plans of AS OF statements, keyed without that clause, so that different points in time share them."""
     corrected: int = 0
     """The number of plans whose estimates proved wrong."""
-    _guarded: dict[object, Plans] = field(default_factory=dict)
-    """The plans of guarded views. Names and estimates in a plan tell of the data that it was made for."""
     _timed: PlanCache[Timed] = field(default_factory=PlanCache)
     _renewed_at: int = -1
     """The ``turn`` in which a plan was last renewed."""
@@ -153,7 +165,11 @@ class Preparation(Struct):
         plans = self.present if view.spaces is None and not past else self._plans(view, past)
         version = (view.schema_version, _size(view) if past else view.generation)
         prepared = plans.by_text.get(text, version)
-        if prepared is None and turn is not None and (previous := plans.by_text.previous(text, version)):
+        if (
+            prepared is None
+            and turn is not None
+            and (previous := plans.by_text.peek(text, (version[0], version[1] - 1)))
+        ):
             if self._renewed_at == turn:
                 prepared = previous
             self._renewed_at = turn
@@ -223,12 +239,7 @@ class Preparation(Struct):
     def _plans(self, view: GraphView, past: bool) -> Plans:
         if view.spaces is None:
             return self.past if past else self.present
-        key = view.spaces.read, view.spaces.hides_withheld, past
-        plans = self._guarded.pop(key, None) or Plans()
-        self._guarded[key] = plans
-        if len(self._guarded) > GUARDED_MAX:
-            self._guarded.pop(next(iter(self._guarded.copy())), None)
-        return plans
+        return self.spaces_cache().get_or_load(_key_of(view.spaces, past), lambda: (Plans(), TEXT_BYTES))
 
     def _by_fingerprint(
         self,
@@ -243,6 +254,32 @@ class Preparation(Struct):
         """Handle a miss in the first level. ``variant`` extends both keys; a new plan does not see ``unpinned``."""
         plans, key = self._plans(view, past), text + variant
         lifted = fingerprint(statement_text(text))
+
+        def prepare() -> Prepared:
+            prepared = plans.by_text.peek(key, version)  # another thread may have been quicker
+            return prepared or self._planned(plans, text, lifted, view, version, given, variant, unpinned)
+
+        if plans.by_fingerprint.peek(lifted.key + variant, version) is None:
+            prepared = plans.planning.run((lifted.key + variant, version), prepare, while_waiting)
+        else:
+            prepared = prepare()
+        if view.spaces is not None:
+            self.spaces_cache().resize(_key_of(view.spaces, past), plans, plans.memory_bytes)
+        return prepared
+
+    def _planned(
+        self,
+        plans: Plans,
+        text: str,
+        lifted: Fingerprint,
+        view: GraphView,
+        version: tuple[int, int],
+        given: Mapping[str, Value],
+        variant: str,
+        unpinned: Collection[str],
+    ) -> Prepared:
+        """Find or make the plan for a fingerprint, and enter it in both levels."""
+        key = text + variant
         choice = plans.by_fingerprint.get(lifted.key + variant, version)
         if choice is None:
             types = {name: type_of(value) for name, value in lifted.parameters.items()}
@@ -329,7 +366,7 @@ class Preparation(Struct):
         for plans in (self.present, self.past):
             plans.by_text.clear()
             plans.by_fingerprint.clear()
-        self._guarded.clear()
+        self.spaces_cache().remove_all(Plans)
         self._timed.clear()
 
     def metrics(self) -> dict[str, int | float]:
@@ -346,6 +383,10 @@ class Preparation(Struct):
             }
         found["plans_corrected"] = self.corrected
         return found
+
+
+def _key_of(spaces: Spaces, past: bool) -> tuple[type, Hashable]:
+    return Plans, (spaces.read, spaces.hides_withheld, past)
 
 
 def _with_stored_name(error: MemQLError, text: str, view: GraphView) -> MemQLError:

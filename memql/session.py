@@ -76,6 +76,8 @@ if TYPE_CHECKING:
     from memoradb.storage.engine import Engine
     from memoradb.storage.transactions.transaction import Isolation, Transaction
 
+    from .shared_plans import SharedPlans
+
 T = TypeVar("T")
 
 _COMPILED, _BATCH, _EXPLAIN = Engines.COMPILED, Engines.BATCH, StatementMode.EXPLAIN
@@ -119,7 +121,7 @@ class QueryEngine:
     def __post_init__(self) -> None:
         if self.storage.cipher is not None:
             self.temporary_files = EncryptedFiles(self.temporary_files)
-        self.preparation = Preparation(self.functions, self.procedures, self.costs)
+        self.preparation = Preparation(self.functions, self.procedures, self.storage.spaces_cache, self.costs)
         self.compiler = Compiler(self.functions, self.procedures)
         self.storage.cache_listeners.append(self.preparation.forget)  # plans keep summaries of stored values
         self.activity = Activity(self.storage)
@@ -252,11 +254,13 @@ class QueryEngine:
         transaction: Transaction | NestedTransaction | None = None,
         options: Options | None = None,
         caller: Context | None = None,
+        plans: SharedPlans | None = None,
     ) -> StatementResult:
         """Run one statement to completion, in ``transaction`` or with auto-commit.
 
         A failed statement leaves its transaction open, and has no effect beyond the batches that it has committed. A
-        statement issued by a procedure runs as part of the calling statement, ``caller``; see ``nested``.
+        statement issued by a procedure runs as part of the calling statement, ``caller``; see ``nested``. It
+        takes its plan from ``plans``, if these are given.
 
         Raises:
             MemoraDBError: any error from ``core.errors``.
@@ -291,7 +295,7 @@ class QueryEngine:
                     self._catch_up(CatchUp.ALWAYS, execution)
                 result = time_travel.run(self, execution, transaction)
             elif caller is not None:
-                result = nested.run(self, execution, caller)
+                result = nested.run(self, execution, caller, plans)
             elif transaction is not None:
                 result = self._in_transaction(execution, transaction)
             else:

@@ -67,6 +67,7 @@ from .store.prepared import ROWS_MIN, prepared
 from .store.replay import Replay
 from .store.search_indexes import is_vector, vector_index
 from .store.snapshot import Snapshot
+from .store.spaces_cache import SpacesCache
 from .transactions.contender import written_by
 from .transactions.contention import Contention
 from .transactions.disk_space import DiskSpace
@@ -822,6 +823,10 @@ class Engine:
             if self.size_quota is not None:
                 self.size_quota.forget()
         self.drop_caches()
+
+    def spaces_cache(self) -> SpacesCache:
+        """Return the cache for what is kept for restricted callers. A new store has a new one."""
+        return self.store.measured.by_spaces
 
     def drop_caches(self) -> None:
         """Call the ``cache_listeners``."""

@@ -15,6 +15,7 @@ from pyroaring import BitMap
 from memoradb.core.arrays import slots_of
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import BoolArray, Column, IntArray
+from memoradb.core.footprint import bitmap_bytes
 from memoradb.core.limits import BATCH_ROWS
 from memoradb.core.spaces import Spaces, SpaceSet
 from memoradb.core.values import Value
@@ -30,20 +31,18 @@ from .view import Direction, Element, Fact, RangeBound, Scored, Statistics
 if TYPE_CHECKING:
     from .text.reader import TextReader
 
-GUARDS_MAX: Final = 256
-"""The sets of spaces whose hidden elements a store remembers. A full cache is cleared."""
+STATE_BYTES: Final = 4_000
+"""The size of a guard's state without its bitmaps and masks."""
 
 
 def guarded(plain: Snapshot, spaces: Spaces, lineage: Lineage | None) -> Guarded:
     """Run ``Snapshot.guarded``."""
-    known, key = plain.store.measured.guards, (spaces.read, spaces.hides_withheld)
-    position, state = known.get(key, (-1, None))
+    known, key = plain.store.measured.by_spaces, (Guarded, (spaces.read, spaces.hides_withheld))
+    position, state = known.get(key) or (-1, None)
     if state is None or position != plain.position:
         state = _state(plain, hidden_in(plain, spaces, lineage, state["hidden"] if state else None))
         if plain.position > position:
-            if len(known) >= GUARDS_MAX:
-                known.clear()
-            known[key] = plain.position, state
+            known.put(key, (plain.position, state), _state_bytes(state))
         else:  # the searches of a later state may have passed over elements that still have a key here
             state["hidden"].users.clear()
     return Guarded(plain, spaces, state)
@@ -79,6 +78,14 @@ def _state(plain: Snapshot, hidden: Hidden) -> dict[str, Any]:
         "_labels_read": 0,
         "_made": {},
     }
+
+
+def _state_bytes(state: dict[str, Any]) -> int:
+    """Estimate the size of a state, with the masks and label sets that its readers will add."""
+    hidden: Hidden = state["hidden"]
+    bitmaps = [hidden.foreign, hidden.flagged, hidden.nodes, hidden.relationships, hidden.live]
+    bitmaps += [state[name] for name in ("_nodes", "_dead_nodes", "_dead_relationships")]
+    return STATE_BYTES + sum(map(bitmap_bytes, bitmaps)) + hidden.nodes_top + hidden.relationships_top
 
 
 class Guarded(Snapshot):

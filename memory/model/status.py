@@ -65,7 +65,7 @@ def has_lapsed(call: Call) -> str:
     if not stale:
         return f"({_HAS_EXPIRED})"
     nodes = view.ids(Element.NODE, np.array(stale, np.int64)).tolist()
-    return f"({_HAS_EXPIRED} OR id(m) IN {nodes} AND {_IS_CURRENT})"
+    return f"({_HAS_EXPIRED} OR id(m) IN {call.constant(nodes)} AND {_IS_CURRENT})"
 
 
 def has_status(call: Call, statuses: Iterable[str] = CURRENT) -> str:

@@ -170,7 +170,7 @@ def browse(
     kept = distinct + ("m, score" if searches else "m")
     text = f"{match}\nWHERE {where}\nWITH {kept} ORDER BY {ordering} SKIP $skip LIMIT $limit\nRETURN {LISTED}"
     memories = [listed(call, row) for row in call.rows(text, **parameters)]
-    return Page(memories, counts["state"].get(state, 0), counts, with_values(text, parameters))
+    return Page(memories, counts["state"].get(state, 0), counts, with_values(text, parameters | call.constants))
 
 
 def _counts(groups: list[tuple[Any, ...]], chosen: dict[str, str]) -> dict[str, dict[str, int]]:

@@ -329,7 +329,11 @@ def _reads(plan: LogicalNode) -> set[str]:
 
 
 def plan_statement(
-    statement: a.Statement, text: str, catalog: Catalog, parameter_types: Mapping[str, Type] | None = None
+    statement: a.Statement,
+    text: str,
+    catalog: Catalog,
+    parameter_types: Mapping[str, Type] | None = None,
+    with_remarks: bool = True,
 ) -> LogicalPlan:
     """Bind a statement and return its logical plan.
 
@@ -369,7 +373,7 @@ def plan_statement(
     if writes and may_write:
         root, may_write = as_writer(root), False
     kind = ("rw" if columns else "w") if writes else "r"
-    found = remarks(statement, text, catalog, builder.expressions.uses)
+    found = remarks(statement, text, catalog, builder.expressions.uses) if with_remarks else ()
     is_batched = builder.stages > 0 or builder.calls.only_commits(root)
     reads_files = builder.reads_files or Action.READ_FILES in builder.calls.actions
     of_calls = builder.calls.restart

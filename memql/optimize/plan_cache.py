@@ -32,6 +32,8 @@ class PlanCache(Generic[T]):
         self._entries_max = entries_max
         self._lock = threading.Lock()
         self.counters = CacheCounters()
+        self.characters = 0
+        """The total length of the keys."""
 
     def __len__(self) -> int:
         return len(self._entries)
@@ -52,22 +54,25 @@ class PlanCache(Generic[T]):
             pass
         return entry[1]
 
-    def previous(self, key: str, version: tuple[int, int]) -> T | None:
-        """Return the entry for ``key`` if it is from the generation just before ``version``, or else None."""
+    def peek(self, key: str, version: tuple[int, int]) -> T | None:
+        """Like ``get``, but do not count as a use."""
         entry = self._entries.get(key)
-        return entry[1] if entry is not None and entry[0] == (version[0], version[1] - 1) else None
+        return entry[1] if entry is not None and entry[0] == version else None
 
     def put(self, key: str, version: tuple[int, int], value: T) -> None:
         """Store ``value``, evicting the least recently used entry if the cache is full."""
         if len(key) > PLAN_CACHE_TEXT_BYTES:
             return
         with self._lock:
+            if key not in self._entries:
+                self.characters += len(key)
             self._entries[key] = (version, value)
             self._entries.move_to_end(key)
             while len(self._entries) > self._entries_max:
-                self._entries.popitem(last=False)
+                self.characters -= len(self._entries.popitem(last=False)[0])
 
     def clear(self) -> None:
         """Remove all entries."""
         with self._lock:
             self._entries.clear()
+            self.characters = 0

@@ -13,6 +13,7 @@ import numpy as np
 from msgspec import Struct, field
 from pyroaring import BitMap
 
+from memoradb.core.array_sets import is_in
 from memoradb.core.arrays import counted, slots_of
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import BoolArray, Column, ConstantColumn, IntArray, StringColumn
@@ -85,10 +86,11 @@ def inside(column: Column, spaces: SpaceSet) -> BoolArray:
     """Return a mask of the values of the property ``space`` that are in a set."""
     if isinstance(column, ConstantColumn):
         return np.full(len(column), column.value in spaces)
-    if isinstance(column, StringColumn):
-        codes, places = np.unique(column.codes, return_inverse=True)
-        names = StringColumn(codes, column.dictionary).values()
-        return np.array([name in spaces for name in names], np.bool_).take(places)
+    if isinstance(column, StringColumn) and len(spaces.names) < len(column):  # look up whichever are fewer
+        listed = [code for code in map(column.dictionary.code, spaces.names) if code >= 0]
+        if DEFAULT_SPACE in spaces.names:
+            listed.append(-1)
+        return is_in(column.codes.astype(np.int64), np.array(listed, np.int64)) != spaces.is_all_but
     return np.fromiter(map(spaces.__contains__, column.values()), np.bool_, len(column))
 
 

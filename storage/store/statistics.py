@@ -28,6 +28,7 @@ from ..graph.sums import MANY
 from ..view import LISTED_TYPES_MAX, Direction, Element, EndsLabelled, Follows, GraphView
 from .facts import ends_of, loops_of
 from .null_proofs import NullProofs
+from .spaces_cache import SpacesCache
 
 if TYPE_CHECKING:
     from .snapshot import Snapshot
@@ -214,8 +215,7 @@ class Measured:
         self.loops: tuple[int, dict[str | None, BitMap]] = (0, {})
         """(number of slots scanned, self-loops by type); see ``facts.loops_of``."""
         self.null_proofs = NullProofs()
-        self.guards: dict[object, tuple[int, dict[str, Any]]] = {}
-        """The newest position and state of each ``guard``."""
+        self.by_spaces = SpacesCache()
 
 
 class SnapshotStatistics(ViewStatistics):

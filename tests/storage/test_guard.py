@@ -142,7 +142,7 @@ def test_plans_are_made_anew_whenever_the_visible_nodes_or_relationships_have_do
 
 
 def test_a_store_remembers_the_latest_state_of_only_so_many_callers(monkeypatch):
-    monkeypatch.setattr(guard, "GUARDS_MAX", 2)
+    monkeypatch.setattr("memoradb.core.limits.SPACES_CACHE_BYTES", 3 * guard.STATE_BYTES)
     with memoradb.open() as db:
         empty = db.storage.snapshot()
         assert empty.guarded(ADA).hidden is empty.guarded(ADA).hidden
@@ -151,7 +151,8 @@ def test_a_store_remembers_the_latest_state_of_only_so_many_callers(monkeypatch)
         empty.guarded(ADA)
         db.storage.snapshot(Spaces.of("bo"))
         assert db.storage.snapshot(ADA).hidden is hidden
-        db.storage.snapshot(Spaces.of("cy"))
+        for name in ("bo", "cy"):
+            db.storage.snapshot(Spaces.of(name))
         assert db.storage.snapshot(ADA).hidden is not hidden
 
 
