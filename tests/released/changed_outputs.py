@@ -39,6 +39,7 @@ PRINTS_OTHERWISE = {
     ("4312983", "docs/memql/call.md", 47): "the version",
     ("4312983", "docs/memql/explain-profile.md", 97): "the length of a list is estimated through WITH",
     ("4312983", "docs/memql/explain-profile.md", 139): "the description of `straight_line`",
+    ("4312983", "docs/memql/merge.md", 97): "the hint for a null key names the property",
     ("4312983", "docs/memql/search.md", 47): "an index without options keeps stop words, and scores as Lucene",
     ("4312983", "docs/memql/search.md", 206): "an index without options keeps stop words",
     ("4312983", "docs/operations/cluster.md", 12): "the cluster's format",

@@ -46,7 +46,7 @@ def warn_of_null_maps(element: Element, slots: IntArray, values: list[Value], ma
 def warn_of_nan_keys(keys: Iterable[str], columns: Sequence[list[Any]], context: Context) -> None:
     """Count the rows of a MERGE that have NaN among their keys, which ``hashable`` has made a bare object."""
     masks = [
-        (key, list(map(is_, map(type, column), repeat(object))))
+        (key, np.fromiter(map(is_, map(type, column), repeat(object)), np.bool_, len(column)))
         for key, column in zip(keys, columns, strict=True)
         if object in map(type, column)
     ]
