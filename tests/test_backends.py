@@ -151,6 +151,12 @@ def test_columns_load_alike(db: Database, monkeypatch: pytest.MonkeyPatch) -> No
     assert db.execute("RETURN COUNT { () }, COUNT { ()-->() }").rows == [(3, 3)]
 
 
+def test_a_load_that_stores_nothing_leaves_no_constraint(db: Database) -> None:
+    with pytest.raises(errors.UniqueViolation):
+        db.import_nodes("P", {"id": [1, 1]}, key="id")
+    assert len(db.import_nodes("P", {"id": [1, 1]})) == 2
+
+
 def test_files_are_imported_and_exported_on_the_holders_machine(db: Database, mode: str, tmp_path: Path) -> None:
     if mode in ("wire", "http"):
         for use in (db.export_csv, db.import_jsonl, db.backup):

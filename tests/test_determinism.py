@@ -113,7 +113,6 @@ EXCEPTIONS: Final[dict[tuple[str, str], str]] = {
     ("core/spans.py", "hash"): "A node of a tree is hashed as its parts are; no order follows from it.",
     ("core/values.py", "hash"): "A path is hashed as its parts are; no order follows from it.",
     ("core/builds.py", "threading"): "A reader waits for a build in another thread; its answer is the same.",
-    ("core/cache.py", "threading"): "Two readers that miss the same entry compute it once.",
     ("core/temporal_python.py", "hash"): "A date is hashed as Python's is; no order follows from it.",
     ("core/cache.py", "hash"): "Decides what a cache keeps, never what it answers.",
     (

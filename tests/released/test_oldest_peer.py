@@ -119,7 +119,9 @@ def background_holder(release, store):
     "release",
     [*(pytest.param(release, marks=pytest.mark.rotating("old-releases")) for release in RELEASES[:-2]), *RELEASES[-2:]],
 )
-def test_a_background_holder_of_every_release_makes_way_and_is_stopped(home, release):
+def test_a_background_holder_of_every_release_makes_way_and_is_stopped(home, release, monkeypatch):
+    # A release that was just unpacked first compiles its modules and grammar, which takes long on a busy machine.
+    monkeypatch.setattr("memoradb.sharing.stopping.HOOK_SECONDS", 120)
     store = str(home / "store")
     with background_holder(release, store) as process:
         ended, running = stop(store)

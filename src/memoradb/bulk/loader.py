@@ -58,7 +58,7 @@ class BulkLoader:
         if key is not None:
             tables.require(key)
         done = 0
-        with self._unique((label,), key):
+        with self._unique((label,), key, lambda: done):
             for columns, rows in tables.parts(parts.PART_ROWS):
                 _require_key(columns, key, done)
                 self._create_nodes((label,), columns, rows, done)
@@ -83,7 +83,7 @@ class BulkLoader:
             raise ArgumentError(f"A key such as `{key}` identifies nodes of a label: give one.")
         _require_key(ready, key, 0)
         ids: list[int] = []
-        with self._unique(labels, key):
+        with self._unique(labels, key, lambda: len(ids)):
             for start in range(0, rows, parts.PART_ROWS):
                 stop = min(rows, start + parts.PART_ROWS)
                 part = {name: column.slice(start, stop) for name, column in ready.items()}
@@ -135,19 +135,14 @@ class BulkLoader:
         return error
 
     @contextmanager
-    def _unique(self, labels: Sequence[str], key: str | None) -> Generator[None]:
+    def _unique(self, labels: Sequence[str], key: str | None, loaded: Callable[[], int]) -> Generator[None]:
         """Make ``key`` unique in the first label. A load that fails without any node leaves no new constraint."""
-        if key is None or (name := self._create_constraint(labels[0], key)) is None:
-            yield
-            return
-        nodes = len(self._engine.snapshot().nodes_with_label(labels[0]))
+        name = None if key is None else self._create_constraint(labels[0], key)
         try:
             yield
         except (ConstraintError, MemQLError):
-            with signals.held(), self._engine.begin(exclusive=True) as transaction:
-                if len(transaction.view.nodes_with_label(labels[0])) == nodes:
-                    transaction.view.drop_index(name)
-                    transaction.commit()
+            if name is not None and not loaded():
+                self._execute("DROP CONSTRAINT $name IF EXISTS", {"name": name})
             raise
 
     def _create_constraint(self, label: str, key: str) -> str | None:

@@ -30,10 +30,11 @@ class StatementLoader(BulkLoader):
     def _settle(self) -> None:
         pass
 
-    def _ensure_unique(self, label: str, key: str | None) -> None:
-        if key is not None:
-            name, label, key = map(print_name, (f"unique_{label}_{key}", label, key))
-            self._execute(f"CREATE CONSTRAINT {name} IF NOT EXISTS FOR (n:{label}) REQUIRE n.{key} IS UNIQUE", {})
+    def _create_constraint(self, label: str, key: str) -> str | None:
+        name = f"unique_{label}_{key}"
+        rule = f"FOR (n:{print_name(label)}) REQUIRE n.{print_name(key)} IS UNIQUE"
+        result = self._execute(f"CREATE CONSTRAINT {print_name(name)} IF NOT EXISTS {rule}", {})
+        return name if result.summary.counters.constraints_added else None
 
     def _create_nodes(self, labels: Sequence[str], columns: Columns, rows: int, first_row: int) -> IntArray:
         node = "".join(f":{print_name(label)}" for label in labels)
