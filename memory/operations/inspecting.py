@@ -135,7 +135,7 @@ def inspect(call: Call, id: _Id) -> Inspected:
     known |= repeated
     similar = [other.id for other in similar_to(call, text, memory.space, 5, None) if other.id not in known]
     neighbours += [Neighbour(listed(call, row)) for row in call.rows(_SIMILAR, ids=similar)]
-    memql = with_values(_ONE, {"id": id})
+    memql = with_values(call, _ONE, {"id": id})
     wordings = wordings_of(call, id)[-_AROUND_MAX:]
     return Inspected(memory, text, session, title, about, details, conversation, neighbours, memql, wordings)
 
@@ -181,7 +181,7 @@ def history(call: Call, id: _Id, *, limit: Limit = 20) -> History:
     newest = revisions[::-1][:limit]
     for revision in newest:
         _cut_texts([values for values in (revision.before, revision.after) if isinstance(values.get("content"), str)])
-    return History(newest, len(revisions), with_values(_HISTORY, {"id": id}))
+    return History(newest, len(revisions), with_values(call, _HISTORY, {"id": id}))
 
 
 def _is_upgrade(call: Call, transaction: int) -> bool:

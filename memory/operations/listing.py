@@ -170,7 +170,7 @@ def browse(
     kept = distinct + ("m, score" if searches else "m")
     text = f"{match}\nWHERE {where}\nWITH {kept} ORDER BY {ordering} SKIP $skip LIMIT $limit\nRETURN {LISTED}"
     memories = [listed(call, row) for row in call.rows(text, **parameters)]
-    return Page(memories, counts["state"].get(state, 0), counts, with_values(text, parameters | call.constants))
+    return Page(memories, counts["state"].get(state, 0), counts, with_values(call, text, parameters))
 
 
 def _counts(groups: list[tuple[Any, ...]], chosen: dict[str, str]) -> dict[str, dict[str, int]]:
@@ -199,9 +199,10 @@ def listed(call: Call, row: Any) -> Listed:
     return Listed(str(values.pop("id")), values.pop("content", ""), **values)  # plain MemQL may have stored any type
 
 
-def with_values(text: str, parameters: dict[str, Any]) -> str:
+def with_values(call: Call, text: str, parameters: dict[str, Any]) -> str:
     """Replace a statement's parameters with literals, so that it runs as it is."""
     from memoradb.memql.syntax.print_expressions import print_string  # declarations must load without the parser
 
+    parameters = parameters | call.constants
     literals = {name: (print_string if isinstance(value, str) else str)(value) for name, value in parameters.items()}
     return re.sub(r"\$(\w+)", lambda found: literals[found[1]], text)

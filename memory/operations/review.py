@@ -177,7 +177,7 @@ def review(
         cases,
         total + hidden,
         call.rows(_ID, node=last)[0][0] if total else None,
-        with_values(f"{match}\n{_FIRST}", parameters),
+        with_values(call, f"{match}\n{_FIRST}", parameters),
         call.rows(f"{_EXPIRED}\n{_COUNTED}", **parameters)[0][0],
     )
 

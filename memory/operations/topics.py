@@ -78,4 +78,4 @@ def topics(
         for size in [sum(sizes.get(node, 0) for node in nodes)]
     ]
     ((total,),) = call.rows(f"{match}\nRETURN count(*)", **parameters)
-    return Topics(found.pop(0) if centre else None, found, total, with_values(text, parameters | call.constants))
+    return Topics(found.pop(0) if centre else None, found, total, with_values(call, text, parameters))

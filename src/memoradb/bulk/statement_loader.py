@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from typing import Any, Final
+from typing import Any, Final, cast
 
 import numpy as np
 
@@ -33,7 +33,7 @@ class StatementLoader(BulkLoader):
     def _create_constraint(self, label: str, key: str) -> str | None:
         name = f"unique_{label}_{key}"
         rule = f"FOR (n:{print_name(label)}) REQUIRE n.{print_name(key)} IS UNIQUE"
-        result = self._execute(f"CREATE CONSTRAINT {print_name(name)} IF NOT EXISTS {rule}", {})
+        result = cast("Any", self._execute(f"CREATE CONSTRAINT {print_name(name)} IF NOT EXISTS {rule}", {}))
         return name if result.summary.counters.constraints_added else None
 
     def _create_nodes(self, labels: Sequence[str], columns: Columns, rows: int, first_row: int) -> IntArray:
