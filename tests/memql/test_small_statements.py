@@ -3,6 +3,7 @@
 Calls show the loops in Python. The peak of allocated bytes shows arrays and lists as long as the graph or its names.
 """
 
+import time
 from functools import partial
 
 import pytest
@@ -15,14 +16,28 @@ from tests.memql.work import calls, peak_bytes
 PEOPLE = 4_000
 BYTES_IGNORED = 16_000
 """Less than half of a mask of the large graph. The shortest statements allocate so little that a ratio says nothing."""
+RUNS_MAX = 100
+WAKING_NS = 20_000
+"""The processor time from which other threads count as having run. Two readings of their time differ by less."""
+
+
+def other_threads_ns():
+    return time.process_time_ns() - time.thread_time_ns()
 
 
 def least(measure, databases, statement, case):
-    """Return the least of three runs, which leaves out planning and what only a rare run does, such as pruning."""
-    found = []
-    for _ in range(3):
+    """Return the least of three runs, which leaves out planning and what only a rare run does, such as pruning.
+
+    The peak includes what other threads allocate, so a run does not count while they work, as on a checkpoint.
+    """
+    found, counted = [], 0
+    while counted < 3 and len(found) < RUNS_MAX:
         with databases.prepared(statement, case) as run:
+            before_ns = other_threads_ns()
             found.append(measure(run))
+            is_disturbed = other_threads_ns() - before_ns > WAKING_NS
+        if measure is calls or not is_disturbed:
+            counted += 1
     return min(found)
 
 
@@ -48,7 +63,7 @@ def test_a_short_statement_costs_only_what_it_touches(tmp_path, monkeypatch):
             found += excesses(databases, name, calls, 0)
             if excesses(databases, name, peak_bytes, BYTES_IGNORED):
                 suspects.append(name)
-        # The peak includes what other threads allocate meanwhile, so an excess counts if it comes again later.
+        # Background work can outlast RUNS_MAX runs, so an excess counts if it comes again later.
         found += [line for name in suspects for line in excesses(databases, name, peak_bytes, BYTES_IGNORED)]
     assert not found, "\n".join(found)
 
