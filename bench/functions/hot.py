@@ -11,7 +11,6 @@ from typing import Any, Final
 import memoradb
 from bench.report import Row, alternate
 from memoradb.core.limits import QUERY_MEMORY_BYTES
-from memoradb.memql.compiled.tier import FIRST_CREDIT
 from memoradb.memql.options import Options
 
 from .calls import graph
@@ -101,14 +100,14 @@ def _milliseconds(database: memoradb.Database, text: str, given: dict[str, Any],
 
 
 def compare(clauses: Sequence[str], rounds: int) -> Iterator[Row]:
-    """Time each clause at each size, once its function has had the runs in which to lose its credit."""
+    """Time each clause at each size, from the run after the one that compiles it."""
     for rows, (kind, length) in product(ROW_COUNTS, LENGTHS.items()):
         with neighbourhood(rows, length) as database:
             for clause in clauses:
                 given = {name: value for name, value in parameters(length).items() if f"${name}" in clause}
                 mean = partial(_milliseconds, database, f"{NEIGHBOURS} {clause}", given)
                 mean(IN_BATCHES, 1)
-                mean(Options(), FIRST_CREDIT)
+                mean(Options(), 1)
                 works = {"hot": partial(mean, Options(), 1), "batches": partial(mean, IN_BATCHES, 1)}
                 times = alternate(works, rounds)
                 name = f"{clause} / {rows} {kind}".replace("|", r"\|")

@@ -22,7 +22,8 @@ if TYPE_CHECKING:
 SWITCH: Final = "straight_line"
 """The name among ``Options.disabled_rules`` that turns the compiler off."""
 
-FIRST_CREDIT: Final = 8
+FIRST_CREDIT: Final = 2
+"""Survives one unlucky run. With more, a statement that is always too large would waste its first hot runs."""
 CREDIT_MAX: Final = 32
 """A finished run earns one credit, and giving up costs one, since it wastes about as much time as finishing saves."""
 

@@ -63,7 +63,7 @@ def test_a_plan_is_tried_for_as_long_as_it_finishes_as_often_as_it_gives_up(db, 
 def test_a_hub_pauses_a_function_for_a_growing_but_bounded_number_of_runs(db, compiler, monkeypatch, text):
     monkeypatch.setattr(tier, "PAUSE_MAX", 16)
     text = f"MATCH (p:P {{id: $id}})-[:K]->(f) {text}"
-    for _ in range(50):
+    for _ in range(tier.FIRST_CREDIT + 42):
         assert len(db.execute(text, HUB)) == 999
     assert compiler.give_ups == tier.FIRST_CREDIT + 2
     for _ in range(tier.PAUSE_MAX + 10):
