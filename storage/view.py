@@ -266,6 +266,8 @@ class TextQuery(Struct, frozen=True):
     """The value of the only partition to search; ``(None,)`` is that of elements without one. Scores do not change."""
     explained: bool = False
     """Whether the hits need their ``parts`` and ``passages``."""
+    without_stop_words: bool = False
+    """Whether bare optional words that are stop words neither match nor score, even if the index holds them."""
 
 
 class TextHits(Scored, frozen=True):

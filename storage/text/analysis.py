@@ -7,16 +7,16 @@ text's variants follow all its terms. Both are cached by token, so a known word 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Container, Iterable
 from itertools import chain
 from typing import Final, TypeAlias, TypeVar
 
 from memoradb.core.pieces import checked
 
 from . import stemming
-from .detection import LANGUAGES, leading, votes_of
+from .detection import LANGUAGES, leading, stop_lists_for, votes_of
 from .stop_words import STOP_LISTS
-from .tokens import PIECE, fold, identifier_parts, lower, normalized, pieces
+from .tokens import PIECE, fold, identifier_parts, lower, normalized, pieces, tokens
 from .unspaced import UNSPACED, grams, korean_stems, topic_grams
 
 T = TypeVar("T")
@@ -86,10 +86,23 @@ class Analyzer:
         text = self._lower(normalized(text))
         return None if _is_unspaced(text) else fold(text) if self._folds else text
 
-    def query(self, text: str, tagged: bool = True) -> list[str]:
-        """Return the terms and variants to search for plain text."""
-        searched = (self.searched(self._split(piece), tagged) for piece in pieces(text))
-        return [term for some in searched for _, terms, variants in some for term in dict.fromkeys(terms + variants)]
+    def query(self, text: str, tagged: bool = True, ignored: Container[str] = ()) -> list[str]:
+        """Return the terms and variants to search for plain text, apart from those of the ``ignored`` tokens."""
+        found: list[str] = []
+        for piece in pieces(text):
+            for token, terms, variants in self.searched(self._split(piece), tagged):
+                if token not in ignored:
+                    found += dict.fromkeys(terms + variants)
+        return found
+
+    def stop_tokens(self, text: str) -> set[str]:
+        """Return a text's tokens that are stop words in its language, whether or not this analyzer drops them."""
+        if self._language in (None, "english"):  # the default analyzers get texts of any language
+            lists = stop_lists_for("".join(map(votes_of, checked(tokens(text)))))
+        else:
+            lists = [self._language]
+        stop_words = set(self._lower(" ".join(STOP_LISTS[name] for name in lists)).split())
+        return {token for token in checked(self._split(text)) if stop_words.issuperset(tokens(self._lower(token)))}
 
     def searched(self, asked: list[str], tagged: bool = True) -> list[tuple[str, Terms, Terms]]:
         """Return the tokens of a query that are worth searching, each with its terms and variants.
@@ -163,8 +176,8 @@ class VerbatimAnalyzer(Analyzer):
     def prefix(self, text: str) -> str:
         return text
 
-    def query(self, text: str, tagged: bool = True) -> list[str]:
-        return self(text)
+    def query(self, text: str, tagged: bool = True, ignored: Container[str] = ()) -> list[str]:
+        return [term for term in self(text) if term not in ignored]
 
     def _terms_of(self, token: str) -> Terms:
         return () if lower(token) in self.stop_words else (token,)
@@ -179,9 +192,9 @@ class KeywordAnalyzer(VerbatimAnalyzer):
     def phrase(self, text: str) -> list[str]:
         return self(text)
 
-    def query(self, text: str, tagged: bool = True) -> list[str]:
+    def query(self, text: str, tagged: bool = True, ignored: Container[str] = ()) -> list[str]:
         words = list(chain.from_iterable(map(self._split, pieces(text))))
-        return words if words == [text] else [text, *words]
+        return [term for term in (words if words == [text] else [text, *words]) if term not in ignored]
 
     def _analysed(self, text: str) -> tuple[list[str], list[str]]:
         return list(self._terms[text]) if len(text) <= PIECE else [text], []

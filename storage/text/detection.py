@@ -59,6 +59,12 @@ def votes_of(token: str) -> str:
     return (spelling and spelling.lastgroup) or ""
 
 
+def stop_lists_for(votes: str) -> list[str]:
+    """Return the stop lists for a text with these votes. English wins ties, and Russian has its own letters."""
+    leaders = leading(votes.replace("w", "e"))
+    return ["russian", *(["conversation"] if "e" in leaders else map(LANGUAGES.__getitem__, leaders))]
+
+
 def leading(votes: str) -> str:
     """Return the letters of the languages that have the most votes; all of them if there is no vote."""
     counts = list(map(votes.count, "egfs"))

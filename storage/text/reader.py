@@ -6,7 +6,7 @@ The operators of a query decide which *elements* match, by their own words. Its 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Container, Iterable, Sequence
 from typing import Final
 
 import numpy as np
@@ -141,7 +141,8 @@ class TextReader:
         k = corpus.size if k is None else min(k, corpus.size)
         if k <= 0:
             return TextHits(np.zeros(0, np.int64), np.zeros(0))
-        terms, matching = self._evaluated(corpus, parsed)
+        ignored = self.settings.analyze.stop_tokens(query.text) if query.without_stop_words else ()
+        terms, matching = self._evaluated(corpus, parsed, ignored)
         if matching is None and not all(term.weight for term in terms):
             matching = _elements(corpus, terms, None)
         if matching is not None:
@@ -163,17 +164,19 @@ class TextReader:
         fields, starts, stops = (self.version.columns[name].take(rows).tolist() for name in ("field", "start", "stop"))
         return list(zip(map(self.settings.fields.__getitem__, paced(fields)), starts, stops, strict=True))
 
-    def _evaluated(self, corpus: Corpus, query: Query) -> tuple[list[Postings], BitMap | None]:
+    def _evaluated(
+        self, corpus: Corpus, query: Query, ignored: Container[str] = ()
+    ) -> tuple[list[Postings], BitMap | None]:
         """Return the terms that score, and the elements that match; None if any of the terms suffices."""
         check_cancelled()
         if isinstance(query, Term):
             return self._postings(corpus, [query]), None
         must = [self._evaluated(corpus, part) for part in query.must]
-        should = [self._evaluated(corpus, part) for part in query.should if not isinstance(part, Term)]
+        should = [self._evaluated(corpus, part, ignored) for part in query.should if not isinstance(part, Term)]
         for terms, matching in should:
             if matching is not None:
                 terms[:] = [_within(corpus, term, matching) for term in terms]
-        should.append((self._postings(corpus, [part for part in query.should if isinstance(part, Term)]), None))
+        should.append((self._postings(corpus, [part for part in query.should if isinstance(part, Term)], ignored), None))
         terms = [term for some, _ in (*must, *should) for term in some]
         if not must and not query.must_not and all(matching is None for _, matching in should):
             return terms, None
@@ -187,7 +190,7 @@ class TextReader:
             matching = matching - _elements(corpus, *self._evaluated(corpus, part))
         return terms, matching
 
-    def _postings(self, corpus: Corpus, parts: Sequence[Term]) -> list[Postings]:
+    def _postings(self, corpus: Corpus, parts: Sequence[Term], ignored: Container[str] = ()) -> list[Postings]:
         """Return the boosted postings of words, prefixes and phrases."""
         settings, found = self.settings, list[Postings]()
         boosts: dict[tuple[int, ...], dict[str, float]] = {}
@@ -204,7 +207,7 @@ class TextReader:
             if part.prefix and (prefix := settings.analyze.prefix(part.text)) is not None:
                 terms = self.version.vocabulary.with_prefix(prefix)
             elif not part.phrase and not part.prefix:
-                terms = settings.analyze.query(part.text, self.version.vocabulary.has_tags)
+                terms = settings.analyze.query(part.text, self.version.vocabulary.has_tags, ignored)
             elif len(terms := settings.analyze.phrase(part.text)) > 1:
                 found.append(self._boosted(corpus.phrase(terms, fields), part.boost))
                 continue

@@ -145,6 +145,23 @@ def test_the_query_language(query: str, found: set[int]) -> None:
     assert set(an_index(TEXTS).reader(1).search(TextQuery(query, "syntax"), None).slots.tolist()) == found
 
 
+@pytest.mark.parametrize(
+    ("query", "same"),
+    [
+        ("What's the cat on?", "cat"),
+        ("(the dog) of", "dog"),
+        ("Wo ist die Katze?", "Katze"),
+        ("the war", "war"),
+        ("of the", ""),
+        *((query, query) for query in ('"the cat"', "+the dog", "cat -on", "the*")),
+    ],
+)
+def test_a_query_can_leave_out_its_optional_stop_words(query: str, same: str) -> None:
+    reader = an_index([*TEXTS, ("die Katze", None), ("wo ist", "what's war")]).reader(1)
+    found, expected = reader.search(TextQuery(query, without_stop_words=True)), reader.search(same)
+    assert (found.slots.tolist(), found.scores.tolist()) == (expected.slots.tolist(), expected.scores.tolist())
+
+
 def test_a_boosted_term_counts_more() -> None:
     index = an_index([("cat", None), ("dog", None)])
     assert index.reader(1).search("cat dog^3", None).slots.tolist() == [1, 0]
