@@ -287,7 +287,7 @@ class SearchArm(Struct, frozen=True):
 class Ranking(Struct, frozen=True):
     """What a search asks of its indexes, and the columns in which it describes each hit.
 
-    ``fusion`` is ``RANK`` or ``SCORE``, or None for the scores of a single index. Without ``limit``, all hits count.
+    ``fusion`` is what follows ``FUSE BY``, or None for the scores of a single index. Without ``limit``, all hits count.
     """
 
     arms: tuple[SearchArm, ...]

@@ -74,7 +74,7 @@ class SearchOutput(Syntax, frozen=True):
 
 
 class Search(Syntax, frozen=True):
-    """``SEARCH n IN (arms [FUSE BY RANK | SCORE] [WHERE ...] [LIMIT 5]) [outputs]``."""
+    """``SEARCH n IN (arms [FUSE BY RANK | SCORE | RELATIVE SCORE] [WHERE ...] [LIMIT 5]) [outputs]``."""
 
     variable: Variable
     arms: tuple[SearchArm, ...]

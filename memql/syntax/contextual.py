@@ -201,7 +201,7 @@ def _search(row: Retagger, i: int, _: str) -> None:
         elif (
             (word == "FOR" and row.type(j - 2) == "INDEX")
             or (word in ("PLAIN", "SYNTAX", "WEIGHT", "FUSE") and follows_operand)
-            or (word in ("RANK", "SCORE") and before == "BY")
+            or (word in ("RANK", "RELATIVE", "SCORE") and before in ("BY", "RELATIVE"))
         ):
             types[j] = word
     while end > 0 and row.word(end + 1) in ("SCORE", "PARTS", "PASSAGE") and row.type(end + 2) == "AS":
@@ -480,7 +480,7 @@ _TAGS: Final = {
 
 CONTEXTUAL: Final = frozenset(
     "EXPLAIN PROFILE VERBOSE CYPHER SHOW DROP INDEX CONSTRAINT IF FOR OPTIONS REQUIRE SCORE CSV HEADERS FROM "
-    "ASSERT FIELDTERMINATOR TERMINATE PLAIN SYNTAX WEIGHT FUSE RANK PARTS PASSAGE "
+    "ASSERT FIELDTERMINATOR TERMINATE PLAIN SYNTAX WEIGHT FUSE RANK RELATIVE PARTS PASSAGE "
     "CONCURRENT TRANSACTION OF ROWS ROW ERROR CONTINUE BREAK FAIL REPORT STATUS TYPED LABELED GROUPS PATH PATHS "
     "NONE SINGLE REDUCE EXISTS COUNT COLLECT SHORTESTPATH ALLSHORTESTPATHS RELATIONSHIPS ELEMENTS "
     "VECTOR FULLTEXT RANGE TEXT POINT LOOKUP NORMALIZED ALLREDUCE BOTH LEADING TRAILING".split()

@@ -99,7 +99,7 @@ class Lower(LowerExpressions):
         return a.SearchArm(a.SearchKind(kind.type), chosen, query, mode and mode.type, weight, span=span_of(c))
 
     def fusion(self, c: list[Any]) -> str:
-        return c[2].type
+        return " ".join(word.type for word in c[2:])
 
     def search_outputs(self, c: list[Any]) -> tuple[a.SearchOutput, ...]:
         return tuple(c[::2])

@@ -1,4 +1,4 @@
-"""Query vector and full-text indexes for one row of a search, and fuse their rankings."""
+"""Query vector and full-text indexes for one row of a search."""
 
 from __future__ import annotations
 
@@ -12,7 +12,6 @@ from msgspec.structs import replace
 from pyroaring import BitMap
 
 from memoradb.core import limits
-from memoradb.core.arrays import distinct
 from memoradb.core.batch import Batch
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import Column, FloatArray, IntArray, Kind, ListColumn, TypedColumn
@@ -28,13 +27,11 @@ from ...plan.nodes import Ranking, SearchArm
 from ...plan.properties import expressions_of
 from ...syntax.suggest import did_you_mean
 from ..runtime.context import Context
+from .fusion import fused, probes_for
 from .index_contents import explain_no_hits
 
 FUSED_HITS_MIN: Final = 50
 """The hits that each index offers to a fusion, unless LIMIT is larger."""
-
-RANK_OFFSET: Final = 60
-"""The constant of reciprocal rank fusion (Cormack, Clarke and Büttcher 2009)."""
 
 EXPLAINED_ROWS: Final = 1_024
 """The rows in a batch with parts or passages, which are built one by one."""
@@ -157,11 +154,12 @@ class Ranker:
         search = best or Probe.best
         if ranking.fusion is not None:
             depth = limit and max(limit, FUSED_HITS_MIN)
+            probes = probes_for(ranking.fusion, probes)
             offers = [search(probe, depth) for probe in probes]
             for probe, offer in zip(probes, offers, strict=True):
                 if not len(offer.slots):
                     probe.explain_no_hits(context)
-            return _fused(probes, offers, ranking.fusion, limit)
+            return Hits(*fused(ranking.fusion, probes, offers, limit), probes)
         is_one_batch = best is None and limit is not None and limit <= EXPLAINED_ROWS
         explained = probes[0].explained(limit) if self._explains and is_one_batch else None
         found = explained or search(probes[0], limit)
@@ -209,24 +207,6 @@ def _probe(arm: SearchArm, values: dict[int, Value], view: GraphView) -> Probe |
     if partition is not None and not equals(*partition, *partition):  # null and NaN equal nothing
         return None
     return Probe(view, arm.index, TextQuery(query, arm.mode, partition), weight)
-
-
-def _fused(probes: list[Probe], offers: list[Scored], fusion: str, limit: int | None) -> Hits:
-    """Rank the elements that any probe offers by the sum of their weighted reciprocal ranks or scores."""
-    slots = distinct(np.concatenate([offer.slots for offer in offers]))
-    shares = np.zeros((len(probes), len(slots)))
-    for probe, offer, share in zip(probes, offers, shares, strict=True):
-        if fusion == "RANK":
-            share[slots.searchsorted(offer.slots)] = 1.0 / (RANK_OFFSET + 1 + np.arange(len(offer.slots)))
-        elif len(offer.slots):
-            # An element that only another index offers still has a score in this one.
-            scored = offer if len(offer.slots) == len(slots) else probe.best(len(slots), bitmap_of(slots))
-            scale = (offer.scores[0] or 1.0) if isinstance(probe.query, TextQuery) else 1.0
-            share[slots.searchsorted(scored.slots)] = scored.scores / scale
-        share *= probe.weight
-    scores = shares.sum(axis=0)
-    order = np.argsort(-scores, kind="stable")[:limit]
-    return Hits(slots[order], scores[order], shares[:, order], probes)
 
 
 def _parts_by_term(found: TextHits, slots: IntArray) -> Column:

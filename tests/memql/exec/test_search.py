@@ -80,8 +80,10 @@ def fused(near, words, by, k):
     depth = max(k, 50)
     scores = dict.fromkeys(sorted(i for i, _ in near[:depth] + words[:depth]), 0.0)
     for hits, weight in ((near, 1), (words, 0.3)):
-        for rank, (i, score) in enumerate(hits, 1):
-            if by == "RANK" and rank <= depth:
+        first_ranks = {}
+        for place, (i, score) in enumerate(hits, 1):
+            rank = first_ranks.setdefault(score, place)
+            if by == "RANK" and rank <= depth and i in scores:
                 scores[i] += weight / (60 + rank)
             elif by == "SCORE" and i in scores:
                 scores[i] += weight * score / (words[0][1] if hits is words else 1)

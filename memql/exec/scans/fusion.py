@@ -1,0 +1,84 @@
+"""Fuse the hits of several indexes into one ranking.
+
+Each index *offers* its best hits, and the elements of all offers are the *candidates*. Each index then scores every
+candidate, and the method of fusion turns these scores into that index's *shares* of the final scores.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Final
+
+import numpy as np
+from msgspec.structs import replace
+
+from memoradb.core.arrays import distinct
+from memoradb.core.columns import FloatArray, IntArray
+from memoradb.storage.graph.bitmaps import bitmap_of
+from memoradb.storage.view import Scored, TextQuery
+
+if TYPE_CHECKING:
+    from .search_request import Probe
+
+RANK_OFFSET: Final = 60
+"""The constant of reciprocal rank fusion (Cormack, Clarke and Büttcher 2009)."""
+
+
+def probes_for(method: str, probes: list[Probe]) -> list[Probe]:
+    """Return the probes as a method of fusion searches them.
+
+    Relative scores give the best text hit its index's whole weight, even if it shares only "the" with the question. So
+    stop words do not count there, as long as a vector can rank the candidates instead.
+    """
+    if method != "RELATIVE SCORE" or all(map(_is_text, probes)):
+        return probes
+    return [_without_stop_words(probe) for probe in probes]
+
+
+def fused(
+    method: str, probes: Sequence[Probe], offers: Sequence[Scored], limit: int | None
+) -> tuple[IntArray, FloatArray, FloatArray]:
+    """Return the slots and scores of the best candidates, and their shares with a row for each probe."""
+    slots = distinct(np.concatenate([offer.slots for offer in offers]))
+    shares = np.zeros((len(probes), len(slots)))
+    for probe, offer, share in zip(probes, offers, shares, strict=True):
+        if not len(offer.slots):
+            continue
+        scored = offer if len(offer.slots) == len(slots) else probe.best(len(slots), bitmap_of(slots))
+        if method == "RANK":
+            values = _reciprocal_ranks(scored.scores, len(offer.slots))
+        elif _is_text(probe):
+            values = scored.scores / (scored.scores[0] or 1.0)
+        elif method == "SCORE":
+            values = scored.scores
+        else:
+            values = _scaled(scored.scores, len(offer.slots))
+        share[slots.searchsorted(scored.slots)] = probe.weight * values
+    scores = shares.sum(axis=0)
+    order = np.argsort(-scores, kind="stable")[:limit]
+    return slots[order], scores[order], shares[:, order]
+
+
+def _reciprocal_ranks(scores: FloatArray, offered: int) -> FloatArray:
+    """Return the shares of descending scores. Equal ones have the rank of the first, even beyond the offer.
+
+    >>> _reciprocal_ranks(np.array([9.0, 5.0, 5.0, 1.0]), 2).tolist() == [1 / 61, 1 / 62, 1 / 62, 0]
+    True
+    """
+    ranks = 1 + np.searchsorted(-scores, -scores)
+    return np.where(ranks <= offered, 1.0 / (RANK_OFFSET + ranks), 0.0)
+
+
+def _scaled(scores: FloatArray, offered: int) -> FloatArray:
+    best, worst = scores[0], scores[-1]
+    return np.ones(len(scores)) if best == worst else (scores - worst) / (best - worst)
+
+
+def _is_text(probe: Probe) -> bool:
+    return isinstance(probe.query, TextQuery)
+
+
+def _without_stop_words(probe: Probe) -> Probe:
+    if not isinstance(probe.query, TextQuery):
+        return probe
+    return replace(probe, query=replace(probe.query, without_stop_words=True))
