@@ -13,7 +13,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from memoradb.consensus.raft.membership import Change, Configuration
-from memoradb.consensus.raft.messages import FORMAT, SPARSE_CHECKPOINT_FORMAT, SPLIT_IDS_FORMAT
+from memoradb.consensus.raft.messages import DOCUMENTS_FORMAT, FORMAT, SPARSE_CHECKPOINT_FORMAT, SPLIT_IDS_FORMAT
 from memoradb.core.errors import CorruptionError
 from memoradb.storage.checkpoint import manifest
 
@@ -59,8 +59,10 @@ class Roster(Struct, frozen=True):
     @property
     def checkpoint_format(self) -> int:
         """The newest format of checkpoints that every member can read."""
-        if self.format >= SPLIT_IDS_FORMAT:
+        if self.format >= DOCUMENTS_FORMAT:
             return manifest.FORMAT
+        if self.format >= SPLIT_IDS_FORMAT:
+            return manifest.TERMS_ONLY_FORMAT
         return manifest.UNSPLIT_IDS_FORMAT if self.format >= SPARSE_CHECKPOINT_FORMAT else manifest.DENSE_FORMAT
 
     def listing(self, number: int, listing: Listing) -> Roster:

@@ -9,6 +9,7 @@ members use defaults when they are absent. This allows rolling upgrades.
     format 4   no new messages; the upgrades of stored memories
     format 5   no new messages; checkpoints of format 4
     format 6   no new messages; checkpoints of format 5
+    format 7   no new messages; checkpoints of format 6
 
 A feature that all members must understand stays off until they do: a leader quiesces only if all report format 2.
 """

@@ -201,6 +201,9 @@ RESULT_IDLE_SECONDS: Final = 600
 STALL_SECONDS: Final = 30
 """Seconds in which a request or result must end or advance by 256 KiB. Otherwise its connection is closed."""
 
+TEXT_PATTERN_STEPS_MAX: Final = 500_000
+"""Maximum steps to compile a wildcard or regular expression of a full-text query."""
+
 SLOTS_MAX: Final = 2_000_000_000
 """Maximum nodes, and maximum relationships, that are ever created in one database. Deleted ones count too."""
 

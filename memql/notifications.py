@@ -86,6 +86,13 @@ class NotificationKind(Enum):
         "GENERIC",
         "An index in which the search can find nothing",
     )
+    OPERATOR_READ_AS_TEXT = _Kind(
+        "Neo.ClientNotification.Statement.OperatorReadAsText",
+        "03M05",
+        "INFORMATION",
+        "GENERIC",
+        "An operator of Lucene that a full-text search reads as text",
+    )
     OTHER_SPELLING = _Kind(
         "Neo.ClientNotification.Statement.OtherSpelling",
         "03M04",

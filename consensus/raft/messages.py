@@ -16,8 +16,10 @@ from .membership import Configuration
 NOBODY: Final = 0
 """The id that stands for "no member"."""
 
-FORMAT: Final = 6
+FORMAT: Final = 7
 """The latest format that this version supports; see ``consensus.codec``."""
+DOCUMENTS_FORMAT: Final = 7
+"""The first format in which all members can read checkpoints with the written words of full-text indexes."""
 SPLIT_IDS_FORMAT: Final = 6
 """The first format in which all members can read checkpoints that keep the ids in several files."""
 SPARSE_CHECKPOINT_FORMAT: Final = 5

@@ -11,7 +11,7 @@ from memoradb.core.semantics import type_name
 from memoradb.core.values import NodeRef, RelationshipRef, Value
 from memoradb.core.vectors import as_floats
 from memoradb.storage.samples import untracked
-from memoradb.storage.view import Element, IndexKind, Scored
+from memoradb.storage.view import Element, IndexKind, Scored, TextQuery
 
 from ..syntax.print_expressions import print_name
 from .registry import Rows, Table, procedure
@@ -135,6 +135,7 @@ def query_text(context: Context, index: Value, text: Value, options: Value = Non
     """Find the nodes that match a full-text query. The options are `skip` and `limit`."""
     from ..exec.scans.index_contents import explain_no_hits
     from ..exec.scans.search_request import find_index, wanted
+    from ..exec.scans.text_syntax import explain_syntax
 
     definition = find_index(context.view, index, IndexKind.FULLTEXT)
     _check_element(definition.element, name, index)
@@ -145,6 +146,7 @@ def query_text(context: Context, index: Value, text: Value, options: Value = Non
         return None if given is None else wanted(int(given) if is_whole else given, f"`{key}`")
 
     skip, limit = count("skip") or 0, count("limit")
+    explain_syntax(context, definition, TextQuery(text))
     hits = context.view.text_search(index, text, limit and skip + limit)
     if not len(hits.slots):
         explain_no_hits(context, definition)

@@ -19,7 +19,7 @@ from memoradb.core.version import __version__
 from .keys import Keys
 from .ring import Ring
 
-PROTOCOL: Final = 3
+PROTOCOL: Final = 4
 """Rises when a release cannot share databases with the servers of earlier ones, as with a new directory format."""
 
 ASKING_SECONDS: Final = 0.2

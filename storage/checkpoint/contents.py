@@ -30,7 +30,7 @@ from ..store.search_indexes import is_fulltext, is_vector
 from ..store.snapshot import Snapshot
 from ..view import ERASURES, Element, IndexDefinition, IndexKind, definition_from_value, definition_to_value
 from .adjacency import AdjacencyPin, load_adjacency
-from .manifest import DENSE_FORMAT, FORMAT, UNSPLIT_IDS_FORMAT
+from .manifest import DENSE_FORMAT, FORMAT, TERMS_ONLY_FORMAT, UNSPLIT_IDS_FORMAT
 
 _FOLDERS: Final = {Element.NODE: "nodes", Element.RELATIONSHIP: "edges"}
 _ROWS: Final = "edges/rows"
@@ -90,7 +90,11 @@ def dump(pin: Pin) -> Iterator[Section]:
     if snapshot.notes:
         yield Section("nodes/notes", {"notes": np.frombuffer(encode(snapshot.notes), np.uint8)}, {})
     for i, index in enumerate(pin.indexes.values()):
-        yield from index.dump(_index_section(index.definition, i), snapshot.position)
+        prefix = _index_section(index.definition, i)
+        if is_fulltext(index):
+            yield from index.dump(prefix, snapshot.position, with_written=pin.format > TERMS_ONLY_FORMAT)
+        else:
+            yield from index.dump(prefix, snapshot.position)
         snapshot.check_undo()
 
 

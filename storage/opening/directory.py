@@ -45,10 +45,10 @@ from ..log.superblock import NAMES as SUPERBLOCKS
 if TYPE_CHECKING:
     from ..disk.cipher import Cipher
 
-FORMAT: Final = 5
-FORMATS_READ: Final = (1, 2, 3, 4, FORMAT)
+FORMAT: Final = 6
+FORMATS_READ: Final = (1, 2, 3, 4, 5, FORMAT)
 """Format 2 adds origins and packed lists to the log, and manifests of format 3. Format 3 adds salted, replaced and
-encrypted payloads. Formats 4 and 5 add manifests of the same number."""
+encrypted payloads. Formats 4 to 6 add manifests of the same number."""
 MEMBER_FORMAT: Final = 102
 """The format of a cluster member's directory. Releases without clusters refuse it, so they cannot fork the log. What a
 member may write depends on the format that its cluster has finalized."""

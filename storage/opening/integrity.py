@@ -130,6 +130,7 @@ def _index(store: GraphStore, index: Index) -> Iterator[str]:
     if isinstance(index, (RangeIndex, CompositeIndex)):
         yield from _sought(index, slots, values, store.position)
     elif isinstance(index, FulltextIndex):
+        index.complete_written_words(store)
         held, expected = index.contents(), fresh.contents()
         if held != expected:
             wrong = next(slot for slot in sorted({*held, *expected}) if held.get(slot) != expected.get(slot))

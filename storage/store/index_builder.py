@@ -1,4 +1,4 @@
-"""Background builds of large indexes and of vector graphs, which do not block writers.
+"""Background builds of large indexes, vector graphs and written words, which do not block writers.
 
 Only an open database has a builder. Historical views fill indexes synchronously and build no graphs.
 Closing discards an unfinished build, or the current step of a graph. Recovery leaves it to the next builder.
@@ -24,7 +24,7 @@ from ..index.declared import POSTPONED
 from ..index.index import Index
 from ..index.populating import ONLINE_ROWS_MIN, PopulatingIndex
 from ..index.rebuilt import RebuiltIndex
-from .search_indexes import is_vector, vector_index
+from .search_indexes import fulltext, is_fulltext, is_vector, vector_index
 
 if TYPE_CHECKING:
     from .graph_store import GraphStore
@@ -108,10 +108,12 @@ class IndexBuilder:
         self.renew()
 
     def renew(self) -> None:
-        """Start work on the graphs of the vector indexes that need it. Any thread may call this."""
+        """Start work on the graphs and written words that indexes lack. Any thread may call this."""
         for index in self._store.indexes.values():
             if is_vector(index) and index not in self._threads and index.is_due(self._store.position):
                 self._spawn(index, partial(self._link, index))
+            elif is_fulltext(index) and index.lacks_written_words:
+                self._spawn(index, partial(self._add_written_words, index))
 
     def is_building(self, name: str | None) -> bool:
         """Return whether a thread is working on an index, or on any if ``name`` is None."""
@@ -159,6 +161,24 @@ class IndexBuilder:
                 give_back_freed_memory()  # the previous image and the library's working copy
         if index.unsaved_rows >= UNSAVED_ROWS_MAX:
             self.on_built()
+        return True
+
+    def _add_written_words(self, index: fulltext.FulltextIndex) -> bool:
+        """Complete an index of an earlier release. A search that needs the words meanwhile helps to add them."""
+        self._stopping.wait(RESUME_SECONDS)
+        try:
+            while index.lacks_written_words:
+                check_cancelled()
+                with suppress(SnapshotTooOld):
+                    index.add_written_words(self._store.head())
+                self._stopping.wait(TURN_SECONDS)
+        except Cancelled:
+            return False
+        except Exception as error:
+            self._report("index", index, error)
+            return False
+        self.failures.succeeded("index", index.definition.name)
+        self.on_built()
         return True
 
     def _report(self, task: Task, index: Index, error: Exception) -> None:

@@ -8,7 +8,9 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Container, Iterable
+from functools import reduce
 from itertools import chain
+from operator import iconcat
 from typing import Final, TypeAlias, TypeVar
 
 from memoradb.core.pieces import checked
@@ -16,7 +18,7 @@ from memoradb.core.pieces import checked
 from . import stemming
 from .detection import LANGUAGES, leading, stop_lists_for, votes_of
 from .stop_words import STOP_LISTS
-from .tokens import PIECE, fold, identifier_parts, lower, normalized, pieces, tokens
+from .tokens import ASCII_PARTS, PIECE, fold, identifier_parts, lower, normalized, pieces, tokens
 from .unspaced import UNSPACED, grams, korean_stems, topic_grams
 
 T = TypeVar("T")
@@ -26,7 +28,7 @@ _CACHED_MAX: Final = 131_072
 """Maximum entries in a token cache; about 25 MB."""
 
 
-class _Cache(dict[str, T]):
+class TokenCache(dict[str, T]):
     """The results of a function of tokens. Long tokens, such as Chinese sentences, seldom recur and are not kept."""
 
     def __init__(self, compute: Callable[[str], T]) -> None:
@@ -34,19 +36,21 @@ class _Cache(dict[str, T]):
 
     def __missing__(self, token: str) -> T:
         found = self._compute(token)
-        if len(token) <= (4 if _is_unspaced(token) else 30):
+        if len(token) <= (4 if is_unspaced(token) else 30):
             if len(self) >= _CACHED_MAX:
                 self.clear()
             self[token] = found
         return found
 
 
-def _is_unspaced(token: str) -> bool:
+def is_unspaced(token: str) -> bool:
+    """Return whether a token has letters of a script that is indexed by characters."""
     return not token.isascii() and UNSPACED.search(token) is not None
 
 
-def _looked_up(cache: _Cache[Terms], found: Iterable[str]) -> Iterable[str]:
-    return chain.from_iterable(map(cache.__getitem__, found))
+def looked_up(cache: TokenCache[Terms], found: Iterable[str]) -> list[str]:
+    """Concatenate what a cache has for some tokens. Extending a list is faster than chaining such short tuples."""
+    return reduce(iconcat, map(cache.__getitem__, found), [])
 
 
 class Analyzer:
@@ -69,7 +73,7 @@ class Analyzer:
         self._split, self._language, self._folds = split, language, folds
         self._root = stemming.ROOTS.get(language or "")
         self.stop_words = frozenset(self._lower(normalized(word)) for word in stop_words)
-        self._terms, self._variants = _Cache(self._terms_of), _Cache(self._variants_of)
+        self._terms, self._variants = TokenCache(self._terms_of), TokenCache(self._variants_of)
 
     def __call__(self, text: str) -> list[str]:
         """Return what an index holds of a text: its terms in order, then its variants."""
@@ -79,12 +83,20 @@ class Analyzer:
 
     def phrase(self, text: str) -> list[str]:
         """Return the terms that are adjacent in every text that contains this one."""
-        return list(_looked_up(self._terms, self._split(text))) if len(text) <= PIECE else self._analysed(text)[0]
+        return looked_up(self._terms, self._split(text)) if len(text) <= PIECE else self._analysed(text)[0]
 
-    def prefix(self, text: str) -> str | None:
-        """Return the start of a word as terms spell it, or None if it must be searched as a phrase."""
-        text = self._lower(normalized(text))
-        return None if _is_unspaced(text) else fold(text) if self._folds else text
+    def spelled(self, text: str) -> str:
+        """Fold the case of normalised text, and its accents if this analyzer ignores them."""
+        text = self._lower(text)
+        return fold(text) if self._folds else text
+
+    def unstemmed(self, text: str) -> list[str]:
+        """Return the tokens of a text and their parts, as they are written."""
+        return [word for token in self._split(text) for word in (token, *self._parts(token))]
+
+    def is_stop_word(self, token: str) -> bool:
+        """Return whether this analyzer drops a token."""
+        return self._lower(token) in self.stop_words
 
     def query(self, text: str, tagged: bool = True, ignored: Container[str] = ()) -> list[str]:
         """Return the terms and variants to search for plain text, apart from those of the ``ignored`` tokens."""
@@ -112,26 +124,26 @@ class Analyzer:
         topic = [
             (token, terms, self._variants[token])
             for token in checked(asked)
-            if (terms := self._by_script(token, topic_grams) if _is_unspaced(token) else self._terms[token])
+            if (terms := self._by_script(token, topic_grams) if is_unspaced(token) else self._terms[token])
         ]
         return topic or [(token, terms, ()) for token in checked(asked) if (terms := self._terms[token])]
 
     def _analysed(self, text: str) -> tuple[list[str], list[str]]:
         if len(text) <= PIECE:
             found = self._split(text)
-            return list(_looked_up(self._terms, found)), self._variants_in(text, found)
+            return looked_up(self._terms, found), self._variants_in(text, found)
         whole: tuple[list[str], list[str]] = [], []
-        shared = _Cache(str)  # one object per distinct term, or 10 MB of Chinese would take 500 MB
+        shared = TokenCache(str)  # one object per distinct term, or 10 MB of Chinese would take 500 MB
         for piece in pieces(text):
             for so_far, more in zip(whole, self._analysed(piece), strict=True):
                 so_far.extend(more if piece.isascii() else map(shared.__getitem__, more))
         return whole
 
     def _variants_in(self, text: str, found: list[str]) -> list[str]:
-        return [] if self._root is None and text.isascii() else list(_looked_up(self._variants, found))
+        return [] if self._root is None and text.isascii() else looked_up(self._variants, found)
 
     def _terms_of(self, token: str) -> Terms:
-        if _is_unspaced(token):
+        if is_unspaced(token):
             return () if token in self.stop_words else self._by_script(token, grams)
         words = map(self._lower, (token, *self._parts(token)))
         return tuple([self._stem(word) for word in words if word not in self.stop_words])
@@ -145,9 +157,9 @@ class Analyzer:
         return tuple(found)
 
     def _variants_of(self, token: str) -> Terms:
-        if len(token) > stemming.WORD_MAX or self._lower(token) in self.stop_words:
+        if len(token) > stemming.WORD_MAX or self.is_stop_word(token):
             return ()
-        if _is_unspaced(token):
+        if is_unspaced(token):
             return tuple(korean_stems(token))
         root = self._root and self._root(token)
         return (root,) if root and root not in self._terms[token] else ()
@@ -173,7 +185,7 @@ class AddressAnalyzer(Analyzer):
 class VerbatimAnalyzer(Analyzer):
     """Takes tokens as they are written."""
 
-    def prefix(self, text: str) -> str:
+    def spelled(self, text: str) -> str:
         return text
 
     def query(self, text: str, tagged: bool = True, ignored: Container[str] = ()) -> list[str]:
@@ -200,7 +212,6 @@ class KeywordAnalyzer(VerbatimAnalyzer):
         return list(self._terms[text]) if len(text) <= PIECE else [text], []
 
 
-_PARTS: Final = re.compile(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+|\d+")
 _PART_LENGTH_MIN: Final = 3
 
 
@@ -215,7 +226,7 @@ class ConversationAnalyzer(Analyzer):
 
     def __init__(self, split: Callable[[str], list[str]], stop_words: Iterable[str]) -> None:
         super().__init__(split, stop_words, folds=True)
-        self._votes = _Cache(votes_of)
+        self._votes = TokenCache(votes_of)
         self._russian = Analyzer(split, (), "russian", folds=True)
         self._tagged = {vote: _tagged_stems(language, vote) for vote, language in LANGUAGES.items()}
 
@@ -242,7 +253,7 @@ class ConversationAnalyzer(Analyzer):
             leaders = leading(votes)
             if "e" not in leaders:
                 for vote in leaders:
-                    variants += _looked_up(self._tagged[vote], found)
+                    variants += looked_up(self._tagged[vote], found)
         return variants
 
     def _variants_of(self, token: str) -> Terms:
@@ -256,7 +267,7 @@ class ConversationAnalyzer(Analyzer):
     def _parts(self, token: str) -> list[str]:
         if not token[0].islower() or token.islower():  # a name such as GitHub is one word
             return []
-        parts = [part for part in _PARTS.findall(token) if len(part) >= _PART_LENGTH_MIN]
+        parts = [part for part in ASCII_PARTS.findall(token) if len(part) >= _PART_LENGTH_MIN]
         return parts if len(parts) > 1 else []
 
     def _stem(self, word: str) -> str:
@@ -267,7 +278,7 @@ def _is_cyrillic(token: str) -> bool:
     return "\u0400" <= token < "\u0500"
 
 
-def _tagged_stems(language: str, tag: str) -> _Cache[Terms]:
+def _tagged_stems(language: str, tag: str) -> TokenCache[Terms]:
     """Return a cache of the tagged stem and root of each word in Latin letters."""
     stop_words = frozenset(STOP_LISTS[language].split())
 
@@ -278,4 +289,4 @@ def _tagged_stems(language: str, tag: str) -> _Cache[Terms]:
         forms = fold(stemming.snowball(language, word)), stemming.ROOTS[language](word)
         return tuple(f"{form}/{tag}" for form in dict.fromkeys(forms))
 
-    return _Cache(stems)
+    return TokenCache(stems)

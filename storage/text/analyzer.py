@@ -15,18 +15,19 @@ from memoradb.core.pieces import checked
 from memoradb.core.serde import encode
 
 from .analysis import AddressAnalyzer, Analyzer, ConversationAnalyzer, KeywordAnalyzer, VerbatimAnalyzer
+from .spelling import Spelling, spelling_of
 from .stemming import snowball_version
 from .stop_words import STOP_LISTS
 from .tokens import Tokenizer, tokens
 
 RULES: Final = 4
-"""Increase this when any analyzer's output changes, so that stored indexes are rebuilt."""
+"""Increase this when any analyzer's terms or written words change, so that stored indexes are rebuilt."""
 
-_WORDS: Final = Tokenizer(r"\w", "<run>(?:'<run>)*")
+_WORDS: Final = Tokenizer(r"\w", joiners="'")
 _ELIDED_WORDS: Final = Tokenizer(r"\w")
 """Splits at apostrophes, as in *l'école*."""
 _ADDRESSES: Final = Tokenizer(
-    r"\w", r"""[A-Za-z]{2,16}://[^\s<>"]*[\w/]|(?:\w[\w.+-]{0,63}@[\w-]+(?:\.[\w-]+)+)|<run>(?:['.]<run>)*"""
+    r"\w", joiners="'.", special=r'[A-Za-z]{2,16}://[^\s<>"]*[\w/]|\w[\w.+-]{0,63}@[\w-]+(?:\.[\w-]+)+'
 )
 
 _SNOWBALL: Final = (
@@ -92,7 +93,16 @@ def analyzer(name: str, stop_words: str | Sequence[str] | None = None) -> Analyz
     >>> analyzer("conversation")("She plans Ann's party"), analyzer("english", ["she"])("She plans a party")
     (['plan', 'ann', 'parti'], ['plan', 'a', 'parti'])
     """
-    return _shared(name, stop_words if stop_words is None or isinstance(stop_words, str) else tuple(stop_words))
+    return _shared(name, _hashable(stop_words))
+
+
+def spelling(name: str, stop_words: str | Sequence[str] | None = None) -> Spelling:
+    """Return what finds the written words for the ``analyzer`` with these arguments."""
+    return spelling_of(_shared(name, _hashable(stop_words)))
+
+
+def _hashable(stop_words: str | Sequence[str] | None) -> str | tuple[str, ...] | None:
+    return stop_words if stop_words is None or isinstance(stop_words, str) else tuple(stop_words)
 
 
 @lru_cache(maxsize=128)

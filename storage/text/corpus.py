@@ -5,16 +5,17 @@ Term frequencies are weighted, normalised by field length and summed over the fi
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Sequence
+from collections.abc import Callable, Hashable, Iterable, Sequence
 from functools import cached_property, reduce
 from itertools import repeat
 from math import log
-from typing import Any, Final
+from typing import Any, Final, TypeAlias
 
 import numpy as np
 from msgspec import Struct
 
 from memoradb.core.array_sets import is_in
+from memoradb.core.arrays import run_starts
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.core.footprint import ENTRY_BYTES
@@ -41,6 +42,9 @@ SEARCH_COST: Final = 6
 ZEROED_BYTES: Final = 128
 """The bytes of a dense array that are zeroed in the time of writing one posting."""
 
+Counts: TypeAlias = tuple[Numbers, Numbers]
+"""Ascending rows, and how often each has something."""
+
 _NO_ROWS: Final = np.zeros(0, np.int32)
 _NO_COUNTS: Final = np.zeros(0, np.uint8)
 _SAME_AND_NEXT: Final = np.arange(2, dtype=np.int32)
@@ -63,6 +67,11 @@ class Postings(Struct, gc=False):
     """The fields searched, if these are all the postings of one term."""
     by_row: Numbers | None = None
     """The values by row, 0 where absent and for -1. Only common terms that are searched repeatedly have them."""
+
+    @property
+    def memory_bytes(self) -> int:
+        """Estimated memory use in bytes, without ``by_row``."""
+        return self.rows.nbytes + self.values.nbytes + 4 * ENTRY_BYTES + len(self.name)
 
     def within(self, mask: BoolArray) -> Postings:
         """Return the postings in some of the corpus's rows, with the same weight."""
@@ -109,6 +118,7 @@ class Corpus:
         self._selected: dict[tuple[str, tuple[int, ...]], IntArray] = {}
         self._counted: dict[str, int] = {}
         self._postings: dict[tuple[str, tuple[int, ...]], Postings] = {}
+        self._patterns: dict[Hashable, list[Postings]] = {}
         self._postings_bytes = self._selected_bytes = 0
         if groups is not None and len(groups) < len(version.groups.values):
             self.visible = np.append(self._in_groups(groups), False)
@@ -204,8 +214,7 @@ class Corpus:
 
     def postings(self, terms: Sequence[str], fields: Sequence[int] = (0,)) -> list[Postings]:
         """Return the postings of each term in one or more fields. Cached; do not modify them."""
-        if self._postings_bytes > min(CACHED_BYTES_MAX, CACHED_BYTES_A_ROW * self.size):
-            self._postings, self._postings_bytes = {}, 0
+        self._make_room()
         cached, fields, count = self._postings, tuple(fields), self.version.count
         found: list[Postings] = []
         for some in slices(terms, TERMS_A_STEP):
@@ -218,20 +227,42 @@ class Corpus:
                     self._postings_bytes += known.by_row.nbytes
             lists = [self._lists(self.tokens(missing, field)) for field in fields if missing]
             for term, *own in zip(missing, *lists, strict=True):
-                new = cached[term, fields] = self._weighed(term, fields, own)
+                new = cached[term, fields] = self.weighed(term, fields, own)
                 new.fields = fields
-                self._postings_bytes += new.rows.nbytes + new.values.nbytes + 4 * ENTRY_BYTES + len(term)
+                self._postings_bytes += new.memory_bytes
             found += [cached[term, fields] for term in some]
         return found
 
+    def pattern(self, key: Hashable, find: Callable[[], Iterable[Postings]]) -> list[Postings]:
+        """Return the postings that ``find`` gives for a pattern. Cached; do not modify them."""
+        self._make_room()
+        if (found := self._patterns.get(key)) is None:
+            found = self._patterns[key] = list(find())
+            self._postings_bytes += 4 * ENTRY_BYTES + sum(postings.memory_bytes for postings in found)
+        return found
+
+    def _make_room(self) -> None:
+        if self._postings_bytes > min(CACHED_BYTES_MAX, CACHED_BYTES_A_ROW * self.size):
+            self._postings, self._patterns, self._postings_bytes = {}, {}, 0
+
     def phrase(self, terms: Sequence[str], fields: Sequence[int]) -> Postings:
         """Return the postings of consecutive terms in one or more fields."""
-        lists: list[tuple[Numbers, Numbers]] = []
-        for field in fields:
-            tokens = self.tokens(terms, field)
-            rows = np.concatenate([_NO_ROWS, *(segment.phrase(tokens) for segment in self.version.segments)])
-            lists.append(np.unique(rows.compress(rows < self.version.count).astype(np.int32), return_counts=True))
-        return self._weighed(f'"{" ".join(terms)}"', fields, lists)
+        return self.weighed(f'"{" ".join(terms)}"', fields, [self.occurrences(terms, field) for field in fields])
+
+    def occurrences(self, terms: Sequence[str], field: int, slop: int = 0) -> Counts:
+        """Count a phrase in a field. An occurrence that needs up to ``slop`` moves counts less for each."""
+        tokens, segments = self.tokens(terms, field), self.version.segments
+        if slop:
+            return self.summed((rows, 1 / (1 + moves)) for rows, moves in (s.within(tokens, slop) for s in segments))
+        rows = np.concatenate([_NO_ROWS, *(segment.phrase(tokens) for segment in segments)])
+        return np.unique(rows.compress(rows < self.version.count).astype(np.int32), return_counts=True)
+
+    def summed(self, parts: Iterable[Counts]) -> Counts:
+        """Add up counts by row, leaving out the rows that are newer than the corpus. Rows may repeat in a part."""
+        rows, counts = map(np.concatenate, zip((_NO_ROWS, np.zeros(0)), *parts, strict=True))
+        order = rows.argsort(kind="stable")[: np.count_nonzero(rows < self.version.count)]
+        starts = run_starts(rows := rows.take(order))
+        return rows.take(starts).astype(np.int32), np.add.reduceat(counts.take(order), starts)
 
     def documents(self, terms: Sequence[str], bounds: Numbers | None = None) -> IntArray:
         """Count the rows that have each term in the first field. Passing the terms' ``bounds`` saves a lookup."""
@@ -269,7 +300,7 @@ class Corpus:
         found = [(lists := s.inverted()).offsets.take(lists.keys.searchsorted(edges)) for s in self.version.segments]
         return np.array(found, np.int32).reshape(len(found), len(tokens), 2)
 
-    def _lists(self, tokens: Numbers) -> list[tuple[Numbers, Numbers]]:
+    def _lists(self, tokens: Numbers) -> list[Counts]:
         """Return the rows and counts of each token."""
         pieces: list[tuple[list[Numbers], list[Numbers]]] = [([], []) for _ in range(len(tokens))]
         for segment, bounds in zip(self.version.segments, self.bounds(tokens).tolist(), strict=True):
@@ -283,7 +314,7 @@ class Corpus:
 
     # --- scores
 
-    def _weighed(self, name: str, fields: Sequence[int], lists: Sequence[tuple[Numbers, Numbers]]) -> Postings:
+    def weighed(self, name: str, fields: Sequence[int], lists: Sequence[Counts]) -> Postings:
         """Combine a term's rows and counts in each field."""
         rows, values = lists[0]
         spend(len(rows) >> 4)

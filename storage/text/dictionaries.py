@@ -5,17 +5,21 @@ from __future__ import annotations
 import threading
 from bisect import bisect_left, bisect_right
 from collections.abc import Hashable, Iterable, Sequence
-from itertools import compress
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import numpy as np
-from numpy.typing import NDArray
 
 from memoradb.core.builds import build_shared
+from memoradb.core.columns import IntArray
 from memoradb.core.footprint import ENTRY_BYTES, value_bytes
-from memoradb.core.pieces import ITEMS, paced_sorted, slices
+from memoradb.core.pieces import ITEMS, paced, paced_sorted, slices
 from memoradb.core.semantics import equivalence_key
 from memoradb.core.values import Value
+
+from .letters import Letters, edits_within, extended
+
+if TYPE_CHECKING:
+    from .automaton import Automaton
 
 UNSORTED_MAX: Final = 2_048
 """Number of new terms that a prefix search scans before it sorts the vocabulary again."""
@@ -26,21 +30,27 @@ class Vocabulary(dict[str, int]):
 
     def __init__(self, terms: Sequence[str] = ()) -> None:
         self.terms = list(terms)
-        self.memory_bytes = 0
+        self._bytes = 0
         self.has_tags = False
         """Whether any term may be tagged with a language, as ``haus/g`` is."""
         self._sorted: list[str] = []
+        self._letters: tuple[Letters, ...] = ()
         self._adding = threading.Lock()
         for some in slices(self.terms):
             self.update(zip(some, range(len(self), len(self.terms)), strict=False))
-            self.memory_bytes += ENTRY_BYTES * len(some) + len(joined := "".join(some))
+            self._bytes += ENTRY_BYTES * len(some) + len(joined := "".join(some))
             self.has_tags |= "/" in joined
+
+    @property
+    def memory_bytes(self) -> int:
+        """Estimated memory use in bytes."""
+        return self._bytes + sum(block.memory_bytes for block in self._letters)
 
     def __missing__(self, term: str) -> int:
         with self._adding:
             if term not in self:
                 self.terms.append(term)
-                self.memory_bytes += ENTRY_BYTES + len(term)
+                self._bytes += ENTRY_BYTES + len(term)
                 self.has_tags |= "/" in term
                 self[term] = len(self)
         return self[term]
@@ -51,38 +61,34 @@ class Vocabulary(dict[str, int]):
             build_shared(self._sort, len(self.terms))
         known = self._sorted
         found = known[bisect_left(known, prefix) : bisect_right(known, prefix, key=lambda term: term[: len(prefix)])]
-        return found + [term for term in self.terms[len(known) :] if term.startswith(prefix)]
+        return found + [term for term in self.terms[len(known) : len(self)] if term.startswith(prefix)]
 
     def _sort(self) -> None:
         known = self._sorted
-        self._sorted = paced_sorted(known + self.terms[len(known) :], str, ITEMS)
+        self._sorted = paced_sorted(known + self.terms[len(known) : len(self)], str, ITEMS)
 
     def near(self, words: Iterable[str], edits_max: int) -> dict[str, int]:
         """Return the terms within some edits of a word, with their number. Swapping two neighbours is one edit."""
         found: dict[str, int] = {}
-        for word, some in ((word, some) for word in words for some in slices(self.terms)):
-            lengths = np.fromiter(map(len, some), np.int64, len(some))
-            fits = abs(lengths - len(word)) <= edits_max
-            terms = list(compress(some, fits.tolist()))
-            edits = _edits(word, np.array(terms, f"U{len(word) + edits_max}"), lengths[fits])
-            for place in np.flatnonzero(edits <= edits_max).tolist():
-                found[terms[place]] = min(found.get(terms[place], edits_max), edits.item(place))
+        for word in words:
+            for number, edits in edits_within(word, edits_max, self._all_letters()):
+                found[self.terms[number]] = min(found.get(self.terms[number], edits), edits)
         return found
 
+    def accepted_by(self, automaton: Automaton) -> IntArray:
+        """Return the numbers of the terms that an automaton accepts."""
+        return np.concatenate([np.zeros(0, np.int64), *map(automaton.accepted, self._all_letters())])
 
-def _edits(word: str, terms: NDArray[np.str_], lengths: NDArray[np.int64]) -> NDArray[np.int64]:
-    """Return the optimal string alignment distance from a word to each term."""
-    codes = terms.view(np.uint32).reshape(len(terms), terms.itemsize // 4)
-    steps = np.arange(codes.shape[1] + 1)
-    earlier = last = np.tile(steps, (len(terms), 1))
-    for i, code in enumerate(map(ord, word)):
-        row = last + 1
-        row[:, 1:] = np.minimum(row[:, 1:], last[:, :-1] + (codes != code))
-        if i:
-            is_swap = (codes[:, :-1] == code) & (codes[:, 1:] == ord(word[i - 1]))
-            np.minimum(row[:, 2:], earlier[:, :-2] + 1, out=row[:, 2:], where=is_swap)
-        earlier, last = last, np.minimum.accumulate(row - steps, axis=1) + steps
-    return last[np.arange(len(terms)), lengths]
+    def numbers(self, terms: Sequence[str]) -> IntArray:
+        """Return the numbers of known terms."""
+        return np.fromiter(map(self.get, paced(terms)), np.int64, len(terms))
+
+    def _all_letters(self) -> tuple[Letters, ...]:
+        """Return the letters of all terms. A cancelled reader leaves the blocks that it has built to the next."""
+        blocks, count = self._letters, len(self)
+        while (blocks[-1].stop if blocks else 0) < count:
+            blocks = self._letters = extended(blocks, self.terms, count)
+        return blocks
 
 
 class Groups:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
+from functools import partial
 from operator import call
 from typing import TYPE_CHECKING, Any
 
@@ -24,10 +25,11 @@ from .links import Graph
 from .prepared import Prepared
 from .reader import Cached, TextReader
 from .settings import Settings
-from .table import COPIED_ROWS, LATEST, Row, Table, dumped
+from .table import COPIED_ROWS, LATEST, Dump, Row, Table
 
 if TYPE_CHECKING:
     from ..store.graph_store import GraphStore
+    from ..store.snapshot import Snapshot
 
 
 class FulltextIndex:
@@ -43,7 +45,7 @@ class FulltextIndex:
         """The share of dead rows above which ``dump`` takes the time to leave them out."""
         self._dumped: Table | None = None
         """The table that the checkpoint in progress holds."""
-        self._pending: list[Section] = []
+        self._pending: Dump | None = None
         """The checkpoint sections that are still to be loaded."""
         self._fill: Fill | None = None
         """Supplies the data for a rebuild on first use, if no checkpoint matches the current analyzer."""
@@ -86,7 +88,7 @@ class FulltextIndex:
         """Index the texts that this thread will commit, while it blocks no writer. None discards them."""
         self._prepared.clear()
         if changeset is not None:
-            self._prepared.fill(changeset, self.definition, self._settings, self._cached.table.vocabulary)
+            self._prepared.fill(changeset, self.definition, self._settings, self._cached.table)
 
     def add(self, slots: IntArray, values: Sequence[Column], position: int) -> None:
         self.settle()
@@ -98,7 +100,7 @@ class FulltextIndex:
         """Append the draft of some elements, given their values by key. Return whether there is one."""
         table = self._cached.table
         draft = self._prepared.draft(values[: table.fields])
-        if draft is None or draft.vocabulary is not table.vocabulary:
+        if draft is None or draft.vocabulary is not table.terms.vocabulary:
             return False
         table.adopt(draft, slots, map(self._settings.group, paced(list(zip(*values, strict=True)))), position)
         return True
@@ -142,32 +144,55 @@ class FulltextIndex:
     def seal(self) -> None:
         return None
 
+    @property
+    def lacks_written_words(self) -> bool:
+        """Whether ``add_written_words`` has work. An index that is rebuilt on first use gains them then."""
+        if (pending := self._pending) is not None:
+            return not pending.written and bool(pending.terms) and self._is_current(pending)
+        return self._cached.table.written.is_lacking
+
+    def add_written_words(self, view: Snapshot) -> None:
+        """Add the written words of some more of the rows that lack them. Any thread may call this."""
+        self._build()
+        version = self._cached.table.at(view.position)
+        version.written.advance(version, partial(self._settings.written_words, view, version))
+
+    def complete_written_words(self, store: GraphStore) -> None:
+        """Add all written words that are lacking. Writer only."""
+        while self.lacks_written_words:
+            self.add_written_words(store.pin())
+
     # --- checks
 
     def contents(self) -> dict[Any, Any]:
         """Return the rows of every live element, keyed by slot."""
         version, found = self.reader(LATEST).version, dict[int, list[Row]]()
         for row in map(version.row, np.flatnonzero(version.alive()).tolist()):
-            found.setdefault(row.slot, []).append(replace(row, born=0, group=list(map(equivalence_key, row.group))))
+            group, words = list(map(equivalence_key, row.group)), list(map(sorted, row.words))
+            found.setdefault(row.slot, []).append(replace(row, born=0, group=group, words=words))
         return found
 
     def verify(self, store: GraphStore) -> list[str]:
         """Return the differences from an index rebuilt from the store's columns."""
         fresh, name = store.make_index(self.definition), self.definition.name
         store.fill_index(fresh, store.position)
+        self.complete_written_words(store)
         return differences(self.contents(), fresh.contents(), name)
 
     def is_consistent(self) -> bool:
         """Return whether the postings agree with the ``contents``."""
-        return all(segment.is_consistent() for segment in self._cached.table.segments)
+        streams = self._cached.table.terms, *self._cached.table.written.streams
+        return all(segment.is_consistent() for stream in streams for segment in stream.segments)
 
     # --- checkpoints
 
-    def dump(self, prefix: str, position: int | None = None) -> list[Section]:
+    def dump(self, prefix: str, position: int | None = None, with_written: bool = True) -> list[Section]:
         """Return the index at ``position`` (default: latest). Unchanged segments keep their files."""
         pending, self._dumped = self._pending, None
-        if pending[-1].name == prefix if pending else self._fill is not None:
-            return pending
+        if pending is None and self._fill is not None:
+            return []
+        if pending is not None and pending.head.name == prefix and (with_written or not pending.written):
+            return pending.sections()
         self.settle()
         table, position = self._cached.table, LATEST if position is None else position
         rows, deaths = table.extent(position)
@@ -175,18 +200,18 @@ class FulltextIndex:
             table = table.living(position)
         else:
             self._dumped = table
-        return list(table.dump(prefix, position, self._settings.origin))
+        return table.dump(prefix, position, self._settings.origin, with_written).sections()
 
     def installed(self, sections: Mapping[str, Section], prefix: str) -> None:
         """Replace segments in memory with the files written for the last ``dump``. Writer only."""
         table, self._dumped = self._dumped, None
         if table is not None:
-            table.installed(dumped(sections, prefix))
+            table.installed(Dump.among(sections, prefix))
             self._cached.release()
 
     def load(self, sections: dict[str, Section], prefix: str) -> bool:
-        self._pending = dumped(sections, prefix)
-        return bool(self._pending)
+        self._pending = Dump.among(sections, prefix) if prefix in sections else None
+        return self._pending is not None
 
     def fill_later(self, fill: Fill, run: RunBuild = call) -> None:
         """Register ``fill`` to build the index on first use, unless a checkpoint matches the current analyzer."""
@@ -195,23 +220,26 @@ class FulltextIndex:
     @property
     def is_settled(self) -> bool:
         """Whether the index has been loaded or built."""
-        return not self._pending and self._fill is None
+        return self._pending is None and self._fill is None
 
     def settle(self) -> None:
         """Map the checkpoint's sections or rebuild the index. The writer calls this before changing indexed data."""
         if not self.is_settled:
             self._run_build(self._build)
 
+    def _is_current(self, dump: Dump) -> bool:
+        """Return whether a checkpoint has the words of the current analyzer, or must serve since nothing else can."""
+        return self._fill is None or dump.head.metadata.get("words") == self._settings.origin
+
     def _build(self) -> None:
         with uninterrupted(), self._settling:
             kept, fill, table = self._pending, self._fill, Table(len(self._settings.fields))
-            is_current = kept and (fill is None or kept[-1].metadata.get("words") == self._settings.origin)
-            if is_current:
+            if is_current := kept is not None and self._is_current(kept):
                 table.load(kept)
             elif fill is not None:
                 table.extend(self._rows(*fill(), 0))
             else:
                 return
-            self._cached, self._fill, self._pending = Cached(table), None, []
+            self._cached, self._fill, self._pending = Cached(table), None, None
         if not is_current:
             self.on_rebuilt()

@@ -15,7 +15,6 @@ from memoradb.core.values import Value
 
 from ..changeset import Changeset
 from ..view import Element, IndexDefinition
-from .dictionaries import Vocabulary
 from .settings import Analysed, Settings, text_of
 from .table import LATEST, Table, Version
 
@@ -39,8 +38,8 @@ class Prepared(threading.local):
         """Discard everything."""
         self.texts, self.drafts = {}, {}
 
-    def fill(self, changeset: Changeset, index: IndexDefinition, settings: Settings, vocabulary: Vocabulary) -> None:
-        """Prepare a changeset. The terms of drafts are added to the index's ``vocabulary``."""
+    def fill(self, changeset: Changeset, index: IndexDefinition, settings: Settings, target: Table) -> None:
+        """Prepare a changeset. The words of drafts are added to the vocabularies of ``target``."""
         texts, room = self.texts, PREPARED_CHARACTERS
         for batch in _batches(changeset, index):
             key, size = _texts(batch), 0
@@ -52,8 +51,7 @@ class Prepared(threading.local):
                     room -= len(text) + 100
                 size += len(text)
             if size >= DRAFT_CHARACTERS and key not in self.drafts:
-                table, others = Table(len(batch)), (None,) * len(index.keys)
-                table.vocabulary = vocabulary
+                table, others = target.draft(), (None,) * len(index.keys)
                 elements = enumerate(zip(*map(paced, key), strict=True))
                 table.extend(row for place, own in elements for row in settings.rows(place, own + others, 0, texts))
                 if table.count:

@@ -1,11 +1,12 @@
-r"""Parser for full-text queries, in a syntax close to Lucene's.
+r"""Parser for full-text queries, in the syntax of Lucene's classic query parser.
 
-    date parsing            either term                 +date +parse      both terms
-    date AND parse          both terms                  date -time        exclusion
-    "parse a date"          phrase                      pars*             prefix
+    date parsing, a || b    either term                 +date +parse      both terms
+    a AND b, a && b         both terms                  a -b, a !b        exclusion
+    "parse a date"          phrase                      "parse date"~2    within two moves
+    pars*, *ars?            prefix, wildcards           /pars(e|ing)/     regular expression
     name:parse              in one property only        (a OR b) AND c    grouping
     date^2                  double weight               \(date\)          no operators
-    dtae~1                  within one edit             *                 everything, as the whole query
+    dtae~1                  within one edit             *:*               everything
 
 The mode ``plain`` reads no operators. In ``syntax``, a malformed query is an error. ``auto`` reads the operators of a
 well-formed query that does not end in a question mark, and takes anything else as plain text.
@@ -15,55 +16,60 @@ from __future__ import annotations
 
 import re
 from collections.abc import Container
-from contextlib import suppress
+from functools import cache
 from typing import Final, Literal, NamedTuple, TypeAlias
 
-from msgspec import Struct
 from msgspec.structs import replace
 
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.errors import ArgumentError
 
-from .tokens import PIECE
-from .unspaced import UNSPACED
+from .query import EVERYTHING, Group, Query, Term
+from .query_words import SPECIAL, Words
+from .tokens import PIECE, pieces
+
+Mode: TypeAlias = Literal["auto", "plain", "syntax"]
 
 DEPTH_MAX = 50
 BOOST_MAX = 1e9
-
-
-class Term(Struct, frozen=True):
-    """Plain text, a prefix or a phrase to search for in ``field``, or in all fields if that is None."""
-
-    text: str
-    field: str | None = None
-    phrase: bool = False
-    prefix: bool = False
-    boost: float = 1.0
-    edits: int = 0
-    """By how many edits a matching term may differ."""
-
-
-class Group(Struct, frozen=True):
-    """A boolean query: all of ``must``, none of ``must_not`` and, if ``must`` is empty, any of ``should``."""
-
-    must: tuple[Query, ...] = ()
-    should: tuple[Query, ...] = ()
-    must_not: tuple[Query, ...] = ()
-
-
-Query: TypeAlias = Term | Group
+QUOTED_MAX: Final = 5
+QUOTED_CHARACTERS_MAX: Final = 60
+"""Limits on the pieces of a query that a remark quotes."""
 
 _OPERATORS: Final = (*'"()+-*:^', "AND", "OR", "NOT")
-_BOOST: Final = r"\^\d{1,9}(?:\.\d+)?"
-_TOKEN: Final = re.compile(
-    r'\s*+(?:(?P<phrase>"[^"]*+")|(?P<quote>")|(?P<bracket>[()])|(?<![")])(?P<sign>[+-])(?=\S)'
-    rf'|(?<=[")])(?P<boost>{_BOOST})|(?P<field>(?!\d)\w{{1,{PIECE}}}+:)(?=[^\s:\\])(?!//)'
-    r'|(?P<word>(?:[^\s()"\\]++|\\\S?)++))'
-)
-_BOOSTED: Final = re.compile(f"(.{{1,{PIECE}}})({_BOOST})")
-_EDITS: Final = re.compile(r"(?<=\w)~([012]?)(?=[\s)^]|\Z)")
-EDITED_CHARACTERS_MAX: Final = 64
-_ESCAPED: Final = re.compile(r"\\(.)")
+"""A text with one of these is analysed word by word."""
+_SIGNS: Final = (*_OPERATORS, *"~?!/\\", "&&", "||", " TO ")
+"""A text without any of these is plain."""
+_CONJUNCTIONS: Final = ("AND", "&&", "OR", "||")
+
+# The patterns below are compiled on first use, by the cache of ``re``.
+_RANGE: Final = r'[\[{] *+(?:"[^"]*+"|[^\s\[{]++) +TO +[^\]}]++[\]}]'
+_NUMBER: Final = r"[0-9]{1,9}(?:\.[0-9]+)?"
+_SUFFIX: Final = rf"(?:\^{_NUMBER}|~(?:{_NUMBER})?)"
+
+
+@cache
+def _tokenizer(is_strict: bool) -> re.Pattern[str]:
+    """Return the pattern of a token. Unless ``is_strict``, operators count only where ordinary text has none."""
+    ending = rf'{_SUFFIX}{{1,2}}(?![^\s()"])'
+    name = rf"(?!\d)\w{{1,{PIECE}}}+"
+    if is_strict:
+        sign = r'[+-](?=\S)|!(?=[\w"(*?/\\])'
+        suffix = rf'(?<=[")/]){_SUFFIX}{{1,2}}|{ending}'
+        field = rf"{name} *+:(?=\s*+[^\s:\\)])(?!//)"
+        regex = r'/(?:[^/\\]|\\.)++/(?![^\s()"^])'
+        word = rf'(?:[^\s()"\\~^!]++|\\.?|(?!{ending})[~^]|!(?![\w"(*?/\\]))++'
+    else:
+        sign = r'(?<![")])(?:[+-](?=\S)|!(?=[\w"(*?/]))'
+        suffix = rf'(?<=[")]){_SUFFIX}{{1,2}}|(?<=[^\s(]){ending}'
+        field = rf"{name}:(?=[^\s:\\])(?!//)"
+        regex = r"/(?:[^\s/\\]|\\.)++/(?![^\s)^])"
+        letters = rf'[^\s()"\\~^]++|(?!(?<=[^\s(]){ending})[~^]'
+        word = rf"(?:{letters}|\\{SPECIAL})++(?!\\)|(?:{letters}|\\\S?)++"
+    return re.compile(
+        r'\s*+(?:(?P<phrase>"(?:[^"\\]++|\\.)*+"|"[^"]*+")|(?P<quote>")|(?P<bracket>[()])'
+        rf"|(?P<sign>{sign})|(?P<suffix>{suffix})|(?P<field>{field})|(?P<regex>{regex})|(?P<word>{word}))"
+    )
 
 
 class _Token(NamedTuple):
@@ -78,33 +84,65 @@ class _Token(NamedTuple):
         )
 
 
-def parse(text: str, mode: Literal["auto", "plain", "syntax"] = "auto", fields: Container[str] | None = None) -> Group:
+class Reading(NamedTuple):
+    """A parsed query, and a ``remark`` that names what Lucene would read as an operator but was taken as text."""
+
+    query: Group
+    remark: str | None = None
+    is_likely_mistake: bool = False
+
+
+def parse(text: str, mode: Mode = "auto", fields: Container[str] | None = None) -> Group:
     """Parse a full-text query. In the mode ``auto``, one that names a field outside ``fields`` is plain text.
 
     Raises:
         ArgumentError: the mode is ``syntax`` and the query is malformed.
+        LimitError: a regular expression is too complex.
 
     >>> group = parse("+date -time")
     >>> [t.text for t in group.must], [t.text for t in group.must_not]
     (['date'], ['time'])
     """
-    if mode != "plain" and text.strip() in ("*", "*:*"):
-        return Group(must_not=(Term(""),))  # excludes nothing
-    if mode != "plain" and (any(map(text.__contains__, _OPERATORS)) or ("~" in text and _EDITS.search(text))):
-        if mode == "syntax":
-            return _Parser(text, None).query()
-        if not text.rstrip().rstrip("!").endswith(("?", "\uff1f", "\u061f")):
-            with suppress(ArgumentError):
-                return _Parser(text, fields).query()
-    return Group(should=(Term(text),))
+    return read(text, mode, fields).query
+
+
+def read(text: str, mode: Mode, fields: Container[str] | None) -> Reading:
+    """Run ``parse``, and tell what it has taken as text."""
+    plain = Group(should=(Term(text),))
+    if mode == "plain" or not any(map(text.__contains__, _SIGNS)):
+        return Reading(plain)
+    if text.strip() in ("*", "*:*"):
+        return Reading(EVERYTHING)
+    is_strict = mode == "syntax"
+    words = Words(text, is_strict)
+    if not is_strict and text.rstrip().rstrip("!").endswith(("?", "\uff1f", "\u061f")):
+        if words.is_prose and (len(text.split(maxsplit=2)) > 2 or "?" not in text):
+            return Reading(plain)
+        return Reading(plain, "A full-text query that ends in `?` is read as plain words. SYNTAX reads its operators.")
+    try:
+        query = _Parser(text, None if is_strict else fields, words).query()
+    except ArgumentError as error:
+        if is_strict:
+            raise
+        return Reading(plain, None if words.is_prose else f"{error.message} The whole query is read as plain words.")
+    if not any(map(text.__contains__, _OPERATORS)) and query == Group(should=tuple(map(Term, text.split()))):
+        query = plain  # analyzers tell the language from the whole text, or take that as a keyword
+    if ranges := [found for piece in pieces(text) if " TO " in piece for found in re.findall(_RANGE, piece)]:
+        return Reading(query, f"{_remark(ranges + words.unread)} For a range, compare the property in WHERE.", True)
+    return Reading(query, _remark(words.unread) if words.unread else None, is_strict)
+
+
+def _remark(unread: list[str]) -> str:
+    quoted = ", ".join(f"`{piece[:QUOTED_CHARACTERS_MAX]}`" for piece in dict.fromkeys(unread[:QUOTED_MAX]))
+    return f"The full-text query has {quoted}, which is read as plain words. Lucene would read an operator there."
 
 
 class _Parser:
     """A recursive-descent parser with one token of lookahead."""
 
-    def __init__(self, text: str, fields: Container[str] | None) -> None:
-        self._fields = fields
-        self._tokens = _TOKEN.finditer(text.rstrip())
+    def __init__(self, text: str, fields: Container[str] | None, words: Words) -> None:
+        self._fields, self._words = fields, words
+        self._tokens = _tokenizer(words.is_strict).finditer(text.rstrip())
         self._last = self._next = _Token(None, "", 0)
         self._take()
 
@@ -116,9 +154,11 @@ class _Parser:
         return self._last
 
     def query(self) -> Group:
-        group = self._group(None, 0)
+        first, group = self._next, self._group(None, 0)
         if self._next.kind:
             raise self._next.error("closes nothing")
+        if first.text == "!" and not (self._words.is_strict or group.must or group.should):  # as in !important
+            raise first.error("has nothing to exclude from")
         return group
 
     def _group(self, field: str | None, depth: int) -> Group:
@@ -127,49 +167,48 @@ class _Parser:
         signed: dict[str, list[Query]] = {"+": [], "": [], "-": []}
         sign = None
         while self._next.text not in ("", ")"):
-            both = sign is not None and self._next.text in ("AND", "OR") and self._take().text == "AND"
+            conjunction = self._take().text if sign is not None and self._next.text in _CONJUNCTIONS else None
+            if conjunction in ("&&", "||") and self._next.text in ("", ")", "AND", "OR"):
+                self._words.unread.append(conjunction)  # earlier releases accepted it
+                continue
+            both = conjunction in ("AND", "&&")
             if both and sign == "":
-                signed["+"].append(_whole(signed[""].pop()))
+                signed["+"].append(signed[""].pop())
             sign = "+" if both else ""
             if self._next.kind == "sign" or self._next.text == "NOT":
                 sign = "+" if self._take().text == "+" else "-"
-            item = self._item(field, depth)
-            signed[sign].append(_whole(item) if sign else item)
+            signed[sign].append(self._item(field, depth))
         return Group(tuple(signed["+"]), tuple(signed[""]), tuple(signed["-"]))
 
     def _item(self, field: str | None, depth: int) -> Query:
         if self._next.kind == "field":
-            field = self._take().text[:-1]
+            field = self._take().text[:-1].rstrip()
             if self._fields is not None and field not in self._fields:
                 raise self._last.error("names no indexed property")
         if self._next.text in ("", ")"):
             raise self._last.error("is followed by no term")
         is_operand = self._last.kind in ("field", "sign")  # as in state:OR
-        token = self._take()
-        if token.kind == "word" and (is_operand or token.text not in ("AND", "OR", "NOT", "+")):
-            return _word(token.text, field, depth > 0)
-        if token.kind == "phrase":
-            item = Term(token.text[1:-1], field, phrase=True)
-        elif token.text == "(":
-            item = self._group(field, depth + 1)
-            if not self._take().kind:
-                raise token.error("is never closed")
+        token, words = self._take(), self._words
+        if token.kind == "sign" and token.text == "!":  # after another operator, where earlier releases accepted it
+            words.unread.append(token.text)
+            return self._item(field, depth + 1) if depth <= DEPTH_MAX else Term(token.text)
+        group = self._group(field, depth + 1) if token.text == "(" else None
+        if token.kind == "quote" or (group is not None and not self._take().kind):
+            raise token.error("is never closed")
+        suffixes = dict(re.findall(r"([~^])([\d.]*)", self._take().text)) if self._next.kind == "suffix" else {}
+        if group is not None:
+            item = group
+            if "~" in suffixes:
+                words.unread.append(f"){self._last.text}")
+        elif token.kind == "phrase":
+            item = Term(words.unescaped(token.text[1:-1]), field, phrase=True, slop=int(float(suffixes.get("~") or 0)))
+        elif token.kind == "regex":
+            item = words.regex(token.text, field)
+        elif token.kind in ("word", "suffix") and (is_operand or token.text not in ("AND", "OR", "NOT", "+")):
+            item = words.word(token.text, field, suffixes.get("~"), depth > 0)
         else:
-            raise token.error("is never closed" if token.kind == "quote" else "stands where a term is expected")
-        return _boosted(item, float(self._take().text[1:])) if self._next.kind == "boost" else item
-
-
-def _word(text: str, field: str | None, grouped: bool) -> Term:
-    """Read a word's boost, wildcard and edits. Outside groups its backslashes stay, since it may be a Windows path."""
-    boost = 1.0
-    if (boosted := _BOOSTED.fullmatch(text)) and not boosted[1].endswith("\\"):
-        text, boost = boosted[1], float(boosted[2][1:])
-    if len(text) <= EDITED_CHARACTERS_MAX and (near := _EDITS.search(text)) and near.end() == len(text):
-        return Term(_ESCAPED.sub(r"\1", text[: near.start()]), field, boost=boost, edits=int(near[1] or 2))
-    prefix = text.endswith("*") and "*" not in text[:-1] and 1 < len(text) <= PIECE and text[-2] != "\\"
-    if grouped and len(text) <= PIECE:
-        text = _ESCAPED.sub(r"\1", text)
-    return Term(text[:-1] if prefix else text, field, prefix=prefix, boost=boost)
+            raise token.error("stands where a term is expected")
+        return _boosted(item, float(suffixes["^"])) if "^" in suffixes else item
 
 
 def _boosted(query: Query, boost: float) -> Query:
@@ -178,11 +217,3 @@ def _boosted(query: Query, boost: float) -> Query:
         return replace(query, boost=min(query.boost * boost, BOOST_MAX))
     must, should = (tuple(_boosted(part, boost) for part in parts) for parts in (query.must, query.should))
     return Group(must, should, query.must_not)
-
-
-def _whole(query: Query) -> Query:
-    """Make phrases of required or excluded words in unspaced scripts, which any one character would match otherwise."""
-    check_cancelled()
-    if isinstance(query, Group):
-        return replace(query, should=tuple(map(_whole, query.should)))
-    return replace(query, phrase=True) if not query.prefix and UNSPACED.search(query.text, 0, PIECE) else query

@@ -1,43 +1,35 @@
-"""Answer full-text queries in one state of the graph.
-
-The operators of a query decide which *elements* match, by their own words. Its terms then score their rows.
-"""
+"""Answer full-text queries in one state of the graph."""
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Container, Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 import numpy as np
 from msgspec import Struct, field
-from msgspec.structs import replace
 from pyroaring import BitMap
 
-from memoradb.core.allocation import require
 from memoradb.core.arrays import distinct, slots_of
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import IntArray
 from memoradb.core.footprint import array_bytes
-from memoradb.core.pieces import ITEMS, checked, paced, paced_sorted
+from memoradb.core.pieces import ITEMS, paced, paced_sorted
 
 from ..graph.bitmaps import bitmap_of, contained, mask_of
 from ..view import TextHits, TextQuery, TextTerm
 from .ceilings import CHANGED_MAX, Ceilings
 from .corpus import Corpus, Postings
 from .links import Graph, Links, Neighbourhood, linked
-from .query_syntax import Query, Term, parse
+from .matching import Matcher
+from .query_syntax import parse
 from .scoring import Scorer
 from .settings import Settings
+from .stream import Stream
 from .table import Table, Version
 
-BOOST_MAX: Final = 1e100
-"""Keeps sums of scores finite."""
 CORPORA_MAX: Final = 16
 """Maximum number of cached corpora."""
-
-EDIT_SHARE: Final = 0.3
-"""What is left of a term's weight for each edit. It is small, so that a rare misspelling does not beat the word."""
 
 
 class Cached(Struct):
@@ -70,11 +62,12 @@ class TextReader:
 
     def __init__(self, settings: Settings, cached: Cached, position: int, graph: Graph | None) -> None:
         self.settings, self._cached, self._graph = settings, cached, graph
+        self._view = None if graph is None else graph.view
+        """Has the texts of all rows, also of those that ``without`` hides."""
         version, extent = cached.version, cached.table.extent(position)
         if version is None or (version.count, len(version.dead)) != extent:
             version = cached.version = Version(cached.table, *extent)
         self.version = version
-        self._postings_bytes = 0
 
     def without(self, hidden: BitMap, lineage: object, graph: Graph | None = None) -> TextReader:
         """Leave some elements out of this new reader's hits and statistics, and return it.
@@ -142,9 +135,7 @@ class TextReader:
         if k <= 0:
             return TextHits(np.zeros(0, np.int64), np.zeros(0))
         ignored = self.settings.analyze.stop_tokens(query.text) if query.without_stop_words else ()
-        terms, matching = self._evaluated(corpus, parsed, ignored)
-        if matching is None and not all(term.weight for term in terms):
-            matching = _elements(corpus, terms, None)
+        terms, matching = Matcher(corpus, self.settings, self._written).matched(parsed, ignored)
         if matching is not None:
             candidates = matching = matching if candidates is None else matching & candidates
         scorer = self.scorer(corpus, terms)
@@ -164,66 +155,14 @@ class TextReader:
         fields, starts, stops = (self.version.columns[name].take(rows).tolist() for name in ("field", "start", "stop"))
         return list(zip(map(self.settings.fields.__getitem__, paced(fields)), starts, stops, strict=True))
 
-    def _evaluated(
-        self, corpus: Corpus, query: Query, ignored: Container[str] = ()
-    ) -> tuple[list[Postings], BitMap | None]:
-        """Return the terms that score, and the elements that match; None if any of the terms suffices."""
-        check_cancelled()
-        if isinstance(query, Term):
-            return self._postings(corpus, [query]), None
-        must = [self._evaluated(corpus, part) for part in query.must]
-        should = [self._evaluated(corpus, part, ignored) for part in query.should if not isinstance(part, Term)]
-        for terms, matching in should:
-            if matching is not None:
-                terms[:] = [_within(corpus, term, matching) for term in terms]
-        should.append((self._postings(corpus, [part for part in query.should if isinstance(part, Term)], ignored), None))
-        terms = [term for some, _ in (*must, *should) for term in some]
-        if not must and not query.must_not and all(matching is None for _, matching in should):
-            return terms, None
-        if must:
-            matching = BitMap.intersection(*(_elements(corpus, *part) for part in must))
-        elif query.should:
-            matching = BitMap.union(*(_elements(corpus, *part) for part in should))
-        else:
-            matching = bitmap_of(self.version.slots.take(corpus.rows()))
-        for part in query.must_not:
-            matching = matching - _elements(corpus, *self._evaluated(corpus, part))
-        return terms, matching
+    def _written(self) -> list[tuple[Stream, int]]:
+        """Return ``WrittenWords.searched`` for this state."""
 
-    def _postings(self, corpus: Corpus, parts: Sequence[Term], ignored: Container[str] = ()) -> list[Postings]:
-        """Return the boosted postings of words, prefixes and phrases."""
-        settings, found = self.settings, list[Postings]()
-        boosts: dict[tuple[int, ...], dict[str, float]] = {}
-        for part in checked(parts):
-            fields = tuple(number for number, name in enumerate(settings.fields) if part.field in (None, name))
-            if not fields:
-                continue
-            if part.edits and (word := settings.analyze.prefix(part.text)) is not None:
-                known = boosts.setdefault(fields, {})
-                near = self.version.vocabulary.near({word, *settings.analyze.phrase(part.text)}, part.edits)
-                for term, edits in paced(near.items()):
-                    known[term] = known.get(term, 0.0) + part.boost * EDIT_SHARE**edits
-                continue
-            if part.prefix and (prefix := settings.analyze.prefix(part.text)) is not None:
-                terms = self.version.vocabulary.with_prefix(prefix)
-            elif not part.phrase and not part.prefix:
-                terms = settings.analyze.query(part.text, self.version.vocabulary.has_tags, ignored)
-            elif len(terms := settings.analyze.phrase(part.text)) > 1:
-                found.append(self._boosted(corpus.phrase(terms, fields), part.boost))
-                continue
-            known = boosts.setdefault(fields, {})
-            for term in paced(terms):
-                known[term] = known.get(term, 0.0) + part.boost
-        for fields, known in boosts.items():
-            found += map(self._boosted, corpus.postings(list(known), fields), known.values())
-        return [postings for postings in found if postings.documents]
+        def read(rows: Iterable[int]) -> Iterator[list[list[str]]]:
+            assert self._view is not None
+            return self.settings.written_words(self._view, self.version, rows)
 
-    def _boosted(self, postings: Postings, boost: float) -> Postings:
-        """Apply a boost, and count the postings against the statement's memory limit."""
-        check_cancelled()
-        self._postings_bytes += postings.rows.nbytes + postings.values.nbytes
-        require(self._postings_bytes)
-        return postings if boost == 1 else replace(postings, weight=postings.weight * min(boost, BOOST_MAX))
+        return self.version.written.searched(self.version, read)
 
     def terms(self, slot: int | None = None) -> list[TextTerm]:
         """Run ``GraphView.text_terms``."""
@@ -232,11 +171,12 @@ class TextReader:
 
     def _terms_of(self, slot: int) -> list[TextTerm]:
         version = self.version
-        rows = [version.row(row) for row in self.corpus().rows(version.slots == slot).tolist()]
+        rows = self.corpus().rows(version.slots == slot).tolist()
         if not rows:
             return []
-        counts = Counter(term for row in rows for terms in row.terms for term in paced(terms))
-        found = self.corpus(version.groups.of_partition(rows[0].group[0])).postings(list(counts), range(version.fields))
+        counts = Counter(term for row in rows for terms in version.terms.words(row) for term in paced(terms))
+        partition = version.groups.values[version.columns["group"].item(rows[0])][0]
+        found = self.corpus(version.groups.of_partition(partition)).postings(list(counts), range(version.fields))
         return [TextTerm(postings.name, postings.documents, counts[postings.name]) for postings in found]
 
     def _all_terms(self) -> list[TextTerm]:
@@ -253,22 +193,6 @@ class TextReader:
             np.add.at(documents, distinct(terms << 32 | lists.rows[seen]) >> 32, 1)
         used = np.flatnonzero(documents).tolist()
         return [TextTerm(names[term], documents.item(term), occurrences.item(term)) for term in paced(used)]
-
-
-def _elements(corpus: Corpus, terms: Sequence[Postings], matching: BitMap | None) -> BitMap:
-    """Return the elements that match, given a result of ``_evaluated``."""
-    if matching is None:
-        matching = BitMap()
-        for term in checked(terms):
-            matching |= bitmap_of(corpus.version.slots.take(corpus.among(term.rows)))
-    return matching
-
-
-def _within(corpus: Corpus, term: Postings, elements: BitMap) -> Postings:
-    """Restrict postings to some elements, keeping their weight."""
-    check_cancelled()
-    kept = contained(corpus.version.slots.take(term.rows), elements)
-    return Postings(term.name, term.rows[kept], term.values[kept], len(corpus.among(term.rows[kept])), term.weight)
 
 
 def _parts(scorer: Scorer, rows: IntArray) -> list[dict[str, float]]:

@@ -153,6 +153,12 @@ class Scorer:
         if postings * len(self.shares) > SUMMED_POSTINGS and k < min(affordable, corpus.size):
             if found := self._best_by_bounds(k, allowed, affordable, *ceilings(self._near)):
                 return found
+        if len(self.terms) == len(self.shares) == 1:  # nothing to sum
+            rows, scores = self._scored_postings(self.terms)
+            if allowed is not None:
+                passes = allowed.take(corpus.version.slots.take(rows))
+                rows, scores = rows.compress(passes), scores.compress(passes)
+            return self._best_of(rows, scores, k)
         while self.waiting:
             self.advance(STEP_POSTINGS)
         return self._top(self.rows(0.0, allowed), k)
@@ -163,6 +169,9 @@ class Scorer:
             scores = sum((part for _, part in self.parts(self.terms, rows)), np.zeros(len(rows)))
         else:
             scores = self.sums.take(rows)
+        return self._best_of(rows, scores, k)
+
+    def _best_of(self, rows: IntArray, scores: FloatArray, k: int) -> tuple[IntArray, FloatArray]:
         best = best_owners(self.corpus.version.slots, rows, scores, k)
         best = best.compress(scores.take(best) > 0)
         return rows.take(best), scores.take(best)

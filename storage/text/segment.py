@@ -6,6 +6,7 @@ A token is ``term number * fields + field number``. The text order serves phrase
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from functools import cached_property
 from typing import Any, Final, TypeAlias
 
 import numpy as np
@@ -13,10 +14,12 @@ from msgspec import Struct
 from msgspec.structs import asdict, astuple, replace
 from numpy.typing import NDArray
 
+from memoradb.core.allocation import require
 from memoradb.core.arrays import distinct, run_starts
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import IntArray, ragged_positions
 from memoradb.core.footprint import array_bytes
+from memoradb.core.pieces import in_runs
 
 from ..disk.section import Section
 
@@ -43,30 +46,40 @@ class Inverted(Struct, frozen=True):
 class Segment:
     """The immutable contents of rows ``first`` to ``stop``. ``starts`` delimits each row's ``tokens``."""
 
-    def __init__(self, first: int, starts: IntArray, tokens: Numbers, inverted: Inverted | None = None) -> None:
+    def __init__(self, first: int, starts: IntArray, tokens: Numbers | None, inverted: Inverted | None = None) -> None:
         self.first, self.stop = first, first + len(starts) - 1
-        self.starts, self.tokens, self._inverted = starts, tokens, inverted
-        self.size = len(tokens) + len(starts)
+        self.starts, self._inverted = starts, inverted
+        if tokens is not None:
+            self.tokens = tokens
+        self.size = starts.item(-1) + len(starts)
         self.section: Section | None = None
         """The checkpoint section that the arrays are mapped from."""
+
+    @cached_property
+    def tokens(self) -> Numbers:
+        """The tokens of each row. If a checkpoint has left them out, they come from the postings, in no text order."""
+        lists = self.inverted()
+        pairs = lists.rows.astype(np.int64) << 32 | lists.keys.repeat(np.diff(lists.offsets))
+        return np.sort(pairs.repeat(lists.counts)).astype(np.int32)
 
     @staticmethod
     def mapped(section: Section) -> Segment:
         """Return the segment whose ``arrays`` a checkpoint holds."""
         arrays = section.arrays
         inverted = Inverted(*(arrays[name] for name in Inverted.__struct_fields__))
-        segment = Segment(section.metadata["first"], arrays["starts"], arrays["tokens"], inverted)
+        segment = Segment(section.metadata["first"], arrays["starts"], arrays.get("tokens"), inverted)
         segment.section = section
         return segment
 
     def arrays(self) -> Mapping[str, Numbers]:
-        """Return the arrays for a checkpoint."""
-        return {"starts": self.starts, "tokens": self.tokens, **asdict(self.inverted())}
+        """Return the arrays for a checkpoint, which needs the ``tokens`` too if their order matters."""
+        return {"starts": self.starts, **asdict(self.inverted())}
 
     @property
     def memory_bytes(self) -> int:
         """The size of the arrays that are not mapped."""
-        return array_bytes(self.starts, self.tokens, *(astuple(self._inverted) if self._inverted else ()))
+        tokens = [self.tokens] if "tokens" in vars(self) else []
+        return array_bytes(self.starts, *tokens, *(astuple(self._inverted) if self._inverted else ()))
 
     def inverted(self) -> Inverted:
         """Return the postings, computing them on first use."""
@@ -102,12 +115,50 @@ class Segment:
         inverted = self._inverted and replace(self._inverted, rows=self._inverted.rows + np.int32(rows))
         return Segment(self.first + rows, self.starts, self.tokens, inverted)
 
-    def phrase(self, wanted: Numbers) -> IntArray:
-        """Return the row of each occurrence of a sequence of tokens, ascending."""
+    def any_of(self, wanted: Numbers) -> tuple[Numbers, Numbers]:
+        """Return the rows that have any of some distinct tokens, ascending, and how many occurrences each has."""
+        inverted = self.inverted()
+        lists = inverted.keys.searchsorted(wanted)
+        lists = lists.compress(lists < inverted.keys.searchsorted(wanted, "right"))
+        places = ragged_positions(inverted.offsets, lists)[1]
+        counts = np.bincount(inverted.rows.take(places) - self.first, inverted.counts.take(places))
+        rows = np.flatnonzero(counts > 0)
+        return rows + self.first, counts.take(rows)
+
+    def within(self, wanted: Numbers, slop: int) -> tuple[Numbers, Numbers]:
+        """Return the row of each place where tokens are at most ``slop`` moves from a phrase, and the moves needed.
+
+        As in Lucene, each occurrence of a token implies a start of the phrase, and these may differ by ``slop``.
+        """
+        rows = self._rarest(wanted)[1]
+        edges, places = ragged_positions(self.starts, rows - self.first)
+        tokens, sequence = self.tokens.take(places), wanted.tolist()
+        # A position has its row in the upper half, so that no distance reaches from one row to another.
+        positions = (rows.astype(np.int64) << 32).repeat(np.diff(edges)) + places + len(wanted)
+        occurrences = {token: positions.compress(tokens == token) for token in in_runs(set(sequence), 1)}
+        require(24 * sum(len(occurrences[token]) for token in sequence))
+        starts = distinct(np.concatenate([occurrences[token] - offset for offset, token in enumerate(sequence)]))
+        moves, taken, previous = np.zeros_like(starts), np.zeros_like(starts), None
+        for token, offset in sorted(zip(sequence, range(len(sequence)), strict=True)):
+            check_cancelled()
+            own = np.append(occurrences[token], np.iinfo(np.int64).max)
+            earliest = np.maximum(starts + offset, taken + 1) if token == previous else starts + offset
+            taken, previous = own.take(own.searchsorted(earliest)), token
+            moves = np.maximum(moves, taken - offset - starts)
+            is_near = moves <= slop
+            starts, moves, taken = starts[is_near], moves[is_near], taken[is_near]
+        return starts >> 32, moves
+
+    def _rarest(self, wanted: Numbers) -> tuple[int, Numbers]:
+        """Return the position of the token that the fewest rows have, and these rows."""
         inverted = self.inverted()
         begins, ends = inverted.offsets.take(inverted.keys.searchsorted((wanted, wanted + 1)))
         rarest = int((ends - begins).argmin())
-        rows = inverted.rows[begins[rarest] : ends[rarest]]
+        return rarest, inverted.rows[begins[rarest] : ends[rarest]]
+
+    def phrase(self, wanted: Numbers) -> IntArray:
+        """Return the row of each occurrence of a sequence of tokens, ascending."""
+        rarest, rows = self._rarest(wanted)
         if 16 * len(rows) > len(self.starts):  # comparing all tokens is faster than gathering those of the rows
             places = np.flatnonzero(self.tokens == wanted[rarest]) - rarest
         else:

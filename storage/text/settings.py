@@ -2,22 +2,23 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import groupby
 from typing import Final, TypeAlias
 
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.spaces import SPACE
 from memoradb.core.values import Value
 
-from ..view import IndexDefinition
+from ..view import GraphView, IndexDefinition
 from .corpus import K1
-from .table import Row
+from .table import Row, Version
 
 LAYOUT: Final = 2
 """Increase this when the stored arrays or the cutting of passages change, so that indexes are rebuilt."""
 
-Analysed: TypeAlias = list[tuple[int, int, list[str]]]
-"""The start, stop and terms of each passage of a text, or of the whole text."""
+Analysed: TypeAlias = list[tuple[int, int, list[str], list[str]]]
+"""The start, stop, terms and written words of each passage of a text, or of the whole text."""
 
 
 class Settings:
@@ -28,12 +29,14 @@ class Settings:
 
     def __init__(self, definition: IndexDefinition) -> None:
         # Imported lazily: compiling their patterns would delay every database without a full-text index by 15 ms.
-        from .analyzer import analyzer
+        from .analyzer import analyzer, spelling
         from .passages import passages
 
         options, keys = dict(definition.options), definition.keys
         self._analyzer = str(options.get("analyzer", "english")), options.get("stop_words")
         self.analyze = analyzer(*self._analyzer)
+        self.spelling = spelling(*self._analyzer)
+        self.element = definition.element
         self._passages = passages
         self.fields = definition.fields
         self.weights = [float(options.get("weights", {}).get(name, 1)) for name in self.fields]
@@ -56,11 +59,12 @@ class Settings:
         return f"{LAYOUT} {origin_of_words(*self._analyzer)}"
 
     def analysed(self, text: str) -> Analysed:
-        """Cut a text into passages, if the index has them, and these into terms."""
+        """Cut a text into passages, if the index has them, and these into terms and written words."""
         found: Analysed = []
         for start, stop in self._passages(text) if self.has_passages else [(0, len(text))]:
             check_cancelled()
-            found.append((start, stop, self.analyze(text[start:stop])))
+            passage = text[start:stop]
+            found.append((start, stop, self.analyze(passage), self.spelling(passage)))
         return found
 
     def group(self, values: Sequence[Value]) -> list[Value]:
@@ -75,13 +79,27 @@ class Settings:
         if self.has_passages:
             part = 0
             for field, found in enumerate(fields):
-                for start, stop, own in found:
-                    terms: list[Sequence[str]] = [()] * len(fields)
-                    terms[field] = own
-                    yield Row(position, slot, part, field, start, stop, group, terms)
+                before, after = [()] * field, [()] * (len(fields) - field - 1)
+                for start, stop, own_terms, own_words in found:
+                    terms, words = [*before, own_terms, *after], [*before, own_words, *after]
+                    yield Row(position, slot, part, field, start, stop, group, terms, words)
                     part += 1
         elif any(fields):
-            yield Row(position, slot, 0, 0, 0, 0, group, [found[0][2] if found else () for found in fields])
+            terms = [found[0][2] if found else () for found in fields]
+            words = [found[0][3] if found else () for found in fields]
+            yield Row(position, slot, 0, 0, 0, 0, group, terms, words)
+
+    def written_words(self, view: GraphView, version: Version, rows: Iterable[int]) -> Iterator[list[list[str]]]:
+        """Yield the written words in each field of some live rows, from the texts in a view of the same state."""
+        for slot, own in groupby(rows, version.slots.item):
+            texts = [text_of(view.item(self.element, slot, key)) or "" for key in self.fields]
+            for row in own:
+                check_cancelled()
+                if self.has_passages:
+                    field, start, stop = (version.columns[name].item(row) for name in ("field", "start", "stop"))
+                    yield [self.spelling(text[start:stop]) if i == field else [] for i, text in enumerate(texts)]
+                else:
+                    yield list(map(self.spelling, texts))
 
 
 def text_of(value: Value) -> str | None:

@@ -5,26 +5,23 @@ Rows and their deaths are appended in log order, so the state at a log position 
 
 from __future__ import annotations
 
-from bisect import bisect_right
-from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
-from itertools import accumulate, chain
-from operator import attrgetter
+from collections.abc import Generator, Iterable, Mapping, Sequence
 from typing import Final
 
 import numpy as np
 from msgspec import Struct
 
 from memoradb.core.array_sets import is_in
-from memoradb.core.columns import BoolArray, IntArray, ListColumn
+from memoradb.core.columns import BoolArray, IntArray
 from memoradb.core.footprint import array_bytes
 from memoradb.core.growth import grown
-from memoradb.core.pieces import paced
-from memoradb.core.serde import decode_column, encode_column
 from memoradb.core.values import Value
 
 from ..disk.section import Section
 from .dictionaries import Groups, Vocabulary
-from .segment import Numbers, Segment, extended
+from .segment import Numbers, Segment
+from .stream import Stream, decoded, encoded, renumbered
+from .written import WrittenWords
 
 LATEST: Final = 1 << 62
 """A log position beyond every commit."""
@@ -34,7 +31,6 @@ COPIED_ROWS: Final = 64
 """Rows copied per step of a compaction."""
 
 _COLUMNS: Final = ("slot", "part", "field", "start", "stop", "group", "partition")
-_FIRST: Final = attrgetter("first")
 
 
 class Row(Struct, frozen=True, gc=False):
@@ -49,6 +45,8 @@ class Row(Struct, frozen=True, gc=False):
     group: Sequence[Value]
     terms: Sequence[Sequence[str]]
     """The terms of each field in text order."""
+    words: Sequence[Sequence[str]]
+    """The written words of each field, in any order."""
 
 
 class Version:
@@ -56,8 +54,9 @@ class Version:
 
     def __init__(self, table: Table, count: int, deaths: int) -> None:
         self.count, self.fields = count, table.fields
-        self.vocabulary, self.groups = table.vocabulary, table.groups
-        self.segments = tuple(segment for segment in table.segments if segment.first < count)
+        self.vocabulary, self.groups, self.written = table.terms.vocabulary, table.groups, table.written
+        self.segments = tuple(segment for segment in table.terms.segments if segment.first < count)
+        self.terms = Stream(self.fields, self.vocabulary, self.segments)
         self.columns = {name: column[:count] for name, column in table.columns.items()}
         self.slots: IntArray = self.columns["slot"]
         self.lengths = [self.columns[f"length-{field}"] for field in range(self.fields)]
@@ -78,17 +77,13 @@ class Version:
 
     def tokens(self, row: int) -> Numbers:
         """Return a row's tokens in text order."""
-        segment = self.segments[bisect_right(self.segments, row, key=_FIRST) - 1]
-        row -= segment.first
-        return segment.tokens[segment.starts.item(row) : segment.starts.item(row + 1)]
+        return self.terms.tokens(row)
 
     def row(self, row: int) -> Row:
         """Return a row as it was appended."""
-        terms: list[list[str]] = [[] for _ in range(self.fields)]
-        for token in paced(self.tokens(row).tolist()):
-            terms[token % self.fields].append(self.vocabulary.terms[token // self.fields])
+        terms, words = self.terms.words(row), self.written.words(row)
         slot, part, field, start, stop, group, _ = (self.columns[name].item(row) for name in _COLUMNS)
-        return Row(self.born.item(row), slot, part, field, start, stop, self.groups.values[group], terms)
+        return Row(self.born.item(row), slot, part, field, start, stop, self.groups.values[group], terms, words)
 
 
 class Table:
@@ -96,8 +91,7 @@ class Table:
 
     def __init__(self, fields: int) -> None:
         self.fields = fields
-        self.vocabulary, self.groups = Vocabulary(), Groups()
-        self.segments: tuple[Segment, ...] = ()
+        self.terms, self.written, self.groups = Stream(fields), WrittenWords(fields), Groups()
         names = (*_COLUMNS, *(f"length-{field}" for field in range(fields)))
         self.columns: dict[str, Numbers] = {n: np.zeros(0, np.int64 if n == "slot" else np.int32) for n in names}
         self.count = self.deaths = 0
@@ -110,7 +104,7 @@ class Table:
     def memory_bytes(self) -> int:
         """Estimated memory use in bytes."""
         rows = array_bytes(*(column[: self.count] for column in (self.born, *self.columns.values())))
-        parts = (self.vocabulary, self.groups, *self.segments)
+        parts = (self.terms, self.written, self.groups)
         return rows + array_bytes(self.dead, self._died) + sum(part.memory_bytes for part in parts)
 
     def extent(self, position: int) -> tuple[int, int]:
@@ -142,29 +136,33 @@ class Table:
 
     def _append(self, rows: Sequence[Row]) -> None:
         if self._shares_dictionaries:
-            self.vocabulary, self.groups = Vocabulary(self.vocabulary.terms), Groups(self.groups.values[:])
+            self.terms.vocabulary, self.groups = Vocabulary(self.terms.vocabulary.terms), Groups(self.groups.values[:])
             self._shares_dictionaries = False
-        fields = self.fields
-        texts = [terms for row in rows for terms in row.terms]
-        starts = np.array([0, *accumulate(map(len, texts))], np.int64)
-        terms = chain.from_iterable(map(paced, texts))
-        tokens = np.fromiter(map(self.vocabulary.__getitem__, terms), np.int32, starts[-1])
-        if fields > 1:
-            tokens = tokens * fields + np.repeat(np.arange(len(texts), dtype=np.int32) % fields, np.diff(starts))
+        terms = self.terms.segment_of(self.count, [terms for row in rows for terms in row.terms])
+        words = self.written.newest.segment_of(self.count, [words for row in rows for words in row.words])
         numbers = self.groups.numbers
         cells = [(r.slot, r.part, r.field, r.start, r.stop, *numbers(r.group), *map(len, r.terms)) for r in rows]
-        segment = Segment(self.count, starts[::fields].copy(), tokens)
-        self._publish(np.array(cells).T, [row.born for row in rows], extended(self.segments, segment))
+        self.terms.append(terms)
+        self.written.newest.append(words)
+        self._publish(np.array(cells).T, [row.born for row in rows])
+
+    def draft(self) -> Table:
+        """Return an empty table that shares the vocabularies, for ``adopt``. Any thread may call it."""
+        draft = Table(self.fields)
+        draft.terms.vocabulary = self.terms.vocabulary
+        draft.written.newest.vocabulary = self.written.newest.vocabulary
+        return draft
 
     def adopt(self, draft: Version, slots: IntArray, groups: Iterable[Sequence[Value]], position: int) -> None:
-        """Append the rows of a table with the same vocabulary, whose slots index ``slots`` and ``groups``."""
+        """Append the rows of a ``draft``, whose slots index ``slots`` and ``groups``."""
         group, partition = np.array(list(map(self.groups.numbers, groups))).take(draft.slots, axis=0).T
         columns = draft.columns | {"slot": slots.take(draft.slots), "group": group, "partition": partition}
-        first, *rest = (segment.shifted(self.count) for segment in draft.segments)
-        self._publish(columns.values(), np.full(draft.count, position), (*extended(self.segments, first), *rest))
+        for own, drafted in ((self.terms, draft.terms), (self.written.newest, draft.written.newest)):
+            own.append(*(segment.shifted(self.count) for segment in drafted.segments))
+        self._publish(columns.values(), np.full(draft.count, position))
 
-    def _publish(self, columns: Iterable[Numbers], born: list[int] | Numbers, segments: tuple[Segment, ...]) -> None:
-        """Append the columns of new rows, which ``segments`` include."""
+    def _publish(self, columns: Iterable[Numbers], born: list[int] | Numbers) -> None:
+        """Append the columns of new rows, which the streams already have."""
         first, stop = self.count, self.count + len(born)
         for (name, column), values in zip(self.columns.items(), columns, strict=True):
             self.columns[name] = _appended(column, first, values)
@@ -173,7 +171,6 @@ class Table:
             slots = self.columns["slot"][first:stop]
             self._last = grown(self._last, slots.max() + 1, len(self._last), -1)
             self._last[slots] = np.arange(first, stop)
-        self.segments = segments
         self.count = stop
 
     def remove(self, slot: int, position: int) -> None:
@@ -191,6 +188,7 @@ class Table:
         """Copy the rows that are visible at ``oldest`` or later to a new table. Changes may occur between steps."""
         copy, old = Table(self.fields), self.at(oldest)
         kept, stop = np.flatnonzero(old.alive()), old.count
+        has_words = self.written.is_complete(old)
         while copy.count < len(kept) or stop < self.count:
             if copy.count == len(kept):
                 kept, stop = np.append(kept, np.arange(stop, self.count)), self.count
@@ -200,10 +198,12 @@ class Table:
         later = slice(len(old.dead), self.deaths)
         copy.dead, copy._died = kept.searchsorted(self.dead[later]), self._died[later].copy()
         copy.deaths = len(copy.dead)
+        if not has_words:
+            copy.written = WrittenWords(self.fields, lacking=copy.count)
         return copy
 
     def living(self, position: int, slots: IntArray | None = None) -> Table:
-        """Return a new table with only the rows that are alive at ``position``, and only their terms and groups.
+        """Return a new table with only the rows that are alive at ``position``, and only their words and groups.
 
         With ``slots``, only the rows of those elements are kept. Any thread may call it.
         """
@@ -211,102 +211,97 @@ class Table:
         alive = version.alive()
         if slots is not None:
             alive &= is_in(version.slots, slots)
-        for whole in version.segments:
-            segment = whole.below(version.count)
-            if (kept := alive[segment.first : segment.stop]).any():
-                copy._append_from(version, segment, kept)
-        return copy
-
-    def _append_from(self, version: Version, segment: Segment, kept: BoolArray) -> None:
-        """Append some rows of another table's segment, and number their terms and groups as this table does."""
-        rows, lengths = segment.first + np.flatnonzero(kept), np.diff(segment.starts)
-        terms, fields = np.divmod(segment.tokens[kept.repeat(lengths)], self.fields)
-        terms = _renumbered(terms, lambda term: self.vocabulary[version.vocabulary.terms[term]])
-        starts = np.concatenate(([0], lengths[kept].cumsum()))
-        copied = Segment(self.count, starts, terms * self.fields + fields)
-
+        rows = np.flatnonzero(alive)
+        copy.terms.append_from(version.terms, alive)
+        copy.written = self.written.kept(version, alive)
         columns = {name: column.take(rows) for name, column in version.columns.items()}
         groups, values = columns["group"], version.groups.values
-        columns["group"] = _renumbered(groups, lambda group: self.groups.numbers(values[group])[0])
-        columns["partition"] = _renumbered(groups, lambda group: self.groups.numbers(values[group])[1])
-        self._publish(columns.values(), version.born.take(rows), extended(self.segments, copied))
+        columns["group"] = renumbered(groups, lambda group: copy.groups.numbers(values[group])[0])
+        columns["partition"] = renumbered(groups, lambda group: copy.groups.numbers(values[group])[1])
+        copy._publish(columns.values(), version.born.take(rows))
+        return copy
 
     @staticmethod
     def forked(version: Version) -> Table:
         """Return a table that has ``version`` at position 0, and copies what it shares before changing it."""
         table = Table(version.fields)
-        table.vocabulary, table.groups, table._shares_dictionaries = version.vocabulary, version.groups, True
+        table.terms = Stream(version.fields, version.vocabulary, version.terms.below(version.count))
+        table.written = version.written.forked(version)
+        table.groups, table._shares_dictionaries = version.groups, True
         table.columns = dict(version.columns)  # they have no spare room, so appending copies them
-        table._begin([segment.below(version.count) for segment in version.segments], version.dead)
+        table._begin(version.dead)
         return table
 
-    def _begin(self, segments: Sequence[Segment], dead: IntArray) -> None:
-        self.segments, self.dead = tuple(segments), dead
+    def _begin(self, dead: IntArray) -> None:
+        self.dead = dead
         self.count, self.deaths = len(self.columns["slot"]), len(dead)
         self.born, self._died = np.zeros(self.count, np.int64), np.zeros(self.deaths, np.int64)
 
     # --- checkpoints
 
-    def dump(self, prefix: str, position: int, origin: str) -> Iterator[Section]:
-        """Yield a section per segment, with its rows' columns and the terms first used in it, then a head section."""
-        version, known = self.at(position), 0
-        for number, whole in enumerate(version.segments):
-            segment, name = whole.below(version.count), f"{prefix}-{number}"
-            section = segment.section
-            if section is None or section.name != name:
-                top = max(known, int(segment.tokens.max(initial=-1)) // self.fields + 1)
-                arrays = {key: column[segment.first : segment.stop] for key, column in version.columns.items()}
-                arrays |= {"terms": _encoded(self.vocabulary.terms[known:top]), **segment.arrays()}
-                section = Section(name, arrays, {"first": segment.first, "stop": segment.stop, "terms": top})
-            known = section.metadata["terms"]
-            yield section
+    def dump(self, prefix: str, position: int, origin: str, with_written: bool) -> Dump:
+        """Return the state at ``position`` as sections. Those of the terms also have their rows' columns."""
+        version = self.at(position)
+
+        def row_arrays(segment: Segment) -> dict[str, Numbers]:
+            columns = {key: column[segment.first : segment.stop] for key, column in version.columns.items()}
+            return columns | {"tokens": segment.tokens}
+
+        terms = list(version.terms.dump(prefix, version.count, row_arrays))
+        metadata: dict[str, Value] = {"words": origin, "segments": len(terms)}
+        written: list[list[Section]] = []
+        if with_written and self.written.is_complete(version):
+            for number, stream in enumerate(self.written.streams):
+                written.append(list(stream.dump(f"{prefix}-written-{number}", version.count, lambda _: {})))
+            metadata["written"] = list(map(len, written))
         groups = self.groups.values[: version.columns["group"].max(initial=-1) + 1]
-        arrays = {"dead": version.dead, "groups": _encoded(list(map(list, groups)))}
-        yield Section(prefix, arrays, {"words": origin, "segments": len(version.segments)})
+        arrays = {"dead": version.dead, "groups": encoded(list(map(list, groups)))}
+        return Dump(Section(prefix, arrays, metadata), terms, written)
 
-    def installed(self, sections: Sequence[Section]) -> None:
+    def installed(self, dump: Dump) -> None:
         """Map the segments that are unchanged since ``dump`` from their files. Writer only."""
-        written = {(section.metadata["first"], section.metadata["stop"]): section for section in sections[:-1]}
-        self.segments = tuple(
-            Segment.mapped(section) if (section := written.get((old.first, old.stop))) else old for old in self.segments
-        )
+        self.terms.installed(dump.terms)
+        for stream, sections in zip(self.written.streams, dump.written, strict=False):
+            stream.installed(sections)
 
-    def load(self, sections: Sequence[Section]) -> None:
+    def load(self, dump: Dump) -> None:
         """Fill an empty table with the output of ``dump``."""
-        *parts, head = sections
-        self.vocabulary = Vocabulary([term for part in parts for term in _decoded(part.arrays["terms"])])
-        self.groups = Groups(_decoded(head.arrays["groups"]))
+        self.terms = Stream.loaded(self.fields, dump.terms)
+        self.groups = Groups(decoded(dump.head.arrays["groups"]))
         for name, column in self.columns.items():
-            self.columns[name] = np.concatenate([column[:0], *(part.arrays[name] for part in parts)])
-        self._begin(list(map(Segment.mapped, parts)), head.arrays["dead"])
+            self.columns[name] = np.concatenate([column[:0], *(part.arrays[name] for part in dump.terms)])
+        self._begin(dump.head.arrays["dead"])
+        if dump.written:
+            self.written.load(dump.written)
+        else:
+            self.written = WrittenWords(self.fields, lacking=self.count)
 
 
-def _renumbered(numbers: Numbers, new_number: Callable[[int], int]) -> Numbers:
-    """Replace each number. ``new_number`` is called once for each distinct one, in the order of first use."""
-    used, first_uses = np.unique(numbers, return_index=True)
-    used = used[first_uses.argsort()]
-    new = np.zeros(used.max(initial=0) + 1, np.int32)
-    new[used] = list(map(new_number, used.tolist()))
-    return new.take(numbers)
+class Dump(Struct, frozen=True):
+    """The sections of a table in a checkpoint."""
 
+    head: Section
+    terms: list[Section]
+    written: list[list[Section]]
+    """The sections of each stream of written words. There is no stream if the checkpoint lacks these words."""
 
-def dumped(sections: Mapping[str, Section], prefix: str) -> list[Section]:
-    """Return the sections of one table in the order of ``Table.dump``; none if the checkpoint lacks it."""
-    head = sections.get(prefix)
-    if head is None:
-        return []
-    return [*(sections[f"{prefix}-{number}"] for number in range(head.metadata.get("segments", 0))), head]
+    @staticmethod
+    def among(sections: Mapping[str, Section], prefix: str) -> Dump:
+        """Find a table among the sections of a checkpoint."""
+        head = sections[prefix]
+        terms = [sections[f"{prefix}-{number}"] for number in range(head.metadata.get("segments", 0))]
+        written = [
+            [sections[f"{prefix}-written-{stream}-{number}"] for number in range(count)]
+            for stream, count in enumerate(head.metadata.get("written", ()))
+        ]
+        return Dump(head, terms, written)
+
+    def sections(self) -> list[Section]:
+        """Return all sections."""
+        return [*self.terms, *(section for stream in self.written for section in stream), self.head]
 
 
 def _appended(array: Numbers, used: int, values: Sequence[int] | Numbers) -> Numbers:
     array = grown(array, used + len(values), used)
     array[used : used + len(values)] = values
     return array
-
-
-def _encoded(values: list[Value]) -> Numbers:
-    return np.frombuffer(encode_column(ListColumn(values)), np.uint8)
-
-
-def _decoded(array: Numbers) -> list[Value]:
-    return decode_column(array.data).values()

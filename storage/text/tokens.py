@@ -10,7 +10,7 @@ import itertools
 import re
 import unicodedata
 from collections.abc import Iterator
-from functools import cached_property
+from functools import cache, cached_property
 from typing import Final
 
 from memoradb.core.cancellation import check_cancelled
@@ -30,6 +30,7 @@ _IGNORED: Final = re.compile(
 )
 _ACCENTS: Final = re.compile("(?<=[a-z\u03b1-\u03c9\u0435])[\u0300-\u036f]+")
 _PLAIN_LETTERS: Final = str.maketrans({"æ": "ae", "œ": "oe", "ø": "o", "ł": "l", "đ": "d", "\u0131": "i"})
+ASCII_PARTS: Final = re.compile(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+|\d+")
 _RUNS: Final = re.compile(r"[^\d_']+(?:'[^\d_']+)*|\d+")
 
 
@@ -45,30 +46,51 @@ def normalized(text: str) -> str:
     return unicodedata.normalize("NFKC", _IGNORED.sub("", text)).replace("\u2019", "'")
 
 
-class Tokenizer:
-    """Finds emoji, and the words that match ``pattern``, in which ``<run>`` stands for a run of ``letter``."""
+def blanks_except(kept: str) -> bytes:
+    """Return a table for ``split_at`` that separates words at all other ASCII characters."""
+    return bytes(code if code > 127 or chr(code) in kept else ord(" ") for code in range(256))
 
-    def __init__(self, letter: str, pattern: str = "<run>") -> None:
-        self._letter, self._pattern = letter, pattern
+
+def split_at(blanks: bytes, text: str) -> list[str]:
+    """Split a text at white space and at the separators of a table, several times faster than ``re`` does."""
+    return text.encode("utf-8", "replace").translate(blanks).decode().split()
+
+
+@cache
+def _marks() -> str:
+    return "".join(sign for sign in map(chr, range(0x300, 0x1E00)) if unicodedata.category(sign)[0] == "M")
+
+
+class Tokenizer:
+    """Finds emoji and words: runs of ``letter`` with single ``joiners`` between them, or matches of ``special``."""
+
+    def __init__(self, letter: str, joiners: str = "", special: str = "") -> None:
+        self._letter, self._joiners, self._special = letter, joiners, special
 
     @cached_property
-    def _ascii(self) -> re.Pattern[str]:
-        # ``re`` tests a set of listed characters faster than their categories.
-        letters = "".join(re.findall(self._letter, "".join(map(chr, range(128)))))
-        return re.compile(self._pattern.replace("<run>", f"[{re.escape(letters)}]+"), re.ASCII)
+    def _blanks(self) -> bytes:
+        return blanks_except("".join(re.findall(self._letter, "".join(map(chr, range(128))))) + self._joiners)
+
+    @cached_property
+    def _stray_joiners(self) -> re.Pattern[str]:
+        return re.compile(f"[{self._joiners}](?:(?!{self._letter})|(?<!{self._letter}.))")
 
     @cached_property
     def _unicode(self) -> re.Pattern[str]:
         # ``re`` does not treat combining marks as letters, and would split the words of Indic scripts at them.
-        marks = "".join(sign for sign in map(chr, range(0x300, 0x1E00)) if unicodedata.category(sign)[0] == "M")
-        run = f"{self._letter}+(?:[{marks}]+{self._letter}*)*"
-        return re.compile(f"{self._pattern.replace('<run>', run)}|{_EMOJI}")
+        run = f"{self._letter}+(?:[{_marks()}]+{self._letter}*)*"
+        word = f"{run}(?:[{self._joiners}]{run})*" if self._joiners else run
+        return re.compile("|".join(filter(None, (self._special, word, _EMOJI))))
 
     def __call__(self, text: str) -> list[str]:
         """Return the normalised tokens of a text, preserving case."""
         if len(text) > PIECE:
             return list(itertools.chain.from_iterable(map(self, pieces(text))))
-        return self._ascii.findall(text) if text.isascii() else self._unicode.findall(normalized(text))
+        if not text.isascii():
+            return self._unicode.findall(normalized(text))
+        if self._special:
+            return re.findall(self._unicode.pattern, text, re.ASCII)
+        return split_at(self._blanks, self._stray_joiners.sub(" ", text) if self._joiners else text)
 
 
 tokens: Final = Tokenizer(r"[^\W_]")
@@ -77,7 +99,7 @@ tokens: Final = Tokenizer(r"[^\W_]")
 
 def lower(token: str) -> str:
     """Fold a token's case. The Turkish dotted capital becomes a plain i."""
-    return token.replace("İ", "i").casefold()
+    return token.lower() if token.isascii() else token.replace("İ", "i").casefold()
 
 
 def fold(token: str) -> str:
@@ -100,7 +122,10 @@ def identifier_parts(token: str) -> list[str]:
     """
     if token.isalpha() and token[1:] == token[1:].lower():
         return []
-    parts = [part for run in _RUNS.findall(token) for part in _at_capitals(run)]
+    if token.isascii() and "'" not in token:
+        parts = ASCII_PARTS.findall(token)
+    else:
+        parts = [part for run in _RUNS.findall(token) for part in _at_capitals(run)]
     return parts if len(parts) > 1 else []
 
 

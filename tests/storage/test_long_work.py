@@ -86,7 +86,9 @@ def test_replay_search_and_checkpoints_can_be_cancelled_and_repeated(db: Databas
         assert cancelled_ever_later(db, f"AS OF TRANSACTION {number} MATCH (n) RETURN count(n.t)")[1] == [
             [100 * number]
         ]
-    checks, rows = cancelled_ever_later(db, "CALL db.index.fulltext.queryNodes('i', '1*') YIELD node RETURN count(*)")
+    prefixes = " ".join(f"{number}*" for number in (1, *range(100, 200)))
+    search = f"CALL db.index.fulltext.queryNodes('i', '{prefixes}') YIELD node RETURN count(*)"
+    checks, rows = cancelled_ever_later(db, search)
     assert checks > 311 and rows == [[311]]
     assert cancelled_ever_later(db, "CALL db.checkpoint()")[0] > 0 and not problems(db)
 

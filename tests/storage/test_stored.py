@@ -45,6 +45,7 @@ def test_a_database_of_an_earlier_version_has_all_that_it_had(name, tmp_path):
         (sample_aged.NAME, sample_aged),
         ("split-aged", sample_aged),
         (sample_documents.NAME, sample_documents),
+        ("written-documents", sample_documents),
     ],
 )
 def test_a_graph_with_a_long_history_has_every_state_that_it_had(name, sample, tmp_path):
@@ -159,11 +160,12 @@ def test_a_member_with_users_keeps_their_passwords_tokens_and_spaces(tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("cluster_format", "checkpoint_format"), [(4, 3), (5, 4), (6, 5)])
+@pytest.mark.parametrize(("cluster_format", "checkpoint_format"), [(4, 3), (5, 4), (6, 5), (7, 6)])
 def test_a_member_of_a_later_format_keeps_them_and_its_kind_of_checkpoint(cluster_format, checkpoint_format, tmp_path):
     check_member_with_users(f"format{cluster_format}-member", tmp_path)
     newest = max((tmp_path / "db/metadata").glob("snapshot-*.json"))
     assert json.loads(newest.read_bytes())["format"] == checkpoint_format
+    assert (b"-written-" in newest.read_bytes()) == (checkpoint_format >= 6)
 
 
 def check_member_with_users(name, tmp_path):

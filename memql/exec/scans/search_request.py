@@ -29,6 +29,7 @@ from ...syntax.suggest import did_you_mean
 from ..runtime.context import Context
 from .fusion import fused, probes_for
 from .index_contents import explain_no_hits
+from .text_syntax import explain_syntax
 
 FUSED_HITS_MIN: Final = 50
 """The hits that each index offers to a fusion, unless LIMIT is larger."""
@@ -148,6 +149,9 @@ class Ranker:
         ranking = self._ranking
         values = {key: column.slice(row, row + 1).values()[0] for key, column in operands.items()}
         probes = [probe for arm in ranking.arms if (probe := _probe(arm, values, context.view)) is not None]
+        for probe in probes:
+            if isinstance(probe.query, TextQuery):
+                explain_syntax(context, probe.index, probe.query)
         if not probes:
             return Hits(np.zeros(0, np.int64), np.zeros(0), np.zeros((0, 0)), probes)
         limit = None if ranking.limit is None else wanted(values[id(ranking.limit)])
