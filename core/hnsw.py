@@ -23,6 +23,9 @@ from .regions import allocate
 
 Image = NDArray[np.uint8]
 
+Neighbours = tuple[IntArray, NDArray[np.float32]]
+"""Members of a graph, nearest first, and their squared distances."""
+
 HEADER_BYTES: Final = 8
 """Offset of the codes in an image."""
 
@@ -56,6 +59,8 @@ class Graph(Protocol):
     name: ClassVar[str]
     copy_bytes: ClassVar[int]
     """Bytes per dimension in the library's private copy of a member."""
+    dimension_ns: ClassVar[float]
+    """What each dimension adds to the time for one result of a search, in nanoseconds."""
 
     def __init__(self, settings: Settings, image: Image | None = None, room: int = 0) -> None:
         """Open ``image`` or an empty graph, with ``room`` for new members. Raise RuntimeError if it is unreadable."""
@@ -63,8 +68,8 @@ class Graph(Protocol):
     def add(self, codes: NDArray[Any]) -> None:
         """Insert members."""
 
-    def search(self, code: NDArray[Any], ef: int) -> tuple[IntArray, NDArray[Any]]:
-        """Return up to ``ef`` members near ``code``, nearest first, and their squared distances."""
+    def search(self, codes: NDArray[Any], ef: int) -> list[Neighbours]:
+        """Return up to ``ef`` members near each row of ``codes``."""
         ...
 
     def image(self, codes: NDArray[Any]) -> Image:
@@ -77,6 +82,7 @@ class Usearch:
 
     name: ClassVar[str] = "usearch"
     copy_bytes: ClassVar[int] = 0
+    dimension_ns: ClassVar[float] = 11
 
     def __init__(self, settings: Settings, image: Image | None = None, room: int = 0) -> None:
         usearch = import_module("usearch.compiled")
@@ -99,10 +105,10 @@ class Usearch:
         first = len(self._index)
         self._index.add_many(np.arange(first, first + len(codes), dtype=np.uint64), codes, threads=1)
 
-    def search(self, code: NDArray[Any], ef: int) -> tuple[IntArray, NDArray[Any]]:
-        members, squared, counts, *_ = self._index.search_many(code[None], ef, threads=1)
-        count = counts.item(0)
-        return members[0, :count].view(np.int64), squared[0, :count]
+    def search(self, codes: NDArray[Any], ef: int) -> list[Neighbours]:
+        members, squared, counts, *_ = self._index.search_many(codes, ef, threads=1)
+        members = members.view(np.int64)
+        return [(members[i, :count], squared[i, :count]) for i, count in enumerate(counts.tolist())]
 
     def image(self, codes: NDArray[Any]) -> Image:
         image = np.frombuffer(self._index.save_index_to_buffer(_let_others_run), np.uint8)
@@ -123,6 +129,7 @@ class Hnswlib:
 
     name: ClassVar[str] = "hnswlib"
     copy_bytes: ClassVar[int] = 4
+    dimension_ns: ClassVar[float] = 30
 
     def __init__(self, settings: Settings, image: Image | None = None, room: int = 0) -> None:
         index = import_module("hnswlib").Index
@@ -137,12 +144,12 @@ class Hnswlib:
     def add(self, codes: NDArray[Any]) -> None:
         self._index.add_items(codes, np.arange(len(codes)) + self._index.element_count, num_threads=1)
 
-    def search(self, code: NDArray[Any], ef: int) -> tuple[IntArray, NDArray[Any]]:
+    def search(self, codes: NDArray[Any], ef: int) -> list[Neighbours]:
         try:
-            members, squared = self._index.knn_query(code[None], k=ef, num_threads=1)
+            members, squared = self._index.knn_query(codes, k=ef, num_threads=1)
         except RuntimeError:  # fewer members are reachable
-            return np.zeros(0, np.int64), np.zeros(0)
-        return members[0].view(np.int64), squared[0]
+            return [(np.zeros(0, np.int64), np.zeros(0, np.float32))] * len(codes)
+        return list(zip(members.view(np.int64), squared, strict=True))
 
     def image(self, codes: NDArray[Any]) -> Image:
         np.savez(saved := io.BytesIO(), **self._index.__getstate__()[0])

@@ -26,7 +26,7 @@ from .store.hidden import Hidden, Lineage, hidden_in
 from .store.snapshot import Snapshot
 from .store.statistics import ViewStatistics
 from .store.visible import Visible, VisibleLabels
-from .view import Direction, Element, Fact, RangeBound, Scored, Statistics
+from .view import Direction, Element, Fact, RangeBound, Statistics, VectorHits
 
 if TYPE_CHECKING:
     from .text.reader import TextReader
@@ -198,11 +198,13 @@ class Guarded(Snapshot):
     def index_search(self, name: str, condition: Condition) -> IntArray:
         return self._visible(name, self._plain.index_search(name, condition))
 
-    def vector_search(self, name: str, query: Sequence[float], k: int, candidates: BitMap | None = None) -> Scored:
+    def vector_searches(
+        self, name: str, queries: Sequence[Sequence[float]], k: int, candidates: BitMap | None, effort: float
+    ) -> list[VectorHits]:
         if hidden := self._hidden_in(name):
             top = self.nodes_top if hidden is self.hidden.nodes else self.relationships_top
             candidates = hidden.flip(0, top) if candidates is None else candidates - hidden
-        return self._plain.vector_search(name, query, k, candidates)
+        return self._plain.vector_searches(name, queries, k, candidates, effort)
 
     def text_reader(self, name: str) -> TextReader:
         return self._plain.text_reader(name).without(self._hidden_in(name), self.hidden.family, self.text_graph())

@@ -5,6 +5,8 @@ from __future__ import annotations
 from math import inf
 from typing import Final, NamedTuple
 
+import numpy as np
+
 from memoradb.core.limits import HNSW_ROWS_MIN
 
 EXACT_CANDIDATES_MAX: Final = HNSW_ROWS_MIN
@@ -16,27 +18,35 @@ IMAGE_BYTES_MAX: Final = 30 << 20
 EF_MIN: Final = 32
 """Minimum number of results fetched from a graph."""
 
+COMPARED_SHARE: Final = 0.08
+"""The share of the codes that a search by signs compares, until it is measured. This is usual for real text."""
+
 
 class Ways(NamedTuple):
     """The cost of each way to shortlist candidates; infinite if it does not apply."""
 
     scan: float
-    """Compare the codes of all candidates, which is exact."""
+    """Compare the codes of all candidates."""
     signs: float
     """Compare one bit per dimension, and then the codes of the best candidates."""
     graph: float
     """Fetch enough from the graph that ``k`` candidates are among the results."""
 
 
-def unit_costs(dimensions: int) -> tuple[float, float]:
-    """Return the cost of one hit from a graph, for which two are fetched, and of one candidate in a scan."""
-    return 4_000 + 16 * dimensions, 30 + dimensions / 6
+def _result_ns(dimensions: int, dimension_ns: float) -> float:
+    """Return the cost of one result from a graph."""
+    return 3_000 + dimension_ns * dimensions
+
+
+def _gathered_ns(dimensions: int) -> float:
+    """Return the cost of comparing one chosen code."""
+    return 40 + dimensions / 4
 
 
 def index_costs(rows: float, dimensions: int) -> tuple[float, float]:
-    """Return ``unit_costs`` for a whole index, which fetches every hit from each of its graphs."""
-    hit, candidate = unit_costs(dimensions)
-    return hit * (1 + rows * dimensions // IMAGE_BYTES_MAX), candidate
+    """Return the cost of one hit, for which two results are fetched from each graph, and of one candidate in a scan."""
+    graphs = 1 + rows * dimensions // IMAGE_BYTES_MAX
+    return 2 * _result_ns(dimensions, 11) * graphs, _gathered_ns(dimensions)
 
 
 def is_exact(rows: float, candidates: float) -> bool:
@@ -49,14 +59,36 @@ def fetched(rows: float, candidates: float, k: float, ef: int) -> int:
     return int(max(ef, (ef / 2 + 2 * k) * rows / max(candidates, 1)))
 
 
+def has_signs(dimensions: int) -> bool:
+    """Return whether signs can be compared, which needs NumPy 2, and are enough to rule out most members."""
+    return dimensions >= 128 and hasattr(np, "bitwise_count")
+
+
 def kept_by_signs(candidates: float, k: float) -> int:
-    """Return the number of candidates whose codes are compared after their signs."""
-    return int(candidates / 40 + 30 * max(k, 10))
+    """Return the least number of candidates whose codes are compared after their signs."""
+    return int(candidates / 100 + 200 + 10 * k)
 
 
-def ways(rows: float, candidates: float, k: float, dimensions: int, ef: int = EF_MIN) -> Ways:
-    """Estimate a search for ``k`` of ``candidates`` among ``rows`` vectors. ``ef`` is 0 if there is no graph."""
-    hit, candidate = unit_costs(dimensions)
-    signs = 80_000 + rows * dimensions / 64 + 5 * candidates + candidate * kept_by_signs(candidates, k)
-    graph = fetched(rows, candidates, k, ef) * hit / 2
-    return Ways(candidate * min(rows / 2, candidates), signs if dimensions >= 128 else inf, graph if ef else inf)
+def ways(
+    rows: float,
+    candidates: float,
+    k: float,
+    dimensions: int,
+    ef: int,
+    compared_share: float,
+    dimension_ns: float,
+    effort: float = 1,
+    queries: int = 1,
+) -> Ways:
+    """Estimate a search for ``k`` of ``candidates`` among ``rows`` vectors, which is one of several ``queries``.
+
+    ``ef`` is 0 if there is no graph. ``compared_share`` is that of ``Segment``, and ``dimension_ns`` that of ``Graph``.
+    """
+    gathered = _gathered_ns(dimensions)
+    scan = min(rows * (25 + dimensions / 10), candidates * gathered)
+    if queries >= 4 and dimensions >= 32:  # a product of matrices of bytes
+        scan /= 2
+    compared = max(effort * kept_by_signs(candidates, k), compared_share * candidates)
+    signs = 120_000 + min(rows, 3 * candidates) * (1 + dimensions / 36) + gathered * compared
+    graph = effort * fetched(rows, candidates, k, ef) * _result_ns(dimensions, dimension_ns)
+    return Ways(scan, signs if has_signs(dimensions) else inf, graph if ef else inf)

@@ -256,6 +256,13 @@ class Scored(Struct, frozen=True):
     scores: FloatArray
 
 
+class VectorHits(Scored, frozen=True):
+    """The hits of a vector search."""
+
+    ways: set[str]
+    """The ways in which parts of the index were searched; see ``vector.ways``."""
+
+
 class TextQuery(Struct, frozen=True):
     """A full-text query. A string stands for one with the defaults."""
 
@@ -636,8 +643,14 @@ class GraphView(Protocol):
         """Estimate the (element count, distinct value count) of a RANGE, UNIQUE or KEY index."""
         ...
 
-    def vector_search(self, name: str, query: Sequence[float], k: int, candidates: BitMap | None = None) -> Scored:
+    def vector_search(self, name: str, query: Sequence[float], k: int, candidates: BitMap | None = None) -> VectorHits:
         """Find the ``k`` most similar elements. Scores follow Neo4j: cosine (1+cos)/2, euclidean 1/(1+d^2)."""
+        ...
+
+    def vector_searches(
+        self, name: str, queries: Sequence[Sequence[float]], k: int, candidates: BitMap | None, effort: float
+    ) -> list[VectorHits]:
+        """Run ``vector_search`` for several queries together, ``effort`` times as widely. Infinite effort is exact."""
         ...
 
     def text_search(

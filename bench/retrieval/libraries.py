@@ -32,7 +32,7 @@ def rows(count: int = 20_000) -> list[Row]:
         began = time.process_time()
         graph.add(codes)
         built = time.process_time()
-        found = [graph.search(probe, EF)[0] for probe in probes]
+        found = [graph.search(probe[None], EF)[0][0] for probe in probes]
         search_us = (time.process_time() - built) / QUERIES * 1e6
         recall = float(np.mean(list(map(np.isin, nearest, found))))
         return [(built - began) / count * 1e6, search_us, 100 * recall, len(graph.image(codes)) / count]

@@ -23,6 +23,12 @@ from .uses import Choice
 if TYPE_CHECKING:
     from .statement import StatementBuilder
 
+_MODES: Final[dict[str | None, nodes.SearchMode]] = {
+    None: "auto",
+    "PLAIN": "plain",
+    "SYNTAX": "syntax",
+    "EXACT": "exact",
+}
 _OUTPUTS: Final = {"SCORE": Type.FLOAT, "PARTS": Type.MAP, "PASSAGE": Type.STRING | Type.NULL}
 
 
@@ -112,16 +118,24 @@ class SearchClause:
                 f"but `{self._search.variable.name}` is a {self._element().value.lower()}.",
                 span=arm.span,
             )
-        if index.kind is IndexKind.VECTOR and arm.mode is not None:
+        if index.kind is IndexKind.VECTOR and arm.mode in ("PLAIN", "SYNTAX"):
             raise SemanticError(f"{arm.mode} applies only to a full-text index.", span=arm.span)
+        if index.kind is not IndexKind.VECTOR and (arm.mode == "EXACT" or arm.effort is not None):
+            raise SemanticError(
+                "EXACT and EFFORT apply only to a vector index.",
+                span=arm.span,
+                hint="A full-text search misses no match. To search for a phrase, put it in double quotes.",
+            )
+        if arm.mode == "EXACT" and arm.effort is not None:
+            raise SemanticError("An EXACT search compares all vectors, so it takes no EFFORT.", span=arm.span)
         if index.kind is IndexKind.VECTOR and self._search.limit is None:
             raise SemanticError(
                 "A vector search needs LIMIT.",
                 span=self._search.span,
                 hint="Every vector is near to some degree: say how many, FOR $vector LIMIT 10.",
             )
-        mode = "auto" if arm.mode is None else "plain" if arm.mode == "PLAIN" else "syntax"
-        return nodes.SearchArm(index, query, mode, self._operand(arm.weight))
+        weight, effort = self._operand(arm.weight), self._operand(arm.effort)
+        return nodes.SearchArm(index, query, _MODES[arm.mode], weight, effort=effort)
 
     def _element(self) -> Element:
         graph, variable = self._graph, self._search.variable

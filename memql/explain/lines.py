@@ -106,14 +106,17 @@ def physical_lines(root: Operator, profile: Profile | None = None, stages: Stage
 def _line(operator: Operator, depth: int, measured: Measured | None) -> PlanLine:
     check_cancelled()
     estimate, switches = operator.estimate, operator.switches
+    details = operator.describe()
+    if measured is not None and measured.ways:
+        details = f"({', '.join(f'{way}: {count:,}' for way, count in measured.ways)}) {details}"
     if estimate is None:
-        return PlanLine(depth, operator.name, operator.describe(), None, measured, None, operator.adjacency, switches)
+        return PlanLine(depth, operator.name, details, None, measured, None, operator.adjacency, switches)
     if "hash_join" not in switches and any(other.joins for other in estimate.alternatives):
         switches += ("expand_halves",)
     return PlanLine(
         depth,
         operator.name,
-        operator.describe(),
+        details,
         estimate.rows,
         measured,
         estimate.cost,

@@ -274,14 +274,19 @@ class ProcedureCall(Located, frozen=True):
     span: Span = NOWHERE
 
 
+SearchMode = Literal["auto", "plain", "syntax", "exact"]
+
+
 class SearchArm(Struct, frozen=True):
     """One index of a search. The optimizer sets ``partition``, the value of the only partition to search."""
 
     index: IndexDefinition
     query: Expr
-    mode: Literal["auto", "plain", "syntax"] = "auto"
+    mode: SearchMode = "auto"
     weight: Expr | None = None
     partition: Expr | None = None
+    effort: Expr | None = None
+    """The factor by which a vector search is wider than usual."""
 
 
 class Ranking(Struct, frozen=True):

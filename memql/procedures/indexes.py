@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Final
+
+import numpy as np
 
 from memoradb.core.caller import Action
 from memoradb.core.columns import Kind, TypedColumn
@@ -13,6 +16,7 @@ from memoradb.core.vectors import as_floats
 from memoradb.storage.samples import untracked
 from memoradb.storage.view import Element, IndexKind, Scored, TextQuery
 
+from ..exec.runtime.calls import Answers
 from ..syntax.print_expressions import print_name
 from .registry import Rows, Table, procedure
 
@@ -91,25 +95,60 @@ def create_vector_index(context: Context, index: str, label: str, key: str, dime
     yield from ()
 
 
+class _VectorQueries:
+    """The ``Batching`` of the procedures that search a vector index. ``name`` is the output that has the elements."""
+
+    def __init__(self, name: str) -> None:
+        self._name = name
+
+    def pieces(self, arguments: Sequence[Sequence[Value]]) -> Iterator[Sequence[Sequence[Value]]]:
+        from ..exec.scans.search_request import QUERIES_MAX, queries_together
+
+        start = 0
+        while start < len(arguments):
+            some = arguments[start : start + min(1 + 7 * start, QUERIES_MAX)]  # a LIMIT may want only the first
+            size = queries_together([count for _, count, _ in some])
+            yield some[:size]
+            start += size
+
+    def call(self, context: Context, piece: Sequence[Sequence[Value]]) -> Answers | None:
+        index, count, _ = piece[0]
+        for other_index, other_count, _ in piece:
+            if (type(other_index), type(other_count), other_index, other_count) != (str, int, index, count):
+                return None
+        found = _nearest(context, index, count, [vector for _, _, vector in piece], self._name)
+        owners = np.arange(len(found)).repeat([len(hits.slots) for hits in found])
+        slots, scores = np.concatenate([hits.slots for hits in found]), np.concatenate([hits.scores for hits in found])
+        return Answers(owners, _hits(Scored(slots, scores), self._name))
+
+
+def _nearest(context: Context, index: Value, count: Value, vectors: list[Value], name: str) -> Sequence[Scored]:
+    """Return the hits for each of ``vectors``."""
+    from ..exec.scans.index_contents import explain_no_hits
+    from ..exec.scans.search_request import find_index, note_ways, wanted
+
+    definition = find_index(context.view, index, IndexKind.VECTOR)
+    _check_element(definition.element, name, index)
+    queries = [as_floats(vector, "A vector search") for vector in vectors]
+    found = context.view.vector_searches(index, queries, wanted(count, "The number of neighbours"), None, 1)
+    for query, hits in zip(queries, found, strict=True):
+        note_ways(hits, context)
+        if not len(hits.slots):
+            explain_no_hits(context, definition, query)
+    return found
+
+
 @procedure(
     "db.index.vector.queryNodes",
     inputs=[("indexName", "STRING"), ("numberOfNearestNeighbours", "INTEGER"), ("query", "VECTOR")],
     outputs=[("node", "NODE"), ("score", "FLOAT")],
     can_restart=True,
     is_vector_search=True,
+    batching=_VectorQueries("node"),
 )
 def query_vector(context: Context, index: Value, count: Value, vector: Value, name: str = "node") -> Table:
     """Find the nodes most similar to a vector."""
-    from ..exec.scans.index_contents import explain_no_hits
-    from ..exec.scans.search_request import find_index, wanted
-
-    definition = find_index(context.view, index, IndexKind.VECTOR)
-    _check_element(definition.element, name, index)
-    floats = as_floats(vector, "A vector search")
-    hits = context.view.vector_search(index, floats, wanted(count, "The number of neighbours"))
-    if not len(hits.slots):
-        explain_no_hits(context, definition, floats)
-    return _hits(hits, name)
+    return _hits(_nearest(context, index, count, [vector], name)[0], name)
 
 
 @procedure(
@@ -118,6 +157,7 @@ def query_vector(context: Context, index: Value, count: Value, vector: Value, na
     outputs=[("relationship", "RELATIONSHIP"), ("score", "FLOAT")],
     can_restart=True,
     is_vector_search=True,
+    batching=_VectorQueries("relationship"),
 )
 def query_vector_relationships(context: Context, index: Value, count: Value, vector: Value) -> Table:
     """Find the relationships most similar to a vector."""

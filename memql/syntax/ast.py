@@ -57,13 +57,14 @@ class SearchKind(Enum):
 
 
 class SearchArm(Syntax, frozen=True):
-    """``FULLTEXT INDEX i FOR $q [PLAIN | SYNTAX] [WEIGHT w]``: one index of a SEARCH."""
+    """``FULLTEXT INDEX i FOR $q [PLAIN | SYNTAX | EXACT] [EFFORT e] [WEIGHT w]``: one index of a SEARCH."""
 
     kind: SearchKind
     index: str | Parameter
     query: Expression
     mode: str | None
     weight: Expression | None
+    effort: Expression | None = None
 
 
 class SearchOutput(Syntax, frozen=True):

@@ -94,9 +94,9 @@ class Lower(LowerExpressions):
         return tuple(c[::2])
 
     def search_arm(self, c: list[Any]) -> a.SearchArm:
-        kind, _, index, _, query, mode, _, weight = c
+        kind, _, index, _, query, mode, _, effort, _, weight = c
         chosen = name_of(index) if index.type == "IDENT" else e.Parameter(parameter_name(index))
-        return a.SearchArm(a.SearchKind(kind.type), chosen, query, mode and mode.type, weight, span=span_of(c))
+        return a.SearchArm(a.SearchKind(kind.type), chosen, query, mode and mode.type, weight, effort, span=span_of(c))
 
     def fusion(self, c: list[Any]) -> str:
         return " ".join(word.type for word in c[2:])

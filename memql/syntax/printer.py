@@ -174,6 +174,8 @@ def _search_arm(arm: a.SearchArm) -> str:
     text = f"{arm.kind.value} INDEX {_schema_name(arm.index)} FOR {print_expression(arm.query)}"
     if arm.mode is not None:
         text += f" {arm.mode}"
+    if arm.effort is not None:
+        text += f" EFFORT {print_expression(arm.effort)}"
     return text if arm.weight is None else f"{text} WEIGHT {print_expression(arm.weight)}"
 
 

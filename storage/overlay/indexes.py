@@ -33,7 +33,7 @@ from ..index.range_index import RangeIndex
 from ..index.rebuilt import RebuiltIndex
 from ..store.constraints import not_unique
 from ..store.search_indexes import is_fulltext, is_vector, vector_index
-from ..view import Element, IndexDefinition, IndexKind, RangeBound, Scored
+from ..view import Element, IndexDefinition, IndexKind, RangeBound, VectorHits
 
 if TYPE_CHECKING:
     from ..text.reader import TextReader
@@ -201,22 +201,29 @@ class OwnIndexes:
             own = own.compress(np.fromiter(right, np.bool_, len(own)))
         return _merged(known, private.dirty, own)
 
-    def vector_search(
-        self, view: OverlayView, name: str, query: Sequence[float], k: int, candidates: BitMap | None
-    ) -> Scored:
-        """Run ``GraphView.vector_search``, including uncommitted changes."""
+    def vector_searches(
+        self,
+        view: OverlayView,
+        name: str,
+        queries: Sequence[Sequence[float]],
+        k: int,
+        candidates: BitMap | None,
+        effort: float,
+    ) -> list[VectorHits]:
+        """Run ``GraphView.vector_searches``, including uncommitted changes."""
         if view.changes.is_untouched:
-            return view.base.vector_search(name, query, k, candidates)
+            return view.base.vector_searches(name, queries, k, candidates, effort)
         private = self._own(view, name)
         if not is_vector(private.index):
             raise EntityNotFound(f"`{name}` is no vector index.", detail="IndexNotFound")
-        parts = [private.index.search(query, k, vector_index.Source(view.property, 0), candidates)]
-        if not _is_own(view, name):
-            if dirty := private.dirty:
-                top = view.changes.chunks(private.index.definition.element).base
-                candidates = dirty.flip(0, top) if candidates is None else candidates - dirty
-            parts.append(view.base.vector_search(name, query, k, candidates))
-        return _best(parts, k)
+        own = private.index.searches(queries, k, vector_index.Source(view.property, 0), candidates, effort)
+        if _is_own(view, name):
+            return own
+        if dirty := private.dirty:
+            top = view.changes.chunks(private.index.definition.element).base
+            candidates = dirty.flip(0, top) if candidates is None else candidates - dirty
+        committed = view.base.vector_searches(name, queries, k, candidates, effort)
+        return [_best(first, second, k) for first, second in zip(own, committed, strict=True)]
 
     def text_reader(self, view: OverlayView, name: str) -> TextReader:
         """Run ``GraphView.text_reader``, including uncommitted changes."""
@@ -334,9 +341,9 @@ def _merged(known: IntArray, dirty: BitMap, own: IntArray) -> IntArray:
     return union_of(known, own) if len(known) and len(own) else known if len(known) else own
 
 
-def _best(parts: Sequence[Scored], k: int | None) -> Scored:
-    """Merge hit lists into the top ``k``, breaking ties by slot."""
-    slots = np.concatenate([part.slots for part in parts])
-    scores = np.concatenate([part.scores for part in parts])
-    order = np.lexsort((slots, -scores))[: len(slots) if k is None else k]
-    return Scored(slots.take(order), scores.take(order))
+def _best(first: VectorHits, second: VectorHits, k: int) -> VectorHits:
+    """Merge two hit lists into the top ``k``, breaking ties by slot."""
+    slots = np.concatenate([first.slots, second.slots])
+    scores = np.concatenate([first.scores, second.scores])
+    order = np.lexsort((slots, -scores))[:k]
+    return VectorHits(slots.take(order), scores.take(order), first.ways | second.ways)

@@ -26,7 +26,7 @@ from memoradb.core.values import Value
 
 from ..index.condition import Condition, between
 from ..store.constraints import check_view
-from ..store.search_indexes import TextSearches, similarity
+from ..store.search_indexes import TextSearches, VectorSearches, similarity
 from ..store.statistics import ViewStatistics
 from ..view import (
     Counters,
@@ -41,8 +41,8 @@ from ..view import (
     Neighbours,
     Number,
     RangeBound,
-    Scored,
     Statistics,
+    VectorHits,
 )
 from .overlay import Overlay
 from .read_set import ReadSet, SlotSet
@@ -60,7 +60,7 @@ def _forwarded(name: str) -> Any:
     return property(attrgetter(f"_overlay.{name}"))
 
 
-class Recorder(TextSearches):
+class Recorder(TextSearches, VectorSearches):
     """A ``GraphWriter`` that forwards to an overlay and records each read."""
 
     is_writable = True
@@ -389,14 +389,18 @@ class Recorder(TextSearches):
             self._reads.index_test(definition, condition.holds)
         return self._overlay.index_search(name, condition)
 
-    def vector_search(self, name: str, query: Sequence[float], k: int, candidates: BitMap | None = None) -> Scored:
-        found = self._overlay.vector_search(name, query, k, candidates)
+    def vector_searches(
+        self, name: str, queries: Sequence[Sequence[float]], k: int, candidates: BitMap | None, effort: float
+    ) -> list[VectorHits]:
+        found = self._overlay.vector_searches(name, queries, k, candidates, effort)
         definition = self._definition(name)
-        if definition is not None and len(found.slots) == k > 0:
-            # Vectors that score below the last hit cannot change the result.
-            self._reads.index_test(definition, _ScoresAtLeast(definition, query, found.scores.item(-1) - SCORE_MARGIN))
-        else:
-            self._index_scan(name)
+        for query, hits in zip(queries, found, strict=True):
+            if definition is not None and len(hits.slots) == k > 0:
+                # Vectors that score below the last hit cannot change the result.
+                least = hits.scores.item(-1) - SCORE_MARGIN
+                self._reads.index_test(definition, _ScoresAtLeast(definition, query, least))
+            else:
+                self._index_scan(name)
         return found
 
     def text_reader(self, name: str) -> TextReader:

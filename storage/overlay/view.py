@@ -34,7 +34,7 @@ from ..index.condition import Condition
 from ..index.interval import Interval
 from ..properties.overwrites import replaced
 from ..store.names import Names
-from ..store.search_indexes import TextSearches, links
+from ..store.search_indexes import TextSearches, VectorSearches, links
 from ..store.snapshot import Snapshot
 from ..store.statistics import ViewStatistics
 from ..view import (
@@ -51,8 +51,8 @@ from ..view import (
     Neighbours,
     Number,
     RangeBound,
-    Scored,
     Statistics,
+    VectorHits,
     part_of,
     schema_number,
     sums_of,
@@ -66,7 +66,7 @@ if TYPE_CHECKING:
     from ..text.reader import TextReader
 
 
-class OverlayView(TextSearches):
+class OverlayView(TextSearches, VectorSearches):
     """The ``GraphView`` methods of ``Overlay``. Not thread-safe."""
 
     is_writable = True
@@ -628,8 +628,10 @@ class OverlayView(TextSearches):
     def index_size(self, name: str) -> tuple[int, int]:
         return (0, 0) if name in self.changes.created_indexes else self.base.index_size(name)
 
-    def vector_search(self, name: str, query: Sequence[float], k: int, candidates: BitMap | None = None) -> Scored:
-        return self._indexes.vector_search(self, name, query, k, candidates)
+    def vector_searches(
+        self, name: str, queries: Sequence[Sequence[float]], k: int, candidates: BitMap | None, effort: float
+    ) -> list[VectorHits]:
+        return self._indexes.vector_searches(self, name, queries, k, candidates, effort)
 
     def text_graph(self) -> links.Graph:
         """Return the relationships along which full-text indexes find neighbours."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, TypeGuard
 
 from pyroaring import BitMap
@@ -9,7 +10,7 @@ from pyroaring import BitMap
 from memoradb.core.lazy_modules import LazyModule
 
 from ..index.index import Index
-from ..view import IndexKind, TextHits, TextQuery, TextTerm
+from ..view import IndexKind, TextHits, TextQuery, TextTerm, VectorHits
 
 if TYPE_CHECKING:
     from ..text import fulltext as fulltext
@@ -38,6 +39,18 @@ def is_fulltext(index: Index) -> TypeGuard[fulltext.FulltextIndex]:
 def is_vector(index: Index) -> TypeGuard[vector_index.VectorIndex]:
     """Return whether this is a vector index, and not the stand-in for a populating or failed one."""
     return index.definition.kind is IndexKind.VECTOR and isinstance(index, vector_index.VectorIndex)
+
+
+class VectorSearches:
+    """Gives a view ``vector_search``, in terms of ``vector_searches``."""
+
+    def vector_searches(
+        self, name: str, queries: Sequence[Sequence[float]], k: int, candidates: BitMap | None, effort: float
+    ) -> list[VectorHits]:
+        raise NotImplementedError
+
+    def vector_search(self, name: str, query: Sequence[float], k: int, candidates: BitMap | None = None) -> VectorHits:
+        return self.vector_searches(name, (query,), k, candidates, 1)[0]
 
 
 class TextSearches:

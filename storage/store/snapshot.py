@@ -34,11 +34,11 @@ from ..view import (
     IndexState,
     LinkReader,
     RangeBound,
-    Scored,
     Statistics,
+    VectorHits,
 )
 from .elements import Elements
-from .search_indexes import TextSearches, fulltext, is_fulltext, is_vector, links, vector_index
+from .search_indexes import TextSearches, VectorSearches, fulltext, is_fulltext, is_vector, links, vector_index
 from .statistics import SnapshotStatistics
 
 if TYPE_CHECKING:
@@ -46,7 +46,7 @@ if TYPE_CHECKING:
     from ..text.reader import TextReader
 
 
-class Snapshot(Elements, TextSearches):
+class Snapshot(Elements, TextSearches, VectorSearches):
     """An immutable ``GraphView``, created by ``GraphStore``. Readers may share it."""
 
     is_writable = False
@@ -238,11 +238,13 @@ class Snapshot(Elements, TextSearches):
         index = self._index(name)
         return index.size if isinstance(index, RangeIndex | CompositeIndex) else (0, 0)
 
-    def vector_search(self, name: str, query: Sequence[float], k: int, candidates: BitMap | None = None) -> Scored:
+    def vector_searches(
+        self, name: str, queries: Sequence[Sequence[float]], k: int, candidates: BitMap | None, effort: float
+    ) -> list[VectorHits]:
         index = self._search_index(name)
         if not is_vector(index):
             raise EntityNotFound(f"`{name}` is no vector index.", detail="IndexNotFound")
-        found = index.search(query, k, vector_index.Source(self.property, self.position), candidates)
+        found = index.searches(queries, k, vector_index.Source(self.property, self.position), candidates, effort)
         self.check_undo()
         return found
 

@@ -2,7 +2,13 @@
 
 vector_index    start here: which vectors a snapshot sees, and which segment to build next
 mixed           an index without a declared dimension, made of one for each length
-segment         an immutable run of quantised vectors, and the three ways to search it
+segment         an immutable run of quantised vectors, and its stored form
+copies          members of a segment that share a code
+sealing         whether a segment gets a graph, and how widely that is searched
+ways            the ways to search a segment, and when their results are trusted
+probe           a query's distances from codes
+shortlist       the rows that may be nearest, given the errors of their codes
+scoring         the best of those rows by their exact scores
 quantiser       one byte per dimension, with known errors
 similarity      which values are indexed, and their exact scores
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from itertools import groupby
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -18,7 +19,7 @@ from memoradb.core.vectors import Vector
 
 from ..disk.section import Section
 from ..index.rebuilt import PROBLEMS_MAX, differences
-from ..view import IndexDefinition, Scored
+from ..view import IndexDefinition, VectorHits
 from .vector_index import Source, VectorIndex
 
 if TYPE_CHECKING:
@@ -64,10 +65,16 @@ class MixedVectorIndex(VectorIndex):
         if new is not None:
             self.add(np.array([slot]), [vector_column(new)], position)
 
-    def search(self, query: Sequence[float], k: int, source: Source, candidates: BitMap | None = None) -> Scored:
-        if not 1 <= len(query) <= VECTOR_DIMENSIONS_MAX:
-            raise ArgumentError(f"A query vector has 1 to {VECTOR_DIMENSIONS_MAX} dimensions, not {len(query)}.")
-        return (self._parts.get(len(query)) or self._empty_part(len(query))).search(query, k, source, candidates)
+    def searches(
+        self, queries: Sequence[Sequence[float]], k: int, source: Source, candidates: BitMap | None, effort: float
+    ) -> list[VectorHits]:
+        found: list[VectorHits] = []
+        for length, run in groupby(queries, len):
+            if not 1 <= length <= VECTOR_DIMENSIONS_MAX:
+                raise ArgumentError(f"A query vector has 1 to {VECTOR_DIMENSIONS_MAX} dimensions, not {length}.")
+            part = self._parts.get(length) or self._empty_part(length)
+            found += part.searches(list(run), k, source, candidates, effort)
+        return found
 
     def is_due(self, position: int) -> bool:
         return any(part.is_due(position) for part in self._parts.values())

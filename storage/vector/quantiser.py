@@ -6,6 +6,7 @@ distances, so a scan of codes loses no neighbour: data that quantises badly only
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from functools import cache
 from importlib import import_module
 from typing import Any, Final
@@ -49,21 +50,49 @@ def _kernel(name: str) -> Any:
     return getattr(import_module("numkong"), name)
 
 
-def compared(kernel: str, codes: NDArray[Any], members: IntArray | None, code: NDArray[Any]) -> NDArray[np.float64]:
-    """Apply a NumKong kernel to ``code`` and the codes of ``members``, or all. NumPy has no fast product of bytes."""
-    if members is not None and 2 * len(members) > len(codes):  # gathering a row costs as much as comparing it
-        return compared(kernel, codes, None, code).take(members)
+def compared(kernel: str, codes: NDArray[Any], numbers: IntArray | None, code: NDArray[Any]) -> NDArray[np.float32]:
+    """Apply a NumKong kernel to ``code`` and the codes ``numbers``, or all. NumPy has no fast product of bytes."""
     function = _kernel(kernel)
-    step = STEP_BYTES * (16 if members is None else 1) // code.nbytes
-    if members is None and len(codes) <= step:
-        check_cancelled()
-        return np.asarray(function(codes, code), np.float64)
-    found = np.empty(len(codes if members is None else members))
-    for start in range(0, len(found), step):
+    return _in_steps(lambda some: np.asarray(function(some, code)), (), codes, numbers)
+
+
+def products(codes: NDArray[np.int8], numbers: IntArray | None, factors: NDArray[np.int8]) -> NDArray[np.float32]:
+    """Return a row for each row of ``factors``, with its dot products with the codes ``numbers``, or with all."""
+    function, packed = _kernel("dots_packed"), _kernel("dots_pack")(factors)
+    return _in_steps(lambda some: np.asarray(function(some, packed)).T, (len(factors),), codes, numbers)
+
+
+def _in_steps(
+    function: Callable[[NDArray[Any]], NDArray[Any]],
+    shape: tuple[int, ...],
+    codes: NDArray[Any],
+    numbers: IntArray | None,
+) -> NDArray[np.float32]:
+    """Apply ``function`` to some codes at a time. Its result has ``shape``, and then an axis for the codes."""
+    if numbers is not None and 2 * len(numbers) > len(codes):  # gathering a row costs as much as comparing it
+        return _in_steps(function, shape, codes, None).take(numbers, axis=-1)
+    count = len(codes if numbers is None else numbers)
+    step = STEP_BYTES * (4 if numbers is None else 1) // codes.strides[0]
+    found = np.empty((*shape, count), np.float32)
+    for start in range(0, count, step):
         check_cancelled()
         part = slice(start, start + step)
-        found[part] = function(codes[part] if members is None else codes.take(members[part], axis=0), code)
+        found[..., part] = function(codes[part] if numbers is None else codes.take(numbers[part], axis=0))
     return found
+
+
+def differing_signs(words: NDArray[np.uint64], members: IntArray | None, code: NDArray[Any]) -> NDArray[np.uint16]:
+    """Count the ``signs`` in which ``code`` differs from each of ``members``, or from all."""
+    if members is not None and 3 * len(members) > words.shape[1]:
+        return differing_signs(words, None, code).take(members)
+    own = signs(code[None])
+    counts = np.zeros(words.shape[1] if members is None else len(members), np.uint16)
+    step = max(1, STEP_BYTES // (8 * len(counts)))
+    for start in range(0, len(words), step):
+        part = slice(start, start + step)
+        bits = np.bitwise_count((words[part] if members is None else words[part].take(members, axis=1)) ^ own[part])
+        counts += bits[0] if step == 1 else bits.sum(axis=0, dtype=np.uint16)
+    return counts
 
 
 class Quantiser(Struct, frozen=True):

@@ -1,33 +1,29 @@
-"""Segments: immutable runs of quantised vectors, called members, with or without a graph.
-
-A segment shortlists the members that may be nearest to a query, in the cheapest of the ways in ``vector_costs``. The
-two approximate ways check their own result, and leave a doubtful one to the next way.
-"""
+"""Segments: immutable runs of quantised vectors, called members, with or without a graph."""
 
 from __future__ import annotations
 
 import threading
-from bisect import bisect_right
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from functools import cached_property
-from math import inf, log
+from math import inf
 from typing import Any, Final
 
 import numpy as np
 from msgspec import Struct
 from numpy.typing import NDArray
 
-from memoradb.core.arrays import extremes
 from memoradb.core.cancellation import before_wait, check_cancelled
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.core.footprint import array_bytes
-from memoradb.core.hnsw import HEADER_BYTES, LIBRARIES, Graph, Image, Settings, image_of
+from memoradb.core.hnsw import HEADER_BYTES, LIBRARIES, Graph, Image, Neighbours, Settings, image_of
+from memoradb.core.pieces import slices
 from memoradb.core.regions import allocate
 
 from ..disk.section import Section, place
-from ..vector_costs import EF_MIN, fetched, kept_by_signs, ways
-from .quantiser import CODE_MAX, ROUNDING_MARGIN, SCALED_MAX, Quantiser, compared, signs, squares
+from ..vector_costs import COMPARED_SHARE, Ways, ways
+from .copies import Copies, originals
+from .quantiser import Quantiser, signs, squares
 from .similarity import Points
 
 FILE_BYTES: Final = 2 << 20
@@ -36,11 +32,23 @@ FILE_BYTES: Final = 2 << 20
 LINKED_ROWS: Final = 64
 """Members inserted into a graph in one call, which takes some 20 ms."""
 
-PROBES: Final = 128
-"""Number of searches that measure the recall of a graph. Among 32, one that goes astray would decide the result."""
+WALKED_RESULTS: Final = 1_024
+"""Results fetched from a graph in one call, which takes some 5 ms."""
 
-MEASURED_GROWTH: Final = 1.2
-"""A growing graph's recall is measured again whenever its size passes a power of this factor."""
+JUDGED_RANK: Final = 10
+"""The neighbour by whose distance a search is judged, whatever its ``k``. That of the first varies too much."""
+
+SAMPLED_MEMBERS: Final = 48
+"""Members that stand for a segment. Walking to them delays one search by some 10 ms."""
+
+
+class Usual(Struct, frozen=True):
+    """What holds for the walks to three in four members of a graph."""
+
+    tenth: float
+    """The tenth result is at most this many steps away."""
+    contrast: float
+    """The last result is at least this many times as far away as the tenth."""
 
 
 class Allowed(Struct):
@@ -49,14 +57,18 @@ class Allowed(Struct):
     count: int
     mask: BoolArray | None
     """None if all are allowed."""
-    choice: tuple[int, int, bool] = (0, 0, False)
-    """The latest ``k``, the results to fetch from the graph for it (or 0), and whether signs beat a scan."""
+    costs: tuple[tuple[int, float, int], Ways] | None = None
+    """The latest arguments and result of ``Segment.costs``."""
 
     @staticmethod
     def of(mask: BoolArray) -> Allowed:
         """Return the members that are set in ``mask``."""
         count = int(np.count_nonzero(mask))
         return Allowed(count, None if count == len(mask) else mask)
+
+    def members(self) -> IntArray | None:
+        """Return the members, or None if all are allowed."""
+        return None if self.mask is None else self.mask.nonzero()[0]
 
 
 @dataclass(eq=False)
@@ -69,21 +81,42 @@ class Segment:
     image: Image
     errors: NDArray[np.float32]
     squares: NDArray[np.float32]
-    """The squared length of each code."""
+    """The squared length of each member's code."""
     signs: NDArray[np.uint64]
+    copies: Copies | None = None
+    """None if each member has a code of its own."""
     graph: Graph | None = None
     ef: int = 0
-    """The search width at which the graph has enough recall; 0 if there is none."""
+    """The width at which the graph has enough recall, or the least that a graph would need; 0 until it is sealed."""
+    compared_share: float = COMPARED_SHARE
+    """The share of the codes that a search by signs compares."""
     saved: list[Section] = field(default_factory=list, init=False)
     """The checkpoint files that hold this segment."""
     living: tuple[int, Allowed] | None = field(default=None, init=False)
     """A number of deaths in the index, and the members that survived them. Searches without a filter share it."""
+    _usual: Usual | None = field(default=None, init=False)
     _searching: threading.Lock = field(default_factory=threading.Lock, init=False)
 
+    @property
+    def is_sealed(self) -> bool:
+        """Whether the builder has decided on its graph. Only the builder extends it then."""
+        return self.ef > 0
+
     @cached_property
-    def error_max(self) -> float:
-        """The greatest error of a member."""
-        return float(self.errors.max())
+    def has_bytes(self) -> bool:
+        """Whether the codes are bytes, and not the points themselves."""
+        return self.quantiser.dtype == np.int8
+
+    @cached_property
+    def longest(self) -> float:
+        """The greatest length of a code."""
+        return float(self.squares.max()) ** 0.5
+
+    @cached_property
+    def sample(self) -> IntArray:
+        """Some members. Multiples of the golden ratio do not resonate with periodic data."""
+        members = np.arange(len(self.rows)) if self.copies is None else self.copies.first_members()
+        return members[(np.arange(SAMPLED_MEMBERS) * (5**0.5 - 1) / 2 % 1 * len(members)).astype(np.int64)]
 
     @cached_property
     def error_mean(self) -> float:
@@ -109,13 +142,25 @@ class Segment:
     @cached_property
     def codes(self) -> NDArray[Any]:
         """The matrix of codes, as a view of the image."""
-        return np.ndarray((len(self.rows), len(self.quantiser.centre)), self.quantiser.dtype, self.image, HEADER_BYTES)
+        shape = self.image[:HEADER_BYTES].view(np.uint32).item(0), len(self.quantiser.centre)
+        return np.ndarray(shape, self.quantiser.dtype, self.image, HEADER_BYTES)
+
+    def code_numbers(self, members: IntArray | None) -> NDArray[Any] | None:
+        """Return the row of ``codes`` for each of ``members``. None stands for all, in both cases."""
+        if self.copies is None:
+            return members
+        return self.copies.code_of if members is None else self.copies.code_of[members]
+
+    def squares_of(self, members: IntArray | None) -> NDArray[np.float32]:
+        """Return the ``squares`` of ``members``, or all."""
+        return self.squares if members is None else self.squares[members]
 
     @property
     def memory_bytes(self) -> int:
         """Estimated memory use in bytes."""
         private = 0 if self.graph is None else 16 * len(self.rows) + self.graph.copy_bytes * self.codes.size
         private += self.errors.nbytes + len(self.rows)  # for ``likely_errors`` and ``living``
+        private += 0 if self.copies is None else self.copies.memory_bytes
         return private + self.image.nbytes + array_bytes(self.rows, self.errors, self.squares, self.signs)
 
     def of_members(self, by_row: NDArray[Any]) -> NDArray[Any]:
@@ -142,7 +187,11 @@ class Segment:
         return self.error_mean <= 2 * other.error_mean
 
     def joined(self, later: Segment) -> Segment:
-        """Return a segment without a graph that has the members of both. They must share their quantiser."""
+        """Return an unsealed segment with the members of both. ``later`` has the same quantiser, and no copies."""
+        copies = self.copies
+        if copies is not None:
+            added = np.arange(len(later.rows), dtype=np.int32) + len(self.codes)
+            copies = Copies(np.concatenate([copies.code_of, added]))
         return Segment(
             np.concatenate([self.rows, later.rows]),
             self.quantiser,
@@ -150,115 +199,65 @@ class Segment:
             np.concatenate([self.errors, later.errors]),
             np.concatenate([self.squares, later.squares]),
             np.concatenate([self.signs, later.signs], axis=1),
+            copies,
         )
+
+    def folded(self, fixed: int) -> Segment:
+        """Return this segment with equal codes stored once. The first ``fixed`` stay, as a graph may have them."""
+        first = originals(self.codes)
+        first[:fixed] = np.arange(fixed)
+        is_kept = first == np.arange(len(first))
+        if is_kept.all():
+            return self
+        numbers = (is_kept.cumsum(dtype=np.int32) - 1)[first]
+        copies = Copies(numbers if self.copies is None else numbers[self.copies.code_of])
+        return replace(self, image=image_of([self.codes[is_kept]]), copies=copies)
 
     def linked(self, library: type[Graph], settings: Settings, base: Segment | None) -> Segment:
         """Return this segment with a graph, which continues that of ``base``."""
-        codes, known = self.codes, len(base.rows) if base else 0
+        codes, known = self.codes, len(base.codes) if base else 0
+        if base and known == len(codes):
+            return replace(self, image=base.image, graph=library(settings, base.image))
         graph = library(settings, base.image if base else None, len(codes) - known)
         for start in range(known, len(codes), LINKED_ROWS):
             check_cancelled()
             graph.add(codes[start : start + LINKED_ROWS])
-        if base and int(log(known, MEASURED_GROWTH)) == int(log(len(codes), MEASURED_GROWTH)):
-            ef = base.ef
-        else:
-            ef = self._sufficient_ef(graph)
         image = graph.image(codes)
-        return replace(self, image=image, graph=library(settings, image), ef=ef)
-
-    def _sufficient_ef(self, graph: Graph) -> int:
-        """Return the search width that finds 98 % of ten neighbours, or 0 if the data does not suit a graph."""
-        codes, probes = self.codes, []
-        chosen = codes[:: max(1, len(codes) // PROBES)]
-        # Members themselves would be too easy, because they are linked to their neighbours.
-        for code in (0.75 * chosen + 0.25 * np.roll(chosen, 1, axis=0)).astype(codes.dtype):
-            check_cancelled()
-            probes.append((code, ROUNDING_MARGIN * kth(compared("sqeuclidean", codes, None, code), 10)))
-        for ef in (EF_MIN, 2 * EF_MIN, 5 * EF_MIN):
-            found = 0
-            for code, tenth in probes:
-                check_cancelled()
-                found += np.count_nonzero(graph.search(code, ef)[1][:10] <= tenth)
-            if found >= 9.8 * len(probes):
-                return ef
-        return 0
+        return replace(self, image=image, graph=library(settings, image))
 
     # --- searching
 
-    def shortlist(
-        self, probe: Probe, k: int, allowed: Allowed, is_exact: bool, radius: float
-    ) -> tuple[IntArray, tuple[FloatArray, FloatArray] | float]:
-        """Return rows that include the ``k`` nearest allowed members, with both bounds on their distances.
+    def costs(self, allowed: Allowed, k: int, effort: float, queries: int) -> Ways:
+        """Estimate the ways for one of several ``queries`` that are searched together."""
+        if (known := allowed.costs) is None or known[0] != (k, effort, queries):
+            ef, dimension_ns = (0, 0) if self.graph is None else (self.ef, self.graph.dimension_ns)
+            rows, dimensions = len(self.rows), len(self.quantiser.centre)
+            costs = ways(rows, allowed.count, k, dimensions, ef, self.compared_share, dimension_ns, effort, queries)
+            known = allowed.costs = (k, effort, queries), costs
+        return known[1]
 
-        Members that are certainly farther away than ``radius`` may be left out. If few remain, their bounds would
-        cost more than scoring them. A distance that includes ``k`` members, or infinity, is then returned instead.
-        """
-        found, mask = None, allowed.mask
-        if not is_exact:
-            if (choice := allowed.choice)[0] != k:
-                choice = allowed.choice = self._cheapest(k, allowed.count)
-            _, ef, uses_signs = choice
-            if ef:
-                found = self._by_graph(probe, k, allowed, ef)
-                if found and probe.factor is None:
-                    return self._nearest_of_sorted(probe, k, *found, radius)
-            if found is None and uses_signs:
-                found = self._by_signs(probe, k, np.arange(allowed.count) if mask is None else mask.nonzero()[0])
-        members, squared = found or probe.within(self, None if mask is None else mask.nonzero()[0], radius)
-        return self.rows[members], inf if len(members) <= k else probe.bounds(self, members, squared, is_exact)
-
-    def _nearest_of_sorted(
-        self, probe: Probe, k: int, members: IntArray, squared: FloatArray, radius: float
-    ) -> tuple[IntArray, float]:
-        """Return the ``shortlist`` of a graph's results. They are sorted, so this needs no arithmetic on arrays."""
-        step, own_error = self.quantiser.step, probe.error * self.likely_share
-        errors, distances = self.likely_errors[members].tolist(), squared.tolist()
-        radius = min(radius, (distances[k - 1] ** 0.5 + max(errors[:k]) + own_error) * step)
-        reach = ROUNDING_MARGIN * radius / step + own_error
-        count = bisect_right(distances, (reach + max(errors)) ** 2)
-        while count and distances[count - 1] ** 0.5 - errors[count - 1] > reach:
-            count -= 1
-        return self.rows[members[:count]], radius
-
-    def _cheapest(self, k: int, count: int) -> tuple[int, int, bool]:
-        """Return the ``Allowed.choice`` for ``k`` of ``count`` members."""
-        costs = ways(len(self.rows), count, k, len(self.quantiser.centre), self.ef)
-        ef = fetched(len(self.rows), count, k, self.ef) if costs.graph == min(costs) else 0
-        return k, ef, costs.signs < costs.scan and hasattr(np, "bitwise_count")  # new in NumPy 2
-
-    def _by_graph(self, probe: Probe, k: int, allowed: Allowed, ef: int) -> tuple[IntArray, FloatArray] | None:
-        """Return near members and their squared distances, unless too few are allowed or their codes are too alike."""
+    def walks(self, codes: NDArray[Any], width: int) -> Iterator[Neighbours]:
+        """Yield the numbers of up to ``width`` codes that the graph finds near each of ``codes``."""
         assert self.graph is not None
-        if self._searching.locked():
-            before_wait()
-        with self._searching:
-            members, squared = self.graph.search(probe.code, ef)
-        if allowed.mask is not None:
-            is_allowed = allowed.mask.take(members)
-            members, squared = members[is_allowed], squared[is_allowed]
-        if len(members) < 2 * k:
-            return None
-        if probe.factor is not None:
-            squared = probe.measured(self, members)
-        noise = (probe.error + self.errors.item(members.item(k - 1))) / len(probe.code) ** 0.5
-        return (members, squared) if squared.item(-1) ** 0.5 - squared.item(k - 1) ** 0.5 >= 3 * noise else None
+        for some in slices(codes, max(1, WALKED_RESULTS // width)):
+            if self._searching.locked():
+                before_wait()
+            with self._searching:
+                found = self.graph.search(some, min(width, len(self.codes)))
+            yield from found
 
-    def _by_signs(self, probe: Probe, k: int, members: IntArray) -> tuple[IntArray, FloatArray] | None:
-        """Return near members and their squared distances, unless signs predict distances badly."""
-        words = self.signs.take(members, axis=1)
-        words ^= signs(probe.scaled[None])
-        differing = np.bitwise_count(words).sum(axis=0, dtype=np.uint16)
-        ranks = np.bincount(differing).cumsum()
-        count = kept_by_signs(len(members), k)
-        while 3 * count < len(members):
-            kept = (differing <= int(ranks.searchsorted(count))).nonzero()[0]
-            squared = probe.measured(self, found := members.take(kept))
-            best = kept.compress(squared <= kth(squared, max(k, 50)))
-            # If the worse half by signs holds few of the best, then fewer still were left out.
-            if 10 * np.count_nonzero(differing.take(best) > ranks.searchsorted(count // 2)) <= len(best):
-                return found, squared
-            count *= 5
-        return None
+    @property
+    def usual(self) -> Usual:
+        """What is usual for a walk of the graph. It is measured on first use, so stored graphs need not have it."""
+        if self._usual is None:
+            before_wait()
+            tenths, contrasts = [], []
+            for _, squared in self.walks(self.codes[self.code_numbers(self.sample)], self.ef):
+                is_stuck = len(squared) <= JUDGED_RANK or not squared[JUDGED_RANK]
+                tenths.append(0.0 if is_stuck else squared.item(JUDGED_RANK) ** 0.5)  # the first is the member itself
+                contrasts.append(inf if is_stuck else squared.item(-1) ** 0.5 / tenths[-1])
+            self._usual = Usual(sorted(tenths)[len(tenths) * 3 // 4], sorted(contrasts)[len(contrasts) // 4])
+        return self._usual
 
     # --- checkpoints
 
@@ -267,13 +266,16 @@ class Segment:
         if self.saved and self.saved[0].name == name:
             return self.saved
         arrays = {"centre": self.quantiser.centre, "errors": self.errors, "squares": self.squares, "signs": self.signs}
+        if self.copies is not None:
+            arrays["code_of"] = self.copies.code_of
         library = self.graph.name if self.graph else ""
         about = {"step": self.quantiser.step, "bytes": len(self.image), "library": library, "ef": self.ef}
+        about["compared"] = self.compared_share
         return [Section(name, arrays, about), *(Section(n, {"image": part}) for n, part in _files(name, self.image))]
 
     @staticmethod
     def load(sections: Mapping[str, Section], name: str, first_row: int, settings: Settings) -> Segment:
-        """Map the output of ``dump``. A graph that no installed library can read is left out."""
+        """Map the output of ``dump``. A graph that no installed library can read, or without a width, is left out."""
         arrays, about = sections[name].arrays, sections[name].metadata
         image, saved = allocate(about["bytes"], np.uint8), [sections[name]]
         for file, part in _files(name, image):
@@ -284,73 +286,16 @@ class Segment:
         quantiser = Quantiser(arrays["centre"], about["step"], settings.dtype)
         segment = Segment(rows, quantiser, image, arrays["errors"], arrays["squares"], arrays["signs"])
         segment.saved = saved
-        if not about["library"]:
+        segment.copies = Copies(arrays["code_of"]) if "code_of" in arrays else None
+        segment.compared_share = about.get("compared", COMPARED_SHARE)
+        if not about["library"] or not about["ef"]:
+            segment.ef = about["ef"]
             return segment
         try:
             segment.graph, segment.ef = LIBRARIES[about["library"]](settings, image), about["ef"]
         except (LookupError, ImportError, RuntimeError, ValueError) as error:
             warn_of_scans(f"The vector graph {name} cannot be read", error)
         return segment
-
-
-class Probe:
-    """A query in the coordinates of one quantiser. It serves all segments that share that."""
-
-    def __init__(self, segment: Segment, query: Points) -> None:
-        self.factor = None
-        """The query rounded with a step of its own, if it lies outside the quantiser's range."""
-        self.quantiser = quantiser = segment.quantiser
-        self.scaled = scaled = (query - segment.wide_centre) / quantiser.step
-        least, most = extremes(scaled)
-        has_bytes = quantiser.dtype.itemsize == 1
-        if has_bytes and least >= -CODE_MAX and most <= CODE_MAX:
-            rounded = np.rint(scaled)
-            lost = scaled - rounded
-            self.code, self.error = rounded.astype(quantiser.dtype), float(lost.dot(lost)) ** 0.5
-            return
-        self.scaled = scaled = quantiser.scaled(query)
-        self.code, error = quantiser.rounded(scaled)
-        self.error = float(error)
-        if has_bytes:
-            self._square, self._step = float(scaled.dot(scaled)), min(max(-least, most), SCALED_MAX) / CODE_MAX
-            self.factor = np.rint(scaled / self._step)
-
-    def measured(self, segment: Segment, members: IntArray | None) -> FloatArray:
-        """Return the approximate squared distances of the codes of ``members``, or of all."""
-        if self.factor is None:
-            return compared("sqeuclidean", segment.codes, members, self.code)
-        products = compared("dot", segment.codes, members, self.factor.astype(np.int8))
-        lengths = segment.squares if members is None else segment.squares.take(members)
-        return np.abs(self._square - 2 * self._step * products + lengths)
-
-    def within(self, segment: Segment, members: IntArray | None, radius: float) -> tuple[IntArray, FloatArray]:
-        """Return members and their ``measured`` distances. Dropping those beyond ``radius`` saves their ``bounds``."""
-        squared = self.measured(segment, members)
-        if radius == inf or self.factor is not None:
-            return np.arange(len(squared)) if members is None else members, squared
-        steps = ROUNDING_MARGIN * (radius / segment.quantiser.step + segment.error_max + self.error)
-        near = (squared <= steps * steps).nonzero()[0]
-        return near if members is None else members[near], squared[near]
-
-    def bounds(
-        self, segment: Segment, members: IntArray, squared: FloatArray, is_exact: bool
-    ) -> tuple[NDArray[Any], NDArray[Any]]:
-        """Return the least and the greatest true distances that agree with the result of ``measured``."""
-        share = ROUNDING_MARGIN
-        step = segment.quantiser.step
-        if is_exact:
-            errors = segment.errors.take(members) * share
-        else:
-            errors, share = segment.likely_errors[members], segment.likely_share
-        if self.factor is None or self.error == inf:
-            least = most = np.sqrt(squared)
-            errors += self.error * share
-        else:
-            lost = self.scaled - self._step * self.factor
-            longest = float(segment.squares.take(members).max())
-            slack = share * (2 * (longest * float(lost.dot(lost))) ** 0.5 + 1e-5 * (longest + self._square))
-            least, most = np.sqrt(np.maximum(squared - slack, 0)), np.sqrt(squared + slack)
-        return (least - errors) * step, (most + errors) * step
 
 
 def warn_of_scans(problem: str, error: Exception) -> None:
@@ -360,7 +305,7 @@ def warn_of_scans(problem: str, error: Exception) -> None:
     logging.getLogger(__name__).warning("%s, so searches scan until it is built again: %r", problem, error)
 
 
-def kth(numbers: FloatArray, k: int) -> float:
+def kth(numbers: NDArray[Any], k: int) -> float:
     """Return the ``k``-th smallest number, or infinity if there are fewer."""
     if k > len(numbers):
         return inf

@@ -74,10 +74,10 @@ class Similarity:
         return points[0]
 
     def scores(self, points: Points, query: Points) -> FloatArray:
-        """Score one or more points against a query: (1 + cosine) / 2, or 1 / (1 + squared distance)."""
+        """Score points against a query, or each against its own: (1 + cosine) / 2, or 1 / (1 + squared distance)."""
         if self.is_cosine:
             # Not ``points @ query``: BLAS starts a thread for each core, and on a busy machine waits for all of them.
-            cosines = np.einsum("ij,j->i", points, query).astype(np.float64)
+            cosines = np.einsum("...j,...j->...", points, query).astype(np.float64)
             return (1.0 + np.maximum(np.minimum(cosines, 1.0), -1.0)) * 0.5  # rounding may exceed the range
         with np.errstate(over="ignore"):
             difference = (points - query).astype(np.float64)

@@ -4,8 +4,8 @@ Each version of a vector is a row that is visible from its ``born`` log position
 records only that. Other threads then move rows through three stages, without the writer lock:
 
     fresh      compared exactly, so an insert is found at once
-    encoded    in a segment without a graph; done by the builder, or by a search that meets many fresh rows
-    linked     in a segment with a graph; done by the builder
+    encoded    in a short segment; done by the builder, or by a search that meets many fresh rows
+    sealed     in a long segment, which has a graph if searches would use one; done by the builder
 
 A search scores the fresh rows and the segments' shortlists from the column, so scores are always exact.
 """
@@ -14,6 +14,8 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import partial
+from math import inf
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import numpy as np
@@ -34,10 +36,14 @@ from ..disk.section import Section
 from ..graph.bitmaps import contained
 from ..index.rebuilt import PROBLEMS_MAX, differences
 from ..vector_costs import IMAGE_BYTES_MAX, is_exact
-from ..view import ONLINE, Element, IndexDefinition, IndexState, Scored
-from .quantiser import ROUNDING_MARGIN, Quantiser, squares
-from .segment import Allowed, Probe, Segment, kth
+from ..view import ONLINE, Element, IndexDefinition, IndexState, VectorHits
+from .quantiser import Quantiser, squares
+from .scoring import Scorer
+from .sealing import sealed
+from .segment import Allowed, Segment
+from .shortlist import Goal, Shortlist
 from .similarity import Points, Similarity
+from .ways import search
 
 if TYPE_CHECKING:
     from ..store.graph_store import GraphStore
@@ -78,14 +84,8 @@ _Scope = tuple[int, list[IntArray], list[tuple[Segment, Allowed]]]
 """The rows that a search may return: their number, those to score in any case, and those in each segment."""
 
 
-def _joined(parts: Sequence[Sequence[Any]]) -> Sequence[Any]:
-    """Concatenate the corresponding arrays of ``parts``."""
-    return parts[0] if len(parts) == 1 else [*map(np.concatenate, zip(*parts, strict=True))]
-
-
-def _radius(distance: float, rounding: float) -> float:
-    """Widen a distance, so that it includes all rows whose rounded scores may be as good."""
-    return (distance**2 * ROUNDING_MARGIN + rounding) ** 0.5
+def _joined(parts: list[IntArray]) -> IntArray:
+    return parts[0] if len(parts) == 1 else np.concatenate(parts or [_NO_ROWS])
 
 
 class VectorIndex:
@@ -109,10 +109,10 @@ class VectorIndex:
         self._deaths = 0
         """Counts a death after it is recorded in ``_last_death`` and ``_died``."""
         self._encoded = _Encoded()
-        self._linking: Segment | None = None
-        """The segment that is getting a graph, and must not be extended meanwhile."""
+        self._sealing: Segment | None = None
+        """The segment that is being sealed, and must not be extended meanwhile."""
         self.unsaved_rows = 0
-        """Rows linked since the last checkpoint."""
+        """Rows sealed since the last checkpoint."""
         self._pending: tuple[dict[str, Section], str] | None = None
         """The checkpoint sections that are still to be loaded, and their prefix."""
         self._dumped: list[tuple[Segment, list[str]]] = []
@@ -166,50 +166,36 @@ class VectorIndex:
 
     # --- search
 
-    def search(self, query: Sequence[float], k: int, source: Source, candidates: BitMap | None = None) -> Scored:
-        """Return the ``k`` most similar elements that ``source`` sees, breaking ties by slot.
+    def searches(
+        self, queries: Sequence[Sequence[float]], k: int, source: Source, candidates: BitMap | None, effort: float
+    ) -> list[VectorHits]:
+        """Return for each query the ``k`` most similar elements that ``source`` sees, breaking ties by slot.
 
         Raises:
-            ArgumentError: the query has the wrong dimension, is not finite, or is zero under cosine similarity.
+            ArgumentError: a query has the wrong dimension, is not finite, or is zero under cosine similarity.
         """
-        point = self._similarity.query(query)
+        points = [*map(self._similarity.query, queries)]
         self.settle()
-        rows = self._shortlist(point, k, source, candidates) if k > 0 else _NO_ROWS
-        parts = [(some, self._similarity.scores(points, point)) for some, points in self._points(rows, source)]
-        if not parts:
-            return Scored(np.zeros(0, np.int64), np.zeros(0))
-        rows, scores = _joined(parts)
-        slots = self._slots[rows]
-        order = np.lexsort((slots, -scores))[:k]
-        return Scored(slots[order], scores[order])
+        count, unencoded, members = self._scope(k, source, candidates) if k > 0 else (0, [], [])
+        slots = self._slots  # read after the scope, so that it has all of its rows
+        scorer = Scorer(k, self._similarity, partial(self._points, source=source), slots)
+        rounding = 2e-6 if self._similarity.is_cosine else 1e-15
+        goal = Goal(k, inf if effort >= count or is_exact(self._living, count) else effort, rounding, scorer.best)
+        shortlists = [Shortlist(point, goal) for point in points]
+        search(members, shortlists, goal)
+        best = scorer.best_of_each(points, [_joined(unencoded + shortlist.rows()) for shortlist in shortlists])
+        return [
+            VectorHits(slots[rows], scores, shortlist.ways())
+            for shortlist, (rows, scores) in zip(shortlists, best, strict=True)
+        ]
 
-    def _shortlist(self, point: Points, k: int, source: Source, candidates: BitMap | None) -> IntArray:
-        """Return the rows to score exactly."""
+    def _scope(self, k: int, source: Source, candidates: BitMap | None) -> _Scope:
+        """Encode the fresh rows if they are many, and return the rows that a search may return."""
         if candidates is None or len(candidates) > FRESH_ROWS_MAX:
             while self._encode(source, SEARCHED_FRESH_MAX if self._encoded.segments else FRESH_ROWS_MAX):
                 pass
         current = self._current_scope(source.position, k) if candidates is None else None
-        count, parts, members = current or self._masked_scope(source.position, k, candidates)
-        exact = is_exact(self._living, count)
-        rounding = 2e-6 if self._similarity.is_cosine else 1e-15  # of a score, as a squared distance
-        found, radius, probe = [], np.inf, None
-        for segment, allowed in members:
-            if not allowed.count:
-                continue
-            if probe is None or probe.quantiser is not segment.quantiser:
-                probe = Probe(segment, point)
-            rows, bounds = segment.shortlist(probe, k, allowed, exact, radius)
-            if not isinstance(bounds, tuple):
-                parts.append(rows)
-                radius = min(radius, _radius(bounds, rounding))
-                continue
-            found.append((rows, *bounds))
-            if radius == np.inf:
-                radius = _radius(kth(bounds[1], k), rounding)
-        if found:
-            rows, least, most = _joined(found)
-            parts.append(rows[least <= (radius if len(found) == 1 else min(radius, _radius(kth(most, k), rounding)))])
-        return parts[0] if len(parts) == 1 else np.concatenate(parts or [_NO_ROWS])
+        return current or self._masked_scope(source.position, k, candidates)
 
     def _current_scope(self, position: int, k: int) -> _Scope | None:
         """Return the visible rows without a pass over them; None if they are few, or the segments are newer."""
@@ -282,10 +268,10 @@ class VectorIndex:
         if (pending := self._pending) is not None:
             return pending[0][pending[1]].metadata.get("due", True)
         fresh = self._top(position) - self._encoded.top
-        return fresh > FRESH_ROWS_MAX or self._next_to_link(position) is not None
+        return fresh > FRESH_ROWS_MAX or self._next_to_seal(position) is not None
 
     def build_step(self, source: Source) -> bool:
-        """Encode or link some rows, and return whether that made a graph.
+        """Encode or seal some rows, and return whether that sealed a segment.
 
         Cancellable; may run beside searches and the writer, but in one thread only.
         """
@@ -293,28 +279,32 @@ class VectorIndex:
         if self._encode(source):
             return False
         with self._lock:
-            segments, self._linking = self._encoded.segments, None
-            if (first := self._next_to_link(source.position)) is None:
+            segments, self._sealing = self._encoded.segments, None
+            if (first := self._next_to_seal(source.position)) is None:
                 return False
             old = self._with_remainder(first, source.position)
-            self._linking = old[-1]
+            self._sealing = old[-1]
         library, rows = chosen(), self._surviving(np.concatenate([s.rows for s in old]), source.position)
         base = segments[at - 1] if (at := segments.index(first)) else None
-        if base and (type(base.graph) is not library or len(base.rows) + len(rows) > self._capacity()):
+        if base and (not base.is_sealed or len(base.rows) + len(rows) > self._capacity()):
+            base = None
+        if base and base.graph and type(base.graph) is not library:
             base = None
         new, base = self._extended(base, rows, source)
         if new and (base or self._living >= HNSW_ROWS_MIN):
-            new = new.linked(library, self._settings, base if base and base.quantiser is new.quantiser else None)
+            later = max(0, min(self.count - 1 - new.rows.item(-1), self._capacity() - len(new.rows)))
+            kept = base if base and base.quantiser is new.quantiser else None
+            new = sealed(new, kept, library, self._settings, later)
             self.unsaved_rows += len(rows)
         with self._lock:
             self._swap((base, *old), new, 0, source.position)
-            self._linking = None
-        return bool(new and new.graph)
+            self._sealing = None
+        return bool(new and new.is_sealed)
 
     def _with_remainder(self, first: Segment, position: int) -> tuple[Segment, ...]:
-        """Add the last segment to one that is due, if it follows it. Alone it may be too short ever to be linked."""
+        """Add the last segment to one that is due, if it follows it. Alone it may be too short ever to be sealed."""
         pair = self._encoded.segments[-2:]
-        is_remainder = pair[0] is first and pair[-1].graph is None and pair[-1].rows[-1] < self._top(position)
+        is_remainder = pair[0] is first and not pair[-1].is_sealed and pair[-1].rows[-1] < self._top(position)
         return pair if is_remainder and sum(len(s.rows) for s in pair) <= self._capacity() else (first,)
 
     def _capacity(self) -> int:
@@ -324,14 +314,14 @@ class VectorIndex:
             settings.dimensions * (settings.dtype.itemsize + chosen().copy_bytes) + 9 * settings.m
         )
 
-    def _next_to_link(self, position: int) -> Segment | None:
-        """Return the first segment that is mostly dead, or lacks a graph and is worth one."""
+    def _next_to_seal(self, position: int) -> Segment | None:
+        """Return the first segment that is mostly dead, or is ready to be sealed."""
         segments, top = self._encoded.segments, self._top(position)
         for segment in segments:
             if segment.rows[-1] >= top:
                 break
             is_ready = segment is not segments[-1] or 4 * len(segment.rows) >= HNSW_ROWS_MIN
-            if segment.graph is None and is_ready and self._living >= HNSW_ROWS_MIN:
+            if not segment.is_sealed and is_ready and self._living >= HNSW_ROWS_MIN:
                 return segment
             if self._living < self.count and 2 * np.count_nonzero(segment.of_members(self._died) > position) < len(
                 segment.rows
@@ -347,14 +337,14 @@ class VectorIndex:
             return False
         size = min(HNSW_ROWS_MIN, self._capacity())
         base = before.segments[-1] if before.segments else None
-        if base and (base.graph or base is self._linking or len(base.rows) >= size):
+        if base and (base.is_sealed or base is self._sealing or len(base.rows) >= size):
             base = None
         top = min(top, before.top + size - (len(base.rows) if base else 0))
-        linked = next((segment for segment in reversed(before.segments) if segment.graph), None)
+        lender = next((segment for segment in reversed(before.segments) if segment.is_sealed), None)
         rows = self._surviving(np.arange(before.top, top), source.position)
-        new, base = self._extended(base, rows, source, linked)
+        new, base = self._extended(base, rows, source, lender)
         with self._lock:
-            if self._encoded is before and (base is None or base is not self._linking):
+            if self._encoded is before and (base is None or base is not self._sealing):
                 self._swap((base,), new, top, source.position)
         return True
 
@@ -375,7 +365,7 @@ class VectorIndex:
             is_borrowed = lender and base.quantiser is lender.quantiser
             if new.is_as_precise(base) and (is_borrowed or len(base.rows) >= SAMPLE_ROWS):
                 return base.joined(new), base
-            if base.graph and len(base.rows) > 4 * len(rows):  # the quantiser does not fit, but the graph is costly
+            if base.is_sealed and len(base.rows) > 4 * len(rows):  # the quantiser does not fit, but sealing is costly
                 base = None
             else:
                 rows = np.concatenate([self._surviving(base.rows, source.position), rows])
@@ -411,7 +401,9 @@ class VectorIndex:
         for segment in self._encoded.segments:
             for rows, points in self._points(self._surviving(segment.rows, source.position), source):
                 members = segment.rows.searchsorted(rows)
-                errors = np.sqrt(squares(segment.quantiser.scaled(points) - segment.codes[members]))
+                errors = np.sqrt(
+                    squares(segment.quantiser.scaled(points) - segment.codes[segment.code_numbers(members)])
+                )
                 wrong = self._slots.take(rows[errors > segment.errors[members] * 1.001 + 1e-3])
                 problems += (f"Index `{name}` has another vector for {slot}." for slot in wrong.tolist())
         return problems[:PROBLEMS_MAX]
@@ -425,8 +417,8 @@ class VectorIndex:
         self.settle()
         at = ALIVE - 1 if position is None else position
         self.unsaved_rows, is_due = 0, self.is_due(at)
-        # Codes that are about to be linked would only fill old checkpoints.
-        segments = [segment for segment in self._encoded.segments if segment.graph or not is_due]
+        # Codes that are about to be sealed would only fill old checkpoints.
+        segments = [segment for segment in self._encoded.segments if segment.is_sealed or not is_due]
         visible = self._visible(at)
         fresh = visible.copy()
         for segment in segments:
@@ -435,7 +427,9 @@ class VectorIndex:
         slots = np.where(visible.take(rows), self._slots.take(rows), -1)
         parts = {segment: segment.dump(f"{prefix}-{i}") for i, segment in enumerate(segments)}
         self._dumped = [(segment, [section.name for section in part]) for segment, part in parts.items()]
-        head = Section(prefix, {"slots": slots}, {"segments": len(segments), "due": is_due})
+        # A release that knows no copies reads only the first "segments", and takes the rows of the others as fresh.
+        plain = next((i for i, segment in enumerate(segments) if segment.copies), len(segments))
+        head = Section(prefix, {"slots": slots}, {"segments": plain, "further": len(segments) - plain, "due": is_due})
         return [head, *(section for part in parts.values() for section in part)]
 
     def installed(self, sections: Mapping[str, Section]) -> None:
@@ -461,7 +455,8 @@ class VectorIndex:
         before_wait()
         sections, prefix = pending
         slots, segments, top = sections[prefix].arrays["slots"], [], 0
-        for i in range(sections[prefix].metadata.get("segments", 0)):
+        about = sections[prefix].metadata
+        for i in range(about.get("segments", 0) + about.get("further", 0)):
             segments.append(Segment.load(sections, f"{prefix}-{i}", top, self._settings))
             top += len(segments[-1].rows)
         living = np.flatnonzero(slots >= 0)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import Final
 
 from msgspec import Struct
@@ -24,6 +24,7 @@ class Measured(Struct, frozen=True):
         drained: whether the consumer read its whole output.
         total_ns: time including its children.
         bytes_most: peak memory, excluding the batch being processed.
+        ways: for each way of searching a vector index, the number of searches that took it.
     """
 
     rows: int
@@ -33,13 +34,14 @@ class Measured(Struct, frozen=True):
     drained: bool = True
     total_ns: int = 0
     bytes_most: int = 0
+    ways: tuple[tuple[str, int], ...] = ()
 
 
 _NOT_RUN: Final = Measured(0, 0, 0, arguments=0, drained=False)
 
 
 class _Counter:
-    __slots__ = ("arguments", "batches", "bytes", "bytes_most", "ended", "rows", "stages", "started", "time_ns")
+    __slots__ = ("arguments", "batches", "bytes", "bytes_most", "ended", "rows", "stages", "started", "time_ns", "ways")
 
     def __init__(self) -> None:
         self.rows = self.batches = self.time_ns = 0
@@ -47,6 +49,7 @@ class _Counter:
         self.bytes = self.bytes_most = 0
         self.stages: dict[str, tuple[int, int]] = {}
         """The rows and nanoseconds of each stage of a procedure."""
+        self.ways: dict[str, int] = {}
 
     def hold(self, bytes: int) -> None:
         """Adjust the operator's memory use by ``bytes``, which may be negative, and update the peak."""
@@ -107,6 +110,12 @@ class Profile:
 
         return lap
 
+    def took(self, ways: Iterable[str]) -> None:
+        """Count the ways that a vector search of the running operator took."""
+        if (counter := self.running) is not None:
+            for way in ways:
+                counter.ways[way] = counter.ways.get(way, 0) + 1
+
     def measured_stage(self, operator: Operator, stage: str) -> Measured:
         """Return the measurements of a stage, summed over the operator's procedure calls."""
         counter = self._counters.get(id(operator))
@@ -131,6 +140,7 @@ class Profile:
             self.was_drained(operator),
             counter.time_ns,
             counter.bytes_most,
+            tuple(sorted(counter.ways.items())),
         )
 
     def counted(self, operator: Operator) -> tuple[int, int]:

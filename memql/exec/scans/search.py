@@ -10,7 +10,8 @@ import numpy as np
 
 from memoradb.core.array_sets import is_in
 from memoradb.core.batch import Batch, concat_batches
-from memoradb.core.columns import IntArray, Kind, TypedColumn
+from memoradb.core.columns import Column, IntArray, Kind, TypedColumn, concat
+from memoradb.core.errors import MemQLError
 from memoradb.storage.graph.bitmaps import bitmap_of
 from memoradb.storage.view import Element, IndexKind
 
@@ -21,17 +22,21 @@ from ...plan.expr import TRUE, Expr, Variable
 from ...plan.nodes import Ranking
 from ...plan.printer import show_search
 from ..runtime.context import Context, batch_bytes
-from ..runtime.operator import Frame, Operator
+from ..runtime.operator import DEMAND_GROWTH, Frame, Operator
 from ..runtime.traversal import element_slots
 from .search_filter import Condition, SearchFilter
-from .search_request import EXPLAINED_ROWS, Hits, Probe, Ranker
+from .search_request import EXPLAINED_ROWS, QUERIES_MAX, Hits, Ranker, best_of
 
 KINDS: Final = {Element.NODE: Kind.NODE, Element.RELATIONSHIP: Kind.RELATIONSHIP}
 
 
+def _rows_max(ranking: Ranking, context: Context) -> int:
+    return min(context.rows_max, EXPLAINED_ROWS) if ranking.parts or ranking.passage else context.rows_max
+
+
 def _pieces(length: int, ranking: Ranking, context: Context) -> Iterator[slice]:
     """Divide ``length`` output rows into batches."""
-    step = min(context.rows_max, EXPLAINED_ROWS) if ranking.parts or ranking.passage else context.rows_max
+    step = _rows_max(ranking, context)
     return (slice(start, start + step) for start in range(0, length, step))
 
 
@@ -55,21 +60,53 @@ class Search(Operator):
         self._ranker = Ranker(self.ranking)
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
-        ranker, condition, kind = self._ranker, self.condition, KINDS[self.ranking.element]
+        ranker = self._ranker
         assert ranker is not None
         ranker.check_indexes(context.view)
-        filter: SearchFilter | None = None
+        size = QUERIES_MAX if frame.demand is None else 1
+        for batch, operands, run, filter in self._runs(ranker, frame, context):
+            start = run.start
+            while start < run.stop:
+                rows = range(start, start + ranker.rows_together(operands, start, min(start + size, run.stop)))
+                try:
+                    found = ranker.hits(operands, rows, filter and filter.best, context)
+                except MemQLError:
+                    if len(rows) == 1:
+                        raise
+                    size = len(rows) // 2  # the rows before the failing one come first
+                    continue
+                yield from self._joined(batch, rows, found, context)
+                start, size = rows.stop, min(size * DEMAND_GROWTH, QUERIES_MAX)
+
+    def _runs(
+        self, ranker: Ranker, frame: Frame, context: Context
+    ) -> Iterator[tuple[Batch, dict[int, Column], range, SearchFilter | None]]:
+        """Yield each input batch with its operands, once for each run of rows that share a filter."""
+        condition, filter = self.condition, None
         for batch in context.batches(self.input, frame.whole()):
             operands = ranker.operands(batch, context)
-            for i in range(batch.length):
-                if condition is not None and (filter is None or condition.reads):
+            for run in (range(batch.length),) if condition is None else condition.runs(batch):
+                if run and condition is not None and (filter is None or condition.reads):
                     assert self.candidates is not None
-                    filter = SearchFilter(condition, self.candidates, batch.slice(i, i + 1), context)
-                hits = ranker.hits(operands, i, filter and filter.best, context)
-                for piece in _pieces(len(hits.slots), self.ranking, context):
-                    slots = hits.slots[piece]
-                    columns = {self.variable: TypedColumn(kind, slots), **ranker.columns(hits, piece)}
-                    yield batch.take(np.full(len(slots), i, np.int64)).with_columns(columns)
+                    filter = SearchFilter(condition, self.candidates, batch.slice(run.start, run.start + 1), context)
+                yield batch, operands, run, filter
+
+    def _joined(self, batch: Batch, rows: range, found: list[Hits], context: Context) -> Iterator[Batch]:
+        """Join the ``rows`` of ``batch`` to their hits."""
+        ranker, kind = self._ranker, KINDS[self.ranking.element]
+        assert ranker is not None
+        counts = [len(hits.slots) for hits in found]
+        if len(found) > 1 and 0 < sum(counts) <= _rows_max(self.ranking, context):
+            parts = [ranker.columns(hits, slice(None)) for hits in found]
+            columns = {name: concat([part[name] for part in parts]) for name in parts[0]}
+            columns[self.variable] = TypedColumn(kind, np.concatenate([hits.slots for hits in found]))
+            yield batch.take(np.repeat(rows, counts)).with_columns(columns)
+            return
+        for row, hits in zip(rows, found, strict=True):
+            for piece in _pieces(len(hits.slots), self.ranking, context):
+                slots = hits.slots[piece]
+                columns = {self.variable: TypedColumn(kind, slots), **ranker.columns(hits, piece)}
+                yield batch.take(np.full(len(slots), row, np.int64)).with_columns(columns)
 
     @property
     def name(self) -> str:
@@ -123,7 +160,7 @@ class SearchAmong(Operator):
                 batch = concat_batches([batch for batch, _ in group], context.check)
                 slots = np.concatenate([slots for _, slots in group])
                 operands = ranker.operands(batch.slice(0, 1), context)
-                hits = ranker.hits(operands, 0, partial(Probe.best, candidates=bitmap_of(slots)), context)
+                (hits,) = ranker.hits(operands, range(1), partial(best_of, candidates=bitmap_of(slots)), context)
                 rows, ranks = _ranked_rows(slots, hits)
                 for piece in _pieces(len(rows), self.ranking, context):
                     yield batch.take(rows[piece]).with_columns(ranker.columns(hits, ranks[piece]))

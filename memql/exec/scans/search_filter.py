@@ -9,19 +9,24 @@ Either way, a condition raises an error only for an element that ranks above the
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
 from functools import reduce
+from itertools import accumulate, pairwise
 from math import sqrt
 from operator import or_
 from typing import Final
 
 import numpy as np
 from msgspec import Struct
+from msgspec.structs import replace
 from pyroaring import BitMap
 
 from memoradb.core.batch import Batch
 from memoradb.core.columns import IntArray, Kind
 from memoradb.core.errors import MemQLError
+from memoradb.core.pieces import slices
+from memoradb.core.values import NodeRef, RelationshipRef, Value
 from memoradb.storage.graph.bitmaps import bitmap_of
 from memoradb.storage.view import IndexKind, Scored
 
@@ -29,7 +34,7 @@ from ..runtime.context import Context
 from ..runtime.operator import Frame, Operator
 from ..runtime.traversal import element_slots
 from .node_scan import cross
-from .search_request import Probe
+from .search_request import Probe, best_of
 
 MATCHING_GUESS: Final = 0.02
 """The assumed share of an index that a full-text query matches."""
@@ -70,6 +75,17 @@ class SearchCosts(Struct, frozen=True):
         """Return whether the bitmap is the cheaper way."""
         return self.of_bitmap(kind, count, share) < self.of_checking(kind, count, share)
 
+    def for_each_of(self, probes: Sequence[Probe]) -> SearchCosts:
+        """Return the costs for one of ``probes``, which share a bitmap and have the same index and effort."""
+        kind = probes[0].index.kind
+        hit_ns, row_ns = self.index_ns[kind]
+        return replace(
+            self,
+            index_ns={kind: (hit_ns * probes[0].effort, row_ns)},
+            candidates_ns=self.candidates_ns / len(probes),
+            bitmap_row_ns=self.bitmap_row_ns / len(probes),
+        )
+
     def _fetched(self, count: float | None, share: float) -> float:
         return self.rows * MATCHING_GUESS if count is None else min(self.rows, hits_to_fetch(count, share))
 
@@ -88,9 +104,25 @@ class Condition(Struct, frozen=True):
     share: float
     sampled: tuple[str, ...]
 
+    def runs(self, batch: Batch) -> Iterator[range]:
+        """Yield the runs of input rows for which the condition is certainly the same."""
+        columns, start = [batch.columns[name] for name in self.reads], 0
+        for row in range(1, batch.length) if columns else ():
+            if not all(_is_same(column.item(start), column.item(row)) for column in columns):
+                yield range(start, row)
+                start = row
+        yield range(start, batch.length)
+
+
+def _is_same(first: Value, second: Value) -> bool:
+    """Return whether no expression can tell two values apart. Equality is not enough, as with 1 and 1.0."""
+    if first is second:
+        return True
+    return type(first) is type(second) and type(first) in (int, str, NodeRef, RelationshipRef) and first == second
+
 
 class SearchFilter:
-    """Applies a condition for one input row. ``candidates`` is the plan that finds all elements that satisfy it."""
+    """Applies a condition as it is for ``row``. ``candidates`` is the plan that finds all elements that satisfy it."""
 
     def __init__(self, condition: Condition, candidates: Operator, row: Batch, context: Context) -> None:
         self._condition, self._context = condition, context
@@ -99,20 +131,37 @@ class SearchFilter:
         self._bitmap: BitMap | None = None
         self._share = self._sampled_share()
 
-    def best(self, probe: Probe, count: int | None) -> Scored:
-        """Return the ``count`` best hits of ``probe`` that satisfy the condition."""
-        share, fetch = self._share, 0
-        while True:
-            if self._condition.costs.prefers_bitmap(probe.index.kind, count, share):
-                self._build_bitmap()
-            if self._bitmap is not None or count == 0:
-                return probe.best(count, self._bitmap)
-            fetch = max(2 * fetch, hits_to_fetch(count or 0, share))
-            hits = probe.best(None if count is None else fetch)
-            passing = self._passing(hits.slots, count)
-            if count is None or len(passing) == count or len(hits.slots) < fetch:
-                return Scored(hits.slots[passing], hits.scores[passing])
-            share = max(len(passing), 0.5) / fetch
+    def best(self, probes: Sequence[Probe], count: int | None) -> Sequence[Scored]:
+        """Return ``best_of`` the elements that satisfy the condition."""
+        return self._best(probes, count, self._share, 0)
+
+    def _best(self, probes: Sequence[Probe], count: int | None, share: float, fetch_min: int) -> Sequence[Scored]:
+        """Search on the assumption that a ``share`` of the hits passes, and again for the probes with too few."""
+        if self._condition.costs.for_each_of(probes).prefers_bitmap(probes[0].index.kind, count, share):
+            self._build_bitmap()
+        if self._bitmap is not None or count == 0:
+            return best_of(probes, count, self._bitmap)
+        fetch = max(fetch_min, hits_to_fetch(count or 0, share))
+        found = []
+        for some in slices(probes, max(1, self._context.rows_max // fetch)):
+            offers = best_of(some, None if count is None else fetch)
+            for probe, hits, passing in zip(some, offers, self._passing_each(offers, count), strict=True):
+                if count is None or len(passing) == count or len(hits.slots) < fetch:
+                    found.append(replace(hits, slots=hits.slots[passing], scores=hits.scores[passing]))
+                else:
+                    found += self._best([probe], count, max(len(passing), 0.5) / fetch, 2 * fetch)
+        return found
+
+    def _passing_each(self, offers: Sequence[Scored], count: int | None) -> list[IntArray]:
+        """Return ``_passing`` for each offer, if possible from one evaluation of the condition."""
+        if len(offers) > 1:
+            with suppress(MemQLError):  # it may concern an element that ranks below the last hit
+                slots = np.concatenate([offer.slots for offer in offers])
+                passes = np.zeros(len(slots), np.bool_)
+                passes[self._passing(slots, None)] = True
+                ends = accumulate((len(offer.slots) for offer in offers), initial=0)
+                return [passes[start:stop].nonzero()[0][:count] for start, stop in pairwise(ends)]
+        return [self._passing(offer.slots, count) for offer in offers]
 
     def _sampled_share(self) -> float:
         condition = self._condition

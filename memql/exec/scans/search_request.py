@@ -1,10 +1,10 @@
-"""Query vector and full-text indexes for one row of a search."""
+"""Query vector and full-text indexes for the rows of a search."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from math import inf
-from typing import Final
+from typing import Any, Final
 
 import numpy as np
 from msgspec import Struct
@@ -20,7 +20,16 @@ from memoradb.core.semantics import equals, type_name
 from memoradb.core.values import Value
 from memoradb.core.vectors import as_floats
 from memoradb.storage.graph.bitmaps import bitmap_of
-from memoradb.storage.view import GraphView, IndexDefinition, IndexKind, IndexState, Scored, TextHits, TextQuery
+from memoradb.storage.view import (
+    GraphView,
+    IndexDefinition,
+    IndexKind,
+    IndexState,
+    Scored,
+    TextHits,
+    TextQuery,
+    VectorHits,
+)
 
 from ...kernels.compile import compile_expression
 from ...plan.nodes import Ranking, SearchArm
@@ -36,6 +45,9 @@ FUSED_HITS_MIN: Final = 50
 
 EXPLAINED_ROWS: Final = 1_024
 """The rows in a batch with parts or passages, which are built one by one."""
+
+QUERIES_MAX: Final = 64
+"""The vector queries that are searched together. With this many, the fixed cost of a search no longer matters."""
 
 
 def find_index(view: GraphView, name: str, kind: IndexKind) -> IndexDefinition:
@@ -78,6 +90,18 @@ def wanted(value: Value, what: str = "LIMIT") -> int:
     return value
 
 
+def queries_together(counts: Sequence[Value]) -> int:
+    """Return how many of some vector queries to search at once, given the unchecked number of hits that each wants."""
+    most = max((count for count in counts if type(count) is int), default=1)
+    return max(1, min(len(counts), limits.BATCH_ROWS // max(most, 1)))
+
+
+def note_ways(hits: Scored, context: Context) -> None:
+    """Tell PROFILE in which ways a vector search has found ``hits``."""
+    if context.profile is not None and isinstance(hits, VectorHits):
+        context.profile.took(hits.ways)
+
+
 class Probe(Struct, frozen=True):
     """An arm of a search with its operands evaluated."""
 
@@ -85,13 +109,12 @@ class Probe(Struct, frozen=True):
     index: IndexDefinition
     query: TextQuery | Sequence[float]
     weight: float
+    effort: float = 1
+    """The factor by which a vector search is wider than usual; infinite if it is exact."""
 
     def best(self, count: int | None, candidates: BitMap | None = None) -> Scored:
         """Return the ``count`` best hits among ``candidates``. None means all."""
-        if isinstance(self.query, TextQuery):
-            return self.view.text_search(self.index.name, self.query, count, candidates)
-        assert count is not None
-        return self.view.vector_search(self.index.name, self.query, count, candidates)
+        return best_of([self], count, candidates)[0]
 
     def explained(self, count: int | None, candidates: BitMap | None = None) -> TextHits:
         """Return the ``best`` full-text hits with their parts and passages."""
@@ -101,6 +124,27 @@ class Probe(Struct, frozen=True):
     def explain_no_hits(self, context: Context) -> None:
         """Notify the caller if the index holds nothing that this probe could have found."""
         explain_no_hits(context, self.index, None if isinstance(self.query, TextQuery) else self.query)
+
+
+def best_of(probes: Sequence[Probe], count: int | None, candidates: BitMap | None = None) -> Sequence[Scored]:
+    """Return ``Probe.best`` for each of some probes that have the same index and effort."""
+    first = probes[0]
+    queries: list[Any] = [probe.query for probe in probes]  # all of the index's kind
+    if first.index.kind is IndexKind.FULLTEXT:
+        return [first.view.text_search(first.index.name, query, count, candidates) for query in queries]
+    assert count is not None
+    return first.view.vector_searches(first.index.name, queries, count, candidates, first.effort)
+
+
+Searcher = Callable[[Sequence[Probe], int | None], Sequence[Scored]]
+"""``best_of`` with a filter."""
+
+
+class _Request(Struct, frozen=True):
+    """What one row asks for."""
+
+    probes: list[Probe]
+    limit: int | None
 
 
 class Hits(Struct, frozen=True):
@@ -137,39 +181,62 @@ class Ranker:
         """Evaluate the queries, weights, partitions and limit for a whole batch, by the ``id`` of each expression."""
         return {key: evaluate(batch, context) for key, evaluate in self._operands.items()}
 
-    def hits(
-        self,
-        operands: dict[int, Column],
-        row: int,
-        best: Callable[[Probe, int | None], Scored] | None,
-        context: Context,
-    ) -> Hits:
-        """Search for one row of ``operands``. If there is a filter, ``best`` returns the hits that pass it."""
+    def rows_together(self, operands: dict[int, Column], start: int, stop: int) -> int:
+        """Return how many of the rows from ``start`` to ``stop`` to search at once. Only vector searches gain by it."""
+        if stop - start == 1 or all(arm.index.kind is IndexKind.FULLTEXT for arm in self._ranking.arms):
+            return 1
+        return queries_together(operands[id(self._ranking.limit)].slice(start, stop).values())
+
+    def hits(self, operands: dict[int, Column], rows: range, best: Searcher | None, context: Context) -> list[Hits]:
+        """Search for some ``rows`` of ``operands``. If there is a filter, ``best`` returns the hits that pass it."""
         context.check()
+        columns = [column.slice(rows.start, rows.stop).values() for column in operands.values()]
+        requests = [self._request(dict(zip(operands, row, strict=True)), context) for row in zip(*columns, strict=True)]
+        fusion, limit = self._ranking.fusion, requests[0].limit
+        # Hits that fit into one batch are explained by the search that finds them.
+        explains = self._explains and self._by_term and best is None and limit is not None and limit <= EXPLAINED_ROWS
+        offers = self._offers(requests, _explained if explains else best or best_of, context)
+        found = []
+        for request in requests:
+            probes = request.probes
+            if not probes:
+                found.append(Hits(np.zeros(0, np.int64), np.zeros(0), np.zeros((0, 0)), probes))
+            elif fusion is not None:
+                own = [offers[id(probe)] for probe in probes]
+                found.append(Hits(*fused(fusion, probes, own, request.limit), probes))
+            else:
+                offer = offers[id(probes[0])]
+                explained = offer if explains and isinstance(offer, TextHits) else None
+                found.append(Hits(offer.slots, offer.scores, offer.scores[np.newaxis], probes, explained))
+        return found
+
+    def _request(self, values: dict[int, Value], context: Context) -> _Request:
+        """Check the operands of one row."""
         ranking = self._ranking
-        values = {key: column.slice(row, row + 1).values()[0] for key, column in operands.items()}
         probes = [probe for arm in ranking.arms if (probe := _probe(arm, values, context.view)) is not None]
         for probe in probes:
             if isinstance(probe.query, TextQuery):
                 explain_syntax(context, probe.index, probe.query)
-        if not probes:
-            return Hits(np.zeros(0, np.int64), np.zeros(0), np.zeros((0, 0)), probes)
-        limit = None if ranking.limit is None else wanted(values[id(ranking.limit)])
-        search = best or Probe.best
-        if ranking.fusion is not None:
-            depth = limit and max(limit, FUSED_HITS_MIN)
-            probes = probes_for(ranking.fusion, probes)
-            offers = [search(probe, depth) for probe in probes]
-            for probe, offer in zip(probes, offers, strict=True):
+        limit = None if ranking.limit is None or not probes else wanted(values[id(ranking.limit)])
+        return _Request(probes if ranking.fusion is None else probes_for(ranking.fusion, probes), limit)
+
+    def _offers(self, requests: list[_Request], search: Searcher, context: Context) -> dict[int, Scored]:
+        """Return the hits of each probe by its ``id``. Probes that differ only in their query are searched together."""
+        groups: dict[tuple[str, float, int | None], list[Probe]] = {}
+        for request in requests:
+            count = request.limit
+            if count and self._ranking.fusion is not None:
+                count = max(count, FUSED_HITS_MIN)
+            for probe in request.probes:
+                groups.setdefault((probe.index.name, probe.effort, count), []).append(probe)
+        offers = {}
+        for (_, _, count), probes in groups.items():
+            for probe, offer in zip(probes, search(probes, count), strict=True):
+                offers[id(probe)] = offer
+                note_ways(offer, context)
                 if not len(offer.slots):
                     probe.explain_no_hits(context)
-            return Hits(*fused(ranking.fusion, probes, offers, limit), probes)
-        is_one_batch = best is None and limit is not None and limit <= EXPLAINED_ROWS
-        explained = probes[0].explained(limit) if self._explains and is_one_batch else None
-        found = explained or search(probes[0], limit)
-        if not len(found.slots):
-            probes[0].explain_no_hits(context)
-        return Hits(found.slots, found.scores, found.scores[np.newaxis], probes, explained)
+        return offers
 
     def columns(self, hits: Hits, chosen: slice | IntArray) -> dict[str, Column]:
         """Return the scores, parts and passages of the ``chosen`` hits, as far as the search outputs them."""
@@ -204,13 +271,29 @@ def _probe(arm: SearchArm, values: dict[int, Value], view: GraphView) -> Probe |
     if query is None or not weight:
         return None
     if arm.index.kind is IndexKind.VECTOR:
-        return Probe(view, arm.index, as_floats(query, "A vector search"), weight)
+        return Probe(view, arm.index, as_floats(query, "A vector search"), weight, _effort(arm, values))
     if type(query) is not str:
         raise TypeMismatch(f"A full-text search takes a string, not {type_name(query)}.")
+    assert arm.mode != "exact"
     partition = None if arm.partition is None else (values[id(arm.partition)],)
     if partition is not None and not equals(*partition, *partition):  # null and NaN equal nothing
         return None
     return Probe(view, arm.index, TextQuery(query, arm.mode, partition), weight)
+
+
+def _effort(arm: SearchArm, values: dict[int, Value]) -> float:
+    if arm.effort is None:
+        return inf if arm.mode == "exact" else 1
+    effort = values[id(arm.effort)]
+    if type(effort) not in (int, float):
+        raise TypeMismatch(f"EFFORT takes a number, not {type_name(effort)}.")
+    if not effort >= 1:
+        raise ArgumentError(f"EFFORT takes a number of 1 or more, not {effort}.")
+    return effort
+
+
+def _explained(probes: Sequence[Probe], count: int | None) -> list[TextHits]:
+    return [probe.explained(count) for probe in probes]
 
 
 def _parts_by_term(found: TextHits, slots: IntArray) -> Column:

@@ -155,8 +155,8 @@ def test_a_filter_sees_the_writes_before_it(db, each_way):
 
 
 def test_a_cached_plan_chooses_its_way_for_each_run(db, monkeypatch):
-    bitmaps, search = [], Snapshot.vector_search
-    monkeypatch.setattr(Snapshot, "vector_search", lambda *given: bitmaps.append(given[-1]) or search(*given))
+    bitmaps, search = [], Snapshot.vector_searches
+    monkeypatch.setattr(Snapshot, "vector_searches", lambda *given: bitmaps.append(given[-2]) or search(*given))
     query = f"MATCH (n) SEARCH n IN ({NEAR} WHERE n.i < $p LIMIT 1) RETURN n.i"
     for p in (COUNT, 3, COUNT):
         column(db, query, p=p)

@@ -241,10 +241,12 @@ def _set_items(inner: st.SearchStrategy[Any]) -> st.SearchStrategy[Any]:
 
 @st.composite
 def searches(draw: Draw, inner: st.SearchStrategy[Any]) -> a.Search:
-    index, mode = names | builds(e.Parameter, names), st.sampled_from((None, "PLAIN", "SYNTAX"))
+    index, mode = names | builds(e.Parameter, names), st.sampled_from((None, "PLAIN", "SYNTAX", "EXACT"))
     return a.Search(
         draw(variables),
-        draw(few(builds(a.SearchArm, st.sampled_from(a.SearchKind), index, inner, mode, maybe(inner)), 1)),
+        draw(
+            few(builds(a.SearchArm, st.sampled_from(a.SearchKind), index, inner, mode, maybe(inner), maybe(inner)), 1)
+        ),
         draw(st.sampled_from((None, "RANK", "SCORE"))),
         draw(maybe(inner)),
         draw(maybe(inner)),

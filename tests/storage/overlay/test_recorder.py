@@ -6,7 +6,7 @@ import pytest
 
 from memoradb.storage.engine import Engine
 from memoradb.storage.overlay.recorder import Recorder
-from memoradb.storage.store.search_indexes import TextSearches
+from memoradb.storage.store.search_indexes import TextSearches, VectorSearches
 from memoradb.storage.view import GraphView, GraphWriter
 
 UNCHANGING = {
@@ -43,14 +43,15 @@ def members(protocol: type) -> set[str]:
 
 def test_every_way_to_read_takes_a_note() -> None:
     reading = members(GraphView) - UNCHANGING - FOR_PLANS - COVERED
-    methods = {**vars(TextSearches), **vars(Recorder)}
+    methods = {**vars(TextSearches), **vars(VectorSearches), **vars(Recorder)}
     assert reading <= methods.keys(), "a new way to read: see storage/overlay/read_set.py"
     for name in reading:
         source = inspect.getsource(methods[name])
-        # Statistics and text searches read through the recorder, so their reads are tracked indirectly.
-        assert any(part in source for part in ("self._reads", "self._index_scan", "Statistics(self)", "self.text_")), (
-            name
-        )
+        # Statistics and searches read through the recorder, so their reads are tracked indirectly.
+        assert any(
+            part in source
+            for part in ("self._reads", "self._index_scan", "Statistics(self)", "self.text_", "self.vector_searches")
+        ), name
 
 
 def test_every_way_to_write_is_passed_on() -> None:

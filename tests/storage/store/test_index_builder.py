@@ -22,6 +22,7 @@ from memoradb.storage.view import Element, IndexDefinition, IndexKind
 from tests.storage.internals import search_mode
 from tests.storage.killed import copy_as_if_killed
 from tests.storage.store.builds import Gate, finish_builds
+from tests.storage.vector.indexes import link_from
 
 COUNT = 10_000
 
@@ -89,7 +90,7 @@ def test_a_snapshot_from_before_never_meets_the_index_and_one_from_after_does(da
 
 
 def test_a_worn_vector_graph_is_renewed_while_others_write(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("memoradb.storage.vector.vector_index.HNSW_ROWS_MIN", 1_000)
+    link_from(monkeypatch, 1_000)
     with memoradb.open(None) as db:
         db.execute("UNWIND range(1, 1500) AS i CREATE (:M {i: i, e: [sin(i), cos(i), i % 7]})")
         db.execute("CREATE VECTOR INDEX v FOR (m:M) ON (m.e) OPTIONS {indexConfig: {`vector.dimensions`: 3}}")
@@ -107,7 +108,7 @@ CREATE = "UNWIND $all AS i CREATE (:P {i: i, t: toString(i), e: [sin(i), cos(i),
 
 
 def test_single_vectors_get_a_graph_that_is_kept(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("memoradb.storage.vector.vector_index.HNSW_ROWS_MIN", 200)
+    link_from(monkeypatch, 200)
     with memoradb.open(tmp_path) as db:
         db.execute(VECTOR_INDEX)
         for i in range(520):
@@ -121,7 +122,7 @@ def test_single_vectors_get_a_graph_that_is_kept(tmp_path: Path, monkeypatch: py
 
 
 def test_nothing_waits_for_a_graph(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("memoradb.storage.vector.vector_index.HNSW_ROWS_MIN", 200)
+    link_from(monkeypatch, 200)
     with memoradb.open(None) as db:
         builder, reached, calls = db.storage.store.builder, threading.Event(), []
         assert builder is not None

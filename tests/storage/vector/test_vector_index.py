@@ -58,7 +58,7 @@ class Stored(VectorIndex):
         return Source(read, position)
 
     def search(self, query, k, position, candidates=None) -> Scored:
-        return super().search(query, k, self.at(position), candidates)
+        return self.searches([query], k, self.at(position), candidates, 1)[0]
 
     def seal(self) -> None:
         while self.is_due(self.position):

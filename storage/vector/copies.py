@@ -1,0 +1,66 @@
+"""Members with equal codes share one code, and one node of the graph.
+
+HNSW links a node to its nearest neighbours. Many copies of a vector, such as a repeated footer, would be linked only to
+each other, and a search that reached them could not leave.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from memoradb.core.arrays import first_places
+from memoradb.core.columns import IntArray
+from memoradb.core.footprint import array_bytes
+from memoradb.core.pieces import slices
+
+from .quantiser import STEP_BYTES
+
+
+class Copies:
+    """Maps the members of a segment to their codes and back. ``code_of`` has the number of each member's code."""
+
+    def __init__(self, code_of: NDArray[np.int32]) -> None:
+        self.code_of = code_of
+        self._members = code_of.argsort(kind="stable")
+        self._counts = np.bincount(code_of)
+        self._stops = self._counts.cumsum()
+
+    @property
+    def memory_bytes(self) -> int:
+        """Memory use in bytes."""
+        return array_bytes(self.code_of, self._members, self._counts, self._stops)
+
+    def first_members(self) -> IntArray:
+        """Return the first member that has each code."""
+        return self._members[self._stops - self._counts]
+
+    def expanded(self, numbers: IntArray, values: NDArray[Any]) -> tuple[IntArray, NDArray[Any]]:
+        """Return the members that have the codes ``numbers``, in that order, each with the value of its code.
+
+        >>> Copies(np.array([0, 1, 0, 2], np.int32)).expanded(np.array([2, 0]), np.array([5, 7]))
+        (array([3, 0, 2]), array([5, 7, 7]))
+        """
+        counts = self._counts[numbers]
+        offsets = (self._stops[numbers] - counts.cumsum()).repeat(counts)
+        return self._members[offsets + np.arange(len(offsets))], values.repeat(counts)
+
+
+def originals(codes: NDArray[Any]) -> IntArray:
+    """Return for each code the position of the first one that equals it.
+
+    >>> originals(np.array([[1, 2], [2, 1], [1, 2]], np.int8))
+    array([0, 1, 0])
+    """
+    octets = codes.view(np.uint8)
+    step = STEP_BYTES // octets.shape[1]
+    weights = np.random.default_rng(0).integers(1 << 40, size=octets.shape[1])
+    hashes = np.concatenate([np.einsum("ij,j->i", piece, weights) for piece in slices(octets, step)])
+    distinct, places = first_places(hashes)
+    first = places[distinct.searchsorted(hashes)]
+    for later in slices(np.flatnonzero(first != np.arange(len(first))), step):
+        colliding = later[(octets[later] != octets[first[later]]).any(axis=1)]
+        first[colliding] = colliding
+    return first
