@@ -21,9 +21,9 @@ SCHEMA = (
 SEARCH = """
 MATCH (n:Note)
   SEARCH n IN (
-    FULLTEXT INDEX words FOR $question PLAIN WEIGHT 0.4,
-    VECTOR INDEX likeness FOR ai.embed($question) WEIGHT 0.6
-    FUSE BY SCORE
+    FULLTEXT INDEX words FOR $question PLAIN WEIGHT 0.3,
+    VECTOR INDEX likeness FOR ai.embed($question) WEIGHT 0.7
+    FUSE BY RELATIVE SCORE
     WHERE n.year >= 2020
     LIMIT 3
   ) SCORE AS score, PARTS AS parts

@@ -1,4 +1,4 @@
-"""The default model behind a cache on disk. Embedding both data sets takes about seven minutes of CPU time, once."""
+"""A model behind a cache on disk. Embedding both data sets takes about seven minutes of CPU time, once."""
 
 from __future__ import annotations
 
@@ -18,8 +18,8 @@ from memoradb.memory.embed.models import Model, pinned
 class CachedModel:
     """An embedding function that computes each text once, also across interrupted runs."""
 
-    def __init__(self, path: Path) -> None:
-        self._model, self._path = Model(pinned(Choice(DEFAULT_MODEL))), path
+    def __init__(self, path: Path, model: str = DEFAULT_MODEL) -> None:
+        self._model, self._path = Model(pinned(Choice(model))), path
         self.name = self._model.name
         with closing(sqlite3.connect(path)) as file:
             file.execute("CREATE TABLE IF NOT EXISTS vectors (model, text, vector, PRIMARY KEY (model, text))")

@@ -4,6 +4,7 @@ import re
 
 import pytest
 
+import memoradb
 from tests.docs.doc_blocks import read_page
 from tests.docs.doc_rendering import agrees
 from tests.docs.doc_runner import ROOT, PageRun
@@ -11,11 +12,26 @@ from tests.memory.embed.models import GUIDE_PASSAGE, GUIDE_QUESTION, downloads
 from tests.server.served import serve
 
 GUIDE = ROOT / "docs/guides/graphrag.md"
+STATEMENT = GUIDE.read_text("utf-8").split('statement = """')[1].split('"""')[0]
 
 
 def test_the_question_shares_no_word_with_its_passage():
     assert all(text in GUIDE.read_text("utf-8") for text in (GUIDE_QUESTION, GUIDE_PASSAGE))
     assert set(re.findall(r"\w+", GUIDE_QUESTION.lower())).isdisjoint(re.findall(r"\w+", GUIDE_PASSAGE.lower()))
+
+
+def test_the_related_chunks_are_those_closest_to_the_question():
+    def embedder(texts):
+        return [[1.0, float(len(text))] for text in texts]
+
+    texts = ["x" * length for length in range(9, 0, -1)]
+    with memoradb.open(embedder=embedder) as db:
+        db.execute("CREATE VECTOR INDEX meaning FOR (c:Chunk) ON (c.embedding)")
+        db.execute("CREATE FULLTEXT INDEX words FOR (c:Chunk) ON EACH [c.text]")
+        db.execute("CREATE (:Entity)<-[:MENTIONS]-(:Chunk {text: 'not embedded yet'})")
+        chunk = "(:Chunk {text: text, embedding: ai.embedding(text)})"
+        db.execute(f"MATCH (e:Entity) UNWIND $texts AS text CREATE {chunk}-[:MENTIONS]->(e)", {"texts": texts})
+        assert db.execute(STATEMENT, {"question": "x"}).rows == [(None, "x", sorted(texts)[1:6])]
 
 
 @downloads
@@ -30,6 +46,5 @@ def test_python_the_shell_mcp_and_http_find_the_passage(tmp_path, monkeypatch):
         outputs = [(block.result, run.run(block).text) for block in page.examples]
     assert [text for shown, text in outputs if shown and not agrees(shown.text, text)] == []
     assert "all-MiniLM-L6-v2" in outputs[0][1] and sum(GUIDE_PASSAGE in text for _, text in outputs) == 3
-    statement = GUIDE.read_text("utf-8").split('statement = """')[1].split('"""')[0]
     with serve(path=tmp_path / "library") as served:
-        assert GUIDE_PASSAGE in served.query(statement, {"question": GUIDE_QUESTION}).body.decode()
+        assert GUIDE_PASSAGE in served.query(STATEMENT, {"question": GUIDE_QUESTION}).body.decode()
