@@ -10,16 +10,16 @@
         Projection(+ p.id AS id, p.name AS name)          Projection(+ p.id AS id)
           input                                             input
 
-Holds for properties and labels of variables, and for subqueries and expressions over properties that cannot fail. The
-input must be read-only, or the deferred read could see a later write. Helps because the deferred expressions are
-evaluated for k rows instead of all rows (late materialisation).
+Holds for properties, labels and map projections of variables, and for subqueries and expressions over properties that
+cannot fail. The input must be read-only, or the deferred read could see a later write. Helps because the deferred
+expressions are evaluated for k rows instead of all rows (late materialisation).
 """
 
 from __future__ import annotations
 
 from msgspec.structs import replace
 
-from ..plan.expr import Call, Expr, Property, Subquery, Variable, children, free_variables
+from ..plan.expr import Call, Case, Expr, IsNull, MergedMap, Property, Subquery, Variable, children, free_variables
 from ..plan.failure import is_safe
 from ..plan.nodes import LogicalNode, Projection, SortKey, Top
 from ..plan.properties import is_volatile, writes
@@ -49,7 +49,19 @@ def fetch_after_top(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
 def _deferrable(items: tuple[tuple[str, Expr], ...], keys: tuple[SortKey, ...]) -> dict[str, Expr]:
     """Return the items that can be deferred and that no sort key reads."""
     read = frozenset[str]().union(*(free_variables(k.expression) for k in keys))
-    return {name: expr for name, expr in items if name not in read and _may_wait(expr)}
+    # Without its map, a Top by a similarity call could match ``order_by_distance_to_knn``, and become approximate.
+    with_maps = all(is_safe(key.expression) for key in keys)
+    unread = ((name, expr) for name, expr in items if name not in read)
+    return {name: expr for name, expr in unread if _may_wait(expr) or (with_maps and _is_safe_map(expr))}
+
+
+def _is_safe_map(expr: Expr) -> bool:
+    """Return whether ``expr`` is a map projection of a variable whose entries cannot fail."""
+    match expr:
+        case MergedMap((Case(((IsNull(Variable()), _),)), *parts)):
+            return all(isinstance(part, Case) or is_safe(part) for part in parts) and not is_volatile(expr)  # Case: .*
+        case _:
+            return False
 
 
 def _may_wait(expr: Expr) -> bool:
