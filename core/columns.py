@@ -254,7 +254,7 @@ class TypedColumn:
                 items[i] = None
         return items
 
-    def take(self, positions: IntArray) -> Column:
+    def take(self, positions: IntArray) -> TypedColumn:
         mask = None if self.mask is None else self.mask.take(positions)
         return TypedColumn(self.kind, self.data.take(positions), mask)
 

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, Final
 import numpy as np
 from numpy.typing import DTypeLike, NDArray
 
-from .arrays import all_true, is_run, run_starts
+from .arrays import all_true, is_ascending, is_run, run_starts
 from .limits import VECTOR_DIMENSIONS_MAX
 from .packed_vectors import FLOAT32_LIST, FLOAT64_LIST, LIST_MIN, Layout, Packed, narrowed, pack
 from .pieces import checked, spend
@@ -46,6 +46,8 @@ def block_rows(layout: Layout) -> int:
 class Block:
     """A matrix of finite numbers, with one vector per row."""
 
+    _squares: NDArray[Any] = np.zeros(0, np.float32)
+
     def __init__(self, layout: Layout, matrix: NDArray[Any]) -> None:
         self.layout = layout
         self.matrix = matrix
@@ -57,6 +59,14 @@ class Block:
     def read(self, rows: IntArray) -> NDArray[Any]:
         """Return some rows, as a view if they are consecutive."""
         return self.matrix[rows.item(0) : rows.item(-1) + 1] if is_run(rows) else self.matrix.take(rows, axis=0)
+
+    def squares(self, stop: int) -> NDArray[Any]:
+        """Return the squared lengths of the rows before ``stop``, in the block's precision. They are computed once."""
+        known = self._squares
+        if len(known) < stop:
+            rows = self.matrix[len(known) : stop]
+            known = self._squares = np.concatenate((known, np.einsum("ij,ij->i", rows, rows)))
+        return known[:stop]
 
 
 class VectorColumn:
@@ -123,8 +133,10 @@ class VectorColumn:
         if len(self) == 1 and (reference := self.references.item(0)):  # the common case in writes
             yield self.blocks[reference >> ROW_BITS], np.zeros(1, np.int64), self.references & ROW_MASK
             return
-        order = (self.references >> ROW_BITS).argsort(kind="stable")
-        references = self.references.take(order)
+        order, references = np.arange(len(self)), self.references
+        if not is_ascending(references):  # those of a scan usually are
+            order = (references >> ROW_BITS).argsort(kind="stable")
+            references = references.take(order)
         numbers, rows = references >> ROW_BITS, references & ROW_MASK
         for start, stop in pairwise([*run_starts(numbers).tolist(), len(order)]):
             if number := numbers.item(start):

@@ -4,22 +4,34 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterable
-from typing import Any
+from typing import Any, Final
 
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.columns import Column, IntArray, Kind, TypedColumn, lift
+from memoradb.core.allocation import memory_limit
+from memoradb.core.arrays import is_ascending
+from memoradb.core.columns import Column, IntArray, Kind, TypedColumn, lift, lift_column
 from memoradb.core.footprint import weighed
 from memoradb.core.semantics import order_key
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Value
 
+from ..kernels import bounds
 from ..kernels.grouping import order_codes
 from .aggregator import ENTRY_BYTES, Aggregator, grown, listed, present
 
+WAITING_ROW_BYTES: Final = 64
+"""The memory for a bounded value: its group, bounds and position, and the references to its vectors."""
+
+WAITING_SHARE: Final = 16
+"""Bounded values are computed once they take more than this part of the statement's memory limit."""
+
 
 class Extreme(Aggregator):
-    """Computes min or max in ORDER BY order; vectorised while the values are all integers or all floats."""
+    """Computes min or max in ORDER BY order; vectorised while the values are all integers or all floats.
+
+    Bounded values wait until the end. If their bounds show which is a group's extreme, the result is bounded too.
+    """
 
     def __init__(self, largest: bool) -> None:
         super().__init__()
@@ -29,15 +41,23 @@ class Extreme(Aggregator):
         self._empty: float = 0
         self._has = np.zeros(0, np.bool_)
         self._best: dict[int, tuple[Any, Value]] | None = None
+        self._waiting: list[tuple[IntArray, TypedColumn]] = []
+        self._waiting_bytes = 0
 
     def update(self, codes: IntArray | None, columns: list[Column], weights: IntArray | None, rows: int) -> None:
         codes, column, _ = present(codes, columns[0], None)
         rows = len(column)
         if not rows:
             return
+        if self._waiting:
+            column = lift_column(column)  # a short batch of floats comes as a list
         if self._best is None and isinstance(column, TypedColumn) and self._takes(column.kind):
-            self._reduce(codes, column)
+            if self._waiting or isinstance(column, bounds.BoundedColumn):
+                self._wait(np.zeros(rows, np.int64) if codes is None else codes, column)
+            else:
+                self._reduce(codes, column)
             return
+        self._reduce_waiting()
         self._leave()
         assert self._best is not None
         best, largest = self._best, self._largest
@@ -69,6 +89,37 @@ class Extreme(Aggregator):
             else:
                 reduce.at(self._array, codes, column.data)
                 self._has[codes] = True
+
+    def _wait(self, codes: IntArray, column: TypedColumn) -> None:
+        self._waiting.append((codes, column))
+        self._waiting_bytes += WAITING_ROW_BYTES * len(column)
+        if self._waiting_bytes * WAITING_SHARE > memory_limit():
+            self._reduce_waiting()
+
+    def _take_waiting(self) -> tuple[IntArray, TypedColumn]:
+        """Remove the waiting values. Return the groups and values of those that may be their group's extreme."""
+        codes = np.concatenate([groups for groups, _ in self._waiting])
+        column = bounds.concatenated([values for _, values in self._waiting])
+        self._waiting, self._waiting_bytes = [], 0
+        if is_ascending(codes):  # no group has two
+            return codes, column
+        rows = bounds.candidates_by_group(column, self._largest, 1, codes)
+        return codes.take(rows), column.take(rows)
+
+    def _reduce_waiting(self) -> None:
+        if self._waiting:
+            self._reduce(*self._take_waiting())
+
+    def _bounded_result(self) -> Column:
+        """Compute only the values of groups that have several candidates."""
+        codes, column = self._take_waiting()
+        if len(codes) == self.groups and is_ascending(codes) and not self._has.any():
+            return column
+        is_contested = (np.bincount(codes) > 1).take(codes) | grown(self._has, self.groups).take(codes)
+        contested, sole = np.flatnonzero(is_contested), np.flatnonzero(~is_contested)
+        self._reduce(codes.take(contested), column.take(contested))
+        computed = TypedColumn(Kind.FLOAT, self._array[: self.groups], ~self._has[: self.groups])
+        return bounds.assembled([(None, computed), (codes.take(sole), column.take(sole))], self.groups)
 
     def _leave(self) -> None:
         """Convert the numeric array state to the generic state, which accepts values of any type."""
@@ -102,6 +153,8 @@ class Extreme(Aggregator):
         return zip(codes.take(chosen).tolist(), column.take(chosen).values(), strict=True)
 
     def result(self) -> Column:
+        if self._waiting:
+            return self._bounded_result()
         if self._best is not None:
             none = (None, None)
             return lift([self._best.get(code, none)[1] for code in range(self.groups)])
@@ -112,6 +165,7 @@ class Extreme(Aggregator):
         return TypedColumn(self._kind, array, missing if missing.any() else None)
 
     def part(self, groups: IntArray) -> Aggregator:
+        self._reduce_waiting()
         out = Extreme(self._largest)
         out.grow(len(groups))
         if self._best is not None:
@@ -125,4 +179,4 @@ class Extreme(Aggregator):
 
     @property
     def bytes(self) -> int:
-        return self._array.nbytes + self._has.nbytes + 2 * ENTRY_BYTES * len(self._best or ())
+        return self._array.nbytes + self._has.nbytes + self._waiting_bytes + 2 * ENTRY_BYTES * len(self._best or ())

@@ -7,6 +7,8 @@ falls back to row-by-row scalar evaluation, which defines the semantics.
 - ``boolean``: short-circuit evaluation of AND, OR, CASE and coalesce.
 - ``arithmetic``, ``numeric``, ``compare``, ``membership``, ``strings``, ``temporal``, ``lists``, ``paths`` and
   ``vectors``: kernels.
+- ``bounds``, ``score_bounds``: similarities that are computed exactly only for the rows that need it.
+- ``vector_matrices``: reads vector arguments as matrices; ``vector_conversion`` is the kernel of ``vector()``.
 - ``large``: lists the kernels for large batches only, which are in ``list_functions`` and ``temporal_functions``.
 - ``operands``: types columns of Python values, and evaluates repeated values once.
 - ``elements``: the kernels for ``id``, ``labels`` and other functions of nodes and relationships.

@@ -25,6 +25,8 @@ from memoradb.core.errors import MemQLError, TypeMismatch
 from memoradb.core.semantics import type_name
 from memoradb.core.values import Value
 
+from . import bounds
+
 if TYPE_CHECKING:
     from ..exec.runtime.context import Context
 
@@ -178,6 +180,8 @@ def assembled(parts: Sequence[tuple[IntArray | None, Column]], length: int, cont
         typed = [(rows, _typed(column)) for rows, column in parts if not _is_null(column)]
         kinds = {column.kind for _, column in typed if column is not None}
         if len(kinds) == 1 and all(column is not None for _, column in typed):
+            if any(isinstance(column, bounds.BoundedColumn) for _, column in typed):
+                return bounds.assembled([(rows, column) for rows, column in typed if column is not None], length)
             return _assembled_typed(kinds.pop(), typed, length)
     out: list[Value] = [None] * length
     for rows, column in parts:

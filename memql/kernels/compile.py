@@ -7,7 +7,7 @@ for large batches of typed columns. AND, OR, CASE and coalesce evaluate later op
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from functools import cache, partial
 from itertools import repeat
 from operator import is_, itemgetter
@@ -48,11 +48,12 @@ from ..plan.membership import quantifier_as_in
 from ..plan.memo import remembered
 from ..plan.properties import is_volatile
 from ..unknown_parts import TEMPORAL_TYPES, describe_unknown_part
-from . import boolean, compare, elements, lists, numeric, paths, strings, vectors
+from . import boolean, bounds, compare, elements, lists, numeric, paths, strings, vectors
 from .arithmetic import ARITHMETIC, arithmetic_kernel
 from .membership import is_repeated
 from .operands import TYPING, UNTYPED, per_entry, typed
 from .repeated import REPEATED, SHARED, key_of, repeated
+from .score_bounds import SCORES, bounded
 
 if TYPE_CHECKING:
     from ..exec.runtime.context import Context
@@ -64,14 +65,18 @@ _COMPUTED: Final = (e.Call, e.ListOf, e.MapOf, e.ListComprehension, e.Reduce, e.
 """The expressions that are evaluated once per statement if they are constant."""
 
 
-def compile_all(exprs: Sequence[e.Expr]) -> list[Evaluator]:
+def compile_all(exprs: Sequence[e.Expr], bounded_exprs: Collection[e.Expr] = ()) -> list[Evaluator]:
     """Compile an operator's expressions so that common subexpressions are evaluated once per batch."""
+
+    def compiled() -> list[Evaluator]:
+        return [compile_bounded(expr) if expr in bounded_exprs else compile_expression(expr) for expr in exprs]
+
     parts = repeated(exprs)
     if not parts:
-        return list(map(compile_expression, exprs))
+        return compiled()
     token = SHARED.set(parts)
     try:
-        return list(map(compile_expression, exprs))
+        return compiled()
     finally:
         SHARED.reset(token)
 
@@ -87,6 +92,40 @@ def compile_expression(expr: e.Expr) -> Evaluator:
         return known  # pyright: ignore[reportReturnType]
     evaluate = _compiled(expr)
     return _once(evaluate) if isinstance(expr, _COMPUTED) and is_constant(expr) else evaluate
+
+
+def has_bounds(expr: e.Expr, names: Collection[str] = ()) -> bool:
+    """Return whether ``compile_bounded`` can give a bounded column for ``expr`` if the columns ``names`` are such."""
+    match expr:
+        case e.Variable(name):
+            return name in names
+        case e.Call(name) if name in SCORES:
+            return not is_constant(expr)
+        case e.Call(name, operands) if name in bounds.MONOTONE:
+            pass
+        case e.Coalesce(operands):
+            pass
+        case e.Case(branches, otherwise):
+            operands = (*(value for _, value in branches), otherwise)
+        case _:
+            return False
+    return any(map(has_bounds, operands, repeat(names)))
+
+
+def compile_bounded(expr: e.Expr) -> Evaluator:
+    """Compile ``expr`` for a reader that needs the exact values of few rows: it may get a ``BoundedColumn``."""
+    if not has_bounds(expr):
+        return compile_expression(expr)
+    match expr:
+        case e.Coalesce(operands):
+            return boolean.coalesce(tuple(_operand(operand, compile_bounded) for operand in operands))
+        case e.Case(branches, otherwise):
+            compiled = tuple((_operand(test), _operand(value, compile_bounded)) for test, value in branches)
+            return boolean.case(compiled, _operand(otherwise, compile_bounded))
+        case _:
+            assert isinstance(expr, e.Call)
+            arguments = tuple(map(compile_bounded, expr.arguments))
+            return _at(expr.span, _call(expr.function, arguments, is_bounded=expr.function in SCORES))
 
 
 def _compiled(expr: e.Expr) -> Evaluator:
@@ -110,6 +149,8 @@ def _compiled(expr: e.Expr) -> Evaluator:
         case e.Call(name, (e.MapOf(entries) as parts,)) if not is_constant(parts):
             argument = lists.map_of(tuple((k, compile_expression(v)) for k, v in entries), is_argument=True)
             return _at(expr.span, _call(name, (argument,)))
+        case e.Call(name, arguments) if name in bounds.COMPARISONS:
+            return _at(expr.span, _call(name, tuple(map(compile_bounded, arguments))))
         case e.Call(name, arguments):
             return _at(expr.span, _call(name, tuple(map(compile_expression, arguments))))
         case e.And(operands):
@@ -117,7 +158,7 @@ def _compiled(expr: e.Expr) -> Evaluator:
         case e.Or(operands):
             return boolean.disjunction(tuple(map(_operand, operands)))
         case e.IsNull(operand, negated):
-            return boolean.is_null(compile_expression(operand), negated)
+            return boolean.is_null(compile_bounded(operand), negated)
         case e.Lenient(predicate):
             return boolean.lenient(compile_predicate(predicate))
         case e.Coalesce(operands):
@@ -217,8 +258,8 @@ def _among(operands: tuple[Evaluator, ...]) -> Evaluator:
     return evaluate
 
 
-def _operand(expr: e.Expr) -> boolean.Operand:
-    return boolean.Operand(compile_expression(expr), tuple(e.free_variables(expr)))
+def _operand(expr: e.Expr, compiler: Callable[[e.Expr], Evaluator] = compile_expression) -> boolean.Operand:
+    return boolean.Operand(compiler(expr), tuple(e.free_variables(expr)))
 
 
 _PURE: Final = ("index", "vector")
@@ -560,7 +601,7 @@ def kernel_names() -> tuple[str, ...]:
     return (*names, *large.GROUPS, "rand", numeric.NUMERIC, REPEATED, TYPING)
 
 
-def _call(name: str, arguments: tuple[Evaluator, ...]) -> Evaluator:
+def _call(name: str, arguments: tuple[Evaluator, ...], is_bounded: bool = False) -> Evaluator:
     definition = lookup(name)
     kernel = _kernel(name) if definition is not None else None
     remembers, prepares = name in _REMEMBERING, name == "IN"
@@ -568,9 +609,13 @@ def _call(name: str, arguments: tuple[Evaluator, ...]) -> Evaluator:
     if definition is not None and definition.kernel is not None:
         kernel, reads_graph = definition.kernel, True
     pure = None if definition is None or definition.volatile else partial(apply_scalar, definition)
+    reads_bounds = name in bounds.MONOTONE or name in bounds.COMPARISONS
 
     def evaluate(batch: Batch, context: Context) -> Column:
         columns = [a(batch, context) for a in arguments]
+        if is_bounded and batch.length >= context.kernel_rows_min:
+            if (found := bounded(name, columns, partial(apply, context=context))) is not None:
+                return found
         if batch.length >= context.grouping_rows_min and RepeatedColumn in map(type, columns):
             if pure is not None and TYPING not in context.kernels_off:
                 found = per_entry(columns, partial(apply, context=context))
@@ -596,6 +641,8 @@ def _call(name: str, arguments: tuple[Evaluator, ...]) -> Evaluator:
         if kernel is not None and length >= rows_min and switch not in context.kernels_off:
             if reads_graph:
                 found = kernel(*operands, context)
+            elif reads_bounds and bounds.BoundedColumn in map(type, operands):
+                found = bounds.applied(name, kernel, operands)
             else:
                 found = kernel(*operands, memo=context.memo) if remembers else kernel(*operands)
             if found is not None:

@@ -17,14 +17,14 @@ from numpy.typing import NDArray
 from memoradb.core import vectors
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import Column, ConstantColumn, FloatArray, Kind, TypedColumn
-from memoradb.core.limits import VECTOR_DIMENSIONS_MAX
 from memoradb.core.packed_vectors import VECTOR, pack
-from memoradb.core.vector_columns import VectorColumn, matrix_of
+from memoradb.core.vector_columns import VectorColumn
+
+from .operands import any_null
+from .vector_conversion import to_vectors
+from .vector_matrices import common_dimensions, matrices
 
 Formula: TypeAlias = Callable[..., FloatArray]
-
-GATHERED_NUMBERS: Final = 1 << 19
-"""Numbers per operand that are gathered between cancellation checks."""
 
 CACHED_NUMBERS: Final = 1 << 15
 """Numbers per call of a formula, so that its intermediate arrays stay in the processor's cache."""
@@ -66,6 +66,14 @@ def _squared_distance(x: FloatArray, y: FloatArray) -> FloatArray:
     return _sums(np.square(difference, out=difference))
 
 
+def _hamming(x: NDArray[Any], y: NDArray[Any]) -> FloatArray:
+    y, x = sorted((x, y), key=len)
+    if len(y) == 1:  # a number that the other side's precision cannot hold differs from all of its numbers
+        rounded = y.astype(x.dtype)
+        y = np.where(rounded == y, rounded, x.dtype.type(np.nan))
+    return np.einsum("ij->i", (x != y).view(np.uint8), dtype=np.uint16).astype(np.float64)
+
+
 _NORMS: Final[dict[str, Formula]] = {"EUCLIDEAN": _length, "MANHATTAN": lambda x: _sums(abs(x))}
 _DISTANCES: Final[dict[str, Formula]] = {
     "EUCLIDEAN": lambda x, y: _length(x - y),
@@ -73,56 +81,28 @@ _DISTANCES: Final[dict[str, Formula]] = {
     "MANHATTAN": lambda x, y: _sums(abs(x - y)),
     "COSINE": lambda x, y: 2.0 - 2.0 * _cosine(x, y),
     "DOT": lambda x, y: -_sums(x * y),
-    "HAMMING": lambda x, y: (x != y).sum(axis=1, dtype=np.float64),
+    "HAMMING": _hamming,
 }
-
-
-def _dimensions(column: Column) -> int:
-    """Guess the dimension of most vectors in a column that has no nulls; 0 if there are none."""
-    if isinstance(column, VectorColumn) and (counts := column.layouts()):
-        return max(counts, key=counts.__getitem__).dimensions
-    first = column.item(0)
-    return len(first) if type(first) in (list, vectors.Vector) else 0
-
-
-def _matrix(column: Column, dimensions: int) -> NDArray[Any] | None:
-    """Return one row per value, or a single row for a constant. Return None if a value does not fit."""
-    column = column.slice(0, 1) if isinstance(column, ConstantColumn) else column
-    positions, matrix = matrix_of(column, dimensions)
-    return matrix if len(positions) == len(column) else None
-
-
-def _computed(formula: Formula, columns: list[Column]) -> FloatArray:
-    """Apply ``formula`` to columns without nulls. Steps with a value that does not fit are left as NaN."""
-    found = np.full(len(columns[0]), np.nan)
-    if not len(found) or not 1 <= (dimensions := _dimensions(columns[0])) <= VECTOR_DIMENSIONS_MAX:
-        return found
-    gathered, cached = GATHERED_NUMBERS // dimensions, CACHED_NUMBERS // dimensions
-    for start in range(0, len(found), gathered):
-        check_cancelled()
-        matrices = [m for c in columns if (m := _matrix(c.slice(start, start + gathered), dimensions)) is not None]
-        if len(matrices) < len(columns):
-            continue
-        out = found[start : start + gathered]
-        with np.errstate(all="ignore"):
-            for at in range(0, len(out), cached):
-                parts = (matrix if len(matrix) == 1 else matrix[at : at + cached] for matrix in matrices)
-                out[at : at + cached] = formula(*(part.astype(np.float64, copy=False) for part in parts))
-    return found
 
 
 def _kernel(scalar: Callable[..., float], formula: Formula, *columns: Column) -> Column | None:
     if all(isinstance(column, ConstantColumn) for column in columns):
         return None
-    nulls = np.zeros(len(columns[0]), np.bool_)
-    for column in columns:
-        if (mask := column.nulls()) is not None:
-            nulls |= mask
-    rows, found = np.flatnonzero(~nulls), np.zeros(len(nulls))
-    found[rows] = _computed(formula, [column.take(rows) for column in columns])
+    found, dimensions = np.full(len(columns[0]), np.nan), common_dimensions(columns)
+    with np.errstate(all="ignore"):
+        for rows, operands in matrices(columns, dimensions):
+            if formula is _hamming:  # it rounds nothing, so it needs no float64
+                found[rows] = formula(*operands)
+                continue
+            cached = CACHED_NUMBERS // dimensions
+            for at in range(0, len(rows), cached):
+                parts = (matrix if len(matrix) == 1 else matrix[at : at + cached] for matrix in operands)
+                found[rows[at : at + cached]] = formula(*(part.astype(np.float64, copy=False) for part in parts))
+    if (nulls := any_null(columns)) is not None:
+        found[nulls] = 0.0
     for row in np.flatnonzero(~np.isfinite(found)).tolist():
         found[row] = scalar(*(column.item(row) for column in columns))
-    return TypedColumn(Kind.FLOAT, found, nulls if len(rows) < len(nulls) else None)
+    return TypedColumn(Kind.FLOAT, found, nulls)
 
 
 def _by_metric(scalar: Callable[..., float], formulas: dict[str, Formula], arity: int, *given: Column) -> Column | None:
@@ -161,6 +141,7 @@ def equal(column: VectorColumn, other: Column) -> Column | None:
 
 
 KERNELS: dict[str, Callable[..., Column | None]] = {
+    "vector": to_vectors,
     "vector.similarity.cosine": partial(_kernel, vectors.cosine_similarity, _cosine),
     "vector.similarity.euclidean": partial(
         _kernel, vectors.euclidean_similarity, lambda x, y: 1.0 / (1.0 + _squared_distance(x, y))

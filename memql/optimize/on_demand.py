@@ -14,6 +14,7 @@ if TYPE_CHECKING:
     from ..exec.trees import message_passing
     from ..exec.writes import merge, schema
     from . import (
+        bounded_scores,
         group_keys,
         index_ordering,
         list_lengths,
@@ -50,6 +51,7 @@ else:
     message_passing = LazyModule("memoradb.memql.exec.trees.message_passing")
     merge = LazyModule("memoradb.memql.exec.writes.merge")
     schema = LazyModule("memoradb.memql.exec.writes.schema")
+    bounded_scores = LazyModule("memoradb.memql.optimize.bounded_scores")
     eager_aggregation = LazyModule("memoradb.memql.optimize.eager_aggregation.step")
     group_keys = LazyModule("memoradb.memql.optimize.group_keys")
     index_ordering = LazyModule("memoradb.memql.optimize.index_ordering")

@@ -65,6 +65,7 @@ from .eager import read_conflict, reads_what_it_writes, update_conflict
 from .factorising import bound_by_top, factorised
 from .on_demand import (
     apply,
+    bounded_scores,
     by_names,
     distinct,
     eager_aggregation,
@@ -463,7 +464,8 @@ class PhysicalPlanner:
         source = bound_by_top(source, node.keys, count, skip, self._catalog)
         estimate = Estimate(_limited(count, _rows(source)), _cost(source) + _rows(source) * self._costs.top_row_ns)
         planned_keys = self._items(node.keys, self._over(node, source, inside))
-        return sort.Top(source, planned_keys, count, skip, writes(node.input), estimate=estimate)
+        top = sort.Top(source, planned_keys, count, skip, writes(node.input), estimate=estimate)
+        return bounded_scores.with_bounded_scores(top, self._catalog)
 
     def _skip(self, node: nodes.Skip, required: frozenset[str], context: PlanContext) -> Operator:
         return limit.Skip(self.plan(node.input, required, context), self._expression(node.count, context))

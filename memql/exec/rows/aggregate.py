@@ -42,6 +42,8 @@ class Aggregation(Operator):
     input: Operator
     keys: tuple[tuple[str, Expr], ...]
     aggregates: tuple[Aggregate, ...]
+    bounded: frozenset[str] = frozenset()
+    """The results of ``min`` and ``max`` that may be passed on as bounds."""
     _keys: tuple[Evaluator, ...] = ()
     _arguments: tuple[tuple[Evaluator, ...], ...] = ()
     _names: tuple[tuple[str, ...], ...] = ()
@@ -51,7 +53,8 @@ class Aggregation(Operator):
 
     def __post_init__(self) -> None:
         arguments = [e for a in self.aggregates for e in a.arguments]
-        evaluators = iter(compile_all([*(e for _, e in self.keys), *arguments]))
+        bounded = [a.arguments[0] for a in self.aggregates if a.variable in self.bounded]
+        evaluators = iter(compile_all([*(e for _, e in self.keys), *arguments], bounded))
         self._keys = tuple(next(evaluators) for _ in self.keys)
         self._arguments = tuple(tuple(next(evaluators) for _ in a.arguments) for a in self.aggregates)
         self._names = (

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 
 import numpy as np
 
@@ -21,15 +21,16 @@ from ..runtime.spill import Spill
 
 
 def distinct_rows(
-    batches: Iterator[Batch], columns: tuple[str, ...], frame: Frame, context: Context
+    batches: Iterator[Batch], columns: tuple[str, ...], frame: Frame, context: Context, carried: Collection[str] = ()
 ) -> Iterator[Batch]:
     """Stream the first occurrence of each combination of ``columns``, with only those columns and weight 1.
 
     Once the hash table exceeds its share of memory, rows with unseen keys are spilled. They follow in their order when
-    the input has ended.
+    the input has ended. The ``carried`` columns are not compared, because the others decide them.
     """
+    keys = tuple(name for name in columns if name not in carried)
     with context.spill() as spill:
-        yield from _distinct((batch.only(columns) for batch in batches), columns, frame, context, spill, 0)
+        yield from _distinct((batch.only(columns) for batch in batches), keys, frame, context, spill, 0)
 
 
 def _distinct(
@@ -79,9 +80,10 @@ class Distinct(Operator):
 
     input: Operator
     columns: tuple[str, ...]
+    carried: frozenset[str] = frozenset()
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
-        return distinct_rows(context.batches(self.input, frame), self.columns, frame, context)
+        return distinct_rows(context.batches(self.input, frame), self.columns, frame, context, self.carried)
 
     def describe(self) -> str:
         return ", ".join(map(show_variable, self.columns))

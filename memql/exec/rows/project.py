@@ -20,6 +20,8 @@ class Project(Operator):
     input: Operator
     items: tuple[tuple[str, Expr], ...]
     keep: bool = False
+    bounded: frozenset[str] = frozenset()
+    """The items that may be passed on as bounds."""
     _compiled: tuple[tuple[str, Evaluator], ...] = ()
 
     @property
@@ -27,7 +29,8 @@ class Project(Operator):
         return False
 
     def __post_init__(self) -> None:
-        evaluators = compile_all([expr for _, expr in self.items])
+        bounded = [expr for name, expr in self.items if name in self.bounded]
+        evaluators = compile_all([expr for _, expr in self.items], bounded)
         self._compiled = tuple(zip((name for name, _ in self.items), evaluators, strict=True))
 
     @property

@@ -9,10 +9,12 @@ from msgspec import field
 
 from memoradb.core.arrays import run_starts
 from memoradb.core.batch import Batch, concat_batches
+from memoradb.core.columns import IntArray
 from memoradb.core.limits import SORT_RUN_ROWS
 
-from ...kernels.compile import Evaluator, compile_expression
-from ...kernels.grouping import least_positions, order_codes
+from ...kernels.bounds import BoundedColumn, candidates, candidates_by_group, exact
+from ...kernels.compile import Evaluator, compile_bounded, compile_expression
+from ...kernels.grouping import group_rows, least_positions, order_codes
 from ...plan.expr import Expr
 from ...plan.nodes import SortKey
 from ...plan.printer import show
@@ -34,8 +36,9 @@ Keys = list[tuple[str, Evaluator, bool]]
 """Compiled sort keys, each as (column name, evaluator, descending)."""
 
 
-def _compiled(keys: tuple[SortKey, ...]) -> Keys:
-    return [(f"{_KEY_PREFIX}{i}", compile_expression(k.expression), k.descending) for i, k in enumerate(keys)]
+def _compiled(keys: tuple[SortKey, ...], bounds_scores: bool = False) -> Keys:
+    compiler = compile_bounded if bounds_scores else compile_expression
+    return [(f"{_KEY_PREFIX}{i}", compiler(k.expression), k.descending) for i, k in enumerate(keys)]
 
 
 def _with_keys(batch: Batch, keys: Keys, context: Context) -> Batch:
@@ -46,15 +49,22 @@ def _without_keys(batch: Batch) -> Batch:
     return batch.only([name for name in batch.columns if not name.startswith(_KEY_PREFIX)])
 
 
+def _computed(batch: Batch, rows: IntArray) -> Batch:
+    """Take some rows, with exact scores. A returned score is also a key's column, and is computed once."""
+    distinct = {id(column): column for column in batch.columns.values()}
+    taken = {identity: exact(column.take(rows)) for identity, column in distinct.items()}
+    return batch.only(()).take(rows).with_columns({name: taken[id(column)] for name, column in batch.columns.items()})
+
+
 def _ordering(keys: Keys, frame: Frame) -> Ordering:
     return Ordering([(name, descending) for name, _, descending in keys], frame.n > 1)
 
 
 def _sorted(batches: Iterator[Batch], keys: Keys, frame: Frame, context: Context) -> Iterator[Batch]:
-    """Sort all rows stably, spilling if necessary."""
+    """Sort all rows stably by their key columns, spilling if necessary."""
     with context.spill() as spill, ExternalSort(_ordering(keys, frame), context, spill) as sort:
         for batch in batches:
-            sort.add(_with_keys(batch, keys, context))
+            sort.add(batch)
         for piece in sort.result():
             out = _without_keys(piece)
             for start in range(0, out.length, context.rows_max):
@@ -72,7 +82,8 @@ class Sort(Operator):
         self._keys = _compiled(self.keys)
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
-        return _sorted(context.batches(self.input, frame.whole()), self._keys, frame, context)
+        batches = (_with_keys(batch, self._keys, context) for batch in context.batches(self.input, frame.whole()))
+        return _sorted(batches, self._keys, frame, context)
 
     def describe(self) -> str:
         return _show(self.keys)
@@ -92,10 +103,16 @@ class Top(Operator):
     limit: Expr
     skip: Expr | None = None
     exhaust: bool = False
+    bounds_scores: bool = False
+    """Whether a key may come as bounds, which rule out most rows before their scores are computed."""
     _keys: Keys = field(default_factory=list)
 
     def __post_init__(self) -> None:
-        self._keys = _compiled(self.keys)
+        self._keys = _compiled(self.keys, self.bounds_scores)
+
+    @property
+    def switches(self) -> tuple[str, ...]:
+        return ("score_bounds",) if self.bounds_scores else ()
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         limit = row_count(self.limit, frame, context, "LIMIT")
@@ -103,7 +120,9 @@ class Top(Operator):
             return
         skip = 0 if self.skip is None else row_count(self.skip, frame, context, "SKIP")
         window = Window(skip, limit, frame)
-        batches = context.batches(self.input, frame.whole())
+        batches = (_with_keys(batch, self._keys, context) for batch in context.batches(self.input, frame.whole()))
+        if self.bounds_scores:
+            batches = self._refined(batches, max(1, limit + skip))
         if (limit + skip) * frame.n > SORT_RUN_ROWS // 2:
             ordered = _sorted(batches, self._keys, frame, context)
         else:
@@ -113,6 +132,29 @@ class Top(Operator):
             if out is not None:
                 yield out
 
+    def _refined(self, batches: Iterator[Batch], wanted: int) -> Iterator[Batch]:
+        """Keep the rows that the first bounded key allows among the first ``wanted``, and compute their scores."""
+        leaders = np.zeros(0)
+        for batch in batches:
+            if BoundedColumn not in map(type, batch.columns.values()):
+                yield batch
+                continue
+            keys = [batch.columns[name] for name, _, _ in self._keys]
+            rows = np.arange(batch.length)
+            for number, column in enumerate(keys):
+                if not isinstance(column, BoundedColumn):
+                    continue
+                descending = self.keys[number].descending
+                # A score only decides among the rows that agree in the argument row and the earlier keys.
+                groups = group_rows(keys[:number], batch.row, batch.length)[0] if number else batch.row
+                if groups is None:
+                    rows, leaders = candidates(column, descending, wanted, leaders)
+                else:
+                    rows = candidates_by_group(column, descending, wanted, groups)
+                break
+            if len(rows):
+                yield _computed(batch, rows)
+
     def _first(self, batches: Iterator[Batch], wanted: int, frame: Frame, context: Context) -> Iterator[Batch]:
         """Yield the first ``wanted`` rows of each argument row, in sort order."""
         ordering = _ordering(self._keys, frame)
@@ -121,7 +163,6 @@ class Top(Operator):
         bound: tuple[object, int] | None = None
         with context.held() as memory:
             for batch in batches:
-                batch = _with_keys(batch, self._keys, context)
                 taken += batch.length
                 if bound is not None:
                     batch = self._within(batch, bound, taken)

@@ -8,6 +8,7 @@ from memoradb.core.columns import ConstantColumn, ListColumn, packed
 from memoradb.core.errors import MemQLError
 from memoradb.core.vectors import Vector
 from memoradb.memql.functions.registry import lookup
+from memoradb.memql.kernels import vector_matrices
 from memoradb.memql.kernels import vectors as kernels
 
 METRICS = ("EUCLIDEAN", "EUCLIDEAN_SQUARED", "MANHATTAN", "COSINE", "DOT", "HAMMING")
@@ -47,7 +48,7 @@ def outcome(function, *arguments):
 
 @pytest.mark.parametrize(("name", "arity", "metric"), CALLS)
 def test_a_kernel_equals_its_scalar_function(name, arity, metric, monkeypatch):
-    monkeypatch.setattr(kernels, "GATHERED_NUMBERS", 700)
+    monkeypatch.setattr(vector_matrices, "GATHERED_NUMBERS", 700)
     monkeypatch.setattr(kernels, "CACHED_NUMBERS", 300)
 
     def scalar(*columns):
@@ -70,3 +71,17 @@ def test_ordinary_vectors_need_no_scalar_call(name, arity, metric, monkeypatch):
     monkeypatch.delattr(vectors, "as_floats")
     constants = [ConstantColumn(value, 49) for value in (*[query][: arity - 1], *metric)]
     assert len(kernels.KERNELS[name](packed(ListColumn(rows)), *constants)) == 49
+
+
+@pytest.mark.parametrize("more", [(), (8,), (9,), ("8",), (None,), (8, "FLOAT32"), (8, "FLOAT"), (8, "INTEGER")])
+def test_the_kernel_of_vector_equals_the_function_and_leaves_errors_and_warnings_to_it(more):
+    rng, answered = np.random.default_rng(3), 0
+    for _ in range(60):
+        column = packed(ListColumn(some_values(rng, 8))).take(rng.integers(12, size=12))
+        found = kernels.KERNELS["vector"](column, *(ConstantColumn(value, 12) for value in more))
+        if found is not None:  # without a context, a warning fails too
+            assert found.values() == [
+                value and lookup("vector").evaluate(None, value, *more) for value in column.values()
+            ]
+            answered += 1
+    assert bool(answered) == (more in ((), (8,), (8, "FLOAT32"), (8, "FLOAT")))

@@ -708,6 +708,12 @@ def first_nodes(p: Pieces) -> str:
     return f"MATCH {p.chain('a', 'b')} WITH a AS k, {number} AS n{p.page(order)} RETURN k.id AS i, n"
 
 
+def score_bounds(p: Pieces) -> str:
+    score = f"{p.one(('vector.similarity.euclidean', 'vector_distance'))}(n.v, $near)"
+    order = p.one(("s, i", "s DESC, i", "1 - s, i"))
+    return f"MATCH (n{p.label()}) RETURN n.id AS i, {p.one((score, f'max({score})'))} AS s{p.page(order)}"
+
+
 def semijoin_exists(p: Pieces) -> str:
     names = ("n", "a", "b", "c")[: p.draw.integer(2, 4)]
     tree = f"(n){p.arrow()}({names[1]}{p.label()})"
@@ -878,6 +884,7 @@ BIASED: Final[dict[str, Biased]] = {
         eager_aggregation,
         ordered_index_scan,
         first_nodes,
+        score_bounds,
         bidirectional_selector,
         search_to_pattern,
         conditions_to_hops,
