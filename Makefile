@@ -265,7 +265,7 @@ options.mixed = --stores '$(STORES)' --servers '$(SERVERS)' --against '$(AGAINST
 options.paths = --against '$(AGAINST)' --only '$(ONLY)' --rounds $(ROUNDS)
 options.public = --ldbc '$(LDBC)' --lsqb '$(LSQB)' --only '$(ONLY)' --scale $(SCALE) --rounds $(ROUNDS)
 options.real = --packages '$(PACKAGES)' --only '$(ONLY)'
-options.retrieval = --only '$(ONLY)' --memories $(MEMORIES) --stores '$(STORES)'
+options.retrieval = --only '$(ONLY)' --scale $(SCALE) --memories $(MEMORIES) --stores '$(STORES)'
 options.served = --only '$(ONLY)'
 options.small = --only '$(ONLY)' --scale $(SCALE)
 options.social = --persons $(PERSONS) --engines $(ENGINES)
@@ -274,7 +274,7 @@ options.window = --memories $(MEMORIES) --stores '$(STORES)'
 options.years = --beam '$(BEAM)' --stores '$(STORES)' --only '$(ONLY)'
 before.retrieval = -$(PIP) apsw sqlite-vec tantivy
 after.cluster = $(if $(ONLY),,$(BIN)/python -m bench cluster faults)
-ONE_BLAS_THREAD := beliefs ldbc manual mixed retrieval users
+ONE_BLAS_THREAD := against beliefs ldbc manual mixed retrieval users
 COMPARING = --rounds $(ROUNDS) --scale $(SCALE) --packages '$(PACKAGES)'
 # With AGAINST, these subjects are tables of `bench against`.
 AS_TABLE = $(if $(AGAINST),$(if $(filter $*,real small),against '$(AGAINST)' --only $* --statements '$(ONLY)' $(COMPARING)))

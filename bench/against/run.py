@@ -1,7 +1,7 @@
 """Compares this checkout with another commit on MemoraDB's rows of the engine, storage and reading benchmarks.
 
     make bench-against COMMIT=main [ONLY=engine,commit,q9] [ROUNDS=5]
-    make bench-against COMMIT=main ONLY=real,twins,small,items,paths [STATEMENTS=routes+stop,shortest]
+    make bench-against COMMIT=main ONLY=real,twins,small,items,paths,ranking [STATEMENTS=routes+stop,shortest]
 
 The benchmark code of this checkout drives both versions in alternation, and each figure is the median over all rounds.
 A ratio above 1 means that this checkout is worse, also for throughput. Peers and the growth section are left out, and
@@ -12,7 +12,8 @@ databases are cached under ``.cache``; the ``load`` section reloads the engine's
 written by the other commit, so this checkout must be able to read its format.
 
 ``ONLY=reading`` compares ``recall``, ``reminder`` and ``briefing`` in one round. It clones two data sets, and so runs
-only when it is named. ``ONLY=recalls`` compares recalls of new questions by the size of the store.
+only when it is named. ``ONLY=recalls`` compares recalls of new questions by the size of the store, and
+``ONLY=ranking`` statements that rank by a similarity.
 
 So do the tables ``real``, ``twins``, ``small``, ``items`` and ``paths`` of docs/performance.md. ``STATEMENTS`` selects
 some of their rows by parts of the names. Both versions run each statement in turn, and their answers are compared. A
@@ -51,6 +52,7 @@ TABLES = {
     "twins": "bench.real.twins",
     "small": "bench.small.run",
     "items": "bench.mixed.items",
+    "ranking": "bench.retrieval.ranking",
     "recalls": "bench.memory.recalls",
 }
 """The module that has the ``workload`` of each table."""

@@ -114,6 +114,9 @@ def _summary(tables: dict[str, Table]) -> Table:
         peers = "the faster of DuckDB and Ladybug in each query"
         return [f"{words}: geometric mean of {queries} reads", f"{ratio:.2g} times as long", peers]
 
+    def nearest(system: str) -> str:
+        return f"{cell('lsa', system, 'One query, ms')} ms at {cell('lsa', system, 'Recall, %')}% recall"
+
     summary: Table = [["Benchmark", "MemoraDB", "Compared with"]]
     if "ldbc" in tables:
         summary += [
@@ -130,6 +133,9 @@ def _summary(tables: dict[str, Table]) -> Table:
         ["Read one node by its key (embedded, read-only)", *query("one node by its key")],
         ["Insert one node and sync it to disk (embedded)", insert("MemoraDB"), f"SQLite: {insert('Reference')}"],
     ]
+    if "lsa" in tables:
+        peers = ", ".join(f"{peer}: {nearest(peer)}" for peer in ("hnswlib", "Chroma", "LanceDB"))
+        summary.append(["The ten nearest of 100,000 text vectors (embedded)", nearest("MemoraDB"), peers])
     if "mixed" in tables:
         summary += [
             [

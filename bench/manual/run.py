@@ -37,7 +37,7 @@ from bench.public.run import ENGINES
 from bench.real import run as real_graphs
 from bench.real import twins
 from bench.report import ROUNDS
-from bench.retrieval import libraries
+from bench.retrieval import beside, libraries, ranking
 from bench.saved import RESULTS, load, save
 from bench.small.run import MEASURES, cell_name
 from bench.small.table import CONDITIONS, STATEMENTS
@@ -87,6 +87,7 @@ PEERS: Final = {
     "real": PEER_PACKAGES,
     "others": PEER_PACKAGES,
     "libraries": ("usearch", "hnswlib"),
+    **beside.PEERS,
 }
 """The packages that each table compares MemoraDB with."""
 
@@ -269,6 +270,8 @@ def main() -> None:
         "counter": lambda: mixed.table("counter", options.stores, options.servers),
         "items": lambda: items.table(options.stores),
         "libraries": libraries.table,
+        **beside.TABLES,
+        "ranking": ranking.table,
         "small": small,
         "sizes": sizes,
         "memories": lambda: memories(locomo(clone("locomo"))),

@@ -87,11 +87,6 @@ def batches(count: int, size: int, start: int = 0) -> Iterator[list[dict[str, An
         yield batch
 
 
-def vectors(count: int) -> NDArray[np.float32]:
-    """Return the vectors of the first ``count`` memories."""
-    return np.concatenate([embed([item["content"] for item in batch]) for batch in batches(count, 5_000)])
-
-
 def bucket(number: Any) -> Any:
     """Spread a memory's number, or an array of them, evenly over ``BUCKETS``, whatever the topic."""
     return (number * 617 + number // BUCKETS * 389) % BUCKETS

@@ -1,4 +1,4 @@
-"""SQLite with FTS5 and sqlite-vec, tantivy and hnswlib, filled with the memories of ``data.py``.
+"""SQLite with FTS5 and sqlite-vec, and tantivy, filled with the memories of ``data.py``.
 
 Each keeps its files in the directory that it is given, and identifies a memory by its number.
 """
@@ -9,10 +9,8 @@ from importlib import import_module
 from pathlib import Path
 from typing import Any
 
-import numpy as np
-from numpy.typing import NDArray
-
-from .data import BUCKETS, DIMENSIONS, K, batches, bucket, embed, memories, vectors
+from . import systems
+from .data import DIMENSIONS, K, batches, bucket, embed, memories
 
 
 class Sqlite:
@@ -50,49 +48,11 @@ class Sqlite:
         query = f"SELECT rowid FROM words WHERE words MATCH ? ORDER BY rank LIMIT {K}"
         return self._db.execute(query, (" OR ".join(text.split()),)).fetchall()
 
-    def nearest(self, vector: NDArray[np.float32], buckets: int) -> list[int]:
-        query = f"SELECT rowid FROM meaning WHERE embedding MATCH ? AND k = {K} AND bucket < ?"
-        return [row - 1 for (row,) in self._db.execute(query, (vector.tobytes(), buckets))]
 
-
-class Tantivy:
-    """One stemmed text field."""
-
+class Tantivy(systems.Tantivy):
     NAME, MODULES = "tantivy", ("tantivy",)
 
-    def __init__(self, path: Path) -> None:
-        self._module = import_module("tantivy")
-        schema = self._module.SchemaBuilder().add_text_field("content", tokenizer_name="en_stem").build()
-        self._index = self._module.Index(schema, str(path))
+    search = systems.Tantivy.matches
 
     def fill(self, count: int) -> None:
-        writer = self._index.writer(num_threads=1)
-        for item in memories(count):
-            writer.add_document(self._module.Document(content=item["content"]))
-        writer.commit()
-        writer.wait_merging_threads()
-
-    def search(self, text: str) -> list[Any]:
-        return self._index.searcher().search(self._index.parse_query(text, ["content"]), K, count=False).hits
-
-
-class Hnswlib:
-    """One graph with M = 16. Filters are Python callbacks, the only kind that it offers."""
-
-    NAME, MODULES = "hnswlib", ("hnswlib",)
-
-    def __init__(self, path: Path) -> None:
-        self._file = path / "graph"
-        self._index = import_module("hnswlib").Index("ip", DIMENSIONS)
-        if self._file.exists():
-            self._index.load_index(str(self._file))
-            self._index.set_ef(64)
-
-    def fill(self, count: int) -> None:
-        self._index.init_index(count, M=16, ef_construction=100)
-        self._index.add_items(vectors(count))
-        self._index.save_index(str(self._file))
-
-    def nearest(self, vector: NDArray[np.float32], buckets: int) -> list[int]:
-        admits = None if buckets == BUCKETS else lambda number: bucket(number) < buckets
-        return self._index.knn_query(vector, K, num_threads=1, filter=admits)[0][0].tolist()
+        self.add(item["content"] for item in memories(count))

@@ -1,8 +1,10 @@
-"""Measures storing and searching memories, beside SQLite, tantivy and hnswlib. Linux only.
+"""Measures search and the storing of memories, beside SQLite, tantivy, hnswlib, Chroma and LanceDB. Linux only.
 
     python -m bench retrieval [--only recall,text] [--memories 10000] [--stores DIR]
+    python -m bench retrieval --only lsa,static,wide,base,tenfold,words [--scale 0.1]
 
-At the default size, each part replaces its own rows in ``bench/results/retrieval.json``.
+The second form prints the tables of vector and text search that docs/performance.md describes, without saving them.
+At the default size, each other part replaces its own rows in ``bench/results/retrieval.json``.
 
 Memories have 30 invented words that follow Zipf's law, in sessions of 50, and vectors of 384 numbers that cluster by
 topic. A question has eight words of one memory. Times are median processor times of the calling thread, unless marked
@@ -17,7 +19,7 @@ import json
 import os
 import tempfile
 import time
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack
 from dataclasses import asdict, dataclass, field
 from functools import partial
@@ -28,22 +30,20 @@ from typing import Any, Final
 import numpy as np
 
 import memoradb
-from bench.parts import CACHE, alone
+from bench.manual.pages import show
+from bench.parts import CACHE, alone, require_peers
 from bench.report import Row
 from bench.saved import RESULTS, save
 from memoradb.memory.schema import TEXT_INDEX, VECTOR_INDEX
 
-from .data import BUCKETS, DIMENSIONS, K, batches, bucket, embed, questions, vectors
-from .peers import Hnswlib, Sqlite, Tantivy
+from . import beside
+from .data import DIMENSIONS, K, batches, embed, questions
+from .peers import Sqlite, Tantivy
 from .stores import MODULE, Stores, await_quiet, await_vectors, copied, size_of
+from .timing import Works, medians_ms, times_ms
 
 MEMORIES: Final = 100_000
 QUERIES: Final = 300
-WARM_UP: Final = 5
-SECONDS: Final = 1.5
-"""Time after which a system gets no further round."""
-ROUND: Final = 25
-"""Calls of one system before the next has its turn."""
 OURS: Final = "MemoraDB"
 FLOOR: Final = "write and fsync"
 BATCH: Final = 500
@@ -60,29 +60,6 @@ class Figure:
     unit: str
     target: float | None = None
     peers: dict[str, float] = field(default_factory=dict)
-
-
-Works = dict[str, Callable[[Any], object]]
-"""The same work for MemoraDB, under ``OURS``, and for each peer."""
-
-
-def times_ms(works: Works, inputs: Sequence[Any], clock: Any = time.thread_time) -> dict[str, list[float]]:
-    """Call each work on the inputs, in alternating rounds. Return the times after the warm-up."""
-    found: dict[str, list[float]] = {name: [] for name in works}
-    for start in range(0, len(inputs), ROUND):
-        for name, times in found.items():
-            if sum(times[WARM_UP:]) > 1e3 * SECONDS:
-                continue
-            for one in inputs[start : start + ROUND]:
-                started = clock()
-                works[name](one)
-                times.append(1e3 * (clock() - started))
-    return {name: times[WARM_UP:] for name, times in found.items()}
-
-
-def medians_ms(works: Works, inputs: Sequence[Any], clock: Any = time.thread_time) -> dict[str, float]:
-    """Return the medians of ``times_ms``."""
-    return {name: float(np.median(times)) for name, times in times_ms(works, inputs, clock).items()}
 
 
 def _compared(name: str, values: dict[str, float], unit: str, target: float | None) -> Figure:
@@ -164,42 +141,6 @@ def filling(stores: Stores, count: int) -> Iterator[Figure]:
         yield Figure(f"of these in `{folder}/`", size_of(path / folder) / count, "bytes")
 
 
-def _nearest(searches: dict[str, Any], asked: Any, truth: Any, buckets: int) -> Iterator[Figure]:
-    """Measure the time of each search, and the percentage of the true neighbours that it finds."""
-    found: dict[str, list[list[int]]] = {who: [] for who in searches}
-
-    def search(who: str, vector: Any) -> None:
-        found[who].append(searches[who](vector, buckets))
-
-    name = f"{K} nearest among {100 * buckets / BUCKETS:g} %"
-    yield _compared(name, medians_ms({who: partial(search, who) for who in searches}, asked), "ms", 3)
-    shares = {who: 100 * float(np.mean([*map(np.isin, truth, some)])) for who, some in found.items()}
-    yield _compared(f"{name}, true ones found", shares, "%", 95)
-
-
-def nearest(stores: Stores, count: int) -> Iterator[Figure]:
-    """Measure vector search under filters, against the exact answer."""
-    asked = embed(questions(100, count))
-    similarities = asked @ vectors(count).T
-    peers = {kind.NAME: kind(path).nearest for kind, path in stores.peers(count, Sqlite, Hnswlib)}
-    with copied(stores.ours(count)) as copy, memoradb.open(copy) as db:
-        ids = db.execute("MATCH (m:Memory) RETURN id(m) ORDER BY m.id")
-        db.execute(
-            "UNWIND $rows AS row MATCH (m) WHERE id(m) = row.id SET m.number = row.number, m.bucket = row.bucket",
-            {"rows": [{"id": id, "number": i, "bucket": bucket(i)} for i, (id,) in enumerate(ids)]},
-        )
-        await_quiet()
-        text = f"MATCH (m:Memory) SEARCH m IN (VECTOR INDEX {VECTOR_INDEX} FOR $q WHERE m.bucket < $n LIMIT {K})"
-
-        def search(vector: Any, buckets: int) -> list[int]:
-            return [number for (number,) in _rows(db, f"{text} RETURN m.number", vector, n=buckets)]
-
-        for buckets in (BUCKETS, 500, 100, 10, 1):
-            admitted = np.flatnonzero(bucket(np.arange(count)) < buckets)
-            truth = admitted[np.argpartition(-similarities[:, admitted], K - 1)[:, :K]]
-            yield from _nearest({OURS: search, **peers}, asked, truth, buckets)
-
-
 def text(stores: Stores, count: int) -> Iterator[Figure]:
     """Measure full-text search in which the words of both neighbours count."""
     peers = {kind.NAME: kind(path).search for kind, path in stores.peers(count, Sqlite, Tantivy)}
@@ -249,7 +190,7 @@ def _figures(rows: Iterable[Row], target: float | None = None) -> Iterator[Figur
 
 Part = Callable[[Stores, int], Iterable[Figure]]
 USUAL: Final[dict[str, Part]] = {
-    **{part.__name__: part for part in (recall, store, filling, nearest, text, hybrid, kill)},
+    **{part.__name__: part for part in (recall, store, filling, text, hybrid, kill)},
     "languages": lambda *_: _figures(import_module(".languages", __package__).rows(), 95),
     "libraries": lambda _, count: _figures(import_module(".libraries", __package__).rows(count // 10)),
 }
@@ -282,12 +223,21 @@ def main() -> None:
     parser.add_argument("--only", default="", help=f"some of {', '.join(PARTS)}; the last two run only if named")
     parser.add_argument("--memories", type=int, default=MEMORIES)
     parser.add_argument("--stores", default="", help="keep the filled stores in this directory, and reuse them")
+    parser.add_argument("--scale", type=float, default=1.0, help="the share of its set that a table uses")
     options = parser.parse_args()
     names = options.only.split(",") if options.only else list(USUAL)
-    if unknown := set(names) - PARTS.keys():
+    if unknown := set(names) - PARTS.keys() - beside.TABLES.keys():
         parser.error(f"there is no part {min(unknown)!r}")
-    if options.memories < K * BUCKETS:
-        parser.error(f"the narrowest filter needs {K * BUCKETS} memories")
+    tables = [name for name in names if name in beside.TABLES]
+    peers = sorted({package for name in tables for package in beside.PEERS[name]})
+    require_peers(peers, *peers, "huggingface_hub", "tokenizers")
+    for name in tables:
+        show(beside.TABLES[name](options.scale))
+    if parts := [name for name in names if name in PARTS]:
+        _measure_parts(parts, options)
+
+
+def _measure_parts(names: list[str], options: argparse.Namespace) -> None:
     CACHE.mkdir(exist_ok=True)
     print(HEADER)
     with tempfile.TemporaryDirectory(dir=CACHE) as scratch:

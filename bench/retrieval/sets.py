@@ -69,8 +69,8 @@ def _lsa(texts: Sequence[str]) -> Matrix:
     weights = _counts(documents, len(terms))
     rarity = np.log(len(texts) / np.bincount(weights.indices))
     weights.data = ((1 + np.log(weights.data)) * rarity[weights.indices]).astype(np.float32)
-    _, _, directions = svds(weights, 128, v0=np.ones(min(weights.shape), np.float32), return_singular_vectors="vh")
-    return weights @ directions.T
+    _, _, directions = svds(weights, 128, v0=np.ones(min(weights.shape), np.float32))
+    return weights @ np.asarray(directions).T
 
 
 def _static(texts: Sequence[str]) -> Matrix:
@@ -85,7 +85,7 @@ def _static(texts: Sequence[str]) -> Matrix:
     return _counts(tokens, len(model._words)) @ np.array(model._words, np.float32)
 
 
-def _normalised(matrix: Matrix) -> Matrix:
+def _normalised(matrix: NDArray[Any]) -> Matrix:
     return matrix / np.linalg.norm(matrix, axis=1, keepdims=True)
 
 
@@ -114,6 +114,6 @@ SETS: Final[dict[str, Callable[[], VectorSet]]] = {
     "lsa": cache(partial(_of_text, "lsa", 100_000, 15, _lsa)),
     "static": cache(partial(_of_text, "static", 30_000, 48, _static)),
     "wide": partial(generated, 10_000, 1_536),
-    "base": partial(generated, 20_000, 64),
-    "tenfold": partial(generated, 200_000, 64),
+    "base": partial(generated, 15_000, 64),
+    "tenfold": partial(generated, 150_000, 64),
 }
