@@ -169,8 +169,9 @@ class IndexBuilder:
         try:
             while index.lacks_written_words:
                 check_cancelled()
+                head = self._store.head()
                 with suppress(SnapshotTooOld):
-                    index.add_written_words(self._store.head())
+                    index.add_written_words(head, head.position)
                 self._stopping.wait(TURN_SECONDS)
         except Cancelled:
             return False

@@ -15,7 +15,6 @@ from ..view import IndexKind, TextHits, TextQuery, TextTerm, VectorHits
 if TYPE_CHECKING:
     from ..text import fulltext as fulltext
     from ..text import links as links
-    from ..text import query_syntax as query_syntax
     from ..text.reader import TextReader
     from ..vector import mixed as mixed
     from ..vector import segment as segment
@@ -24,7 +23,6 @@ if TYPE_CHECKING:
 else:
     fulltext = LazyModule("memoradb.storage.text.fulltext")
     links = LazyModule("memoradb.storage.text.links")
-    query_syntax = LazyModule("memoradb.storage.text.query_syntax")
     mixed = LazyModule("memoradb.storage.vector.mixed")
     segment = LazyModule("memoradb.storage.vector.segment")
     similarity = LazyModule("memoradb.storage.vector.similarity")

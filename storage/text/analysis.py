@@ -145,6 +145,8 @@ class Analyzer:
     def _terms_of(self, token: str) -> Terms:
         if is_unspaced(token):
             return () if token in self.stop_words else self._by_script(token, grams)
+        if token.isascii() and token.isalpha() and token.islower():  # most words
+            return () if token in self.stop_words else (self._stem(token),)
         words = map(self._lower, (token, *self._parts(token)))
         return tuple([self._stem(word) for word in words if word not in self.stop_words])
 

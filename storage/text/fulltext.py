@@ -20,7 +20,7 @@ from memoradb.core.values import Value
 from ..changeset import Changeset
 from ..disk.section import Section
 from ..index.rebuilt import Fill, RunBuild, differences
-from ..view import ONLINE, IndexDefinition, IndexState
+from ..view import ONLINE, GraphView, IndexDefinition, IndexState
 from .links import Graph
 from .prepared import Prepared
 from .reader import Cached, TextReader
@@ -29,7 +29,6 @@ from .table import COPIED_ROWS, LATEST, Dump, Row, Table
 
 if TYPE_CHECKING:
     from ..store.graph_store import GraphStore
-    from ..store.snapshot import Snapshot
 
 
 class FulltextIndex:
@@ -151,16 +150,16 @@ class FulltextIndex:
             return not pending.written and bool(pending.terms) and self._is_current(pending)
         return self._cached.table.written.is_lacking
 
-    def add_written_words(self, view: Snapshot) -> None:
-        """Add the written words of some more of the rows that lack them. Any thread may call this."""
+    def add_written_words(self, view: GraphView, position: int) -> None:
+        """Add the written words of some more rows, from a view at ``position``. Any thread may call this."""
         self._build()
-        version = self._cached.table.at(view.position)
+        version = self._cached.table.at(position)
         version.written.advance(version, partial(self._settings.written_words, view, version))
 
     def complete_written_words(self, store: GraphStore) -> None:
         """Add all written words that are lacking. Writer only."""
         while self.lacks_written_words:
-            self.add_written_words(store.pin())
+            self.add_written_words(store.pin(), store.position)
 
     # --- checks
 
@@ -234,7 +233,8 @@ class FulltextIndex:
     def _build(self) -> None:
         with uninterrupted(), self._settling:
             kept, fill, table = self._pending, self._fill, Table(len(self._settings.fields))
-            if is_current := kept is not None and self._is_current(kept):
+            is_current = kept is not None and self._is_current(kept)
+            if kept is not None and is_current:
                 table.load(kept)
             elif fill is not None:
                 table.extend(self._rows(*fill(), 0))

@@ -43,7 +43,8 @@ class Matcher:
 
     def matched(self, query: Group, ignored: Container[str]) -> Matched:
         """Evaluate a query without those of its bare optional tokens that are ``ignored``."""
-        terms, matching = self._evaluated(query, ignored)
+        is_single = len(query.should) == 1 and isinstance(query.should[0], Term) and not query.must + query.must_not
+        terms, matching = self._evaluated(query.should[0] if is_single else query, ignored)
         if matching is None and not all(term.weight for term in terms):
             matching = self._elements(terms, None)
         return terms, matching

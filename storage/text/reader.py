@@ -22,8 +22,8 @@ from .ceilings import CHANGED_MAX, Ceilings
 from .corpus import Corpus, Postings
 from .links import Graph, Links, Neighbourhood, linked
 from .matching import Matcher
-from .query_syntax import parse
-from .scoring import Scorer
+from .query_syntax import Reading, parse, read
+from .scoring import ALONE, Scorer
 from .settings import Settings
 from .stream import Stream
 from .table import Table, Version
@@ -112,7 +112,8 @@ class TextReader:
 
     def scorer(self, corpus: Corpus, terms: Iterable[Postings]) -> Scorer:
         """Return a scorer that gives rows the index's shares of their neighbours."""
-        return Scorer(corpus, terms, Neighbourhood(self.links(), self.settings.before, self.settings.after))
+        links, settings = self.links(), self.settings
+        return Scorer(corpus, terms, ALONE if links is None else Neighbourhood(links, settings.before, settings.after))
 
     def _ceilings(self, near: Neighbourhood) -> tuple[Ceilings, IntArray]:
         """Return ceilings of this state or a slightly older one, and the rows that have changed since."""
@@ -121,6 +122,10 @@ class TextReader:
             return known, changed
         made = self._cached.ceilings = Ceilings(count, near)
         return made, np.zeros(0, np.int64)
+
+    def reading(self, query: TextQuery) -> Reading:
+        """Return how ``search`` reads a query."""
+        return read(query.text, query.mode, self.settings.fields)
 
     def search(self, query: str | TextQuery, k: int | None = None, candidates: BitMap | None = None) -> TextHits:
         """Return the top ``k`` matching elements among ``candidates``. Ties go to the lower slot.
@@ -158,11 +163,11 @@ class TextReader:
     def _written(self) -> list[tuple[Stream, int]]:
         """Return ``WrittenWords.searched`` for this state."""
 
-        def read(rows: Iterable[int]) -> Iterator[list[list[str]]]:
+        def words_in(rows: Iterable[int]) -> Iterator[list[list[str]]]:
             assert self._view is not None
             return self.settings.written_words(self._view, self.version, rows)
 
-        return self.version.written.searched(self.version, read)
+        return self.version.written.searched(self.version, words_in)
 
     def terms(self, slot: int | None = None) -> list[TextTerm]:
         """Run ``GraphView.text_terms``."""

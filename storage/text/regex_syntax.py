@@ -78,7 +78,8 @@ class Regex:
     def _repetition(self) -> int:
         part = self._atom()
         while sign := self._take("[?*+{]"):
-            part = self._make.repeated(part, *(_REPETITIONS.get(sign[0]) or self._counts()))
+            least, most = _REPETITIONS.get(sign[0]) or self._counts()
+            part = self._make.repeated(part, least, most)
         return part
 
     def _counts(self) -> tuple[int, int | None]:

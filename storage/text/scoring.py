@@ -37,7 +37,7 @@ STEP_POSTINGS: Final = 1 << 18
 LOOKED_UP_CELLS: Final = 1 << 16
 """Pairs of a term and a row that are looked up between cancellation checks."""
 
-_ALONE: Final = Neighbourhood(None, (), ())
+ALONE: Final = Neighbourhood(None, (), ())
 
 
 class Scorer:
@@ -64,7 +64,7 @@ class Scorer:
 
     def narrowed(self, rows: Numbers) -> Scorer:
         """Return a scorer that looks up the same scores in these rows, and is faster if they have no neighbours."""
-        return Scorer(self.corpus, self.terms, _ALONE) if self._near.are_alone(rows) else self
+        return Scorer(self.corpus, self.terms, ALONE) if self._near.are_alone(rows) else self
 
     def advance(self, budget: int) -> None:
         """Add the next term, and further ones within ``budget`` postings."""
@@ -99,13 +99,15 @@ class Scorer:
 
     def _scored_postings(self, terms: Sequence[Postings]) -> tuple[IntArray, FloatArray]:
         """Return the corpus's rows that have each term, one term after the other, and its score in them."""
-        corpus, sizes = self.corpus, [term.documents for term in terms]
-        rows = np.concatenate([term.rows for term in terms], dtype=np.intp)
-        values = np.concatenate([term.values for term in terms])
+        corpus, weights = self.corpus, terms[0].weight
+        rows, values = np.concatenate([term.rows for term in terms], dtype=np.intp), terms[0].values
+        if len(terms) > 1:
+            values = np.concatenate([term.values for term in terms])
+            weights = np.array([term.weight for term in terms]).repeat([term.documents for term in terms])
         if corpus.visible is not None:
             seen = corpus.visible.take(rows)
             rows, values = rows.compress(seen), values.compress(seen)
-        return rows, corpus.impacts(rows, values) * np.array([term.weight for term in terms]).repeat(sizes)
+        return rows, corpus.impacts(rows, values) * weights
 
     def _add(self, terms: Sequence[Postings], sums: Numbers, unit: float | None = None) -> Numbers:
         """Add the scores of terms to ``sums``; with a ``unit``, as the next higher number of units.

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from memoradb.storage.store.search_indexes import query_syntax
 from memoradb.storage.view import IndexDefinition, TextQuery
 
 from ...notifications import NotificationKind
@@ -11,6 +10,8 @@ from ..runtime.context import Context
 
 def explain_syntax(context: Context, index: IndexDefinition, query: TextQuery) -> None:
     """Notify the caller of what a query does not read as an operator, once for each index in a statement."""
-    reading = query_syntax.read(query.text, query.mode, index.fields)
+    if query.mode == "plain" or query.text.isalnum():
+        return
+    reading = context.view.text_reader(index.name).reading(query)
     if reading.remark is not None:
         context.notify(NotificationKind.OPERATOR_READ_AS_TEXT, reading.remark, index.name, reading.is_likely_mistake)

@@ -51,7 +51,7 @@ def change_and_compare(db, chance):
                 compare(cast(Any, transaction)._begun.view, chance)
         states = [*states[-2:], db.snapshot()]
         if chance.random() < 0.5:
-            db.storage.store.indexes["i"].add_written_words(states[-1])
+            db.storage.store.indexes["i"].add_written_words(states[-1], states[-1].position)
         if chance.random() < 0.3:
             compare(chance.choice(states), chance)
         if chance.random() < 0.15:
@@ -108,6 +108,21 @@ def test_no_file_has_the_written_words_of_erased_text(tmp_path, format):
         db.execute("MATCH (n {k: 0}) CALL db.erase(n) YIELD erasure RETURN erasure")
         assert not found(db, "quixotically*") and found(db, "*lking") == {1, 2}
     assert not traces(tmp_path, ["quixot", "zanzib"]) and check(str(tmp_path)).ok
+
+
+def test_a_restricted_transaction_and_the_past_find_words_that_the_index_lacks(tmp_path, monkeypatch):
+    monkeypatch.setattr(IndexBuilder, "renew", lambda _: None)
+    with memoradb.open(tmp_path) as db:
+        cast(Any, db.storage.checkpointer).format = lambda: TERMS_ONLY_FORMAT
+        fill(db, ["walking", "talking"])
+        db.execute("MATCH (n {k: 0}) SET n.space = 'ada'")
+    with memoradb.open(tmp_path) as db:
+        with db.restricted("ada").transaction() as transaction:
+            transaction.execute("CREATE (:N {k: 2, t: 'jumping'})")
+            assert found(transaction, "*ing") == {0, 2}
+        assert found(db.restricted("ada"), "*ing") == {0, 2} and found(db, "*ing") == {0, 1, 2}
+        db.execute("MATCH (n) SET n.t = 'gone'")
+        assert found(db, "*ing", f"AS OF TRANSACTION 3 {PROCEDURE}") == {0, 1}
 
 
 def test_words_of_other_spaces_and_of_withheld_memories_change_no_match_and_no_score():
