@@ -56,7 +56,7 @@ def _tokenizer(is_strict: bool) -> re.Pattern[str]:
     if is_strict:
         sign = r'[+-](?=\S)|!(?=[\w"(*?/\\])'
         suffix = rf'(?<=[")/]){_SUFFIX}{{1,2}}|{ending}'
-        field = rf"{name} *+:(?=\s*+[^\s:\\)])(?!//)"
+        field = rf"{name} *+:(?:(?=[^\s:\\])(?!//)|\s++(?=[\w\"(*?/]))"
         regex = r'/(?:[^/\\]|\\.)++/(?![^\s()"^])'
         word = rf'(?:[^\s()"\\~^!]++|\\.?|(?!{ending})[~^]|!(?![\w"(*?/\\]))++'
     else:
@@ -120,7 +120,7 @@ def read(text: str, mode: Mode, fields: Container[str] | None) -> Reading:
             return Reading(plain)
         return Reading(plain, "A full-text query that ends in `?` is read as plain words. SYNTAX reads its operators.")
     try:
-        query = _Parser(text, None if is_strict else fields, words).query()
+        query = _Parser(text, fields, words).query()
     except ArgumentError as error:
         if is_strict:
             raise
@@ -151,7 +151,14 @@ class _Parser:
         self._last, found = self._next, next(self._tokens, None)
         kind = found and found.lastgroup
         self._next = _Token(kind, found[kind], found.start(kind)) if found and kind else _Token(None, "", 0)
+        if kind == "field" and not self._is_field(self._next.text):
+            self._next = self._next._replace(kind="word")
         return self._last
+
+    def _is_field(self, text: str) -> bool:
+        """Return whether a name with a colon is a field. With white space, as in ``note: call``, it must be indexed."""
+        name = _field_name(text)
+        return text == f"{name}:" or (self._last.kind != "field" and name in (self._fields or ()))
 
     def query(self) -> Group:
         first, group = self._next, self._group(None, 0)
@@ -182,8 +189,8 @@ class _Parser:
 
     def _item(self, field: str | None, depth: int) -> Query:
         if self._next.kind == "field":
-            field = self._take().text[:-1].rstrip()
-            if self._fields is not None and field not in self._fields:
+            field = _field_name(self._take().text)
+            if not self._words.is_strict and self._fields is not None and field not in self._fields:
                 raise self._last.error("names no indexed property")
         if self._next.text in ("", ")"):
             raise self._last.error("is followed by no term")
@@ -209,6 +216,10 @@ class _Parser:
         else:
             raise token.error("stands where a term is expected")
         return _boosted(item, float(suffixes["^"])) if "^" in suffixes else item
+
+
+def _field_name(token: str) -> str:
+    return token.partition(":")[0].rstrip()
 
 
 def _boosted(query: Query, boost: float) -> Query:

@@ -7,6 +7,7 @@ finds both the matches of its pattern and those of its text.
 from __future__ import annotations
 
 import re
+from functools import cached_property
 from typing import Final
 
 import numpy as np
@@ -29,6 +30,8 @@ _PUNCTUATION: Final = r"[,;:.!](?!\S)|(?<!\S)[-*#>]++\s|`|\*\*"
 """Shows a sentence or Markdown, in which a star before a word begins an emphasis."""
 _ESCAPED: Final = r"(?s)\\(?:u([0-9a-fA-F]{4})|(.))"
 _UNREAD: Final = r"[*?~^]|![\w*]|/.*/|\w:(?!:)|^[+-]\w|^(?:&&|\|\|)$"
+_NO_WILDCARD: Final = r"\*\*|^\W+$|^[^*?]+\?+$|\*[^\w*?]+$"
+"""Bold text, mere signs, the end of a question, and the end of an emphasis before punctuation."""
 _EMPHASIS: Final = r"\**[^*?]+\**"
 _QUESTION_OR_PRODUCT: Final = r"\**[^*?]+\?\*|\d+(?:\*\d+)+"
 _SURELY_WILDCARD: Final = r"[\w*?]+(?:['.-][\w*?]+)*"
@@ -42,9 +45,12 @@ class Words:
         self._query, self.is_strict = query, is_strict
         self.is_prose = not is_strict and not self._has(_CLEAR_OPERATOR)
         """Whether nothing shows that the text is meant as a query with operators."""
-        self._is_punctuated = self.is_prose and "*" in query and self._has(_PUNCTUATION)
         self.unread: list[str] = []
         """The pieces of the query in which Lucene would read an operator that was taken as text."""
+
+    @cached_property
+    def _is_punctuated(self) -> bool:
+        return self.is_prose and self._has(_PUNCTUATION)
 
     def _has(self, pattern: str) -> bool:
         return any(re.search(pattern, piece) for piece in pieces(self._query))
@@ -74,7 +80,8 @@ class Words:
         if fuzziness is None:
             return plain
         is_span = self.is_prose and text.isdigit() and float(fuzziness or 0) > EDITS_MAX  # as in 5~10
-        if is_span or len(plain.text) > EDITED_CHARACTERS_MAX:
+        is_sign = not (self.is_strict or any(map(str.isalnum, text)))  # as in =~
+        if is_span or is_sign or len(plain.text) > EDITED_CHARACTERS_MAX:
             return self._as_text(Term(f"{plain.text}~{fuzziness}", field), f"{text}~{fuzziness}")
         return Term(plain.text, field, edits=_edits(fuzziness, len(plain.text)))
 
@@ -85,15 +92,14 @@ class Words:
         pattern = Term(text, plain.field, wildcard=True)
         if self.is_strict:
             return pattern
-        if self._is_punctuated and bare.startswith("*"):
+        if self.is_prose and (re.search(_NO_WILDCARD, bare) or (self._is_punctuated and bare.startswith("*"))):
             return self._as_text(plain, text)
-        has_letters = any(map(str.isalnum, text))
-        if self.is_prose and (bare.endswith("**") or not has_letters or re.fullmatch(r"[^*?]+\?+", bare)):
-            return self._as_text(plain, text)
+        either = Group(should=(pattern, plain))
         if not re.fullmatch(_SURELY_WILDCARD, re.sub(r"[^\0-\x7f]", "_", bare)):
-            return Group(should=(pattern, plain)) if "*" in bare else self._as_text(plain, text)
-        may_be_text = re.fullmatch(_EMPHASIS, bare) or (self.is_prose and re.fullmatch(_QUESTION_OR_PRODUCT, bare))
-        return Group(should=(pattern, plain)) if may_be_text else pattern
+            return either if "*" in bare else self._as_text(plain, text)
+        if self._is_punctuated or (self.is_prose and re.fullmatch(_QUESTION_OR_PRODUCT, bare)):
+            return either
+        return either if re.fullmatch(_EMPHASIS, bare) else pattern
 
     def regex(self, text: str, field: str | None) -> Query:
         """Read a text between slashes."""

@@ -63,6 +63,7 @@ def test_operators_mean_what_they_mean_in_lucene(db, statement):
         ),
         *("https://acme.com/notes?width=2", "tony@acme.com", "apple / pie / eggs", "/* notes */", "2*3", "2~10"),
         *("**apples**", "*apples*", "It is *soft*, Tony.", "* apple\n* eggs", "![apple](pie.png)", "[notes] {tmp}"),
+        *("eggs =~", "**Tony Jon**,", "`(?eggs)`"),
         *("Apple! Pie!", "apple!pie", "apple ! pie", "!important", "apple != pie", "What? Eggs", "What?! Eggs!!"),
     ],
 )
@@ -95,6 +96,12 @@ def test_a_hit_stays_while_its_word_is_typed(analyzer):
         for number, word in enumerate(words):
             for length in range(1, len(word) + 1):
                 assert number in db.snapshot().text_search("i", word[:length] + "*").slots, word[:length]
+
+
+def test_syntax_reads_spaces_as_lucene_does_and_accepts_what_releases_accepted(db):
+    pairs = {"u: apple eggs": "eggs", "appel ~1": "apple", "apple!pie": "computer", "tony: eggs": "tony eggs"}
+    for query, same in (pairs | dict.fromkeys(("eggs!", "eggs &&", "+!eggs", "/(eggs/"), "eggs")).items():
+        assert found(db, query, SYNTAX) == found(db, same), query
 
 
 def test_a_keyword_is_matched_as_a_whole():
