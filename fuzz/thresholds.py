@@ -200,6 +200,11 @@ TINY = {
     "storage.store.pinned.MASK_SLOTS_PER_LOOKUP": 1,
     "storage.store.pinned_dict.PAGE_NAMES": 2,
     "storage.store.prepared.ROWS_MIN": 2,
+    "storage.text.letters.BLOCK_LETTERS": 16,
+    "storage.text.letters.BLOCK_WORDS": 3,
+    "storage.text.written.CONTINUED_WORDS_MAX": 4,
+    "storage.text.written.STEP_ROWS": 3,
+    "storage.text.written.STEP_TERMS": 8,
     "storage.view.LISTED_TYPES_MAX": 2,
 }
 """The tiny value of each threshold, by the module that defines it.
