@@ -59,8 +59,6 @@ class Graph(Protocol):
     name: ClassVar[str]
     copy_bytes: ClassVar[int]
     """Bytes per dimension in the library's private copy of a member."""
-    dimension_ns: ClassVar[float]
-    """What each dimension adds to the time for one result of a search, in nanoseconds."""
 
     def __init__(self, settings: Settings, image: Image | None = None, room: int = 0) -> None:
         """Open ``image`` or an empty graph, with ``room`` for new members. Raise RuntimeError if it is unreadable."""
@@ -82,7 +80,6 @@ class Usearch:
 
     name: ClassVar[str] = "usearch"
     copy_bytes: ClassVar[int] = 0
-    dimension_ns: ClassVar[float] = 11
 
     def __init__(self, settings: Settings, image: Image | None = None, room: int = 0) -> None:
         usearch = import_module("usearch.compiled")
@@ -129,7 +126,6 @@ class Hnswlib:
 
     name: ClassVar[str] = "hnswlib"
     copy_bytes: ClassVar[int] = 4
-    dimension_ns: ClassVar[float] = 30
 
     def __init__(self, settings: Settings, image: Image | None = None, room: int = 0) -> None:
         index = import_module("hnswlib").Index

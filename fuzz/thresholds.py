@@ -103,6 +103,7 @@ TINY = {
     "memql.exec.scans.index_lookup.COMBINATIONS_MAX": 2,
     "memql.exec.scans.index_search.FIRST_KEYS": 1,
     "memql.exec.scans.index_search.FIRST_ROWS": 1,
+    "memql.exec.scans.search_request.QUERIES_MAX": 2,
     "memql.exec.subqueries.memoize.NEW_SHARE_MAX": 1.0,
     "memql.exec.subqueries.output_slices.SLICE_ROWS": 2,
     "memql.exec.trees.factorised.RANGES": 2,
@@ -205,6 +206,9 @@ TINY = {
     "storage.text.written.CONTINUED_WORDS_MAX": 4,
     "storage.text.written.STEP_ROWS": 3,
     "storage.text.written.STEP_TERMS": 8,
+    "storage.vector.probe.MULTIPLIED_ROWS_MIN": 1,
+    "storage.vector.scoring.PAIRS_MAX": 4,
+    "storage.vector.shortlist.TIED_ROWS_MAX": 1,
     "storage.view.LISTED_TYPES_MAX": 2,
 }
 """The tiny value of each threshold, by the module that defines it.

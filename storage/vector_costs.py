@@ -1,8 +1,12 @@
-"""What the ways of a vector search cost, in nanoseconds. The index chooses by them, and the optimizer plans by them."""
+"""What the ways of a vector search cost, in nanoseconds. The index chooses by them, and the optimizer plans by them.
+
+The constants are fitted to segments of 8,000 to 100,000 vectors with 64 to 1,536 dimensions, for 10 and 100 hits, and
+with filters that pass all, a third and a tenth. Both graph libraries take about the same time.
+"""
 
 from __future__ import annotations
 
-from math import inf
+from math import inf, sqrt
 from typing import Final, NamedTuple
 
 import numpy as np
@@ -33,20 +37,20 @@ class Ways(NamedTuple):
     """Fetch enough from the graph that ``k`` candidates are among the results."""
 
 
-def _result_ns(dimensions: int, dimension_ns: float) -> float:
+def _result_ns(dimensions: int) -> float:
     """Return the cost of one result from a graph."""
-    return 3_000 + dimension_ns * dimensions
+    return 3_000 + 8 * dimensions
 
 
 def _gathered_ns(dimensions: int) -> float:
     """Return the cost of comparing one chosen code."""
-    return 40 + dimensions / 4
+    return 50 + dimensions / 3.5
 
 
 def index_costs(rows: float, dimensions: int) -> tuple[float, float]:
     """Return the cost of one hit, for which two results are fetched from each graph, and of one candidate in a scan."""
     graphs = 1 + rows * dimensions // IMAGE_BYTES_MAX
-    return 2 * _result_ns(dimensions, 11) * graphs, _gathered_ns(dimensions)
+    return 2 * _result_ns(dimensions) * graphs, _gathered_ns(dimensions)
 
 
 def is_exact(rows: float, candidates: float) -> bool:
@@ -76,19 +80,18 @@ def ways(
     dimensions: int,
     ef: int,
     compared_share: float,
-    dimension_ns: float,
     effort: float = 1,
     queries: int = 1,
 ) -> Ways:
     """Estimate a search for ``k`` of ``candidates`` among ``rows`` vectors, which is one of several ``queries``.
 
-    ``ef`` is 0 if there is no graph. ``compared_share`` is that of ``Segment``, and ``dimension_ns`` that of ``Graph``.
+    ``ef`` is 0 if there is no graph. ``compared_share`` is that of ``Segment``.
     """
     gathered = _gathered_ns(dimensions)
-    scan = min(rows * (25 + dimensions / 10), candidates * gathered)
+    scan = min(rows * (35 + dimensions / 7), candidates * gathered)
     if queries >= 4 and dimensions >= 32:  # a product of matrices of bytes
-        scan /= 2
-    compared = max(effort * kept_by_signs(candidates, k), compared_share * candidates)
-    signs = 120_000 + min(rows, 3 * candidates) * (1 + dimensions / 36) + gathered * compared
-    graph = effort * fetched(rows, candidates, k, ef) * _result_ns(dimensions, dimension_ns)
+        scan /= 2.4
+    compared = max(effort * kept_by_signs(candidates, k), compared_share * sqrt(rows * candidates * max(k / 10, 1)))
+    signs = 230_000 + min(rows, 3 * candidates) * (3 + dimensions / 30) + gathered * compared
+    graph = effort * fetched(rows, candidates, k, ef) * _result_ns(dimensions)
     return Ways(scan, signs if has_signs(dimensions) else inf, graph if ef else inf)

@@ -1,4 +1,4 @@
-"""What generated code calls for the procedures that search a vector index. Loaded only by plans that have one."""
+"""What generated code calls to search a vector index. Loaded only by plans that do."""
 
 from __future__ import annotations
 
@@ -11,9 +11,21 @@ from memoradb.storage.view import Element, IndexKind
 
 from ..exec.scans.search_request import find_index, wanted
 from . import searches, support
+from .tier import GiveUp
 
 if TYPE_CHECKING:
     from ..procedures.registry import Procedure
+
+
+def searched(run: support.Run, index: str, count: Value, vector: Value) -> list[tuple[int, float]]:
+    """Return the slots and scores of a SEARCH. Give up if there are none, which the batch engine explains."""
+    find_index(run.view, index, IndexKind.VECTOR)
+    if vector is None or wanted(count) > support.ROWS_MAX:
+        raise GiveUp
+    found = run.view.vector_search(index, as_floats(vector, "A vector search"), count)
+    if not (slots := found.slots.tolist()):
+        raise GiveUp
+    return list(zip(slots, found.scores.tolist(), strict=True))
 
 
 def nearest(

@@ -1,4 +1,4 @@
-"""The pieces that find nodes and relationships: by label, index, id or search procedure."""
+"""The pieces that find nodes and relationships: by label, index, id or search."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from memoradb.storage.view import Element
+from memoradb.storage.view import Element, IndexKind
 
 from ..exec.scans.index_lookup import Lookup, Search
 from ..plan.expr import Expr
@@ -35,6 +35,7 @@ if TYPE_CHECKING:
     from ..exec.scans.index_scan import NodeById, NodeIndexPrefix, NodeIndexRange, NodeIndexSeek
     from ..exec.scans.index_search import NodeIndexSearch, RelationshipIndexSearch
     from ..exec.scans.node_scan import ArgumentScan, NodeScan
+    from ..exec.scans.search import Search as RankedSearch
 
 SCAN_SURCHARGE: Final = 4
 """Further rows charged for each node of a scan. Batches filter so cheaply that at 200 nodes they win twofold."""
@@ -163,6 +164,28 @@ def _relationship_search(source: Source, search: RelationshipIndexSearch, scope:
     if search.closed or (search.source is not None and search.source == search.target):
         source.enter(f"if {start.code} == {end.code}")
     return bound(row, (search.relationship, relationship), (search.source, start), (search.target, end))
+
+
+@piece("Search")
+def _vector_search(source: Source, search: RankedSearch, scope: Scope) -> Row:
+    ranking, arm, limit = search.ranking, search.ranking.arms[0], search.ranking.limit
+    is_plain = arm.index.kind is IndexKind.VECTOR and arm.mode == "auto" and arm.effort is None
+    if not is_plain or limit is None or search.condition or ranking.fusion or ranking.parts:
+        raise Unsupported(f"its plan has the operator {search.name}")
+    from .nearest import searched
+
+    def operands(row: Row) -> list[str]:
+        return [value(source, limit, row), value(source, arm.query, row)]
+
+    queries = buffered(source, search.input, scope.whole(scope.needs_order), operands)
+    source.give_up_if(f"len({queries.name}) != 1")  # batches search several queries together
+    row, (count, query) = replayed(source, queries, scope.argument)
+    source.searches_vectors = True
+    source.charge(prices.SEARCH)
+    hits = f"{source.constant('searched', searched)}(run, {source.constant('index', arm.index.name)}, {count}, {query})"
+    element, score = new_local(source, ranking.element), new_local(source, None)
+    loop(source, tuple_of((element.code, score.code)), hits, scope)
+    return bound(row, (search.variable, element), (ranking.score, score))
 
 
 @piece("ProcedureCall")

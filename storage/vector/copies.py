@@ -11,7 +11,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.arrays import first_places
+from memoradb.core.arrays import first_places, largest
 from memoradb.core.columns import IntArray
 from memoradb.core.footprint import array_bytes
 from memoradb.core.pieces import slices
@@ -22,28 +22,28 @@ from .quantiser import STEP_BYTES
 class Copies:
     """Maps the members of a segment to their codes and back. ``code_of`` has the number of each member's code."""
 
-    def __init__(self, code_of: NDArray[np.int32]) -> None:
+    def __init__(self, code_of: IntArray) -> None:
         self.code_of = code_of
         self._members = code_of.argsort(kind="stable")
         self._counts = np.bincount(code_of)
         self._stops = self._counts.cumsum()
+        self.first_members = self._members[self._stops - self._counts]
+        """The first member that has each code."""
 
     @property
     def memory_bytes(self) -> int:
         """Memory use in bytes."""
-        return array_bytes(self.code_of, self._members, self._counts, self._stops)
-
-    def first_members(self) -> IntArray:
-        """Return the first member that has each code."""
-        return self._members[self._stops - self._counts]
+        return array_bytes(self.code_of, self._members, self._counts, self._stops, self.first_members)
 
     def expanded(self, numbers: IntArray, values: NDArray[Any]) -> tuple[IntArray, NDArray[Any]]:
         """Return the members that have the codes ``numbers``, in that order, each with the value of its code.
 
-        >>> Copies(np.array([0, 1, 0, 2], np.int32)).expanded(np.array([2, 0]), np.array([5, 7]))
+        >>> Copies(np.array([0, 1, 0, 2])).expanded(np.array([2, 0]), np.array([5, 7]))
         (array([3, 0, 2]), array([5, 7, 7]))
         """
         counts = self._counts[numbers]
+        if not len(counts) or largest(counts) == 1:
+            return self.first_members[numbers], values
         offsets = (self._stops[numbers] - counts.cumsum()).repeat(counts)
         return self._members[offsets + np.arange(len(offsets))], values.repeat(counts)
 

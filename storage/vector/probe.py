@@ -22,6 +22,9 @@ Distances = NDArray[np.float32]
 MULTIPLIED_PROBES: Final = 8
 """Probes that share a pass over the codes. NumKong multiplies four at a time, and more than eight gain nothing."""
 
+MULTIPLIED_ROWS_MIN: Final = 1_024
+"""Codes from which the distances of one probe are computed from products."""
+
 CANCELLATION_ERROR: Final = 2e-3
 """Bounds the error of a distance that is computed from float32 squares and products, as a share of their root."""
 
@@ -70,7 +73,8 @@ class Probe:
     def measured(self, segment: Segment, members: IntArray | None) -> Distances:
         """Return the squared distances of the codes of ``members``, or of all members."""
         numbers = segment.code_numbers(members)
-        if not segment.has_bytes:
+        # Products of bytes are a third faster than differences, but need more calls.
+        if not segment.has_bytes or (self.scale == 1 and members is not None and len(members) < MULTIPLIED_ROWS_MIN):
             return compared("sqeuclidean", segment.codes, numbers, self.code)
         return self.from_products(compared("dot", segment.codes, numbers, self.code), segment.squares_of(members))
 

@@ -37,7 +37,7 @@ def sealed(segment: Segment, base: Segment | None, library: type[Graph], setting
 
     def is_used(ef: int) -> bool:
         rows = len(segment.rows) + later
-        costs = ways(rows, rows, JUDGED_RANK, settings.dimensions, ef, compared, library.dimension_ns)
+        costs = ways(rows, rows, JUDGED_RANK, settings.dimensions, ef, compared)
         return costs.graph == min(costs) and ef <= len(segment.codes)
 
     if not linked and not is_used(segment.ef):
@@ -74,7 +74,7 @@ def _compared_share(segment: Segment) -> float:
 def _sufficient_ef(segment: Segment, is_used: Callable[[int], bool]) -> int:
     """Return the least width at which the graph has enough recall, or at which searches would not use it."""
     probes, ef = _probes(segment, PROBES), EF_MIN
-    distinct = None if segment.copies is None else segment.copies.first_members()
+    distinct = None if segment.copies is None else segment.copies.first_members
     tenths = [ROUNDING_MARGIN * kth(squared, JUDGED_RANK) for squared in measured_together(probes, segment, distinct)]
     codes = np.array([probe.clipped for probe in probes])
     while is_used(ef):

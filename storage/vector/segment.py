@@ -56,7 +56,9 @@ class Allowed(Struct):
 
     count: int
     mask: BoolArray | None
-    """None if all are allowed."""
+    """None if all are allowed, or if they are ``listed``."""
+    listed: IntArray | None = None
+    """The members, if they are so few that the search is exact."""
     costs: tuple[tuple[int, float, int], Ways] | None = None
     """The latest arguments and result of ``Segment.costs``."""
 
@@ -68,7 +70,7 @@ class Allowed(Struct):
 
     def members(self) -> IntArray | None:
         """Return the members, or None if all are allowed."""
-        return None if self.mask is None else self.mask.nonzero()[0]
+        return self.listed if self.mask is None else self.mask.nonzero()[0]
 
 
 @dataclass(eq=False)
@@ -115,7 +117,7 @@ class Segment:
     @cached_property
     def sample(self) -> IntArray:
         """Some members. Multiples of the golden ratio do not resonate with periodic data."""
-        members = np.arange(len(self.rows)) if self.copies is None else self.copies.first_members()
+        members = np.arange(len(self.rows)) if self.copies is None else self.copies.first_members
         return members[(np.arange(SAMPLED_MEMBERS) * (5**0.5 - 1) / 2 % 1 * len(members)).astype(np.int64)]
 
     @cached_property
@@ -130,8 +132,11 @@ class Segment:
 
     @cached_property
     def likely_share(self) -> float:
-        """The share of a rounding error that may affect a distance: three standard deviations of a random direction."""
-        return 3 / len(self.quantiser.centre) ** 0.5
+        """The share of a rounding error that may affect a distance: two standard deviations of a random direction.
+
+        A comparison of two distances allows for four such errors, which makes four standard deviations of their sum.
+        """
+        return 2 / len(self.quantiser.centre) ** 0.5
 
     @cached_property
     def likely_errors(self) -> NDArray[np.float32]:
@@ -145,7 +150,7 @@ class Segment:
         shape = self.image[:HEADER_BYTES].view(np.uint32).item(0), len(self.quantiser.centre)
         return np.ndarray(shape, self.quantiser.dtype, self.image, HEADER_BYTES)
 
-    def code_numbers(self, members: IntArray | None) -> NDArray[Any] | None:
+    def code_numbers(self, members: IntArray | None) -> IntArray | None:
         """Return the row of ``codes`` for each of ``members``. None stands for all, in both cases."""
         if self.copies is None:
             return members
@@ -162,6 +167,11 @@ class Segment:
         private += self.errors.nbytes + len(self.rows)  # for ``likely_errors`` and ``living``
         private += 0 if self.copies is None else self.copies.memory_bytes
         return private + self.image.nbytes + array_bytes(self.rows, self.errors, self.squares, self.signs)
+
+    def members_of(self, rows: IntArray) -> IntArray:
+        """Return the members for ascending ``rows``, all of which the segment holds."""
+        first = self.rows.item(0)
+        return rows - first if self.rows.item(-1) - first + 1 == len(self.rows) else self.rows.searchsorted(rows)
 
     def of_members(self, by_row: NDArray[Any]) -> NDArray[Any]:
         """Return the members' items of an array that is indexed by row."""
@@ -190,7 +200,7 @@ class Segment:
         """Return an unsealed segment with the members of both. ``later`` has the same quantiser, and no copies."""
         copies = self.copies
         if copies is not None:
-            added = np.arange(len(later.rows), dtype=np.int32) + len(self.codes)
+            added = np.arange(len(later.rows)) + len(self.codes)
             copies = Copies(np.concatenate([copies.code_of, added]))
         return Segment(
             np.concatenate([self.rows, later.rows]),
@@ -209,7 +219,7 @@ class Segment:
         is_kept = first == np.arange(len(first))
         if is_kept.all():
             return self
-        numbers = (is_kept.cumsum(dtype=np.int32) - 1)[first]
+        numbers = (is_kept.cumsum() - 1)[first]
         copies = Copies(numbers if self.copies is None else numbers[self.copies.code_of])
         return replace(self, image=image_of([self.codes[is_kept]]), copies=copies)
 
@@ -230,9 +240,9 @@ class Segment:
     def costs(self, allowed: Allowed, k: int, effort: float, queries: int) -> Ways:
         """Estimate the ways for one of several ``queries`` that are searched together."""
         if (known := allowed.costs) is None or known[0] != (k, effort, queries):
-            ef, dimension_ns = (0, 0) if self.graph is None else (self.ef, self.graph.dimension_ns)
+            ef = 0 if self.graph is None else self.ef
             rows, dimensions = len(self.rows), len(self.quantiser.centre)
-            costs = ways(rows, allowed.count, k, dimensions, ef, self.compared_share, dimension_ns, effort, queries)
+            costs = ways(rows, allowed.count, k, dimensions, ef, self.compared_share, effort, queries)
             known = allowed.costs = (k, effort, queries), costs
         return known[1]
 
@@ -267,7 +277,7 @@ class Segment:
             return self.saved
         arrays = {"centre": self.quantiser.centre, "errors": self.errors, "squares": self.squares, "signs": self.signs}
         if self.copies is not None:
-            arrays["code_of"] = self.copies.code_of
+            arrays["code_of"] = self.copies.code_of.astype(np.int32)
         library = self.graph.name if self.graph else ""
         about = {"step": self.quantiser.step, "bytes": len(self.image), "library": library, "ef": self.ef}
         about["compared"] = self.compared_share
@@ -286,7 +296,7 @@ class Segment:
         quantiser = Quantiser(arrays["centre"], about["step"], settings.dtype)
         segment = Segment(rows, quantiser, image, arrays["errors"], arrays["squares"], arrays["signs"])
         segment.saved = saved
-        segment.copies = Copies(arrays["code_of"]) if "code_of" in arrays else None
+        segment.copies = Copies(arrays["code_of"].astype(np.int64)) if "code_of" in arrays else None
         segment.compared_share = about.get("compared", COMPARED_SHARE)
         if not about["library"] or not about["ef"]:
             segment.ef = about["ef"]

@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from bisect import bisect_right
+from collections.abc import Callable, Iterable
 from itertools import chain
-from math import inf
+from math import inf, sqrt
+from operator import add, sub
 from typing import Final
 
 import numpy as np
 from msgspec import Struct
 
+from memoradb.core.arrays import distinct
 from memoradb.core.columns import FloatArray, IntArray
 
 from .probe import Distances, Probe
@@ -37,29 +40,33 @@ class Goal(Struct, frozen=True):
 
 
 class _Part(Struct, frozen=True):
-    """The rows of a segment within ``radius``. None is nearer than ``least`` steps, less the query's ``error``."""
+    """What a way has found in one segment."""
 
-    way: str
+    segment: Segment
     rows: IntArray
-    least: Distances | None
+    least: list[float]
+    """Lower bounds on their distances from the rounded query, in steps; empty if the rows are known to be the best."""
     error: float
-    radius: float
+    """That of the rounded query."""
 
 
 class Shortlist:
     """Collects what the segments find for the query ``point``."""
 
-    __slots__ = ("_greatest", "_parts", "_probe", "goal", "point", "radius", "tenth")
+    __slots__ = ("_count", "_greatest", "_parts", "_probe", "_ways", "goal", "point", "radius", "tenth")
 
     def __init__(self, point: Points, goal: Goal) -> None:
         self.point, self.goal = point, goal
+        self._count = max(goal.k, JUDGED_RANK)
         self.radius = inf
         """A distance that includes ``k`` rows, and all whose rounded scores may be as good."""
         self.tenth = inf
         """A distance that includes ``JUDGED_RANK`` rows."""
         self._greatest: dict[Segment, list[float]] = {}
         """Upper bounds on the distances of each segment's nearest rows."""
-        self._parts: dict[Segment, _Part] = {}
+        self._parts: list[_Part] = []
+        self._ways: dict[Segment, str] = {}
+        """The last way in which each segment was searched."""
         self._probe: Probe | None = None
 
     def probe(self, segment: Segment) -> Probe:
@@ -69,35 +76,52 @@ class Shortlist:
         return self._probe
 
     def put(self, segment: Segment, way: str, members: IntArray | None, squared: Distances) -> None:
-        """Keep the near ones of ``members``, or of all, in place of what another way has found in ``segment``."""
+        """Keep the near ones of ``members``, or of all. Another way may have searched ``segment`` before."""
         goal, error, errors = self.goal, self.probe(segment).error, segment.errors
         if goal.effort < inf:
             error, errors = error * segment.likely_share, segment.likely_errors
         if members is not None:
             errors = errors[members]
         distances = np.sqrt(squared)
-        self._narrow(segment, distances + errors, error)
+        greatest = distances + errors
+        if len(greatest) > self._count:
+            greatest.partition(self._count - 1)
+        self._narrow(segment, greatest[: self._count].tolist(), error)
         distances -= errors
         near = (distances <= self._reach(segment, error)).nonzero()[0]
-        rows, least = segment.rows[near if members is None else members[near]], distances[near]
+        rows = segment.rows[near if members is None else members[near]]
         if len(rows) > goal.k + TIED_ROWS_MAX:
-            rows, least = goal.best(self.point, rows)[0], None
-        self._parts[segment] = _Part(way, rows, least, error, self.radius)
+            self._parts.append(_Part(segment, goal.best(self.point, rows)[0], [], error))
+        else:
+            self._parts.append(_Part(segment, rows, distances[near].tolist(), error))
+        self._ways[segment] = way
 
-    def _narrow(self, segment: Segment, greatest: Distances, error: float) -> None:
-        """Update the radii from upper bounds on the distances of some members, in steps."""
+    def put_sorted(self, segment: Segment, way: str, members: IntArray, squared: Distances) -> None:
+        """Run ``put`` for the results of a graph, nearest first. For so few, lists are faster than arrays."""
+        if len(members) > TIED_ROWS_MAX:
+            return self.put(segment, way, members, squared)
+        error = self.probe(segment).error * segment.likely_share
+        errors, distances = segment.likely_errors[members].tolist(), squared.tolist()
+        self._narrow(segment, map(add, map(sqrt, distances[: self._count]), errors), error)
+        reach = self._reach(segment, error)
+        count = bisect_right(distances, (reach + max(errors)) ** 2)
+        least = [*map(sub, map(sqrt, distances[:count]), errors)]
+        while least and least[-1] > reach:
+            least.pop()
+        self._parts.append(_Part(segment, segment.rows[members[: len(least)]], least, error))
+        self._ways[segment] = way
+
+    def _narrow(self, segment: Segment, greatest: Iterable[float], error: float) -> None:
+        """Update the radii from upper bounds on the distances of the nearest members, in steps."""
         k, step = self.goal.k, segment.quantiser.step
-        count = max(k, JUDGED_RANK)
-        if len(greatest) > count:
-            greatest.partition(count - 1)
         # Bounds beyond both radii change nothing, and would be sorted again for each later segment.
-        useful = inf if segment in self._parts else max(self.radius, self.tenth) / step
-        self._greatest[segment] = [(steps + error) * step for steps in greatest[:count].tolist() if steps <= useful]
-        bounds = sorted(chain.from_iterable(self._greatest.values()))
+        useful = max(self.radius, self.tenth) / step
+        self._greatest[segment] = [(steps + error) * step for steps in greatest if steps <= useful]
+        bounds = sorted(chain(*self._greatest.values()))
         if len(bounds) >= k:
-            self.radius = (bounds[k - 1] ** 2 * ROUNDING_MARGIN + self.goal.rounding) ** 0.5
+            self.radius = min(self.radius, sqrt(bounds[k - 1] ** 2 * ROUNDING_MARGIN + self.goal.rounding))
         if len(bounds) >= JUDGED_RANK:
-            self.tenth = bounds[JUDGED_RANK - 1]
+            self.tenth = min(self.tenth, bounds[JUDGED_RANK - 1])
 
     def _reach(self, segment: Segment, error: float) -> float:
         """Return the radius in steps from the rounded query."""
@@ -106,13 +130,14 @@ class Shortlist:
     def rows(self) -> list[IntArray]:
         """Return the rows within the radius, in parts."""
         found = []
-        for segment, part in self._parts.items():
-            if part.least is None or part.radius <= self.radius or not len(part.rows):
+        for part in self._parts:
+            reach = self._reach(part.segment, part.error)
+            if not part.least or max(part.least) <= reach:
                 found.append(part.rows)
             else:
-                found.append(part.rows[part.least <= self._reach(segment, part.error)])
-        return found
+                found.append(part.rows[[least <= reach for least in part.least]])
+        return found if len(found) == len(self._ways) else [distinct(np.concatenate(found))]
 
     def ways(self) -> set[str]:
         """Return the ways that have found the rows."""
-        return {part.way for part in self._parts.values()} or {"exact"}
+        return set(self._ways.values()) or {"exact"}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import struct
 from collections.abc import Callable, Iterator, Sequence
-from math import hypot
+from math import sqrt
 from typing import Any, Final
 
 import numpy as np
@@ -21,8 +21,8 @@ from ..view import IndexDefinition
 
 Points = NDArray[np.float32]
 
-STEP_NUMBERS: Final = 1 << 16
-"""Vector components converted between cancellation checks."""
+STEP_NUMBERS: Final = 1 << 15
+"""Vector components converted at a time, so that they stay in the processor's cache."""
 
 
 class Similarity:
@@ -65,8 +65,8 @@ class Similarity:
         if len(numbers) != self.dimensions:
             raise ArgumentError(f"Index `{self._name}` has {self.dimensions} dimensions, the query {len(numbers)}.")
         wide = np.frombuffer(struct.pack(f"{len(numbers)}d", *numbers))
-        length = hypot(*numbers)
-        if self.is_cosine and 0 < length * length < np.inf:
+        length = sqrt(np.vdot(wide, wide))  # unlike ``dot``, it overflows without a warning
+        if self.is_cosine and 0 < length < np.inf:
             return (wide * (1 / length)).astype(np.float32)
         _, points = self._converted(np.arange(1), wide[None])
         if not len(points):

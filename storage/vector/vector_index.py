@@ -15,6 +15,7 @@ from __future__ import annotations
 import threading
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
+from itertools import pairwise
 from math import inf
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
@@ -56,13 +57,14 @@ FRESH_ROWS_MAX: Final = 128
 SEARCHED_FRESH_MAX: Final = 16
 """Number of fresh rows above which a search encodes them, if it uses codes anyway."""
 
+SCANNED_ROWS_MIN: Final = 16
+"""Number of vectors that can be read for the fixed cost of scanning one segment."""
+
 SAMPLE_ROWS: Final = 512
 """Approximate number of vectors to which a quantiser is fitted."""
 
 READ_ROWS: Final = 1_024
 """Vectors read from the column at a time."""
-
-_NO_ROWS: Final = np.zeros(0, np.int64)
 
 
 class Source(NamedTuple):
@@ -82,10 +84,6 @@ class _Encoded(NamedTuple):
 
 _Scope = tuple[int, list[IntArray], list[tuple[Segment, Allowed]]]
 """The rows that a search may return: their number, those to score in any case, and those in each segment."""
-
-
-def _joined(parts: list[IntArray]) -> IntArray:
-    return parts[0] if len(parts) == 1 else np.concatenate(parts or [_NO_ROWS])
 
 
 class VectorIndex:
@@ -183,7 +181,7 @@ class VectorIndex:
         goal = Goal(k, inf if effort >= count or is_exact(self._living, count) else effort, rounding, scorer.best)
         shortlists = [Shortlist(point, goal) for point in points]
         search(members, shortlists, goal)
-        best = scorer.best_of_each(points, [_joined(unencoded + shortlist.rows()) for shortlist in shortlists])
+        best = scorer.best_of_each(points, [unencoded + shortlist.rows() for shortlist in shortlists])
         return [
             VectorHits(slots[rows], scores, shortlist.ways())
             for shortlist, (rows, scores) in zip(shortlists, best, strict=True)
@@ -194,8 +192,9 @@ class VectorIndex:
         if candidates is None or len(candidates) > FRESH_ROWS_MAX:
             while self._encode(source, SEARCHED_FRESH_MAX if self._encoded.segments else FRESH_ROWS_MAX):
                 pass
-        current = self._current_scope(source.position, k) if candidates is None else None
-        return current or self._masked_scope(source.position, k, candidates)
+        position = source.position
+        quick = self._current_scope(position, k) if candidates is None else self._listed_scope(position, k, candidates)
+        return quick or self._masked_scope(position, k, candidates)
 
     def _current_scope(self, position: int, k: int) -> _Scope | None:
         """Return the visible rows without a pass over them; None if they are few, or the segments are newer."""
@@ -214,6 +213,31 @@ class VectorIndex:
             count += living[1].count
             members.append((segment, living[1]))
         return (count, parts, members) if not members or count > max(FRESH_ROWS_MAX, k) else None
+
+    def _listed_scope(self, position: int, k: int, candidates: BitMap) -> _Scope | None:
+        """Return the rows of a few ``candidates`` without a pass over all; None if the index has a newer death."""
+        if not is_exact(0, len(candidates)):
+            return None
+        segments, encoded_top, _ = self._encoded
+        rows = self._rows_after(candidates) - 1
+        if position < self._last_death:  # check after the lookup, because the writer runs concurrently
+            return None
+        rows.sort()
+        first, stop = rows.searchsorted((0, self._top(position))).tolist()
+        rows = rows[first:stop]
+        if len(rows) <= max(FRESH_ROWS_MAX, k, SCANNED_ROWS_MIN * len(segments)):
+            return len(rows), [rows], []
+        starts = rows.searchsorted([*(segment.rows.item(0) for segment in segments), encoded_top]).tolist()
+        members = [
+            (segment, Allowed(stop - start, None, segment.members_of(rows[start:stop])))
+            for segment, (start, stop) in zip(segments, pairwise(starts), strict=True)
+        ]
+        return len(rows), [rows[starts[-1] :]] if starts[-1] < len(rows) else [], members
+
+    def _rows_after(self, candidates: BitMap) -> IntArray:
+        """Return one more than the live row of each candidate. One without a row gives 0, or is left out."""
+        slots, row_after = slots_of(candidates), self._row_after
+        return row_after.take(slots[: slots.searchsorted(len(row_after))])
 
     def _masked_scope(self, position: int, k: int, candidates: BitMap | None) -> _Scope:
         """Return the rows that are visible at any ``position`` and belong to ``candidates``."""
@@ -242,8 +266,7 @@ class VectorIndex:
         padded = np.zeros(self.count + 2, np.bool_)  # its ends take the slots with no row, or with a very new one
         visible = padded[1:-1]
         if candidates is not None:
-            slots, row_after = slots_of(candidates), self._row_after
-            after = row_after.take(slots[: slots.searchsorted(len(row_after))])
+            after = self._rows_after(candidates)
             if self._last_death <= position:  # check after the lookup, because the writer runs concurrently
                 padded[np.minimum(after, top + 1, out=after)] = True
                 padded[top + 1] = False

@@ -29,12 +29,15 @@ from .quantiser import differing_signs
 from .segment import JUDGED_RANK, Allowed, Segment, kth
 from .shortlist import Goal, Shortlist
 
-CONTRAST: Final = 1.05
+CONTRAST: Final = 1.045
 """The ratio of the distances of a graph's last and tenth results from which they are trusted. On vectors of real text,
-recall is 0.99 above it, and 0.9 at 1.03."""
+recall is 0.99 above it, and 0.9 below."""
 
-WIDENING: Final = 64
-"""What a second walk adds to a graph's width. It finds about three in four of the neighbours that the first missed."""
+FLATNESS: Final = 1.06
+"""The same ratio within the first ``EF_MIN`` results, above which a query is not remote. Random ones stay below."""
+
+WIDENING: Final = 48
+"""What a second walk adds to a graph's width. It finds about two in three of the neighbours that the first missed."""
 
 REMOTENESS: Final = 0.4
 """How far a query's tenth result may lie along the way from that of a usual member to an arbitrary member. Queries of
@@ -43,8 +46,9 @@ real text stay below 0.3, and random ones above 0.45."""
 CLOSENESS: Final = 0.5
 """A tenth result within this share of the distance of an arbitrary member is trusted. Recall there is above 0.99."""
 
-SIGN_DEVIATIONS: Final = 2.5
-"""Standard deviations by which a member's differing signs must exceed those of the best members to rule it out."""
+SIGN_DEVIATIONS: Final = 2
+"""Standard deviations by which a member's differing signs must exceed those of the best members to rule it out.
+Recall is then above 0.99 on real text."""
 
 
 class _Walk(Struct, frozen=True):
@@ -53,8 +57,10 @@ class _Walk(Struct, frozen=True):
     shortlist: Shortlist
     is_flat: bool
     """Whether its first results are almost equally near."""
+    is_blurred: bool
+    """Whether the codes of its results are too alike to show that the last is farther away than the ``k``-th."""
     last: float
-    """An upper bound on the distance of its last result."""
+    """An upper bound on the distance of its last result, in steps."""
 
 
 def search(scope: Sequence[tuple[Segment, Allowed]], shortlists: Sequence[Shortlist], goal: Goal) -> None:
@@ -65,28 +71,46 @@ def search(scope: Sequence[tuple[Segment, Allowed]], shortlists: Sequence[Shortl
             continue
         if goal.effort == inf:
             _by_scan(segment, allowed, shortlists, "exact")
+            continue
+        costs = segment.costs(allowed, goal.k, goal.effort, len(shortlists))
+        if costs.graph == min(costs):
+            walked.append((segment, allowed, _by_graph(segment, allowed, shortlists, goal.effort, "graph")))
         else:
-            walked.append((segment, allowed, _by_cheapest(segment, allowed, shortlists, goal.effort, "graph")))
+            _without_graph(segment, allowed, shortlists)
     # Walks are judged last, because a segment on other topics does not matter once another has near results.
     for segment, allowed, walks in walked:
-        remote, doubtful = [], []
-        for walk in walks:
-            shortlist = walk.shortlist
-            contrast, tenth = walk.last / (shortlist.tenth or inf), shortlist.tenth / segment.quantiser.step
-            if walk.is_flat and is_remote(segment, shortlist.probe(segment), tenth):
-                remote.append(shortlist)
-            elif contrast < CONTRAST and contrast < segment.usual.contrast:
-                if tenth > CLOSENESS * _arbitrary(segment, shortlist.probe(segment)):
-                    doubtful.append(shortlist)
-        if doubtful:
-            _by_cheapest(segment, allowed, doubtful, goal.effort * (1 + WIDENING / segment.ef), "wider graph")
-        if remote:
-            _by_scan(segment, allowed, remote, "scan")
+        _repeat_doubtful(segment, allowed, walks, goal)
+
+
+def _repeat_doubtful(segment: Segment, allowed: Allowed, walks: list[_Walk], goal: Goal) -> None:
+    """Search again for the queries whose walks may have missed neighbours. Signs do badly on those too."""
+    scanned, widened = [], []
+    for walk in walks:
+        shortlist = walk.shortlist
+        tenth = shortlist.tenth / segment.quantiser.step
+        if walk.is_flat and is_remote(segment, shortlist.probe(segment), tenth):
+            scanned.append(shortlist)
+        elif walk.is_blurred:
+            widened.append(shortlist)
+        elif walk.last < CONTRAST * tenth and walk.last < segment.usual.contrast * tenth:
+            if tenth > CLOSENESS * _arbitrary(segment, shortlist.probe(segment)):
+                widened.append(shortlist)
+    if widened:
+        effort = goal.effort * (1 + WIDENING / segment.ef)
+        costs = segment.costs(allowed, goal.k, effort, len(widened))
+        if costs.graph < costs.scan:
+            wider = _by_graph(segment, allowed, widened, effort, "wider graph")
+            if blurred := [walk.shortlist for walk in wider if walk.is_blurred]:
+                _without_graph(segment, allowed, blurred)
+        else:
+            scanned += widened
+    if scanned:
+        _by_scan(segment, allowed, scanned, "scan")
 
 
 def is_flat(squared: Distances) -> bool:
     """Return whether the first results of a walk are almost equally near."""
-    return len(squared) < EF_MIN or squared.item(EF_MIN - 1) < CONTRAST**2 * squared.item(JUDGED_RANK - 1)
+    return len(squared) < EF_MIN or squared.item(EF_MIN - 1) < FLATNESS**2 * squared.item(JUDGED_RANK - 1)
 
 
 def is_remote(segment: Segment, probe: Probe, tenth: float) -> bool:
@@ -103,21 +127,18 @@ def _arbitrary(segment: Segment, probe: Probe) -> float:
     return sqrt(kth(probe.measured(segment, segment.sample), len(segment.sample) // 2))
 
 
-def _by_cheapest(
+def _by_graph(
     segment: Segment, allowed: Allowed, shortlists: Sequence[Shortlist], effort: float, way: str
 ) -> list[_Walk]:
-    """Search in the cheapest way. If that is the graph, call it ``way``, and return the walks."""
-    k = shortlists[0].goal.k
-    walks, others = [], shortlists
-    costs = segment.costs(allowed, k, effort, len(shortlists))
-    if costs.graph == min(costs):
-        width, others = int(effort * fetched(len(segment.rows), allowed.count, k, segment.ef)), []
-        codes = np.array([shortlist.probe(segment).clipped for shortlist in shortlists])
-        for shortlist, neighbours in zip(shortlists, segment.walks(codes, width), strict=True):
-            if walk := _put_walk(segment, allowed, shortlist, neighbours, way):
-                walks.append(walk)
-            else:
-                others.append(shortlist)
+    """Search the graph and return the walks. A query with too few results is searched in another way."""
+    width = int(effort * fetched(len(segment.rows), allowed.count, shortlists[0].goal.k, segment.ef))
+    codes = np.array([shortlist.probe(segment).clipped for shortlist in shortlists])
+    walks, others = [], []
+    for shortlist, neighbours in zip(shortlists, segment.walks(codes, width), strict=True):
+        if walk := _put_walk(segment, allowed, shortlist, neighbours, way):
+            walks.append(walk)
+        else:
+            others.append(shortlist)
     if others:
         _without_graph(segment, allowed, others)
     return walks
@@ -126,7 +147,7 @@ def _by_cheapest(
 def _put_walk(
     segment: Segment, allowed: Allowed, shortlist: Shortlist, neighbours: Neighbours, way: str
 ) -> _Walk | None:
-    """Shortlist the results of a walk, unless too few are allowed or their codes are too alike to rank them."""
+    """Shortlist the results of a walk, unless too few are allowed."""
     k, probe = shortlist.goal.k, shortlist.probe(segment)
     members, squared = neighbours if segment.copies is None else segment.copies.expanded(*neighbours)
     if allowed.mask is not None:
@@ -134,16 +155,15 @@ def _put_walk(
         members, squared = members[is_allowed], squared[is_allowed]
     if len(members) < max(2 * k, JUDGED_RANK):
         return None
-    ordered = squared
     if probe.scale > 1:  # the graph has measured from the clipped code
         squared = probe.measured(segment, members)
-        ordered = np.sort(squared)
-    last = sqrt(ordered.item(-1))
+        order = squared.argsort()
+        members, squared = members[order], squared[order]
+    last = sqrt(squared.item(-1))
     noise = (probe.error + segment.errors.item(members.item(k - 1))) * segment.likely_share
-    if last - sqrt(ordered.item(k - 1)) < noise:
-        return None
-    shortlist.put(segment, way, members, squared)
-    return _Walk(shortlist, probe.scale > 1 or is_flat(neighbours[1]), (last + noise) * segment.quantiser.step)
+    is_blurred = last - sqrt(squared.item(k - 1)) < 1.5 * noise
+    shortlist.put_sorted(segment, way, members, squared)
+    return _Walk(shortlist, probe.scale > 1 or is_flat(neighbours[1]), is_blurred, last + noise)
 
 
 def _without_graph(segment: Segment, allowed: Allowed, shortlists: Sequence[Shortlist]) -> None:
@@ -189,14 +209,14 @@ def by_signs(
         distances, counts = np.sqrt(squared[best]), differing[kept[best]]
         wanted = min(radius, kth(distances, max(k, JUDGED_RANK)))
         least, cutoff = cutoff + 1, _signs_within(wanted, distances, counts, len(probe.code))
-        # That estimate is too low if signs say little about distance. The worse half by signs then has many of the best.
-        if 6 * np.count_nonzero(counts > ranks.searchsorted(count // 2)) > judged:
+        # That estimate is too low if signs say little about distance. Their worse half then has many of the best.
+        if 4 * np.count_nonzero(counts > ranks.searchsorted(count // 2)) > judged:
             cutoff = max(cutoff, int(ranks.searchsorted(3 * count)))
     return kept if members is None else members[kept], squared
 
 
 def _signs_within(wanted: float, distances: Distances, counts: NDArray[np.uint16], dimensions: int) -> int:
-    """Return how many signs may differ at the distance ``wanted``, given the ``counts`` at some similar ``distances``."""
+    """Return how many signs may differ at the distance ``wanted``, given the ``counts`` at similar ``distances``."""
     rate = float(counts.sum()) / max(float(distances.sum()), 1)
     expected, residuals = rate * wanted, counts - rate * distances
     binomial, observed = expected * (1 - expected / dimensions), float(residuals.dot(residuals)) / len(counts)

@@ -8,7 +8,6 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.array_sets import is_in
 from memoradb.core.batch import Batch, concat_batches
 from memoradb.core.columns import Column, IntArray, Kind, TypedColumn, concat
 from memoradb.core.errors import MemQLError
@@ -179,7 +178,11 @@ class SearchAmong(Operator):
 
 def _ranked_rows(slots: IntArray, hits: Hits) -> tuple[IntArray, IntArray]:
     """Return the positions of the ``slots`` that are hits, best first, and the position of each in ``hits``."""
-    rows, by_slot = np.flatnonzero(is_in(slots, hits.slots)), hits.slots.argsort()
-    ranks = by_slot[hits.slots.searchsorted(slots[rows], sorter=by_slot)]
+    if not len(hits.slots):
+        return hits.slots, hits.slots
+    by_slot = hits.slots.argsort()
+    ranks = by_slot.take(hits.slots[by_slot].searchsorted(slots), mode="clip")
+    rows = (hits.slots[ranks] == slots).nonzero()[0]
+    ranks = ranks[rows]
     order = ranks.argsort(kind="stable")
     return rows[order], ranks[order]

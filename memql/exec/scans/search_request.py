@@ -46,7 +46,7 @@ FUSED_HITS_MIN: Final = 50
 EXPLAINED_ROWS: Final = 1_024
 """The rows in a batch with parts or passages, which are built one by one."""
 
-QUERIES_MAX: Final = 64
+QUERIES_MAX: Final = 128
 """The vector queries that are searched together. With this many, the fixed cost of a search no longer matters."""
 
 

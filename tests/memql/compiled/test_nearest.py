@@ -1,4 +1,4 @@
-"""A compiled vector search gives the rows, notifications and errors of the procedure."""
+"""A compiled vector search gives the rows, notifications and errors of the batch engine."""
 
 from itertools import product
 from unittest.mock import Mock
@@ -13,15 +13,17 @@ from memoradb.memql.compiled import nearest
 @pytest.mark.parametrize(
     "call",
     [
-        "queryNodes($index, $k, $v) YIELD score, node RETURN node, node.id, score",
-        "queryNodes($index, $k, $v) YIELD node RETURN count(*)",
-        "queryRelationships($index, $k, $v) YIELD relationship AS r RETURN type(r), r.v",
+        "CALL db.index.vector.queryNodes($index, $k, $v) YIELD score, node RETURN node, node.id, score",
+        "CALL db.index.vector.queryNodes($index, $k, $v) YIELD node RETURN count(*)",
+        "CALL db.index.vector.queryRelationships($index, $k, $v) YIELD relationship AS r RETURN type(r), r.v",
+        "MATCH (n:A) SEARCH n IN (VECTOR INDEX a FOR $v LIMIT $k) SCORE AS s RETURN n, s",
     ],
 )
 def test_both_engines_agree(call: str, tmp_path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("memoradb.memql.compiled.runner.HOT_RUNS", 0)
     monkeypatch.setattr("memoradb.memql.compiled.tier.Tier.gave_up", lambda *_: None)  # notifications pause nothing
-    monkeypatch.setattr(nearest, "nearest", search := Mock(wraps=nearest.nearest))
+    name = "searched" if "SEARCH" in call else "nearest"
+    monkeypatch.setattr(nearest, name, search := Mock(wraps=getattr(nearest, name)))
     with memoradb.open(tmp_path / "db") as database:
         database.execute("UNWIND range(1, 5) AS i CREATE (:A {id: i, v: [1.0, i]})-[:R {v: [i, 1.0]}]->()")
         database.execute("CREATE VECTOR INDEX a FOR (n:A) ON n.v")
@@ -29,7 +31,7 @@ def test_both_engines_agree(call: str, tmp_path, monkeypatch: pytest.MonkeyPatch
 
         def outcome(index: object, k: object, v: object) -> object:
             try:
-                result = database.execute(f"CALL db.index.vector.{call}", {"index": index, "k": k, "v": v})
+                result = database.execute(call, {"index": index, "k": k, "v": v})
             except MemoraDBError as error:
                 return type(error), str(error)
             return result.rows, result.summary.notifications

@@ -3,9 +3,14 @@
 import numpy as np
 import pytest
 
+from memoradb.core.columns import ListColumn
 from memoradb.core.values import Value
+from memoradb.storage.checkpoint.container import decode_section
+from memoradb.storage.disk.section import Section
+from memoradb.storage.vector.vector_index import Source, VectorIndex
 from memoradb.storage.vector_costs import Ways
-from memoradb.storage.view import Element, IndexDefinition, IndexKind
+from memoradb.storage.view import Element, IndexDefinition, IndexKind, Scored
+from tests.storage.internals import encode_section
 
 
 def definition(similarity: str, dimensions: int = 3) -> IndexDefinition:
@@ -30,3 +35,45 @@ def small_graphs(patch: pytest.MonkeyPatch, graph_ns: int = 0) -> None:
     patch.setattr(
         "memoradb.storage.vector.segment.ways", lambda *a: Ways(2, 1 if a[3] >= 128 else 3, graph_ns if a[4] else 3)
     )
+
+
+class Stored(VectorIndex):
+    """An index together with the versioned column that it reads."""
+
+    def __init__(self, definition: IndexDefinition) -> None:
+        super().__init__(definition)
+        self.versions: dict[int, dict[int, Value]] = {}
+        self.position = self.reads = 0
+
+    def add(self, slots, values, position) -> None:
+        self.position = position
+        for slot, value in zip(slots.tolist(), values[0].values(), strict=True):
+            self.versions.setdefault(slot, {})[position] = value
+        super().add(slots, values, position)
+
+    def at(self, position: int) -> Source:
+        def read(element, slots, key) -> ListColumn:
+            self.reads += len(slots)
+            held = map(self.versions.__getitem__, slots.tolist())
+            return ListColumn([values[max(p for p in values if p <= position)] for values in held])
+
+        return Source(read, position)
+
+    def search(self, query, k, position, candidates=None) -> Scored:
+        return self.searches([query], k, self.at(position), candidates, 1)[0]
+
+    def seal(self) -> None:
+        while self.is_due(self.position):
+            self.build_step(self.at(self.position))
+
+    def reloaded(self, sections: list[Section]) -> "Stored":
+        loaded = Stored(self.definition)
+        loaded.versions, loaded.position = self.versions, self.position
+        assert loaded.load({s.name: decode_section(memoryview(encode_section(s)), "f") for s in sections}, "v")
+        return loaded
+
+
+def an_index(rows: list[list[float]], similarity: str, position: int = 1) -> Stored:
+    index = Stored(definition(similarity, len(rows[0]) if rows else 3))
+    index.add(np.arange(len(rows)), [ListColumn(list(rows))], position)
+    return index

@@ -13,68 +13,16 @@ from pyroaring import BitMap
 from memoradb.core.cancellation import CURRENT
 from memoradb.core.columns import ListColumn
 from memoradb.core.errors import ArgumentError
-from memoradb.core.hnsw import LIBRARIES
 from memoradb.core.values import Value
 from memoradb.core.vectors import Vector
-from memoradb.storage.checkpoint.container import decode_section
 from memoradb.storage.disk.section import Section
-from memoradb.storage.vector.vector_index import Source, VectorIndex
-from memoradb.storage.view import IndexDefinition, Scored
-from tests.storage.internals import encode_section, search_mode
-from tests.storage.vector.indexes import definition, random_rows, small_graphs
+from tests.storage.internals import search_mode
+from tests.storage.vector.indexes import Stored, an_index, definition, random_rows, small_graphs
 
 numbers = st.integers(-4, 4).map(float)
 vectors = st.lists(st.lists(numbers, min_size=3, max_size=3), max_size=25)
 similarities = st.sampled_from(["cosine", "euclidean"])
 with_each_library = pytest.mark.usefixtures("library")
-
-
-@pytest.fixture(params=LIBRARIES)
-def library(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
-    pytest.importorskip(request.param)
-    monkeypatch.setenv("MEMORADB_VECTOR_LIBRARY", request.param)
-
-
-class Stored(VectorIndex):
-    """An index together with the versioned column that it reads."""
-
-    def __init__(self, definition: IndexDefinition) -> None:
-        super().__init__(definition)
-        self.versions: dict[int, dict[int, Value]] = {}
-        self.position = self.reads = 0
-
-    def add(self, slots, values, position) -> None:
-        self.position = position
-        for slot, value in zip(slots.tolist(), values[0].values(), strict=True):
-            self.versions.setdefault(slot, {})[position] = value
-        super().add(slots, values, position)
-
-    def at(self, position: int) -> Source:
-        def read(element, slots, key) -> ListColumn:
-            self.reads += len(slots)
-            held = map(self.versions.__getitem__, slots.tolist())
-            return ListColumn([values[max(p for p in values if p <= position)] for values in held])
-
-        return Source(read, position)
-
-    def search(self, query, k, position, candidates=None) -> Scored:
-        return self.searches([query], k, self.at(position), candidates, 1)[0]
-
-    def seal(self) -> None:
-        while self.is_due(self.position):
-            self.build_step(self.at(self.position))
-
-    def reloaded(self, sections: list[Section]) -> "Stored":
-        loaded = Stored(self.definition)
-        loaded.versions, loaded.position = self.versions, self.position
-        assert loaded.load({s.name: decode_section(memoryview(encode_section(s)), "f") for s in sections}, "v")
-        return loaded
-
-
-def an_index(rows: list[list[float]], similarity: str, position: int = 1) -> Stored:
-    index = Stored(definition(similarity, len(rows[0]) if rows else 3))
-    index.add(np.arange(len(rows)), [ListColumn(list(rows))], position)
-    return index
 
 
 def similarity_of(a: list[float], b: list[float], kind: str) -> float | None:
@@ -297,6 +245,10 @@ def test_a_scan_of_codes_loses_nothing(dimensions: int, shape: str, kind: str) -
     for query in (rows[::194] + 1e-4, -50 * rows[1:2] + 1):
         for one in query.tolist():
             assert index.search(one, 7, 1).slots.tolist() == index.search(one, 800, 1).slots[:7].tolist()
+    queries = np.concatenate([rows[::97] + 1e-4, -50 * rows[1:2] + 1, 3 * rows[2:4] + 1]).tolist()
+    for query, hits in zip(queries, index.searches(queries, 7, index.at(1), None, 1), strict=True):
+        whole = index.search(query, 800, 1)
+        assert (hits.slots.tolist(), hits.scores.tolist()) == (whole.slots[:7].tolist(), whole.scores[:7].tolist())
 
 
 def test_filters_keep_the_recall_and_few_vectors_are_read(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -1,0 +1,11 @@
+"""Fixtures for the tests of vector indexes."""
+
+import pytest
+
+from memoradb.core.hnsw import LIBRARIES
+
+
+@pytest.fixture(params=LIBRARIES)
+def library(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
+    pytest.importorskip(request.param)
+    monkeypatch.setenv("MEMORADB_VECTOR_LIBRARY", request.param)
