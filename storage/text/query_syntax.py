@@ -44,6 +44,8 @@ _CONJUNCTIONS: Final = ("AND", "&&", "OR", "||")
 
 # The patterns below are compiled on first use, by the cache of ``re``.
 _RANGE: Final = r'[\[{] *+(?:"[^"]*+"|[^\s\[{]++) +TO +[^\]}]++[\]}]'
+_RUNS: Final = "{1,256}"
+"""Bounds the escapes and runs of letters in a token, and so the time and memory of matching one."""
 _NUMBER: Final = r"[0-9]{1,9}(?:\.[0-9]+)?"
 _SUFFIX: Final = rf"(?:\^{_NUMBER}|~(?:{_NUMBER})?)"
 
@@ -51,23 +53,24 @@ _SUFFIX: Final = rf"(?:\^{_NUMBER}|~(?:{_NUMBER})?)"
 @cache
 def _tokenizer(is_strict: bool) -> re.Pattern[str]:
     """Return the pattern of a token. Unless ``is_strict``, operators count only where ordinary text has none."""
+    # Groups are atomic instead of possessive, which early versions of Python 3.11 match wrongly.
     ending = rf'{_SUFFIX}{{1,2}}(?![^\s()"])'
     name = rf"(?!\d)\w{{1,{PIECE}}}+"
     if is_strict:
         sign = r'[+-](?=\S)|!(?=[\w"(*?/\\])'
         suffix = rf'(?<=[")/]){_SUFFIX}{{1,2}}|{ending}'
         field = rf"{name} *+:(?:(?=[^\s:\\])(?!//)|\s++(?=[\w\"(*?/]))"
-        regex = r'/(?:[^/\\]|\\.)++/(?![^\s()"^])'
-        word = rf'(?:[^\s()"\\~^!]++|\\.?|(?!{ending})[~^]|!(?![\w"(*?/\\]))++'
+        regex = rf'/(?>(?:[^/\\]++|\\.){_RUNS})/(?![^\s()"^])'
+        word = rf'(?:[^\s()"\\~^!]++|\\.?|(?!{ending})[~^]|!(?![\w"(*?/\\])){_RUNS}'
     else:
         sign = r'(?<![")])(?:[+-](?=\S)|!(?=[\w"(*?/]))'
         suffix = rf'(?<=[")]){_SUFFIX}{{1,2}}|(?<=[^\s(]){ending}'
         field = rf"{name}:(?=[^\s:\\])(?!//)"
-        regex = r"/(?:[^\s/\\]|\\.)++/(?![^\s)^])"
+        regex = rf"/(?>(?:[^\s/\\]++|\\.){_RUNS})/(?![^\s)^])"
         letters = rf'[^\s()"\\~^]++|(?!(?<=[^\s(]){ending})[~^]'
-        word = rf"(?:{letters}|\\{SPECIAL})++(?!\\)|(?:{letters}|\\\S?)++"
+        word = rf"(?>(?:{letters}|\\{SPECIAL}){_RUNS})(?!\\)|(?:{letters}|\\\S?){_RUNS}"
     return re.compile(
-        r'\s*+(?:(?P<phrase>"(?:[^"\\]++|\\.)*+"|"[^"]*+")|(?P<quote>")|(?P<bracket>[()])'
+        rf'\s*+(?:(?P<phrase>"(?>(?:[^"\\]++|\\.){_RUNS})"|"[^"]*+")|(?P<quote>")|(?P<bracket>[()])'
         rf"|(?P<sign>{sign})|(?P<suffix>{suffix})|(?P<field>{field})|(?P<regex>{regex})|(?P<word>{word}))"
     )
 

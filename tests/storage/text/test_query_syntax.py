@@ -10,7 +10,7 @@ from memoradb.core.errors import ArgumentError
 from memoradb.storage.text.query_syntax import Group, Term, parse
 
 
-@given(st.text('ab +-"()*:^1ANDORT\\', max_size=25))
+@given(st.text('ab +-"()*:^1~?!/&[ANDORT\\', max_size=25))
 def test_any_text_is_a_query_or_an_argument_error(text: str) -> None:
     with contextlib.suppress(ArgumentError):  # any other error fails the test
         assert isinstance(parse(text, "syntax"), Group)
