@@ -14,9 +14,8 @@ from numpy.typing import NDArray
 from memoradb.core.arrays import first_places, largest
 from memoradb.core.columns import IntArray
 from memoradb.core.footprint import array_bytes
-from memoradb.core.pieces import slices
 
-from .quantiser import STEP_BYTES
+from .quantiser import STEP_BYTES, pieces
 
 
 class Copies:
@@ -57,10 +56,10 @@ def originals(codes: NDArray[Any]) -> IntArray:
     octets = codes.view(np.uint8)
     step = STEP_BYTES // octets.shape[1]
     weights = np.random.default_rng(0).integers(1 << 40, size=octets.shape[1])
-    hashes = np.concatenate([np.einsum("ij,j->i", piece, weights) for piece in slices(octets, step)])
+    hashes = np.concatenate([np.einsum("ij,j->i", piece, weights) for piece in pieces(octets, step)])
     distinct, places = first_places(hashes)
     first = places[distinct.searchsorted(hashes)]
-    for later in slices(np.flatnonzero(first != np.arange(len(first))), step):
+    for later in pieces(np.flatnonzero(first != np.arange(len(first))), step):
         colliding = later[(octets[later] != octets[first[later]]).any(axis=1)]
         first[colliding] = colliding
     return first

@@ -3,17 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from math import inf
-from typing import Final
+from functools import partial
+from math import inf, sqrt
+from typing import Any, Final
 
 import numpy as np
+from msgspec import Struct
 from numpy.typing import NDArray
 
-from memoradb.core.arrays import largest
+from memoradb.core.arrays import extremes
 from memoradb.core.columns import IntArray
-from memoradb.core.pieces import slices
 
-from .quantiser import CODE_MAX, SCALED_MAX, compared, products
+from .quantiser import CODE_MAX, SCALED_MAX, compared, products, squares
 from .segment import Segment
 from .similarity import Points
 
@@ -29,46 +30,61 @@ CANCELLATION_ERROR: Final = 2e-3
 """Bounds the error of a distance that is computed from float32 squares and products, as a share of their root."""
 
 
-class Probe:
-    """A query that is rounded to ``scale * code``. The ``error`` bounds what that changes in its distance from a code.
+class Probe(Struct, frozen=True):
+    """A query that is rounded to ``scale * code`` for ``segment``."""
 
-    The scale is 1 unless the query lies outside the quantiser's range.
-    """
+    segment: Segment
+    code: NDArray[Any]
+    clipped: NDArray[Any]
+    """The nearest code of scale 1, which a graph needs."""
+    error: float
+    """A bound on what the rounding changes in the query's distance from a code."""
+    square: float = 0.0
+    """The squared length, if the codes are bytes."""
+    scale: float = 1.0
+    """Above 1 only if the query lies outside the quantiser's range."""
 
-    __slots__ = ("_quantiser", "_segment", "clipped", "code", "error", "scale", "square")
-
-    def __init__(self, segment: Segment, query: Points) -> None:
-        self._segment, self._quantiser = segment, segment.quantiser
-        scaled = (query - segment.wide_centre) / segment.quantiser.step
-        reach = largest(np.abs(scaled))
-        self.scale, self.square, self.error = 1.0, 0.0, 0.0
+    @staticmethod
+    def of(segment: Segment, query: Points) -> Probe:
+        """Round a query."""
+        scaled = (query - segment.wide_centre) * (1 / segment.quantiser.step)
+        least, most = extremes(scaled)
+        reach = max(-least, most)
         if reach >= SCALED_MAX:
-            scaled, reach, self.error = scaled.clip(-SCALED_MAX, SCALED_MAX), SCALED_MAX, inf
+            code = segment.quantiser.rounded(scaled.clip(-SCALED_MAX, SCALED_MAX))[0]
+            return Probe(segment, code, code, inf)
         if not segment.has_bytes:
-            self.code = self.clipped = scaled.astype(np.float32)
-            return
-        if reach > CODE_MAX:
-            self.scale = float(reach) / CODE_MAX
-            scaled /= self.scale
-        rounded = np.rint(scaled)
-        lost = scaled - rounded
-        self.code = self.clipped = rounded.astype(np.int8)
-        """The code, and the nearest one of scale 1, which a graph needs."""
-        self.square = self.scale**2 * float(rounded.dot(rounded))
-        error = self.scale * float(lost.dot(lost)) ** 0.5 + CANCELLATION_ERROR * self.square**0.5
-        if self.scale > 1:
-            scaled *= self.scale
-            self.clipped = np.rint(scaled).clip(-CODE_MAX, CODE_MAX).astype(np.int8)
-            length = float(scaled.dot(scaled)) ** 0.5
-            if length > 3 * segment.longest:
-                # Rounding a distant query shifts all its distances by nearly the same, which its true square undoes.
-                self.square = length**2
-                error = error * 2 * segment.longest / (length - segment.longest) + 1e-6 * length
-        self.error += error
+            code = scaled.astype(np.float32)
+            return Probe(segment, code, code, 0.0)
+        scale = max(1.0, reach / CODE_MAX)
+        shrunk = scaled if scale == 1 else scaled / scale
+        rounded = np.rint(shrunk)
+        lost, code, square = shrunk - rounded, rounded.astype(np.int8), scale**2 * float(rounded.dot(rounded))
+        error = scale * sqrt(lost.dot(lost)) + CANCELLATION_ERROR * sqrt(square)
+        if scale == 1:
+            return Probe(segment, code, code, error, square)
+        length = sqrt(scaled.dot(scaled))
+        if length > 3 * segment.longest:
+            # Rounding a distant query shifts all its distances by nearly the same, which its true square undoes.
+            square, error = length**2, error * 2 * segment.longest / (length - segment.longest) + 1e-6 * length
+        return Probe(segment, code, segment.quantiser.rounded(scaled)[0], error, square, scale)
+
+    @staticmethod
+    def of_each(segment: Segment, queries: Points) -> list[Probe]:
+        """Round each row of a matrix."""
+        if not segment.has_bytes:
+            return [Probe.of(segment, query) for query in queries]
+        codes, errors = segment.quantiser.rounded(scaled := segment.quantiser.scaled(queries))
+        lengths = squares(codes.astype(np.float32))
+        errors += CANCELLATION_ERROR * np.sqrt(lengths)
+        probes = [*map(partial(Probe, segment), codes, codes, errors.tolist(), lengths.tolist())]
+        for outside in np.flatnonzero(np.abs(scaled).max(axis=1) > CODE_MAX).tolist():
+            probes[outside] = Probe.of(segment, queries[outside])
+        return probes
 
     def suits(self, segment: Segment) -> bool:
         """Return whether the probe is valid for ``segment``."""
-        return segment is self._segment or (self.scale == 1 and segment.quantiser is self._quantiser)
+        return segment is self.segment or (self.scale == 1 and segment.quantiser is self.segment.quantiser)
 
     def measured(self, segment: Segment, members: IntArray | None) -> Distances:
         """Return the squared distances of the codes of ``members``, or of all members."""
@@ -78,22 +94,23 @@ class Probe:
             return compared("sqeuclidean", segment.codes, numbers, self.code)
         return self.from_products(compared("dot", segment.codes, numbers, self.code), segment.squares_of(members))
 
-    def from_products(self, products: Distances, squares: Distances) -> Distances:
-        """Turn the products with some codes, whose squared lengths are ``squares``, into squared distances in place."""
+    def from_products(self, products: Distances, lengths: Distances) -> Distances:
+        """Turn the products with some codes, which have these squared ``lengths``, into squared distances in place."""
         products *= -2 * self.scale
-        products += squares
+        products += lengths
         products += self.square
         return np.abs(products, out=products)
 
 
 def measured_together(probes: Sequence[Probe], segment: Segment, members: IntArray | None) -> Iterator[Distances]:
     """Yield ``Probe.measured`` for each probe. A product of matrices takes less than half the time for each."""
-    for some in slices(probes, MULTIPLIED_PROBES):
+    for start in range(0, len(probes), MULTIPLIED_PROBES):
+        some = probes[start : start + MULTIPLIED_PROBES]
         if len(some) < 3 or not segment.has_bytes:
             for probe in some:
                 yield probe.measured(segment, members)
             continue
         matrix = products(segment.codes, segment.code_numbers(members), np.array([probe.code for probe in some]))
-        squares = segment.squares_of(members)
+        lengths = segment.squares_of(members)
         for probe, row in zip(some, matrix, strict=True):
-            yield probe.from_products(row, squares)
+            yield probe.from_products(row, lengths)

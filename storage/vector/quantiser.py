@@ -6,7 +6,7 @@ distances, so a scan of codes loses no neighbour: data that quantises badly only
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from functools import cache
 from importlib import import_module
 from typing import Any, Final
@@ -32,6 +32,13 @@ STEP_BYTES: Final = 1 << 18
 """Codes gathered at a time, so that they are still in the processor's cache when they are compared."""
 
 
+def pieces(array: NDArray[Any], rows: int) -> Iterator[NDArray[Any]]:
+    """Yield this many ``rows`` of an array at a time, with a check for cancellation before each piece."""
+    for start in range(0, len(array), rows):
+        check_cancelled()
+        yield array[start : start + rows]
+
+
 def squares(matrix: NDArray[Any]) -> NDArray[Any]:
     """Return the squared length of a vector, or of each row."""
     return np.einsum("...j,...j->...", matrix, matrix)
@@ -53,10 +60,12 @@ def _kernel(name: str) -> Any:
 def compared(kernel: str, codes: NDArray[Any], numbers: IntArray | None, code: NDArray[Any]) -> NDArray[np.float32]:
     """Apply a NumKong kernel to ``code`` and the codes ``numbers``, or all. NumPy has no fast product of bytes."""
     function = _kernel(kernel)
+    if numbers is not None and 0 < len(numbers) * code.nbytes <= STEP_BYTES:
+        return np.asarray(function(codes.take(numbers, axis=0), code), np.float32)
     return _in_steps(lambda some: np.asarray(function(some, code)), (), codes, numbers)
 
 
-def products(codes: NDArray[np.int8], numbers: IntArray | None, factors: NDArray[np.int8]) -> NDArray[np.float32]:
+def products(codes: NDArray[np.int8], numbers: IntArray | None, factors: NDArray[Any]) -> NDArray[np.float32]:
     """Return a row for each row of ``factors``, with its dot products with the codes ``numbers``, or with all."""
     function, packed = _kernel("dots_packed"), _kernel("dots_pack")(factors)
     return _in_steps(lambda some: np.asarray(function(some, packed)).T, (len(factors),), codes, numbers)

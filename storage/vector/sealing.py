@@ -60,7 +60,7 @@ def _probes(segment: Segment, count: int) -> list[Probe]:
     """Return queries near some members. Members themselves would be too easy: they are linked to their neighbours."""
     chosen = segment.codes[:: max(1, len(segment.codes) // count)]
     blends = 0.75 * chosen + 0.25 * np.roll(chosen, 1, axis=0)
-    return [Probe(segment, point) for point in segment.wide_centre + segment.quantiser.step * blends]
+    return [Probe.of(segment, point) for point in segment.wide_centre + segment.quantiser.step * blends]
 
 
 def _compared_share(segment: Segment) -> float:
@@ -84,5 +84,5 @@ def _sufficient_ef(segment: Segment, is_used: Callable[[int], bool]) -> int:
                 found.append(np.count_nonzero(squared[:JUDGED_RANK] <= tenth))
         if found and sum(found) >= RECALL * JUDGED_RANK * len(found):
             break
-        ef += ef // 2
+        ef += ef // 4
     return ef

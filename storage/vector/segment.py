@@ -17,13 +17,12 @@ from memoradb.core.cancellation import before_wait, check_cancelled
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.core.footprint import array_bytes
 from memoradb.core.hnsw import HEADER_BYTES, LIBRARIES, Graph, Image, Neighbours, Settings, image_of
-from memoradb.core.pieces import slices
 from memoradb.core.regions import allocate
 
 from ..disk.section import Section, place
 from ..vector_costs import COMPARED_SHARE, Ways, ways
 from .copies import Copies, originals
-from .quantiser import Quantiser, signs, squares
+from .quantiser import Quantiser, pieces, signs, squares
 from .similarity import Points
 
 FILE_BYTES: Final = 2 << 20
@@ -249,7 +248,7 @@ class Segment:
     def walks(self, codes: NDArray[Any], width: int) -> Iterator[Neighbours]:
         """Yield the numbers of up to ``width`` codes that the graph finds near each of ``codes``."""
         assert self.graph is not None
-        for some in slices(codes, max(1, WALKED_RESULTS // width)):
+        for some in pieces(codes, max(1, WALKED_RESULTS // width)):
             if self._searching.locked():
                 before_wait()
             with self._searching:

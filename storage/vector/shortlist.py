@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from itertools import chain
 from math import inf, sqrt
 from operator import add, sub
@@ -72,8 +72,17 @@ class Shortlist:
     def probe(self, segment: Segment) -> Probe:
         """Return the query in the coordinates of ``segment``."""
         if self._probe is None or not self._probe.suits(segment):
-            self._probe = Probe(segment, self.point)
+            self._probe = Probe.of(segment, self.point)
         return self._probe
+
+    @staticmethod
+    def probes(shortlists: Sequence[Shortlist], segment: Segment) -> list[Probe]:
+        """Return the ``probe`` of each shortlist. More than a few are faster to round together."""
+        if len(shortlists) > 4 and not ((known := shortlists[0]._probe) and known.suits(segment)):
+            queries = np.array([shortlist.point for shortlist in shortlists])
+            for shortlist, probe in zip(shortlists, Probe.of_each(segment, queries), strict=True):
+                shortlist._probe = probe
+        return [shortlist.probe(segment) for shortlist in shortlists]
 
     def put(self, segment: Segment, way: str, members: IntArray | None, squared: Distances) -> None:
         """Keep the near ones of ``members``, or of all. Another way may have searched ``segment`` before."""

@@ -57,7 +57,7 @@ FRESH_ROWS_MAX: Final = 128
 SEARCHED_FRESH_MAX: Final = 16
 """Number of fresh rows above which a search encodes them, if it uses codes anyway."""
 
-SCANNED_ROWS_MIN: Final = 16
+SCANNED_ROWS_MIN: Final = 32
 """Number of vectors that can be read for the fixed cost of scanning one segment."""
 
 SAMPLE_ROWS: Final = 512

@@ -20,6 +20,7 @@ import numpy as np
 from msgspec import Struct
 from numpy.typing import NDArray
 
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import IntArray
 from memoradb.core.hnsw import Neighbours
 
@@ -41,7 +42,7 @@ WIDENING: Final = 48
 
 REMOTENESS: Final = 0.4
 """How far a query's tenth result may lie along the way from that of a usual member to an arbitrary member. Queries of
-real text stay below 0.3, and random ones above 0.45."""
+real text nearly always stay below, and random ones above."""
 
 CLOSENESS: Final = 0.5
 """A tenth result within this share of the distance of an arbitrary member is trusted. Recall there is above 0.99."""
@@ -69,6 +70,7 @@ def search(scope: Sequence[tuple[Segment, Allowed]], shortlists: Sequence[Shortl
     for segment, allowed in scope:
         if not allowed.count:
             continue
+        check_cancelled()
         if goal.effort == inf:
             _by_scan(segment, allowed, shortlists, "exact")
             continue
@@ -116,7 +118,7 @@ def is_flat(squared: Distances) -> bool:
 def is_remote(segment: Segment, probe: Probe, tenth: float) -> bool:
     """Return whether a query, whose tenth result is ``tenth`` steps away, lies far from where the members cluster.
 
-    Its neighbours are then scattered, and few links lead to them. Even a walk of eight times the width misses a third.
+    Its neighbours are then scattered, and few links lead to them. A walk of eight times the width can miss a third.
     """
     usual = segment.usual.tenth
     return tenth > usual and tenth - usual > REMOTENESS * (_arbitrary(segment, probe) - usual)
@@ -132,7 +134,7 @@ def _by_graph(
 ) -> list[_Walk]:
     """Search the graph and return the walks. A query with too few results is searched in another way."""
     width = int(effort * fetched(len(segment.rows), allowed.count, shortlists[0].goal.k, segment.ef))
-    codes = np.array([shortlist.probe(segment).clipped for shortlist in shortlists])
+    codes = np.array([probe.clipped for probe in Shortlist.probes(shortlists, segment)])
     walks, others = [], []
     for shortlist, neighbours in zip(shortlists, segment.walks(codes, width), strict=True):
         if walk := _put_walk(segment, allowed, shortlist, neighbours, way):
@@ -161,7 +163,7 @@ def _put_walk(
         members, squared = members[order], squared[order]
     last = sqrt(squared.item(-1))
     noise = (probe.error + segment.errors.item(members.item(k - 1))) * segment.likely_share
-    is_blurred = last - sqrt(squared.item(k - 1)) < 1.5 * noise
+    is_blurred = last - sqrt(squared.item(k - 1)) < 1.5 * noise  # three standard deviations
     shortlist.put_sorted(segment, way, members, squared)
     return _Walk(shortlist, probe.scale > 1 or is_flat(neighbours[1]), is_blurred, last + noise)
 
@@ -191,6 +193,7 @@ def by_signs(
     The members with the fewest differing signs are compared first. The nearest of those show how many signs of a
     neighbour may differ. Members that are more than ``radius`` steps away do not matter.
     """
+    check_cancelled()
     differing = differing_signs(segment.signs, members, probe.code)
     count, judged = int(effort * kept_by_signs(len(differing), k)), max(k, 3 * JUDGED_RANK)
     stride = count // 100 | 1  # a sample finds the cutoffs in a fraction of the time
@@ -224,6 +227,6 @@ def _signs_within(wanted: float, distances: Distances, counts: NDArray[np.uint16
 
 
 def _by_scan(segment: Segment, allowed: Allowed, shortlists: Sequence[Shortlist], way: str) -> None:
-    members, probes = allowed.members(), [shortlist.probe(segment) for shortlist in shortlists]
+    members, probes = allowed.members(), Shortlist.probes(shortlists, segment)
     for shortlist, squared in zip(shortlists, measured_together(probes, segment, members), strict=True):
         shortlist.put(segment, way, members, squared)
