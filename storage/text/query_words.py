@@ -63,10 +63,10 @@ class Words:
             return text
         return re.sub(_ESCAPED, lambda found: found[2] or chr(int(found[1], 16)), text)
 
-    def word(self, text: str, field: str | None, fuzziness: str | None, is_grouped: bool) -> Query:
-        """Read a word. ``fuzziness`` is what follows its ``~``, if it has one."""
+    def word(self, text: str, field: str | None, tolerance: str | None, is_grouped: bool) -> Query:
+        """Read a word. ``tolerance`` is what follows its ``~``, if it has one."""
         plain = Term(self.unescaped(text, is_grouped), field)
-        if fuzziness is None and text.isalnum():
+        if tolerance is None and text.isalnum():
             return plain
         if len(text) > PIECE:
             return self._as_text(plain, text) if "*" in text or "?" in text else plain
@@ -77,13 +77,13 @@ class Words:
             return self._wildcard(text, bare, plain)
         if re.search(_UNREAD, bare):
             self.unread.append(text)
-        if fuzziness is None:
+        if tolerance is None:
             return plain
-        is_span = self.is_prose and text.isdigit() and float(fuzziness or 0) > EDITS_MAX  # as in 5~10
+        is_span = self.is_prose and text.isdigit() and float(tolerance or 0) > EDITS_MAX  # as in 5~10
         is_sign = not (self.is_strict or any(map(str.isalnum, text)))  # as in =~
         if is_span or is_sign or len(plain.text) > EDITED_CHARACTERS_MAX:
-            return self._as_text(Term(f"{plain.text}~{fuzziness}", field), f"{text}~{fuzziness}")
-        return Term(plain.text, field, edits=_edits(fuzziness, len(plain.text)))
+            return self._as_text(Term(f"{plain.text}~{tolerance}", field), f"{text}~{tolerance}")
+        return Term(plain.text, field, edits=_edits(tolerance, len(plain.text)))
 
     def _wildcard(self, text: str, bare: str, plain: Term) -> Query:
         """``bare`` is the word with a letter in the place of each escaped character."""
@@ -122,7 +122,7 @@ class Words:
         return plain
 
 
-def _edits(fuzziness: str, length: int) -> int:
+def _edits(tolerance: str, length: int) -> int:
     """Return the edits for a number after ``~``. One below 1 is the share of a word's letters that must stay."""
-    number = float(np.float32(fuzziness or EDITS_MAX))  # rounded as in Lucene
+    number = float(np.float32(tolerance or EDITS_MAX))  # rounded as in Lucene
     return min(EDITS_MAX, int((1 - number) * length if 0 < number < 1 else number))
