@@ -5,7 +5,7 @@
   texts into ``passages``. A commit's rows are ``prepared`` before it takes the writer lock.
 - Search: ``query_syntax`` parses a ``query``, with ``query_words`` for the operators within a word. ``matching``
   evaluates it, ``corpus`` gives postings and statistics, ``links`` the neighbours of rows, and ``scoring`` finds the
-  best ones, with the ``ceilings`` of common terms.
+  best ones, with the ``ceilings`` of common terms. ``phrases`` steps over the parts of identifiers.
 - Patterns: ``patterns`` finds the rows with matching written words. ``regex_syntax`` makes an ``automaton``, which runs
   over the ``letters`` of a vocabulary.
 - Analysis: ``analyzer`` names the analyzers of ``analysis``, which use ``tokens``, ``unspaced``, ``stop_words``,

@@ -85,6 +85,10 @@ class Analyzer:
         """Return the terms that are adjacent in every text that contains this one."""
         return looked_up(self._terms, self._split(text)) if len(text) <= PIECE else self._analysed(text)[0]
 
+    def words(self, text: str) -> list[tuple[str, Terms]]:
+        """Return the tokens of a short text that are indexed, each with its terms."""
+        return [(token, terms) for token in self._split(text) if (terms := self._terms[token])]
+
     def spelled(self, text: str) -> str:
         """Fold the case of normalised text, and its accents if this analyzer ignores them."""
         text = self._lower(text)

@@ -21,7 +21,7 @@ from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.core.footprint import ENTRY_BYTES
 from memoradb.core.pieces import slices, spend
 
-from .segment import Numbers
+from .segment import Numbers, WordEnds
 from .table import Version
 
 K1: Final = 1.2
@@ -249,12 +249,12 @@ class Corpus:
         """Return the postings of consecutive terms in one or more fields."""
         return self.weighed(f'"{" ".join(terms)}"', fields, [self.occurrences(terms, field) for field in fields])
 
-    def occurrences(self, terms: Sequence[str], field: int, slop: int = 0) -> Counts:
+    def occurrences(self, terms: Sequence[str], field: int, slop: int = 0, word_ends: WordEnds | None = None) -> Counts:
         """Count a phrase in a field. An occurrence that needs up to ``slop`` moves counts less for each."""
         tokens, segments = self.tokens(terms, field), self.version.segments
         if slop:
             return self.summed((rows, 1 / (1 + moves)) for rows, moves in (s.within(tokens, slop) for s in segments))
-        rows = np.concatenate([_NO_ROWS, *(segment.phrase(tokens) for segment in segments)])
+        rows = np.concatenate([_NO_ROWS, *(segment.phrase(tokens, word_ends) for segment in segments)])
         return np.unique(rows.compress(rows < self.version.count).astype(np.int32), return_counts=True)
 
     def summed(self, parts: Iterable[Counts]) -> Counts:

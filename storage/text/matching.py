@@ -16,6 +16,7 @@ from memoradb.core.pieces import checked, paced
 from ..graph.bitmaps import bitmap_of, contained
 from .analysis import is_unspaced
 from .corpus import Corpus, Postings
+from .phrases import Phrase
 from .query import Group, Query, Term
 from .settings import Settings
 from .stream import Stream
@@ -114,13 +115,16 @@ class Matcher:
         corpus, analyze = self._corpus, self._settings.analyze
         if len(terms := analyze.phrase(text)) <= 1:
             return terms
+        name = f'"{" ".join(terms)}"'
+        if not slop and self._settings.spelling.splits and len(text) <= PIECE:
+            return [Phrase(text, analyze, corpus).postings(name, fields)]
         if not slop:
             return [corpus.phrase(terms, fields)]
         # An unspaced character has two terms, and any word may stand in the place of a stop word.
         stop_words = sum(map(analyze.is_stop_word, checked(self._settings.spelling.wholes(text))))
         moves = slop * (2 if is_unspaced(text) else 1) + stop_words
         lists = [corpus.occurrences(terms, field, moves) for field in fields]
-        return [corpus.weighed(f'"{" ".join(terms)}"~{slop}', fields, lists)]
+        return [corpus.weighed(f"{name}~{slop}", fields, lists)]
 
     def _of_whole_words(self, text: str, fields: Sequence[int]) -> Iterator[str | Postings]:
         """Yield what finds each word or all of its parts in a row, so that ``-acme.com`` spares ``other.com``."""

@@ -5,7 +5,7 @@ A token is ``term number * fields + field number``. The text order serves phrase
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from functools import cached_property
 from typing import Any, Final, TypeAlias
 
@@ -130,7 +130,7 @@ class Segment:
 
         As in Lucene, each occurrence of a token implies a start of the phrase, and these may differ by ``slop``.
         """
-        rows = self._rarest(wanted)[1]
+        rows = self._rows_of_rarest(wanted)
         edges, places = ragged_positions(self.starts, rows - self.first)
         tokens, sequence = self.tokens.take(places), wanted.tolist()
         # A position has its row in the upper half, so that no distance reaches from one row to another.
@@ -149,26 +149,37 @@ class Segment:
             starts, moves, taken = starts[is_near], moves[is_near], taken[is_near]
         return starts >> 32, moves
 
-    def _rarest(self, wanted: Numbers) -> tuple[int, Numbers]:
-        """Return the position of the token that the fewest rows have, and these rows."""
+    def _rows_of_rarest(self, wanted: Numbers) -> Numbers:
+        """Return the rows with that token which the fewest rows have."""
         inverted = self.inverted()
         begins, ends = inverted.offsets.take(inverted.keys.searchsorted((wanted, wanted + 1)))
         rarest = int((ends - begins).argmin())
-        return rarest, inverted.rows[begins[rarest] : ends[rarest]]
+        return inverted.rows[begins[rarest] : ends[rarest]]
 
-    def phrase(self, wanted: Numbers) -> IntArray:
+    def phrase(self, wanted: Numbers, word_ends: WordEnds | None = None) -> IntArray:
         """Return the row of each occurrence of a sequence of tokens, ascending."""
-        rarest, rows = self._rarest(wanted)
+        rows = self._rows_of_rarest(wanted)
         if 16 * len(rows) > len(self.starts):  # comparing all tokens is faster than gathering those of the rows
-            places = np.flatnonzero(self.tokens == wanted[rarest]) - rarest
+            places = np.flatnonzero(self.tokens == wanted[0])
         else:
             places = ragged_positions(self.starts, rows - self.first)[1]
-        places = places[slice(*places.searchsorted((0, len(self.tokens) - len(wanted) + 1)))]
-        for offset, token in enumerate(wanted):
-            check_cancelled()
-            places = places.compress(self.tokens.take(places + offset) == token)
-        after = self.starts.searchsorted(places, "right")
-        return after.compress(places + len(wanted) <= self.starts.take(after)) + (self.first - 1)
+            places = places.compress(self.tokens.take(places) == wanted[0])
+        for previous, token in enumerate(wanted[1:]):
+            if not len(places):
+                break
+            places = self.following(places if word_ends is None else word_ends(self, previous, places), token)
+        return self.starts.searchsorted(places, "right") + (self.first - 1)
+
+    def following(self, places: IntArray, token: int) -> IntArray:
+        """Return the places of a token that directly follow some ``places`` in the same row."""
+        check_cancelled()
+        after = places + 1
+        after = after.compress(self.tokens.take(after, mode="clip") == token)
+        return after.compress(self.starts.take(self.starts.searchsorted(after)) != after)
+
+
+WordEnds: TypeAlias = Callable[[Segment, int, IntArray], IntArray]
+"""Given the number of a phrase's word and the places of its token, returns the places at which that word may end."""
 
 
 def extended(segments: Sequence[Segment], new: Segment) -> tuple[Segment, ...]:

@@ -153,3 +153,13 @@ def test_a_pattern_costs_no_python_call_per_word_and_a_fuzzy_word_is_compared_wi
             sys.setprofile(None)
             assert events.count("call") < len(words) / 5
     assert len(compared) < len(words) / 100
+
+
+@pytest.mark.parametrize("word", ["GitHub", "iPhone", "LinkedIn", "parseISODates", "get_userName2", "ÜberMäßig"])
+def test_a_phrase_is_found_whatever_its_capitals(word):
+    spellings = [word, word.lower(), word.capitalize()]
+    texts = [f"use {spelling} daily" for spelling in spellings]
+    others = [f"use {word} not daily", f"use {word} {word} daily", f"use {word}", "daily"]
+    with indexed(texts + others) as db:
+        for text in texts:
+            assert sorted(found(db, f'"{text}"')) == [0, 1, 2], text
