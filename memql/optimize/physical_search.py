@@ -11,9 +11,9 @@ from memoradb.storage.view import Element, IndexKind
 
 from ..cost.evaluation import evaluation_ns
 from ..exec.runtime.operator import Alternative, Estimate, Operator
+from ..exec.scans.fusion import FUSED_HITS_MIN
 from ..exec.scans.search import KINDS, Search, SearchAmong
 from ..exec.scans.search_filter import MATCHING_GUESS, Condition, SearchCosts
-from ..exec.scans.search_request import FUSED_HITS_MIN
 from ..kernels.compile import compile_predicate
 from ..plan import expr as e
 from ..plan import nodes

@@ -20,6 +20,9 @@ from memoradb.storage.view import Scored, TextQuery
 if TYPE_CHECKING:
     from .search_request import Probe
 
+FUSED_HITS_MIN: Final = 50
+"""The hits that each index offers to a fusion, unless LIMIT is larger."""
+
 RANK_OFFSET: Final = 60
 """The constant of reciprocal rank fusion (Cormack, Clarke and Büttcher 2009)."""
 
@@ -38,18 +41,32 @@ def probes_for(method: str, probes: list[Probe]) -> list[Probe]:
     return [_without_stop_words(probe) for probe in probes]
 
 
+def hits_to_fetch(method: str, limit: int | None) -> int | None:
+    """Return how many hits to ask each index for. One more than its offer shows whether the last rank is shared."""
+    size = _offer_size(limit)
+    return size + 1 if size and method == "RANK" else size
+
+
+def _offer_size(limit: int | None) -> int | None:
+    return limit and max(limit, FUSED_HITS_MIN)
+
+
 def fused(
-    method: str, probes: Sequence[Probe], offers: Sequence[Scored], limit: int | None
+    method: str, probes: Sequence[Probe], fetched: Sequence[Scored], limit: int | None
 ) -> tuple[IntArray, FloatArray, FloatArray]:
     """Return the slots and scores of the best candidates, and their shares with a row for each probe."""
-    slots = distinct(np.concatenate([offer.slots for offer in offers]))
+    size = _offer_size(limit)
+    slots = distinct(np.concatenate([hits.slots[:size] for hits in fetched]))
     shares = np.zeros((len(probes), len(slots)))
-    for probe, offer, share in zip(probes, offers, shares, strict=True):
-        if not len(offer.slots):
+    for probe, hits, share in zip(probes, fetched, shares, strict=True):
+        scored = Scored(hits.slots[:size], hits.scores[:size])
+        if not (offered := len(scored.slots)):
             continue
-        scored = offer if len(offer.slots) == len(slots) else probe.best(len(slots), bitmap_of(slots))
+        ends_in_a_tie = len(hits.slots) > offered and hits.scores[-1] == hits.scores[-2]
+        if offered < len(slots) and (method != "RANK" or ends_in_a_tie):
+            scored = probe.best(len(slots), bitmap_of(slots))
         if method == "RANK":
-            values = _reciprocal_ranks(scored.scores, len(offer.slots))
+            values = _reciprocal_ranks(scored.scores, offered)
         elif _is_text(probe):
             values = scored.scores / (scored.scores[0] or 1.0)
         elif method == "SCORE":

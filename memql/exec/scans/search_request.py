@@ -36,12 +36,9 @@ from ...plan.nodes import Ranking, SearchArm
 from ...plan.properties import expressions_of
 from ...syntax.suggest import did_you_mean
 from ..runtime.context import Context
-from .fusion import fused, probes_for
+from .fusion import fused, hits_to_fetch, probes_for
 from .index_contents import explain_no_hits
 from .text_syntax import explain_syntax
-
-FUSED_HITS_MIN: Final = 50
-"""The hits that each index offers to a fusion, unless LIMIT is larger."""
 
 EXPLAINED_ROWS: Final = 1_024
 """The rows in a batch with parts or passages, which are built one by one."""
@@ -225,8 +222,8 @@ class Ranker:
         groups: dict[tuple[str, float, int | None], list[Probe]] = {}
         for request in requests:
             count = request.limit
-            if count and self._ranking.fusion is not None:
-                count = max(count, FUSED_HITS_MIN)
+            if self._ranking.fusion is not None:
+                count = hits_to_fetch(self._ranking.fusion, count)
             for probe in request.probes:
                 groups.setdefault((probe.index.name, probe.effort, count), []).append(probe)
         offers = {}
