@@ -365,13 +365,7 @@ def test_without_pyarrow_the_error_says_what_to_install(db, monkeypatch):
     assert "Install the extra `arrow` with: " in (caught.value.hint or "")
 
 
-def test_a_load_that_stores_nothing_leaves_no_constraint(db):
-    with pytest.raises(UniqueViolation, match="Nothing was loaded"):
-        db.import_nodes("P", {"id": [1, 1]}, key="id")
-    assert len(db.import_nodes("P", {"id": [1, 1]})) == 2
-
-
 def test_a_key_that_repeats_can_be_left_out_as_the_hint_says(db):
-    with pytest.raises(UniqueViolation, match="leave `key` out"):
+    with pytest.raises(UniqueViolation, match=r"(?s)Nothing was loaded.*leave `key` out"):
         db.import_nodes("P", {"id": [1, 1]}, key="id")
     assert len(db.import_nodes("P", {"id": [1, 1]})) == 2
