@@ -37,7 +37,7 @@ from bench.public.run import ENGINES
 from bench.real import run as real_graphs
 from bench.real import twins
 from bench.report import ROUNDS
-from bench.retrieval import beside, libraries, ranking
+from bench.retrieval import beside, fusion, libraries, ranking
 from bench.saved import RESULTS, load, save
 from bench.small.run import MEASURES, cell_name
 from bench.small.table import CONDITIONS, STATEMENTS
@@ -271,6 +271,7 @@ def main() -> None:
         "items": lambda: items.table(options.stores),
         "libraries": libraries.table,
         **beside.TABLES,
+        "fusion": fusion.table,
         "ranking": ranking.table,
         "small": small,
         "sizes": sizes,
