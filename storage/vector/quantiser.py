@@ -126,7 +126,7 @@ class Quantiser(Struct, frozen=True):
             scaled = (points - self.centre) / np.float32(self.step)
         return scaled.clip(-SCALED_MAX, SCALED_MAX, out=scaled)
 
-    def rounded(self, scaled: Points) -> tuple[NDArray[Any], NDArray[np.float32]]:
+    def rounded(self, scaled: NDArray[Any]) -> tuple[NDArray[Any], NDArray[np.float32]]:
         """Return the codes of scaled points and their errors in steps, which are infinite beyond ``SCALED_MAX``."""
         codes = np.rint(scaled).clip(-CODE_MAX, CODE_MAX) if self.dtype == np.int8 else scaled
         errors = np.where(squares(scaled) < SCALED_MAX**2 / 2, np.sqrt(squares(scaled - codes)), np.float32(np.inf))

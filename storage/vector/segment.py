@@ -31,8 +31,8 @@ FILE_BYTES: Final = 2 << 20
 LINKED_ROWS: Final = 64
 """Members inserted into a graph in one call, which takes some 20 ms."""
 
-WALKED_RESULTS: Final = 1_024
-"""Results fetched from a graph in one call, which takes some 5 ms."""
+WALKED_RESULTS: Final = 4_096
+"""Results fetched from a graph in one call, which takes some 20 ms."""
 
 JUDGED_RANK: Final = 10
 """The neighbour by whose distance a search is judged, whatever its ``k``. That of the first varies too much."""

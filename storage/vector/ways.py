@@ -30,12 +30,12 @@ from .quantiser import differing_signs
 from .segment import JUDGED_RANK, Allowed, Segment, kth
 from .shortlist import Goal, Shortlist
 
-CONTRAST: Final = 1.045
-"""The ratio of the distances of a graph's last and tenth results from which they are trusted. On vectors of real text,
-recall is 0.99 above it, and 0.9 below."""
+CONTRAST: Final = 0.05
+"""The share by which the last of ``EF_MIN`` results must be farther away than the tenth for a walk to be trusted. On
+vectors of real text, recall is 0.99 above it, and 0.92 below."""
 
 FLATNESS: Final = 1.06
-"""The same ratio within the first ``EF_MIN`` results, above which a query is not remote. Random ones stay below."""
+"""The ratio of the same two distances above which a query is not remote. Random queries stay below it."""
 
 WIDENING: Final = 48
 """What a second walk adds to a graph's width. It finds about two in three of the neighbours that the first missed."""
@@ -87,6 +87,7 @@ def search(scope: Sequence[tuple[Segment, Allowed]], shortlists: Sequence[Shortl
 def _repeat_doubtful(segment: Segment, allowed: Allowed, walks: list[_Walk], goal: Goal) -> None:
     """Search again for the queries whose walks may have missed neighbours. Signs do badly on those too."""
     scanned, widened = [], []
+    trusted = 1 + CONTRAST * sqrt(EF_MIN / segment.ef)  # after a wide walk, a second one costs more and adds less
     for walk in walks:
         shortlist = walk.shortlist
         tenth = shortlist.tenth / segment.quantiser.step
@@ -94,7 +95,7 @@ def _repeat_doubtful(segment: Segment, allowed: Allowed, walks: list[_Walk], goa
             scanned.append(shortlist)
         elif walk.is_blurred:
             widened.append(shortlist)
-        elif walk.last < CONTRAST * tenth and walk.last < segment.usual.contrast * tenth:
+        elif walk.last < trusted * tenth and walk.last < segment.usual.contrast * tenth:
             if tenth > CLOSENESS * _arbitrary(segment, shortlist.probe(segment)):
                 widened.append(shortlist)
     if widened:
