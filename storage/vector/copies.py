@@ -14,6 +14,7 @@ from numpy.typing import NDArray
 from memoradb.core.arrays import first_places, largest
 from memoradb.core.columns import IntArray
 from memoradb.core.footprint import array_bytes
+from memoradb.core.rng import SeededRandom
 
 from .quantiser import STEP_BYTES, pieces
 
@@ -55,7 +56,7 @@ def originals(codes: NDArray[Any]) -> IntArray:
     """
     octets = codes.view(np.uint8)
     step = STEP_BYTES // octets.shape[1]
-    weights = np.random.default_rng(0).integers(1 << 40, size=octets.shape[1])
+    weights = np.frombuffer(SeededRandom(0).bytes(4 * octets.shape[1]), "<u4").astype(np.int64)
     hashes = np.concatenate([np.einsum("ij,j->i", piece, weights) for piece in pieces(octets, step)])
     distinct, places = first_places(hashes)
     first = places[distinct.searchsorted(hashes)]
