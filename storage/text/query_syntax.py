@@ -127,7 +127,9 @@ def read(text: str, mode: Mode, fields: Container[str] | None) -> Reading:
     except ArgumentError as error:
         if is_strict:
             raise
-        return Reading(plain, None if words.is_prose else f"{error.message} The whole query is read as plain words.")
+        if words.is_prose and not text.rstrip().endswith("*"):  # a search box appends that star
+            return Reading(plain)
+        return Reading(plain, f"{error.message} The whole query is read as plain words.")
     if not any(map(text.__contains__, _OPERATORS)) and query == Group(should=tuple(map(Term, text.split()))):
         query = plain  # analyzers tell the language from the whole text, or take that as a keyword
     if ranges := [found for piece in pieces(text) if " TO " in piece for found in re.findall(_RANGE, piece)]:

@@ -163,3 +163,8 @@ def test_a_phrase_is_found_whatever_its_capitals(word):
     with indexed(texts + others) as db:
         for text in texts:
             assert sorted(found(db, f'"{text}"')) == [0, 1, 2], text
+
+
+@pytest.mark.parametrize("query", ["(comp*", '"comp*', "--comp*"])
+def test_a_malformed_query_does_not_lose_its_star_silently(db, query):
+    assert remarks(db, query, SEARCH)
