@@ -36,9 +36,10 @@ from memoradb.core.errors import (
     ReadOnlyDatabase,
 )
 from memoradb.core.forks import reset_in_children
-from memoradb.core.limits import HISTORY_MEMORY_BYTES, HISTORY_VIEW_BYTES, SEGMENT_BYTES
+from memoradb.core.garbage import collect_all
+from memoradb.core.limits import CHECKPOINT_LOG_BYTES, HISTORY_MEMORY_BYTES, HISTORY_VIEW_BYTES, SEGMENT_BYTES
 from memoradb.core.lock_file import DirectoryLock
-from memoradb.core.mappings import is_blocked, unmap_unused
+from memoradb.core.mappings import is_blocked
 from memoradb.core.origin import PROGRAM, Origin
 from memoradb.core.rng import Random, SystemRandom
 from memoradb.core.spaces import Spaces
@@ -217,6 +218,8 @@ class Engine:
             self.checkpointer.memory = self.memory
             assert self.space is not None
             self.space.on_low = self.checkpointer.sweep_soon
+            self.space.tail_bytes = self.checkpointer.tail_bytes
+            self.space.on_long_tail = self.checkpointer.checkpoint_soon
         self._purger: Purger | None = None
         self._making_purger = threading.RLock()
         self._set_up_purger: Callable[[Purger], None] = lambda _: None
@@ -327,6 +330,8 @@ class Engine:
             raise
         if store.position > checkpoint and engine.checkpointer is not None:
             engine.checkpointer.add_replay(recovery_ns)
+            if spare_bytes(vfs, path) < 2 * CHECKPOINT_LOG_BYTES:  # ``DiskSpace`` keeps no room for the replayed log
+                engine.checkpointer.checkpoint_soon()
         if background and engine._idle is not None and engine.checkpointer is not None:
             engine._idle.start()
             engine.start_background()
@@ -589,6 +594,8 @@ class Engine:
                 self._idle.touch()
             if self.checkpointer is not None:
                 self.checkpointer.touch()
+                if wait:
+                    self.checkpointer.throttle()
         return committed
 
     def submit(self, transaction: Transaction) -> Committed:
@@ -1018,8 +1025,9 @@ class Engine:
                         self._sequencer.close()
 
     def _unmap(self) -> None:
-        """Let go of the files where mappings block them. A read that is still running keeps its own until it ends."""
-        if self.path is None or not is_blocked(self.path):
+        """Let go of the files if mappings block them or their space. A running read keeps its own until it ends."""
+        is_full = self.space is not None and self.space.is_low  # a removed file keeps its space while it is mapped
+        if self.path is None or not (is_full or is_blocked(self.path)):
             return
         with suppress(MemoraDBError):  # a commit that waits for its sync must not find the store replaced
             self.await_commit(self.store, self.store.position)
@@ -1030,7 +1038,7 @@ class Engine:
             self.checkpointer.replace_store(self.store, None)
         self.history.forget()
         self.drop_caches()
-        unmap_unused(self.path)
+        collect_all()
 
 
 def _with_origin(transaction: _T, origin: Origin | None) -> _T:

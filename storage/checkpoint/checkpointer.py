@@ -1,7 +1,7 @@
 """Writes checkpoints and compacts adjacency while transactions continue.
 
     pack      once after an upgrade, move vectors out of list columns, taking the writer lock for each piece
-    reclaim   rebuild the columns with many unused values, taking the writer lock only to install each
+    reclaim   give up unused values, and copy the others of wasteful files and columns as far as there is room
     fold      merge large adjacency deltas into new bases, taking the writer lock only to install each
     pin       capture the latest state under the lock, then wait until it is committed
     write     write sections and manifest without the lock; undo supplies values overwritten in the meantime
@@ -35,14 +35,26 @@ from memoradb.core.errors import ConsensusError, CorruptionError, SnapshotTooOld
 from memoradb.core.heap import give_back_freed_memory
 
 from ..background import BackgroundFailures
+from ..disk.reserve import spare_bytes
 from ..disk.vfs import Vfs
 from ..log.place import LogPlace, place_before
 from ..log.segment import segment_numbers
+from ..properties.budget import Budget
+from ..properties.pieces import BULK_BYTES
 from ..properties.reclaim import reclaim
 from .contents import Pin, dump, installing
 from .files import Written, write_checkpoint
 from .inventory import Inventory
-from .manifest import DENSE_FORMAT, FORMAT, KEPT, Manifest, newest_manifests, read_manifest, verify_checkpoint
+from .manifest import (
+    DENSE_FORMAT,
+    FORMAT,
+    KEPT,
+    UNBOUNDED_FORMAT,
+    Manifest,
+    newest_manifests,
+    read_manifest,
+    verify_checkpoint,
+)
 from .retention import HistoryPoint, Retention, SteadyTime
 from .thinning import OLD_MAX, Summary, thinned
 
@@ -70,7 +82,7 @@ TAKEOVER_SPACING_US: Final = 8_000_000
 """Minimum time between early checkpoints. Bounds their cost, and keeps one older than the log that a retry searches."""
 LARGE_STORE_NODES: Final = 10_000
 """Nodes from which closing may leave a short tail of the log. A checkpoint rewrites the last chunk of each changed
-column, which is 4 MB for this many memories, and up to 50 MB for more."""
+column, which is 4 MB for this many memories."""
 SHORT_TAIL_COMMITS: Final = 32
 SHORT_TAIL_BYTES: Final = 1 << 18
 SHORT_TAIL_REPLAY_NS: Final = 250_000_000
@@ -79,6 +91,10 @@ SPACING_BYTES: Final = 64 << 20
 """Minimum bytes of log between old checkpoints that are retained; see ``thinning``."""
 SPACING_TRANSACTIONS: Final = 50_000
 """Transactions between old checkpoints that are retained, if reached before ``SPACING_BYTES``."""
+CROWDING_SHARE: Final = 8
+"""Files that only an old checkpoint has crowd the disk if they exceed one part in this many of its spare room."""
+THROTTLE_SECONDS: Final = 1.0
+"""The longest that one commit waits for a checkpoint on a disk that is filling up."""
 FIRST_SWEEP_NS: Final = 1_000_000_000
 """Nanoseconds from opening to the first sweep, so that it does not slow the first statements."""
 SWEEP_NS: Final = 60_000_000_000
@@ -174,6 +190,9 @@ class Checkpointer:
         """Estimated time to replay the commits since the latest checkpoint began."""
         self._lacks_index = False
         """Whether an index was built since the latest checkpoint began."""
+        self._has_room = threading.Event()
+        """Cleared from ``checkpoint_soon`` until a checkpoint has ended."""
+        self._has_room.set()
         self._expects_takeover = False
         self._time_at_last_us = 0
         self._shipping: Shipping | None = None
@@ -217,6 +236,7 @@ class Checkpointer:
             or self._store.position - self._position_at_last > limits.CHECKPOINT_LOG_RECORDS
             or self._replay_ns > limits.CHECKPOINT_REPLAY_MS * 1_000_000
             or self._lacks_index
+            or not self._has_room.is_set()
             or self._has_long_tail()
             or (
                 self._expects_takeover
@@ -282,6 +302,21 @@ class Checkpointer:
             self._position_at_last = self._store.position
             if not isinstance(error, StorageError | SnapshotTooOld | ConsensusError):
                 raise
+
+    def tail_bytes(self) -> int:
+        """Return the size of the log since the latest checkpoint, which is about what the next one adds."""
+        return self._writer.bytes - self._bytes_counted
+
+    def checkpoint_soon(self) -> None:
+        """Make a checkpoint due, because a later one might not fit on the disk."""
+        if not self._failures.is_failing("checkpoint"):
+            self._has_room.clear()
+            self._wanted.set()
+
+    def throttle(self) -> None:
+        """After a commit, wait for that checkpoint. Otherwise a fast writer would be refused while there is room."""
+        if self._thread is not None and not self._has_room.is_set():
+            self._has_room.wait(THROTTLE_SECONDS)
 
     def sweep_soon(self) -> None:
         """Make a sweep due, because the disk is nearly full."""
@@ -366,6 +401,7 @@ class Checkpointer:
         try:
             yield
         finally:
+            self._has_room.set()
             self._working.release()
 
     def checkpoint(
@@ -376,18 +412,43 @@ class Checkpointer:
         ``check`` may raise to abandon the checkpoint before its manifest is written. With ``is_forced``, one is written
         even without changes. One that a user has asked for ``borrows`` from the disk's reserve; see ``spare_bytes``.
 
+        If there is too little room to reclaim all space at once, further checkpoints follow while they free some.
+
         Raises:
             DiskFull: there is no space; the log still holds all data.
             ReadOnlyDatabase: the log writer has stopped.
             SnapshotTooOld: concurrent writes exceeded the undo limit.
         """
+
+        def rest() -> None:
+            check()
+            self.give_way()
+
+        # The changes come first, and their size is not known. On a nearly full disk, copies wait for the next round.
+        budget = self._budget(borrows, limits.CHECKPOINT_LOG_BYTES, rest)
+        latest = self._checkpoint(check, is_forced, borrows, budget)
+        rounds = KEPT if budget.has_granted or not budget.fits(budget.refused_bytes) else 0
+        least_refused = budget.refused_bytes
+        while rounds and budget.refused_bytes:
+            budget = self._budget(borrows, self.tail_bytes(), rest)
+            latest = self._checkpoint(check, False, borrows, budget) or latest
+            rounds -= 1
+            if budget.refused_bytes < least_refused:
+                least_refused, rounds = budget.refused_bytes, KEPT  # the replaced files go after that many
+        return latest
+
+    def _budget(self, borrows: bool, changed_bytes: int, rest: Callable[[], None]) -> Budget:
+        memory_bytes = math.inf if self.memory is None else self.memory.free_bytes
+        return Budget(spare_bytes(self._vfs, self._path, borrows) - changed_bytes, memory_bytes, rest)
+
+    def _checkpoint(self, check: Callable[[], None], is_forced: bool, borrows: bool, budget: Budget) -> Manifest | None:
         with uninterrupted(), self._turn(check):
             if not self._writer.takes_checkpoints:
                 return None
             is_short, self._is_urgent = self._is_urgent, False
             self._writer.check_in_place()
             self._pack(check)
-            self._reclaim(check)
+            self._reclaim(budget)
             if self._checkpointed == self._store.position and not (is_short or is_forced or self._lacks_index):
                 if not self.retention.is_all and self._shipping is None:
                     self._forget()
@@ -398,7 +459,7 @@ class Checkpointer:
                 if self._shipping is not None:
                     self._shipping.prepare(self._store)
                 point = self._writer.point_at(self._store.position)
-                pin = Pin(self._store, self.format())
+                pin = Pin(self._store, self.format(), budget)
                 replay_ns, lacked_index = self._replay_ns, self._lacks_index
                 self._replay_ns, self._lacks_index = 0, False
                 members = self._members()
@@ -429,6 +490,8 @@ class Checkpointer:
             self._log_bytes_known = written.manifest.log_bytes
             self._time_at_last_us = written.manifest.time_us
             self.count += 1
+            if budget.has_granted:  # the next checkpoint frees the replaced files, even without a commit
+                self._checkpointed = None
             self._writer.mark()
             if self._shipping is not None:
                 self._shipping.wake()
@@ -502,25 +565,18 @@ class Checkpointer:
                     self.give_way()
                 self._checkpointed = None
 
-    def _reclaim(self, check: Callable[[], None]) -> None:
+    def _reclaim(self, budget: Budget) -> None:
         """Free the property values that no snapshot can read. Past states come from earlier checkpoints and the log."""
         if self.format() <= DENSE_FORMAT:
             return
-
-        def rest() -> None:
-            check()
-            self.give_way()
-
         store = self._store
         with self._lock:
             store.prune()
             unreadable = {element: store.unreadable(element) for element in store.columns}
-        room_bytes = math.inf if self.memory is None else self.memory.free_bytes
         for element, dead in unreadable.items():
             for column in list(store.columns[element].values()):
                 with suppress(CorruptionError):  # as in ``_pack``
-                    if reclaim(column, dead, room_bytes, self._lock, rest):
-                        room_bytes -= column.memory_bytes
+                    if reclaim(column, dead, budget, self._lock, self.format() > UNBOUNDED_FORMAT):
                         self._checkpointed = None
                         store.key_indexes[element].clear()
 
@@ -583,8 +639,8 @@ class Checkpointer:
             self._verify(checkpoints[-1].number)
         self._inventory.collect(checkpoints, kept)
         sizes = [sum(checkpoint.sizes) for checkpoint in checkpoints[-KEPT:]]
-        if sizes[0] > 2 * sizes[-1]:  # the next checkpoint replaces this fallback, even without a commit
-            self._checkpointed = None
+        if sizes[0] - sizes[-1] > min(sizes[-1], BULK_BYTES) or self._crowding_bytes(checkpoints[-KEPT:])[0]:
+            self._checkpointed = None  # the next checkpoint replaces this fallback, even without a commit
         if not self.retention.is_all:
             self._writer.forget(horizon)
         # Encrypted files do not compress, and shipped ones might have to be fetched first.
@@ -599,10 +655,22 @@ class Checkpointer:
             self._vfs.sync_directory(f"{self._path}/metadata")
             self._verified = number
 
+    def _crowding_bytes(self, checkpoints: list[Summary]) -> list[int]:
+        """Return the size of each checkpoint's files that the newest lacks, or 0 if the disk has ample room.
+
+        These count towards a history's size. A delete adds too little to the log to push the deleted data out of it.
+        """
+        spare, sizes = spare_bytes(self._vfs, self._path) // CROWDING_SHARE, list[int]()
+        for checkpoint in checkpoints:
+            size = checkpoint.bytes_beyond(checkpoints[-1]) if sum(checkpoint.sizes) > spare else 0
+            sizes.append(size if size > spare else 0)
+        return sizes
+
     def _horizon(self, checkpoints: list[Summary]) -> int:
         """Return the oldest position to keep readable: 0 for the whole log, otherwise a checkpoint's position."""
         end = self._log_bytes + self._writer.bytes - self._bytes_counted
-        points = [HistoryPoint(c.position, c.time_us, end - c.log_bytes) for c in checkpoints]
+        crowding = zip(checkpoints, self._crowding_bytes(checkpoints), strict=True)
+        points = [HistoryPoint(c.position, c.time_us, end - c.log_bytes + size) for c, size in crowding]
         is_whole = self._writer.is_whole and not any(c.is_foreign for c in checkpoints)
         if is_whole:
             points.insert(0, HistoryPoint(0, 0, end))

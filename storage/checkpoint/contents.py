@@ -23,6 +23,7 @@ from memoradb.core.serde import decode, encode
 from ..disk.section import Section, chunks_of
 from ..graph.slots import RelationshipTable
 from ..index.rebuilt import RebuiltIndex
+from ..properties.budget import Budget
 from ..properties.stored import PinnedColumns, load_columns
 from ..store.graph_store import GraphStore
 from ..store.requests import RequestTable
@@ -30,7 +31,7 @@ from ..store.search_indexes import is_fulltext, is_vector
 from ..store.snapshot import Snapshot
 from ..view import ERASURES, Element, IndexDefinition, IndexKind, definition_from_value, definition_to_value
 from .adjacency import AdjacencyPin, load_adjacency
-from .manifest import DENSE_FORMAT, FORMAT, TERMS_ONLY_FORMAT, UNSPLIT_IDS_FORMAT
+from .manifest import DENSE_FORMAT, FORMAT, TERMS_ONLY_FORMAT, UNBOUNDED_FORMAT, UNSPLIT_IDS_FORMAT
 
 _FOLDERS: Final = {Element.NODE: "nodes", Element.RELATIONSHIP: "edges"}
 _ROWS: Final = "edges/rows"
@@ -41,14 +42,15 @@ _ROWS_A_STEP: Final = 32
 class Pin:
     """The latest state of a store, captured for a checkpoint. Create it under the writer lock."""
 
-    def __init__(self, store: GraphStore, format: int = FORMAT) -> None:
+    def __init__(self, store: GraphStore, format: int = FORMAT, budget: Budget | None = None) -> None:
         self.store = store
         self.format = format
         """The format of the checkpoint's manifest, which decides the layout of its sections."""
         self.snapshot: Snapshot = store.pin()
         self.next_ids = {element: store.table(element).next_id for element in Element}
+        is_dense, is_bounded = format <= DENSE_FORMAT, format > UNBOUNDED_FORMAT
         self.columns = [
-            PinnedColumns(folder, store.columns[element], self.snapshot.position, format <= DENSE_FORMAT)
+            PinnedColumns(folder, store.columns[element], self.snapshot.position, is_dense, is_bounded, budget)
             for element, folder in _FOLDERS.items()
         ]
         self.types = store.live_by_type.pinned()

@@ -30,6 +30,8 @@ FORMAT = 6
 """Members of a cluster exchange checkpoints, and so write an earlier format until all of them can read this one."""
 TERMS_ONLY_FORMAT = 5
 """The last format in which full-text indexes have no written words."""
+UNBOUNDED_FORMAT = 5
+"""The last format in which the files of a property have a fixed number of values, however long these are."""
 UNSPLIT_IDS_FORMAT = 4
 """The last format in which the ids of all nodes are in one section, and those of all relationships in another."""
 DENSE_FORMAT = 3

@@ -58,6 +58,11 @@ class Summary(Struct, frozen=True):
             array("q", (file.size for file in manifest.files)),
         )
 
+    def bytes_beyond(self, other: Summary) -> int:
+        """Return the size of the files that another checkpoint does not have."""
+        shared = set(other.paths)
+        return sum(size for path, size in zip(self.paths, self.sizes, strict=True) if path not in shared)
+
 
 def thinned(
     checkpoints: Sequence[Summary], horizon: int, retention: Retention, distance: Callable[[Summary, Summary], float]

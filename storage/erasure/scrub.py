@@ -1,8 +1,10 @@
 """Checkpoints without erased elements.
 
-Dictionaries, heaps and indexes keep values after their last use. They are rebuilt from the live values rather than
+Dictionaries and indexes keep values after their last use. They are rebuilt from the live values rather than
 patched, so that no structure needs to know of erasure. A full-text index is rebuilt from its rows of the live elements,
 which are the terms of the live values: analysing all texts again would take most of a purge's time.
+
+Of long values and vectors, only the files that have an unused value are rewritten; see ``properties.reclaim``.
 """
 
 from __future__ import annotations
@@ -24,6 +26,7 @@ from ..checkpoint.opener import open_store
 from ..disk.vfs import Vfs
 from ..index.index import Index
 from ..log.segment import segment_numbers
+from ..properties.reclaim import purge
 from ..store.apply import bury_nodes, bury_relationships
 from ..store.graph_store import GraphStore
 from ..store.search_indexes import is_fulltext
@@ -50,8 +53,7 @@ def scrub(store: GraphStore, rest: Callable[[], None] = lambda: None) -> GraphSt
     store.undo.prune(None)
     for element, columns in store.columns.items():
         for column in columns.values():
-            column.disown(store.table(element).dead)
-            column.rebuild(rest)
+            purge(column, store.table(element).dead, rest)
     store.indexes = {name: _rebuilt(store, old) for name, old in store.indexes.items()}
     store.refresh()
     return store

@@ -4,5 +4,6 @@ Start with ``column``. Its ``layout`` is a ``row_map`` from slots to rows, and t
 defines their physical representations and ``dictionary`` their string encoding. ``key_index`` finds an element's keys,
 ``reclaim`` frees unused values, and ``stored`` converts columns to checkpoint sections and back.
 ``overwrites`` keeps a column's old values, and ``undo`` decides when to drop them. Untyped values are written to
-checkpoints by ``pieces`` and read back lazily by ``pieced``. ``vector_heap`` holds vectors and lists of floats.
+checkpoints by ``list_writer``, as ``extents`` of ``pieces``, and read back lazily by ``pieced``. ``vector_heap`` holds
+vectors and lists of floats. ``budget`` limits how much one checkpoint copies.
 """

@@ -67,6 +67,8 @@ class PropertyColumn(ReadLater):
         self._on_owners = on_owners
         self._told_block = -1
         """A block of the key index in which the column is known to have an owner."""
+        self._is_bulky = False
+        """Whether a commit has found the values too large to rebuild. Later ones do not weigh them again."""
         self._written: BitMap | None = None
         """The slots that were written since a running rebuild began."""
 
@@ -249,7 +251,10 @@ class PropertyColumn(ReadLater):
 
     def _rebuild_if_filled(self) -> None:
         # Not left to checkpoints, which a store in memory lacks. The column has doubled, which pays for the copy.
-        if self._written is None and not self.needs_packing and self.is_filled(2):
+        if self._written is not None or self._is_bulky or self.needs_packing or not self.is_filled(2):
+            return
+        self._is_bulky = self.layout.is_bulky
+        if not self._is_bulky:
             with suppress(CorruptionError):  # damage in other values must not fail a commit
                 self.rebuild()
 

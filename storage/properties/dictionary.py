@@ -9,6 +9,7 @@ from __future__ import annotations
 import sys
 import threading
 import zlib
+from bisect import bisect_right
 from collections.abc import Iterator, Sequence
 from itertools import chain, compress, pairwise, repeat
 from typing import Any, Final, overload
@@ -23,9 +24,10 @@ from memoradb.core.footprint import ENTRY_BYTES
 from memoradb.core.pieces import HUGE, ITEMS, fair_step, paced_sorted, slices, utf8
 
 from ..disk.section import Section
+from .pieces import BOUNDED, BULK_BYTES, FILE_BYTES, cuts
 
 PART: Final = 1 << 13
-"""Number of strings per file."""
+"""Number of strings per file, unless they exceed ``FILE_BYTES``."""
 
 HOT_ASKED: Final = 32
 """Consecutive reads from one part after which the whole part is decoded, which is cheaper per string."""
@@ -34,7 +36,7 @@ HOT_STRIDE: Final = 6
 """The maximum mean distance between those reads. Sparser reads would use too few of the decoded strings."""
 
 PACKED_MIN: Final = 1 << 16
-"""Minimum number of strings to stay file-backed. Smaller dictionaries are fully decoded when used much."""
+"""Dictionaries with fewer strings, and at most ``BULK_BYTES``, are fully decoded when used much."""
 
 SEARCHES_MAX: Final = 64
 """Number of strings that are found by comparing all hashes, which take about as long as building a lookup."""
@@ -68,6 +70,15 @@ def unpack(section: Section, start: int = 0, stop: int | None = None) -> list[st
     return [text[a:b].decode("utf-8", "surrogatepass") for a, b in pairwise(offsets)]
 
 
+def _starts(parts: Sequence[Section], count: int) -> list[int]:
+    """Return the first code of each part, and then ``count``. A part records it if an earlier one is short."""
+    return [*(part.metadata.get("first", number * PART) for number, part in enumerate(parts)), count]
+
+
+def _file_bytes(*parts: Section) -> int:
+    return sum(part.file.size for part in parts if part.file)
+
+
 class _Hot:
     """The most recently read part, with its decoded strings once it has been read repeatedly."""
 
@@ -83,11 +94,11 @@ class _Hot:
 class PackedStrings(Sequence[str]):
     """A string sequence made of full file-backed parts followed by an in-memory tail."""
 
-    def __init__(self, parts: Sequence[Section], fresh: list[str]) -> None:
-        self._parts = parts
+    def __init__(self, parts: Sequence[Section], starts: list[int], fresh: list[str]) -> None:
+        self._parts, self._starts = parts, starts
         self._views: list[tuple[memoryview, memoryview] | None] = [None] * len(parts)
         self._hot = _Hot(-1)
-        self.packed = len(parts) * PART
+        self.packed = starts[-1]
         self.fresh = fresh
         self.searched: dict[str, int] = {}
 
@@ -109,13 +120,15 @@ class PackedStrings(Sequence[str]):
         if index < 0:
             index += len(self)
             return self[index]
-        part, place = divmod(index, PART)
+        part = bisect_right(self._starts, index) - 1
+        place = index - self._starts[part]
         hot = self._hot
         if hot.part == part:
             if hot.strings is not None:
                 return hot.strings[place]
             hot.asked += 1
-            if hot.asked > HOT_ASKED and abs(place - hot.first) <= HOT_STRIDE * hot.asked:
+            is_dense = hot.asked > HOT_ASKED and abs(place - hot.first) <= HOT_STRIDE * hot.asked
+            if is_dense and _file_bytes(self._parts[part]) <= BULK_BYTES:
                 hot.strings = unpack(self._parts[part])
                 return hot.strings[place]
         else:
@@ -131,13 +144,16 @@ class PackedStrings(Sequence[str]):
 
     def decode(self, codes: list[int]) -> list[str]:
         """Return the string for each code, without a call for each."""
-        views, packed, found = self._views, self.packed, list[str]()
+        views, starts, packed, found = self._views, self._starts, self.packed, list[str]()
         for code in codes:
             if code >= packed:
                 found.append(self.fresh[code - packed])
                 continue
-            offsets, text = views[code // PART] or self._view(code // PART)
-            place = code % PART
+            part = code // PART
+            if code >= starts[part + 1]:  # some parts are short
+                part = bisect_right(starts, code) - 1
+            offsets, text = views[part] or self._view(part)
+            place = code - starts[part]
             found.append(text[offsets[place] : offsets[place + 1]].tobytes().decode("utf-8", "surrogatepass"))
         return found
 
@@ -147,10 +163,10 @@ class PackedStrings(Sequence[str]):
     def search(self, string: str) -> int:
         """Return the code of ``string``, or -1, by comparing all hashes."""
         hashed = zlib.crc32(string.encode("utf-8", "surrogatepass"))
-        for number, part in enumerate(self._parts):
+        for start, part in zip(self._starts, self._parts, strict=False):
             for place in np.flatnonzero(part.arrays["hashes"] == hashed).tolist():
-                if self[number * PART + place] == string:
-                    return number * PART + place
+                if self[start + place] == string:
+                    return start + place
         return self.packed + self.fresh.index(string) if string in self.fresh else -1
 
     def hashes(self) -> NDArray[np.uint32]:
@@ -162,8 +178,7 @@ class _Unread(PackedStrings):
     """A small dictionary that is not decoded yet. Its first reads go directly to the files."""
 
     def __init__(self, parts: Sequence[Section], count: int) -> None:
-        super().__init__(parts, [])
-        self.packed = count  # the last part need not be full
+        super().__init__(parts, _starts(parts, count), [])  # the last part need not be full
         self.asked = 0
         self.decoded: list[str] = []
         """The first strings. They are decoded in steps, so that no single read pays for all."""
@@ -171,8 +186,9 @@ class _Unread(PackedStrings):
     def decode_until(self, stop: int) -> None:
         """Extend ``decoded`` to ``stop`` strings, or to all."""
         while len(self.decoded) < min(stop, self.packed):
-            part, place = divmod(len(self.decoded), PART)
-            self.decoded += unpack(self._parts[part], place, stop - part * PART)
+            part = bisect_right(self._starts, len(self.decoded)) - 1
+            start = self._starts[part]
+            self.decoded += unpack(self._parts[part], len(self.decoded) - start, stop - start)
 
 
 class _Lookup:
@@ -229,12 +245,15 @@ class StringDictionary:
 
     def __init__(self, strings: Sequence[str] | None = None) -> None:
         self._strings: Sequence[str] = strings or []
-        self._string_bytes = _bytes_of(self._strings)
+        self.string_bytes = _bytes_of(self._strings)
         self._lookup: _Lookup | None = None
         self._building = threading.Lock()
         self._ranks: IntArray | None = None
-        self._sections: dict[int, Section] = {}
-        """The checkpoint sections of full parts, by part number."""
+        self._parts: Sequence[Section] = ()
+        """The checkpoint sections of full parts."""
+        self._starts = [0]
+        """The first code of each of them, and of the strings after them."""
+        self.file_bytes = 0
 
     def _index(self) -> _Lookup:
         # Built lazily, so that opening a database does not pay for it.
@@ -256,7 +275,7 @@ class StringDictionary:
         if isinstance(strings, _Unread):
             known = len(strings.decoded)
             strings.decode_until(min(stop, len(strings)))
-            self._string_bytes += _bytes_of(strings.decoded[known:])
+            self.string_bytes += _bytes_of(strings.decoded[known:])
             if stop >= len(strings):
                 self._strings = strings.decoded
 
@@ -309,7 +328,7 @@ class StringDictionary:
             assert isinstance(fresh, list)
             fresh.append(string)  # append first, so that a reader that sees the code finds the string
             lookup.codes[string] = found
-            self._string_bytes += sys.getsizeof(string)
+            self.string_bytes += sys.getsizeof(string)
         return found
 
     def look_up(self, strings: list[Any]) -> LookedUp:
@@ -357,7 +376,7 @@ class StringDictionary:
         assert isinstance(fresh, list)
         fresh.extend(new)  # first, as in ``intern``
         lookup.codes.update(zip(new, codes, strict=True))
-        self._string_bytes += _bytes_of(new)
+        self.string_bytes += _bytes_of(new)
         if len(new) == len(strings):
             return codes
         return list(map(lookup.codes.get, strings, map(found.get, strings, repeat(-1))))
@@ -377,38 +396,53 @@ class StringDictionary:
 
     # --- dump and load
 
-    def dump(self, name: str, count: int) -> Iterator[Section]:
+    def dump(self, name: str, count: int, is_bounded: bool = True) -> Iterator[Section]:
         """Yield one section per part for the first ``count`` strings, reusing full parts already on disk."""
-        strings = self._strings
-        for part, start in enumerate(range(0, count, PART)):
-            known = self._sections.get(part)
-            if known is not None and known.name == f"{name}-{part}":
-                yield known
-            else:
-                yield Section(f"{name}-{part}", pack(strings[start : min(start + PART, count)]))
+        number = 0
+        for known, stop in zip(self._parts, self._starts[1:], strict=True):
+            if known.name != f"{name}-{number}" or not (is_bounded or stop == (number + 1) * PART):
+                break
+            yield known
+            number += 1
+        start = self._starts[number]
+        while start < count:
+            strings = self._strings[start : min(start + PART, count)]
+            if is_bounded:
+                sizes = np.fromiter(map(len, strings), np.int64, len(strings))
+                strings = strings[: next(cuts(sizes, FILE_BYTES)).stop]
+            metadata = {} if start == number * PART else {"first": start, BOUNDED: True}
+            yield Section(f"{name}-{number}", pack(strings), metadata)
+            start, number = start + len(strings), number + 1
 
     @staticmethod
     def load(sections: Sequence[Section], count: int) -> StringDictionary:
         """Open a dictionary from the sections produced by ``dump``."""
-        full = count // PART
-        if count <= WHOLE_MAX:
-            made = StringDictionary([s for section in sections for s in unpack(section)])
-        elif count < max(PACKED_MIN, PART):
-            made = StringDictionary(_Unread(sections, count))
+        made = StringDictionary()
+        if made._keep(sections, count):
+            fresh = [string for section in sections[len(made._parts) :] for string in unpack(section)]
+            made._strings = PackedStrings(made._parts, made._starts, fresh)
+        elif count <= WHOLE_MAX:
+            made._strings = [string for section in sections for string in unpack(section)]
         else:
-            made = StringDictionary(PackedStrings(sections[:full], [s for x in sections[full:] for s in unpack(x)]))
-        made._sections = dict(enumerate(sections[:full]))
+            made._strings = _Unread(sections, count)
+        made.string_bytes = _bytes_of(made._strings)
         return made
+
+    def _keep(self, sections: Sequence[Section], count: int) -> bool:
+        """Remember the full parts of a checkpoint, and return whether they are large enough to be read from there."""
+        starts, full = _starts(sections, count), len(sections)
+        if full and count - starts[-2] < PART and _file_bytes(sections[-1]) < FILE_BYTES:
+            full -= 1
+        self._parts, self._starts, self.file_bytes = sections[:full], starts[: full + 1], _file_bytes(*sections)
+        return full > 0 and (count >= PACKED_MIN or self.file_bytes > BULK_BYTES)
 
     def installed(self, sections: Sequence[Section], count: int) -> None:
         """Adopt the sections just checkpointed. A large dictionary becomes file-backed. Writer only."""
-        full = count // PART
-        self._sections = dict(enumerate(sections[:full]))
-        strings = self._strings
-        if count < max(PACKED_MIN, PART) or (isinstance(strings, PackedStrings) and strings.packed == full * PART):
+        is_large, strings = self._keep(sections, count), self._strings
+        if not is_large or (isinstance(strings, PackedStrings) and strings.packed == self._starts[-1]):
             return
-        self._strings = PackedStrings(sections[:full], list(strings[full * PART :]))
-        self._string_bytes = _bytes_of(self._strings)
+        self._strings = PackedStrings(self._parts, self._starts, list(strings[self._starts[-1] :]))
+        self.string_bytes = _bytes_of(self._strings)
         self._lookup = None
 
     @property
@@ -416,7 +450,7 @@ class StringDictionary:
         """Memory used by the in-memory strings and the lookup structures."""
         lookup = self._lookup
         hashes = 0 if lookup is None else ENTRY_BYTES * len(lookup.codes) + 8 * (len(self) - len(lookup.codes))
-        return self._string_bytes + hashes + (0 if self._ranks is None else self._ranks.nbytes)
+        return self.string_bytes + hashes + (0 if self._ranks is None else self._ranks.nbytes)
 
 
 def _bytes_of(strings: Sequence[str]) -> int:

@@ -11,7 +11,7 @@ from msgspec import Struct, field
 from numpy.typing import NDArray
 
 from memoradb.core.columns import BoolArray, Column, ConstantColumn, Kind, ListColumn, StringColumn, TypedColumn, lift
-from memoradb.core.regions import CHUNK_ROWS, allocate
+from memoradb.core.regions import allocate
 from memoradb.core.temporal_columns import (
     DTYPES,
     KINDS,
@@ -27,7 +27,6 @@ from memoradb.core.zones import ZoneDictionary
 
 from ..disk.section import Section, assembled, chunk_slice, place
 from .dictionary import LookedUp, StringDictionary
-from .pieced import DecodedCache, PiecedList, decoded_cache
 from .pieces import decoded
 
 
@@ -115,15 +114,16 @@ def started(form: Form) -> State:
     return State(form, np.zeros(0, FORM_DTYPES[form]), np.zeros(0, np.bool_), dictionary, rest=rest, zones=zones)
 
 
-def read_state(
-    head: Section, chunks: Sequence[Section], strings: Sequence[Section], cache: DecodedCache | None
-) -> State:
-    """Load a column's state from checkpoint sections. ``cache`` holds the decoded pieces of LIST columns."""
+def parts_of(name: str, sections: Sequence[Section]) -> list[Section]:
+    """Return the sections whose names continue ``name``."""
+    return [section for section in sections if section.name.startswith(f"{name}-")]
+
+
+def read_state(head: Section, chunks: Sequence[Section], sections: Sequence[Section]) -> State:
+    """Load the state of a column that is not a list from its checkpoint ``sections``."""
     form, length = Form(head.metadata["form"]), head.metadata["length"]
     if form is Form.EMPTY:
         return EMPTY
-    if form is Form.LIST:
-        return State(form, PiecedList(chunks, CHUNK_ROWS, cache or decoded_cache()))
     data = assembled(chunks, "data", length, FORM_DTYPES[form])
     present: BoolArray = np.broadcast_to(np.True_, len(data))
     if any("present" in chunk.arrays for chunk in chunks):
@@ -135,10 +135,11 @@ def read_state(
             else:
                 rows[:] = True
     misfits: dict[int, Value] = {}
-    for chunk in chunks:
+    for chunk in (*chunks, *parts_of(f"{head.name}-misfits", sections)):
         if "misfits" in chunk.arrays:
             slots = chunk.arrays["misfit_slots"].tolist()
             misfits.update(zip(slots, decoded(chunk.arrays["misfits"]), strict=True))
+    strings = parts_of(f"{head.name}-strings", sections)
     dictionary = StringDictionary.load(strings, head.metadata["strings"]) if form is Form.STRING else None
     kind = TEMPORAL_KINDS.get(form)
     parts = () if kind is None else DTYPES[kind][1:]

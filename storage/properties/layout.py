@@ -15,6 +15,7 @@ from memoradb.core.temporal_columns import TemporalColumn
 from memoradb.core.vector_columns import VectorColumn
 
 from .forms import Form, form_for, form_of, started
+from .pieces import BULK_BYTES
 from .row_map import NO_ROW, RowMap
 from .values import Values
 
@@ -25,6 +26,9 @@ FREE_ROWS: Final = 64
 """Rows that any window may have. They take less memory than an empty column's objects."""
 
 ROWS_A_STEP: Final = 4_096
+
+ROW_BYTES: Final = 24
+"""The most that a row without a value costs: an entry in the row map, and a place in a list."""
 
 
 def is_dense(span: int, count: int) -> bool:
@@ -65,6 +69,12 @@ class Layout(Struct, frozen=True):
             if is_dense(stop - base, len(owners)):
                 return Layout(RowMap(base, stop - base))
         return Layout(RowMap(0, 0, slots_of(owners), np.arange(len(owners))))
+
+    @property
+    def is_bulky(self) -> bool:
+        """Whether long values or vectors outweigh all that only a rebuild can free, and exceed ``BULK_BYTES``."""
+        size = self.values.long_bytes
+        return size > BULK_BYTES and size > self.values.bytes - size + ROW_BYTES * len(self.rows)
 
     def gather(self, slots: IntArray) -> Column:
         """Return the latest values at ``slots``."""

@@ -6,27 +6,26 @@ favours frequently read pieces. Later writes are kept in memory on top of the fi
 
 from __future__ import annotations
 
+from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Iterator, Sequence
 from operator import countOf
 from typing import Any, Final, TypeAlias, overload
 
 import numpy as np
-from numpy.typing import NDArray
 
-from memoradb.core.arrays import distinct
 from memoradb.core.cache import Cache, TinyLfuPolicy
 from memoradb.core.columns import IntArray
 from memoradb.core.limits import DECODED_CACHE_BYTES
 from memoradb.core.values import Value
 
-from ..disk.section import Section
-from .pieces import PIECE, are_null, decoded, encoded_nulls
+from .extents import Extent
+from .pieces import are_null
 
 DecodedCache: TypeAlias = Cache[tuple[object, int], list[Value]]
-"""A cache of decoded pieces, keyed by (list identity, piece number)."""
+"""A cache of decoded pieces, keyed by (list identity, first row)."""
 
 TOGETHER_MIN: Final = 8
-"""Minimum number of values for which a read fetches each piece once up front."""
+"""Minimum number of values for which a read sorts the rows, to fetch each piece once."""
 
 VALUE_BYTES: Final = 64
 """Approximate overhead of a decoded Python object, beyond its encoded size."""
@@ -38,28 +37,19 @@ def decoded_cache(bytes_max: int = DECODED_CACHE_BYTES) -> DecodedCache:
 
 
 class PiecedList:
-    """A list backed by ``chunks``: files of ``chunk_rows`` values each, except for a shorter last one."""
+    """A list whose first ``length`` values are in ``extents``."""
 
-    def __init__(self, chunks: Sequence[Section], chunk_rows: int, cache: DecodedCache) -> None:
-        self._chunks = chunks
-        self._cache = cache
+    def __init__(self, extents: Sequence[Extent], length: int, cache: DecodedCache) -> None:
+        self._extents = extents
+        self._stops = [extent.stop for extent in extents]
+        self.cache = cache
         self._name = object()
-        self._chunk_rows = chunk_rows
-        self._step = min(PIECE, chunk_rows)
-        self._pieces = chunk_rows // self._step
-        """Number of pieces per chunk."""
-        self._views: list[tuple[NDArray[np.int64], NDArray[Any]] | None] = [None] * len(chunks)
-        """(piece offsets, encoded bytes) for each chunk that has been read."""
-        self._held = sum(chunk.metadata["rows"] for chunk in chunks)
+        self._held = length
         """Number of file-backed values."""
         self._changed: dict[int, Value] = {}
         """Updates that override file-backed values, by index."""
         self._fresh: list[Value] = []
         """Values appended after the file-backed ones."""
-
-    def over(self, chunks: Sequence[Section]) -> PiecedList:
-        """Return a new list over freshly checkpointed ``chunks`` that shares this list's cache."""
-        return PiecedList(chunks, self._chunk_rows, self._cache)
 
     def __len__(self) -> int:
         return self._held + len(self._fresh)
@@ -75,8 +65,8 @@ class PiecedList:
             return self._fresh[index - self._held]
         if index in self._changed:
             return self._changed[index]
-        number, row = divmod(index, self._step)
-        return self._piece(number)[row]
+        start, _, values = self._around(index)
+        return None if values is None else values[index - start]
 
     def take(self, slots: IntArray, length: int) -> list[Value]:
         """Return the values at ``slots``, with None for slots at or beyond ``length``."""
@@ -84,20 +74,22 @@ class PiecedList:
         stop = min(length, held + len(fresh))
         if len(slots) < TOGETHER_MIN:
             return [self[slot] if slot < stop else None for slot in slots.tolist()]
-        inside = slots < held
-        numbers, rows = np.divmod(np.where(inside, slots, 0), self._step)
-        pieces = {number: self._piece(number) for number in distinct(numbers).tolist()}
-        found = [pieces[number][row] for number, row in zip(numbers.tolist(), rows.tolist(), strict=True)]
-        if self._changed:
+        if self._changed and self._changed.keys() >= set(slots.compress(slots < held).tolist()):  # as in a checkpoint
             changed = self._changed
-            for i, slot in enumerate(slots.tolist()):
-                if slot in changed:
-                    found[i] = changed[slot]
-        if not inside.all():
-            for i in np.flatnonzero(~inside).tolist():
-                slot = int(slots[i])
-                found[i] = fresh[slot - held] if slot < stop else None
-        return found
+            return [fresh[slot - held] if held <= slot < stop else changed.get(slot) for slot in slots.tolist()]
+        is_sorted = bool((slots[1:] >= slots[:-1]).all())
+        order = None if is_sorted else slots.argsort()
+        rows: list[int] = (slots if order is None else slots.take(order)).tolist()
+        found: list[Value] = []
+        stored = bisect_left(rows, held)
+        while (done := len(found)) < stored:
+            start, end, values = self._around(rows[done])
+            asked = rows[done : bisect_left(rows, end, done)]
+            found += [None] * len(asked) if values is None else [values[row - start] for row in asked]
+        found += [fresh[row - held] if row < stop else None for row in rows[stored:]]
+        if self._changed:
+            found = list(map(self._changed.get, rows, found))
+        return found if order is None else list(map(found.__getitem__, order.argsort().tolist()))
 
     def is_null_in(self, start: int, stop: int) -> bool:
         """Return whether a range is certain to have only nulls, without decoding it."""
@@ -106,10 +98,10 @@ class PiecedList:
             return False
         if start >= held:
             return True
-        nulls = encoded_nulls(self._step)
-        for number in range(start // self._step, (min(stop, held) - 1) // self._step + 1):
-            piece = self._encoded(number)
-            if len(piece) != len(nulls) or piece.tobytes() != nulls:
+        row = start
+        while row < min(stop, held):
+            extent, piece, row = self._locate(row)
+            if extent is not None and not extent.file.is_null(piece):
                 return False
         return not self._changed or self._changed.keys().isdisjoint(range(start, stop))
 
@@ -122,14 +114,26 @@ class PiecedList:
         else:
             self._fresh[index - self._held] = value
 
+    def update(self, values: Iterable[tuple[int, Value]]) -> None:
+        """Override file-backed values, by index."""
+        self._changed.update(values)
+
+    def clear(self, slots: IntArray) -> list[Value]:
+        """Set values to null, and return those of them that were held in memory."""
+        stored: list[int] = slots.compress(slots < self._held).tolist()
+        old = list(map(self._changed.get, stored))
+        self._changed.update(dict.fromkeys(stored))
+        return old + clear_items(self._fresh, slots.compress(slots >= self._held) - self._held)
+
     def in_memory(self, index: int) -> Value:
         """Return the value at ``index`` if it is held in memory, otherwise None."""
         return self._changed.get(index) if index < self._held else self._fresh[index - self._held]
 
     def stored_pieces(self) -> Iterator[tuple[int, list[Value]]]:
         """Yield the first index and the values of each piece in the files, ignoring later writes."""
-        for number, start in enumerate(range(0, self._held, self._step)):
-            yield start, self._decoded(number)[0]
+        for extent in self._extents:
+            for piece in extent.pieces:
+                yield extent.file.starts[piece], extent.values(piece)
 
     def is_changed(self, index: int) -> bool:
         """Return whether the file-backed value at ``index`` was overwritten."""
@@ -149,21 +153,38 @@ class PiecedList:
         """Append values in memory."""
         self._fresh.extend(values)
 
-    def _piece(self, number: int) -> list[Value]:
-        return self._cache.get_or_load((self._name, number), lambda: self._decoded(number))
+    def _locate(self, row: int) -> tuple[Extent | None, int, int]:
+        """Return the extent and the piece of a stored row, and the row after that. A gap has no extent."""
+        place = bisect_right(self._stops, row)
+        if place == len(self._stops):
+            return None, 0, self._held
+        extent = self._extents[place]
+        if row < extent.start:
+            return None, 0, extent.start
+        file = extent.file
+        piece = bisect_right(file.stops, row)
+        if row < file.starts[piece]:
+            return None, 0, file.starts[piece]
+        return extent, piece, file.stops[piece]
 
-    def _decoded(self, number: int) -> tuple[list[Value], int]:
-        piece = self._encoded(number)
-        values = decoded(piece)
-        return values, len(piece) + VALUE_BYTES * len(values)
+    def _around(self, row: int) -> tuple[int, int, list[Value] | None]:
+        """Return a range of stored rows that includes ``row``, and its values, or None if all are null."""
+        extent, piece, stop = self._locate(row)
+        if extent is None:
+            return row, stop, None
+        start = extent.file.starts[piece]
+        return start, stop, self.cache.get_or_load((self._name, start), lambda: _decoded(extent, piece))
 
-    def _encoded(self, number: int) -> NDArray[Any]:
-        chunk, piece = divmod(number, self._pieces)
-        view = self._views[chunk]
-        if view is None:
-            arrays = self._chunks[chunk].arrays
-            sizes = arrays["sizes"]
-            begins = np.concatenate([np.zeros(1, np.int64), np.cumsum(sizes)])
-            view = self._views[chunk] = (begins, arrays["values"])
-        start, stop = view[0][piece : piece + 2].tolist()
-        return view[1][start:stop]
+
+def clear_items(items: list[Value], places: IntArray) -> list[Value]:
+    """Set items of a list to null, and return their old values."""
+    listed: list[int] = places.tolist()
+    old = [items[place] for place in listed]
+    for place in listed:
+        items[place] = None
+    return old
+
+
+def _decoded(extent: Extent, piece: int) -> tuple[list[Value], int]:
+    values = extent.values(piece)
+    return values, len(extent.file.encoded(piece)) + VALUE_BYTES * len(values)

@@ -2,18 +2,69 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Iterator
 from functools import cache
+from itertools import repeat
+from operator import is_not
+from sys import getsizeof
 from typing import Any, Final
 
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.columns import ListColumn
+from memoradb.core.columns import IntArray, ListColumn
+from memoradb.core.footprint import value_bytes
 from memoradb.core.serde import decode_column, encode_column
 from memoradb.core.values import Value
+from memoradb.core.vectors import Vector
+
+from ..disk.section import Section
 
 PIECE: Final = 512
-"""Number of values per piece."""
+"""Maximum number of rows in a piece."""
+
+PIECE_BYTES: Final = 1 << 18
+"""Maximum size of a piece's values in memory, unless it has only one. Reading one value decodes them all.
+With a quarter of this, a scan of 4 kB texts takes twice as long."""
+
+FILE_BYTES: Final = 2 << 20
+"""Maximum size of the values in a file, unless it has only one. Changing one value rewrites them all.
+Each file takes one of the 65,530 mappings that Linux allows by default."""
+
+BULK_BYTES: Final = 8 << 20
+"""The size up to which a column's long values may be decoded or copied all at once."""
+
+BOUNDED: Final = "bounded"
+"""A key in the metadata of a section that formats without these bounds cannot reuse."""
+
+
+def any_bounded(sections: Iterable[Section]) -> bool:
+    """Return whether a column must be written again for a format whose files are not bounded by bytes."""
+    return any(BOUNDED in section.metadata for section in sections)
+
+
+def weights(items: list[Value]) -> IntArray:
+    """Return the size of each value in memory. Only nulls have none."""
+    sizes = np.fromiter(map(getsizeof, items), np.int64, len(items))
+    if not {list, Vector}.isdisjoint(map(type, items)):
+        sizes = np.maximum(sizes, np.fromiter(map(value_bytes, items, repeat(True)), np.int64, len(items)))
+    return sizes * np.fromiter(map(is_not, items, repeat(None)), np.bool_, len(items))
+
+
+def cuts(sizes: IntArray, bytes_max: int, rows: IntArray | None = None, rows_max: int = 0) -> Iterator[range]:
+    """Divide items into runs of one item or at most ``bytes_max``. Their ascending ``rows`` span at most ``rows_max``.
+
+    >>> list(cuts(np.array([1, 2, 9, 3]), 4))
+    [range(0, 2), range(2, 3), range(3, 4)]
+    """
+    ends, start = sizes.cumsum(), 0
+    while start < len(sizes):
+        stop = int(ends.searchsorted(ends[start] - sizes[start] + bytes_max, "right"))
+        if rows is not None:
+            stop = min(stop, int(rows.searchsorted(rows[start] + rows_max)))
+        stop = max(stop, start + 1)
+        yield range(start, stop)
+        start = stop
 
 
 def encoded(items: list[Value]) -> NDArray[np.uint8]:
@@ -38,7 +89,7 @@ def decoded(data: NDArray[Any]) -> list[Value]:
 
 
 def encoded_pieces(items: list[Value]) -> dict[str, NDArray[Any]]:
-    """Encode values in pieces, and return the ``sizes`` and ``values`` arrays of a checkpoint section."""
+    """Return the arrays of a chunk in the earlier formats, whose pieces have ``PIECE`` values of any size."""
     pieces = [encode_column(ListColumn(items[i : i + PIECE])) for i in range(0, len(items), PIECE)]
     sizes = np.fromiter(map(len, pieces), np.int64, len(pieces))
     return {"sizes": sizes, "values": np.frombuffer(b"".join(pieces), np.uint8)}

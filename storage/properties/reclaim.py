@@ -1,12 +1,14 @@
-"""Decides when a checkpoint rebuilds a column to free the values that no snapshot can read.
+"""Frees the property values that no snapshot can read, before a checkpoint or in a purge.
 
-A rebuild costs the column's live values, so it waits until a fixed share of the column is waste.
+Long values and vectors are freed file by file. Other columns are rebuilt as a whole. Either costs a copy of the live
+values, so it waits until a fixed share is waste, and until the ``Budget`` has room. A purge does not wait.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, nullcontext
+from math import inf
 from typing import Final
 
 from pyroaring import BitMap
@@ -14,47 +16,110 @@ from pyroaring import BitMap
 from memoradb.core.columns import packed_values
 from memoradb.core.footprint import stored_values_bytes
 
+from .budget import WASTE_SHARE, Budget
 from .column import PropertyColumn, Waste
+from .extents import live_bytes, wasteful
 from .forms import Form
 from .layout import in_steps, is_dense
-
-WASTE_SHARE: Final = 4
-"""A column is rebuilt once it has lost one value or byte for this many that it has."""
 
 UNUSED_SHARE: Final = 8
 """A dictionary is worth rebuilding once unused strings are one part in this many of its column's files."""
 
 
 def reclaim(
-    column: PropertyColumn,
-    dead: BitMap,
-    room_bytes: float,
-    lock: AbstractContextManager[object],
-    rest: Callable[[], None],
+    column: PropertyColumn, dead: BitMap, budget: Budget, lock: AbstractContextManager[object], is_bounded: bool = True
 ) -> bool:
-    """Give up the ``dead`` slots, and rebuild the column if it pays. Return whether that calls for a checkpoint.
+    """Give up the ``dead`` slots, and free what pays. Return whether that calls for a checkpoint.
 
-    Call this without the writer ``lock``. The rebuild waits while the live values need more memory than ``room_bytes``.
+    Call this without the writer ``lock``. Only a format that ``is_bounded`` can replace single files.
     """
+    rest = budget.rest
     is_upgraded = not column.is_surveyed
     if is_upgraded:
         column.survey(rest, lock)
-    if dead and (gone := column.owners & dead):
-        is_decided = len(gone) * WASTE_SHARE >= len(column.owners)
+    if gone := column.owners & dead:
+        is_decided = len(gone) * WASTE_SHARE >= len(column.owners) or (is_bounded and column.layout.is_bulky)
         size = 0 if is_decided else _loose_bytes(column, gone, rest)
+        if is_bounded:
+            _clear(column, gone, lock, rest)
         with lock:
             column.disown(gone)
             column.waste.rows += len(gone)
             column.waste.bytes += size
             column.waste.may_have_strings = True
-    if column.stored is not None and column.waste == Waste():  # leave an unused column undecoded
+    if column.stored is not None and column.stored.small and column.waste == Waste():  # leave it undecoded
         return False
-    if not _is_wasteful(column) and not _has_unused_strings(column, rest):
+    is_bulky = is_bounded and column.layout.is_bulky and bool(column.owners)
+    if not is_bulky and _rebuild_if_wasteful(column, budget, lock):
+        return True
+    if not is_bounded:
         return is_upgraded
+    if is_bulky and _has_lost_much(column):
+        _clear(column, dead, lock, rest)  # earlier releases gave up slots without clearing them
+        with lock:
+            column.waste, column.stored = Waste(), None
+        is_upgraded = True
+    return _compact_files(column, budget, lock) or is_upgraded or (is_bulky and bool(gone))
+
+
+def purge(column: PropertyColumn, dead: BitMap, rest: Callable[[], None]) -> None:
+    """Leave nothing but live values for the next checkpoint of a private store."""
+    column.disown(dead)
+    values = column.layout.values
+    if not column.is_surveyed or not column.layout.is_bulky or values.form not in (Form.LIST, Form.EMPTY):
+        column.rebuild(rest)
+        return
+    _clear(column, dead, nullcontext(), rest)
+    values.needs_purge = True
+    if values.vectors is not None:
+        for number in values.vectors.wasteful(inf):
+            values.vectors.compact(number)
+            rest()
+
+
+def _clear(
+    column: PropertyColumn, dead: BitMap, lock: AbstractContextManager[object], rest: Callable[[], None]
+) -> None:
+    """Remove the long values and vectors of deleted elements."""
+    if not column.layout.values.long_bytes:
+        return
+    for slots in in_steps(dead, rest):
+        with lock:
+            column.stored = None
+            column.layout.values.clear(column.layout.rows.rows(slots))
+
+
+def _compact_files(column: PropertyColumn, budget: Budget, lock: AbstractContextManager[object]) -> bool:
+    """Arrange for the next checkpoint to replace wasteful files, and return whether there is room for any."""
+    values, is_due = column.layout.values, False
+    if values.vectors is not None:
+        with lock:
+            blocks = values.vectors.wasteful(WASTE_SHARE)
+        for number, size in blocks.items():
+            if budget.take(size, is_in_memory=True):
+                with lock:
+                    column.stored, is_due = None, True
+                    values.vectors.compact(number)
+                budget.rest()
+    sizes = list(map(live_bytes, wasteful(values.extents())))
+    if sizes and budget.fits(min(sizes)):
+        with lock:
+            column.stored, is_due = None, True
+            values.revisit()
+    else:
+        budget.refused_bytes += sum(sizes)
+    return is_due
+
+
+def _rebuild_if_wasteful(column: PropertyColumn, budget: Budget, lock: AbstractContextManager[object]) -> bool:
+    if column.stored is not None and column.waste == Waste():
+        return False
+    if not _is_wasteful(column) and not _has_unused_strings(column, budget.rest):
+        return False
     count = len(column.owners)
-    if count and column.layout.values.bytes * count / (count + column.waste.rows) > room_bytes:
-        return is_upgraded
-    column.rebuild(rest, lock)
+    if not budget.take(count and column.layout.values.bytes * count / (count + column.waste.rows), is_in_memory=True):
+        return False
+    column.rebuild(budget.rest, lock)
     return True
 
 
@@ -67,14 +132,14 @@ def _loose_bytes(column: PropertyColumn, slots: BitMap, rest: Callable[[], None]
     return sum(stored_values_bytes(packed_values(layout.gather(part))) for part in in_steps(slots, rest))
 
 
+def _has_lost_much(column: PropertyColumn) -> bool:
+    waste = column.waste
+    return waste.rows * WASTE_SHARE > len(column.owners) or waste.bytes * WASTE_SHARE > column.layout.values.bytes
+
+
 def _is_wasteful(column: PropertyColumn) -> bool:
-    layout, waste, count = column.layout, column.waste, len(column.owners)
-    return (
-        waste.rows * WASTE_SHARE > count
-        or waste.bytes * WASTE_SHARE > layout.values.bytes
-        or not is_dense(len(layout.rows), 2 * count)
-        or column.is_filled(WASTE_SHARE)
-    )
+    is_sparse = not is_dense(len(column.layout.rows), 2 * len(column.owners))
+    return _has_lost_much(column) or is_sparse or column.is_filled(WASTE_SHARE)
 
 
 def _has_unused_strings(column: PropertyColumn, rest: Callable[[], None]) -> bool:

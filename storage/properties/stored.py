@@ -22,9 +22,11 @@ from memoradb.core.serde import decode, decode_column, encode, encode_column
 from memoradb.core.values import Value
 
 from ..disk.section import Section
+from .budget import Budget
 from .column import PropertyColumn, Waste
 from .layout import Layout, in_steps
 from .pieced import DecodedCache
+from .pieces import any_bounded
 from .row_map import RowMap
 
 SMALL_VALUES_MAX: Final = 512
@@ -49,12 +51,20 @@ class Stored(Struct):
 class ColumnPin:
     """A column at the start of a checkpoint. Create it under the writer lock."""
 
-    def __init__(self, name: str, column: PropertyColumn, position: int, is_dense: bool = False) -> None:
+    def __init__(
+        self,
+        name: str,
+        column: PropertyColumn,
+        position: int,
+        is_dense: bool = False,
+        is_bounded: bool = True,
+        budget: Budget | None = None,
+    ) -> None:
         self.name, self._column, self._position, self._is_dense = name, column, position, is_dense
-        stored = column.stored
+        stored, is_bounded = column.stored, is_bounded and not is_dense
         if is_dense or not column.is_surveyed:
             stored = column.stored = None
-        elif stored is None:
+        elif stored is None or (not is_bounded and any_bounded(stored.sections)):
             stored = column.stored = Stored()
         self._stored = stored or Stored()
         self.small = self._stored.small
@@ -69,7 +79,7 @@ class ColumnPin:
         self._has_map = not is_dense and (column.is_surveyed or is_moved)
         is_copied = is_moved if is_dense else _is_small(column)
         if not is_copied:
-            self._pin = layout.values.pin()
+            self._pin = layout.values.pin(is_bounded, budget)
 
     def release(self) -> None:
         """Unpin after a failed checkpoint. Writer only."""
@@ -87,7 +97,7 @@ class ColumnPin:
             copy = Layout(RowMap(0, self._owners.max() + 1 if self._owners else 0))
             for slots in in_steps(self._owners):
                 copy.fill(slots, self._column.gather(slots, self._position), self._layout.values.form)
-            yield from copy.values.dump(self.name, copy.values.pin(), lambda _: {})
+            yield from copy.values.dump(self.name, copy.values.pin(is_bounded=False), lambda _: {})
         else:
             values = self._column.gather(slots_of(self._owners), self._position).values()
             self.small = [self._owners.serialize(), encode_column(ListColumn(values))]
@@ -138,10 +148,18 @@ def _is_small(column: PropertyColumn) -> bool:
 class PinnedColumns:
     """The columns of nodes or of relationships at the start of a checkpoint. Create it under the writer lock."""
 
-    def __init__(self, folder: str, columns: Mapping[str, PropertyColumn], position: int, is_dense: bool) -> None:
+    def __init__(
+        self,
+        folder: str,
+        columns: Mapping[str, PropertyColumn],
+        position: int,
+        is_dense: bool,
+        is_bounded: bool,
+        budget: Budget | None,
+    ) -> None:
         self._folder, self._keys = folder, list(columns)
         self._pins = [
-            ColumnPin(f"{folder}/property-{number}", column, position, is_dense)
+            ColumnPin(f"{folder}/property-{number}", column, position, is_dense, is_bounded, budget)
             for number, column in enumerate(columns.values())
         ]
 

@@ -12,7 +12,7 @@ changes. Readers read ``length`` before ``state``, so the arrays are never short
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from functools import partial
+from functools import cache, partial
 from math import inf
 from typing import Any
 
@@ -20,9 +20,10 @@ import numpy as np
 from msgspec import Struct
 from msgspec.structs import replace
 from numpy.typing import NDArray
+from pyroaring import BitMap
 
 from memoradb.core.array_sets import is_in
-from memoradb.core.arrays import all_true, is_run
+from memoradb.core.arrays import all_true, is_run, slots_of
 from memoradb.core.columns import (
     BoolArray,
     Column,
@@ -49,7 +50,10 @@ from memoradb.core.values import Value
 from memoradb.core.vector_columns import VectorColumn, pack_all, vector_column
 
 from ..disk.section import ReadLater, Section, chunk_slice, chunks_of, place
+from ..graph.bitmaps import bitmap_of
+from .budget import Budget
 from .dictionary import LookedUp, StringDictionary
+from .extents import Extent, chunk_extents, read_extents, within
 from .forms import (
     EMPTY,
     PLAIN_FORMS,
@@ -61,20 +65,38 @@ from .forms import (
     form_for,
     form_of,
     numbers_in,
+    parts_of,
     read_state,
     started,
     typed,
 )
+from .list_writer import ListWriter
 from .overwrites import replaced
-from .pieced import DecodedCache, PiecedList
-from .pieces import are_null, encoded, encoded_pieces
+from .pieced import DecodedCache, PiecedList, clear_items, decoded_cache
+from .pieces import (
+    BOUNDED,
+    BULK_BYTES,
+    FILE_BYTES,
+    any_bounded,
+    are_null,
+    cuts,
+    encoded,
+    encoded_pieces,
+    weights,
+)
 from .vector_heap import HeapPin, VectorHeap
 
 STRING_MEAN_MAX = 200
 """Mean string length above which dictionary encoding is abandoned, since long strings rarely repeat."""
 
+STRING_COUNTED_MAX = 64 * STRING_MEAN_MAX
+"""The most that one string adds to that mean, so that a huge one among short ones does not decide."""
+
 DISTINCT_MIN = 4_096
-"""Number of distinct strings below which dictionary encoding is always kept."""
+"""Number of distinct strings below which dictionary encoding is kept, unless they exceed half of ``BULK_BYTES``."""
+
+REPEATS_MAX = 4
+"""Dictionary encoding is kept if the strings would be more than this many times as large without it."""
 
 UNUSED_SAMPLE = 1_024
 """Number of unused strings from which the size of all is estimated."""
@@ -128,14 +150,24 @@ class Values(ReadLater):
         """The last checkpointed section of each chunk. Stale for dirty chunks."""
         self._dirty: set[int] = set()
         """Chunks that were written to since the last checkpoint."""
+        self._dirty_rows = BitMap()
+        """The same by row, for a LIST column."""
+        self._stored_list: str | None = None
+        """The column's name in the last checkpoint, if it is a list there."""
+        self.extents: Callable[[], Sequence[Extent]] = tuple
+        """Returns the files of a LIST column in the last checkpoint."""
+        self._is_revisited = False
+        """Whether ``revisit`` was called since the last checkpoint."""
+        self.needs_purge = False
+        """Whether the next checkpoint must rewrite each of those files that has an unused value."""
         self._mapped: set[int] = set()
         """Chunks that are memory-mapped from a file."""
         self._files: Sequence[Section] = ()
         """The form's sections in the last checkpoint."""
         self._value_bytes = 0
         """Total size of the in-memory values of a LIST column."""
-        self._look_at = DISTINCT_MIN
-        """Dictionary size at which the mean string length is checked next."""
+        self._look_at, self._look_at_bytes = DISTINCT_MIN, BULK_BYTES // 2
+        """Dictionary sizes at which the mean string length is checked next."""
         self.vectors: VectorHeap | None = None
         """The packed values, once there have been any."""
         self.needs_packing = False
@@ -191,11 +223,7 @@ class Values(ReadLater):
         if state.form is Form.EMPTY or not length or not len(slots):
             return ConstantColumn(None, len(slots))
         if state.form is Form.LIST:
-            data = state.data
-            if isinstance(data, PiecedList):
-                return ListColumn(data.take(slots, length))
-            length = min(length, len(data))
-            return ListColumn([data[s] if s < length else None for s in slots.tolist()])
+            return ListColumn(_items(state.data, slots))
         run = _run(slots)
         if run is not None and run.stop > length:
             run = None
@@ -253,6 +281,7 @@ class Values(ReadLater):
         if state.form is Form.LIST:
             items = values.values()
             state.data[start:stop] = items
+            self._dirty_rows.add_range(start, stop)
             self._value_bytes += stored_values_bytes(items)
         elif form is state.form and isinstance(values, ConstantColumn) and form in VALUE_KINDS:
             state.data[start:stop] = values.value
@@ -302,7 +331,7 @@ class Values(ReadLater):
             self.length = max(self.length, slot + 1)
             self._put(slot, value)
         dictionary = self.state.dictionary
-        if dictionary is not None and len(dictionary) >= self._look_at:
+        if dictionary is not None:
             self._maybe_plain(dictionary)
 
     def _write_vectors(self, slots: IntArray, values: Column) -> Column:
@@ -313,12 +342,19 @@ class Values(ReadLater):
 
     def _maybe_plain(self, dictionary: StringDictionary) -> None:
         """Switch from dictionary encoding to a list if the strings are long and rarely repeat."""
-        distinct = len(dictionary)
-        if distinct < self._look_at or distinct * 4 < self.length:
+        if dictionary.string_bytes < self._look_at_bytes and len(dictionary) < self._look_at:
             return
-        self._look_at = 2 * distinct  # check again when the dictionary has doubled
-        sample = dictionary.strings()[-1024:]
-        if sum(map(len, sample)) > STRING_MEAN_MAX * len(sample):
+        # Check again when the dictionary has doubled.
+        self._look_at = max(DISTINCT_MIN, 2 * len(dictionary))
+        self._look_at_bytes = max(BULK_BYTES // 2, 2 * dictionary.string_bytes)
+        if dictionary.file_bytes > BULK_BYTES:  # this write would pay for all strings; a rebuild decides again
+            return
+        sample = np.fromiter(map(len, dictionary.strings()[-1024:]), np.int64)
+        if sample.clip(max=STRING_COUNTED_MAX).mean() <= STRING_MEAN_MAX:
+            return
+        sizes = np.fromiter(map(len, dictionary.strings()), np.int64)
+        codes = self.state.data[: self.length].compress(self.state.present[: self.length])
+        if sizes.take(codes).sum() <= REPEATS_MAX * sizes.sum():
             self._to_list()
 
     def put(self, slot: int, value: Value) -> None:
@@ -330,6 +366,8 @@ class Values(ReadLater):
             if slot < len(data) and state.writable:
                 data[slot] = value if state.dictionary is None else state.dictionary.intern(value)
                 present[slot] = True
+                if state.dictionary is not None:
+                    self._maybe_plain(state.dictionary)
                 return
         self._reserve(slot + 1)
         self._put(slot, value)
@@ -340,6 +378,7 @@ class Values(ReadLater):
             self._value_bytes += value_bytes(value, stored=True)
             self._value_bytes -= value_bytes(_in_memory(state.data, slot), stored=True)
             state.data[slot] = value
+            self._dirty_rows.add(slot)
         elif value is None:
             state.present[slot] = False
             state.misfits.pop(slot, None)
@@ -390,6 +429,20 @@ class Values(ReadLater):
         else:
             for slot, value in zip(slots.tolist(), values.values(), strict=True):
                 self._put(slot, value)
+        if self.state.dictionary is not None:
+            self._maybe_plain(self.state.dictionary)
+
+    def clear(self, slots: IntArray) -> None:
+        """Remove the vectors and the values of a list at slots that no snapshot can read. This copies nothing."""
+        if self.vectors is not None:
+            self.vectors.clear(slots)
+        if self.form is not Form.LIST:
+            return
+        data, slots = self.state.data, slots.compress(slots < self.length)
+        self._dirty.update((slots // CHUNK_ROWS).tolist())
+        self._dirty_rows |= bitmap_of(slots)
+        old = data.clear(slots) if isinstance(data, PiecedList) else clear_items(data, slots)
+        self._value_bytes -= stored_values_bytes([value for value in old if value is not None])
 
     # --- forms
 
@@ -427,6 +480,7 @@ class Values(ReadLater):
 
     def _to_list(self) -> None:
         self._dirty.update(chunks_of(self.length))
+        self._dirty_rows.add_range(0, self.length)
         self._mapped = set()
         values = [
             value
@@ -451,6 +505,13 @@ class Values(ReadLater):
         """The approximate size of all values, mapped or not."""
         return max(self.file_bytes, self._form_bytes()) + (0 if self.vectors is None else self.vectors.bytes)
 
+    @property
+    def long_bytes(self) -> int:
+        """The part of ``bytes`` that is in a list or in vectors, whose files can be replaced one by one."""
+        if self._stored_list is not None or self.__dict__.get("state", EMPTY).form is Form.LIST:
+            return self.bytes
+        return 0 if self.vectors is None else self.vectors.bytes
+
     def _form_bytes(self) -> int:
         state = self.__dict__.get("state")
         if state is None or state.form is Form.EMPTY:
@@ -469,16 +530,24 @@ class Values(ReadLater):
 
     # --- dump and load
 
-    def pin(self) -> ValuesPin:
+    def pin(self, is_bounded: bool = True, budget: Budget | None = None) -> ValuesPin:
         """Capture and reset the dirty chunks at the start of a checkpoint. Writer only."""
-        pinned = ValuesPin(self.length, frozenset(self._dirty), self.vectors and self.vectors.pin())
+        vectors = self.vectors and self.vectors.pin()
+        pinned = ValuesPin(
+            self.length, frozenset(self._dirty), self._dirty_rows, vectors, is_bounded, budget or Budget()
+        )
         self._mapped -= self._dirty  # dirty chunks can be remapped from the new checkpoint
-        self._dirty = set()
+        self._dirty, self._dirty_rows = set(), BitMap()
         return pinned
 
     def unpin(self, pin: ValuesPin) -> None:
         """Mark the pinned chunks dirty again after a failed checkpoint. Writer only."""
         self._dirty |= pin.dirty
+        self._dirty_rows |= pin.dirty_rows
+
+    def revisit(self) -> None:
+        """Make the next checkpoint examine the files of a list, even if no value changes. Writer only."""
+        self._is_revisited = True
 
     def dump(self, name: str, pin: ValuesPin, overwritten: Overwritten) -> Iterator[Section]:
         """Yield the column's checkpoint sections as of ``pin``.
@@ -496,27 +565,35 @@ class Values(ReadLater):
         metadata: dict[str, Value] = {"form": int(form), "length": pin.length}
         if form is Form.LIST:
             metadata["packed"] = not self.needs_packing
-        for chunk in chunks_of(pin.length):
-            known = self._known(f"{name}-{chunk}", chunk, pin, form)
-            yield known or self._chunk(f"{name}-{chunk}", state, chunk_slice(chunk, pin.length), overwritten)
         arrays: dict[str, NDArray[Any]] = {}
+        if pin.is_bounded and form is Form.LIST:
+            writer = ListWriter(name, pin.length, partial(_pinned_items, state.data, overwritten), pin.budget)
+            if self._stored_list == name:
+                yield from writer.sections(self.extents(), pin.dirty_rows, self.needs_purge)
+            else:
+                yield from writer.sections((), BitMap(range(pin.length)), self.needs_purge)
+            yield Section(name, writer.table.arrays(), metadata | {BOUNDED: True})
+            return
+        for chunk in chunks_of(pin.length):
+            yield from self._known(name, chunk, pin, form) or self._chunk(name, chunk, pin, state, overwritten)
         if state.zones is not None:
             arrays["zones"] = encoded([list(entry) for entry in state.zones.entries()])
         if state.dictionary is not None:
             metadata["strings"] = count = len(state.dictionary)  # read last, so that it covers all codes in the chunks
-            yield from state.dictionary.dump(f"{name}-strings", count)
+            yield from state.dictionary.dump(f"{name}-strings", count, pin.is_bounded)
         yield Section(name, arrays, metadata)
 
-    def _chunk(self, name: str, state: State, rows: slice, overwritten: Overwritten) -> Section:
-        """Build a section by copying ``rows`` and undoing the writes made after the pin."""
+    def _chunk(
+        self, name: str, chunk: int, pin: ValuesPin, state: State, overwritten: Overwritten
+    ) -> Iterator[Section]:
+        """Build the sections of a chunk by copying its rows and undoing the writes made after the pin."""
+        rows = chunk_slice(chunk, pin.length)
         start, count = rows.start, rows.stop - rows.start
         metadata: dict[str, Value] = {"rows": count, "form": int(state.form)}
         if state.form is Form.LIST:
-            values = state.data[rows]
-            values += [None] * (count - len(values))
-            for slot, old in overwritten(rows).items():
-                values[slot - start] = old
-            return Section(name, encoded_pieces(values), metadata)
+            values = _pinned_items(state.data, overwritten, np.arange(start, rows.stop))
+            yield Section(f"{name}-{chunk}", encoded_pieces(values), metadata)
+            return
         arrays = {"data": state.data[rows].copy()}
         arrays |= {f"data_{i}": array[rows].copy() for i, array in enumerate(state.rest, 1)}
         present = state.present[rows].copy()
@@ -530,9 +607,15 @@ class Values(ReadLater):
                     array[slot - start] = number
             elif old is not None:
                 misfits[slot] = old
-        if misfits:
-            ordered = sorted(misfits)
-            arrays |= {"misfit_slots": np.array(ordered, np.int64), "misfits": encoded([misfits[s] for s in ordered])}
+        ordered = sorted(misfits)
+        sizes = weights([misfits[slot] for slot in ordered])
+        if pin.is_bounded and sizes.sum() > FILE_BYTES:
+            metadata[BOUNDED] = True
+            for cut in cuts(sizes, FILE_BYTES):  # the unchanged ones find their files by their hashes
+                part = ordered[cut.start : cut.stop]
+                yield Section(f"{name}-misfits-{chunk}-{part[0]}", _misfit_arrays(misfits, part))
+        elif misfits:
+            arrays |= _misfit_arrays(misfits, ordered)
         if state.form in (Form.INTEGER, Form.FLOAT) and present.any():
             shown = arrays["data"].compress(present)
             low, high = shown.min().item(), shown.max().item()
@@ -540,20 +623,26 @@ class Values(ReadLater):
                 metadata |= {"min": low, "max": high}
         if not present.all():
             arrays["present"] = present
-        return Section(name, arrays, metadata)
+        yield Section(f"{name}-{chunk}", arrays, metadata)
 
     def _held(self, name: str, pin: ValuesPin) -> Sequence[Section] | None:
         """Return the previous checkpoint's sections if the column is unchanged, otherwise None."""
         head = next((section for section in self._files if section.name == name), None)
         same = head is not None and not pin.dirty and head.metadata["length"] == pin.length
-        return self._files if same else None
-
-    def _known(self, name: str, chunk: int, pin: ValuesPin, form: Form) -> Section | None:
-        known = self._sections.get(chunk)
-        if known is None or chunk in pin.dirty or known.name != name or known.metadata["form"] != int(form):
+        if not same or self._is_revisited or self.needs_purge:
             return None
-        rows = chunk_slice(chunk, pin.length)
-        return known if known.metadata["rows"] == rows.stop - rows.start else None
+        return self._files if pin.is_bounded or not any_bounded(self._files) else None
+
+    def _known(self, name: str, chunk: int, pin: ValuesPin, form: Form) -> list[Section]:
+        """Return the previous checkpoint's sections of a chunk if it is unchanged."""
+        known, rows = self._sections.get(chunk), chunk_slice(chunk, pin.length)
+        if known is None or chunk in pin.dirty or known.name != f"{name}-{chunk}":
+            return []
+        if known.metadata["form"] != int(form) or known.metadata["rows"] != rows.stop - rows.start:
+            return []
+        if BOUNDED not in known.metadata:
+            return [known]
+        return [*parts_of(f"{name}-misfits-{chunk}", self._files), known] if pin.is_bounded else []
 
     def installed(self, name: str, sections: Sequence[Section], cache: DecodedCache | None = None) -> None:
         """Replace in-memory data with the checkpoint files just written, where possible. Writer only.
@@ -561,6 +650,7 @@ class Values(ReadLater):
         Pass ``cache`` under memory pressure: a LIST column then drops its values too and reads them through the cache.
         """
         self._keep(name, sections)
+        self._is_revisited = self.needs_purge = False
         if self.vectors is not None:
             self.vectors.installed(f"{name}-vectors", sections)
         state = self.__dict__.get("state")
@@ -569,14 +659,9 @@ class Values(ReadLater):
         if self._head(name).metadata["form"] == Form.EMPTY:  # its first value came while the checkpoint was written
             return
         if state.form is Form.LIST:
-            data, chunks = state.data, list(self._sections.values())
-            if isinstance(data, PiecedList):
-                data = data.over(chunks)
-            elif cache is not None and chunks:
-                data = PiecedList(chunks, CHUNK_ROWS, cache)
-            if data is not state.data and not self._dirty:
-                self.state = replace(state, data=data)
-                self._value_bytes = 0
+            cache = state.data.cache if isinstance(state.data, PiecedList) else cache
+            if cache is not None and self._stored_list is not None:
+                self._read_from_files(self._head(name).metadata["length"], cache)
             return
         for chunk, section in self._sections.items():
             rows = chunk_slice(chunk, self.length)
@@ -590,16 +675,32 @@ class Values(ReadLater):
         if whole and is_region(state.present):
             self.state = replace(state, present=np.broadcast_to(np.True_, len(state.data)), writable=False)
         if state.dictionary is not None:
-            strings = [s for s in sections if s.name.startswith(f"{name}-strings-")]
-            state.dictionary.installed(strings, self._head(name).metadata["strings"])
+            state.dictionary.installed(parts_of(f"{name}-strings", sections), self._head(name).metadata["strings"])
+
+    def _read_from_files(self, length: int, cache: DecodedCache) -> None:
+        """Keep only those values of a list in memory that were written since the pin."""
+        rows = slots_of(within(self._dirty_rows, 0, length))
+        changed, fresh = _items(self.state.data, rows), self.state.data[length:]
+        data = PiecedList(self.extents(), length, cache)
+        data.update(zip(rows.tolist(), changed, strict=True))
+        data.extend(fresh)
+        self.state = State(Form.LIST, data)
+        self._value_bytes = stored_values_bytes(changed + fresh)
 
     def _head(self, name: str) -> Section:
         return next(section for section in self._files if section.name == name)
 
     def _keep(self, name: str, sections: Sequence[Section]) -> None:
         self._files = [section for section in sections if not section.name.startswith(f"{name}-vectors")]
-        by_name = {section.name: section for section in sections}
-        self._sections = {chunk: by_name[f"{name}-{chunk}"] for chunk in chunks_of(by_name[name].metadata["length"])}
+        by_name = {section.name: section for section in self._files}
+        head = by_name[name]
+        self._stored_list = name if head.metadata["form"] == Form.LIST else None
+        if BOUNDED in head.metadata:
+            self._sections, self.extents = {}, cache(partial(read_extents, head, by_name))
+            return
+        chunks = [by_name[f"{name}-{chunk}"] for chunk in chunks_of(head.metadata["length"])]
+        self._sections = dict(enumerate(chunks))
+        self.extents = cache(partial(chunk_extents, chunks)) if self._stored_list else tuple
 
     def load(self, name: str, sections: Sequence[Section], cache: DecodedCache | None = None) -> None:
         """Attach a new column to checkpoint sections, which load on first use. ``cache`` holds decoded values."""
@@ -607,9 +708,11 @@ class Values(ReadLater):
         head = self._head(name)
         self.length = head.metadata["length"]
         chunks = list(self._sections.values())
-        strings = [s for s in sections if s.name.startswith(f"{name}-strings-")]
         self._mapped = {n for n, chunk in enumerate(chunks) if chunk.metadata["rows"] == CHUNK_ROWS}
-        self.read_later(state=lambda: read_state(head, chunks, strings, cache))
+        if head.metadata["form"] == Form.LIST:
+            self.read_later(state=partial(_list_state, self.extents, self.length, cache))
+        else:
+            self.read_later(state=partial(read_state, head, chunks, self._files))
         self.needs_packing = head.metadata["form"] == Form.LIST and not head.metadata.get("packed")
         if len(self._files) < len(sections):
             self.vectors = VectorHeap()
@@ -633,14 +736,39 @@ class Values(ReadLater):
         def finish() -> None:
             if not has_others and not data.has_new_values:
                 self.length, self.state = 0, started(Form.LIST)
-                self._dirty, self._sections = set(), {}
-            self.needs_packing, self._files = False, ()
+                self._dirty, self._dirty_rows, self._sections = set(), BitMap(), {}
+                self._files, self._stored_list, self.extents = (), None, tuple
+            self.needs_packing = False
+            self.revisit()
 
         for start, items in data.stored_pieces():
             values = pack_all(items) or vector_column(items)
             has_others |= values.others is not None
             yield partial(move, start, values)
         yield finish
+
+
+def _list_state(extents: Callable[[], Sequence[Extent]], length: int, cache: DecodedCache | None) -> State:
+    return State(Form.LIST, PiecedList(extents(), length, cache or decoded_cache()))
+
+
+def _items(data: list[Value] | PiecedList, slots: IntArray) -> list[Value]:
+    """Return the values of a list, which are null beyond its end."""
+    length = len(data)
+    if isinstance(data, PiecedList):
+        return data.take(slots, length)
+    return [data[slot] if slot < length else None for slot in slots.tolist()]
+
+
+def _pinned_items(data: list[Value] | PiecedList, overwritten: Overwritten, slots: IntArray) -> list[Value]:
+    """Return the values that ascending slots of a list had at the pin."""
+    values = _items(data, slots)
+    old = overwritten(slice(slots.item(0), slots.item(-1) + 1))
+    return list(map(old.get, slots.tolist(), values)) if old else values
+
+
+def _misfit_arrays(misfits: dict[int, Value], slots: list[int]) -> dict[str, NDArray[Any]]:
+    return {"misfit_slots": np.array(slots, np.int64), "misfits": encoded([misfits[slot] for slot in slots])}
 
 
 def _in_memory(data: list[Value] | PiecedList, slot: int) -> Value:
@@ -653,4 +781,8 @@ class ValuesPin(Struct, frozen=True):
 
     length: int
     dirty: frozenset[int]
+    dirty_rows: BitMap
     vectors: HeapPin | None
+    is_bounded: bool
+    """Whether the checkpoint's format bounds files by bytes."""
+    budget: Budget

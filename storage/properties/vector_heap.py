@@ -147,10 +147,11 @@ class VectorHeap(ReadLater):
 
     def write(self, slots: IntArray, values: Column) -> Column:
         """Replace the vectors of distinct slots. Return the values that the heap did not take, among nulls."""
-        old = self._references.take(slots, mode="clip")
-        if old.any():
-            self._references[slots.compress(old)] = 0
-            self._bury(old.compress(old).astype(np.int64))
+        compacted = 0
+        for number in self.clear(slots):
+            if compacted < COMPACTED_MAX and 2 * self._living_count(number) < self._blocks[number].count:
+                self.compact(number)
+                compacted += 1
         if not isinstance(values, VectorColumn):
             return values
         refused: list[int] = []
@@ -199,23 +200,44 @@ class VectorHeap(ReadLater):
             self._references = larger
         self.length = max(self.length, length)
 
-    def _bury(self, references: IntArray) -> None:
-        """Mark rows as dead, and drop the blocks that are now mostly dead."""
+    def clear(self, slots: IntArray) -> list[int]:
+        """Remove vectors without moving any. Return the blocks that have lost some of their rows, but not all."""
+        old = self._references.take(slots, mode="clip")
+        if not old.any():
+            return []
+        self._references[slots.compress(old)] = 0
+        references = old.compress(old).astype(np.int64)
         self._dead.update(references.tolist())
-        compacted = 0
-        for number in distinct(references >> ROW_BITS).tolist():
-            block, first = self._blocks[number], number << ROW_BITS
-            living = block.count - self._dead.range_cardinality(first, first + block.count)
-            if 2 * living >= block.count or (living and compacted == COMPACTED_MAX):
-                continue
-            if self._newest.get(block.layout) == number:
-                del self._newest[block.layout]
-            if living:
-                rows = _living(number, block.count, self._dead) & ROW_MASK
-                self._append(block.slots.take(rows).astype(np.int64), block, rows)
-                compacted += 1
-            self._dead.remove_range(first, first + block.count)
-            self._blocks = {n: kept for n, kept in self._blocks.items() if n != number}
+        numbers: list[int] = distinct(references >> ROW_BITS).tolist()
+        for number in numbers:
+            if not self._living_count(number):
+                self.compact(number)
+        return [number for number in numbers if number in self._blocks]
+
+    def _living_count(self, number: int) -> int:
+        first, rows = number << ROW_BITS, self._blocks[number].count
+        return rows - self._dead.range_cardinality(first, first + rows)
+
+    def wasteful(self, share: float) -> dict[int, int]:
+        """Return the living bytes of each block that has more than one dead row for ``share`` living ones."""
+        found: dict[int, int] = {}
+        for number, block in self._blocks.items() if self._dead else ():
+            living = self._living_count(number)
+            if block.count - living > living / share:
+                found[number] = living * block.layout.row_bytes
+        return found
+
+    def compact(self, number: int) -> None:
+        """Append the living rows of a block again, and drop it, unless a write has just done so."""
+        block, first = self._blocks.get(number), number << ROW_BITS
+        if block is None:
+            return
+        if self._newest.get(block.layout) == number:
+            del self._newest[block.layout]
+        if len(rows := _living(number, block.count, self._dead) & ROW_MASK):
+            self._append(block.slots.take(rows).astype(np.int64), block, rows)
+        self._dead.remove_range(first, first + block.count)
+        self._blocks = {n: kept for n, kept in self._blocks.items() if n != number}
 
     # --- checkpoints
 

@@ -3,6 +3,9 @@
 Once only the *reserve* is free, only deletes may commit. Reads and exports to other disks still work. Free space is
 rechecked after part of it has been written, and before any refusal. If another program fills the disk between checks,
 the log rejects the commit atomically.
+
+Only a checkpoint frees space, and it must first write what the log holds. So room for that counts as used, and
+checkpoints come more often as the disk fills.
 """
 
 from __future__ import annotations
@@ -21,6 +24,9 @@ from ..disk.vfs import Vfs
 LOOK_BYTES_MAX: Final = 4 << 20
 """Maximum number of bytes written between two checks of free space."""
 
+TAIL_SHARE: Final = 8
+"""One part in this many of the reserve stands for the next checkpoint's new values. It may borrow half."""
+
 
 class DiskSpace:
     """Tracks free space on a data directory's disk for the writer."""
@@ -33,6 +39,10 @@ class DiskSpace:
         """Whether the last check found too little space for a write."""
         self.on_low: Callable[[], None] = lambda: None
         """Called when space becomes low. It must not block."""
+        self.tail_bytes: Callable[[], int] = lambda: 0
+        """Returns the size of the log since the latest checkpoint."""
+        self.on_long_tail: Callable[[], None] = lambda: None
+        """Called when a checkpoint of that log would take much of the free space. It must not block."""
         self._unasked = 0
         """Bytes that may be written before the next check."""
         self._lock = threading.Lock()
@@ -66,14 +76,17 @@ class DiskSpace:
                 self._unasked = LOOK_BYTES_MAX
                 return
             reserve = self.reserve
-            spare = free - reserve - size
+            owed = max(0, self.tail_bytes() - reserve // TAIL_SHARE)
+            spare = free - reserve - owed - size
             self._unasked = max(0, min(spare // 4, LOOK_BYTES_MAX))
             was_low, self.is_low = self.is_low, spare < 0
+        if owed and 4 * owed > spare:  # early, since writers continue while the checkpoint is written
+            self.on_long_tail()
         if self.is_low and not was_low:
             self.on_low()
         if self.is_low and not only_deletes(changeset):
             raise DiskFull(
-                f"Only {free:,} bytes are free on the disk of {self._path}, and {reserve:,} are kept for "
+                f"Only {free:,} bytes are free on the disk of {self._path}, and {reserve + owed:,} are kept for "
                 "deletes: the database takes no other writes.",
                 hint="Nothing was changed. Reads, deletes and exports work; writes do again as soon as there is room.",
             )

@@ -104,13 +104,14 @@ def test_the_steps_of_the_manual_recover_from_a_full_disk(disk: MemoryVfs) -> No
     with suppress(DiskFull):
         while True:
             update(engine)
+    commit(engine, lambda view: view.delete_nodes(NODES[199:], detach=True))
     free, seen = engine.space.free(), []
     disk.before = lambda _: seen.append(engine.space.free())
     checkpoint_unasked(engine)
     disk.before = None
     assert min(seen) >= min(free, engine.space.reserve) and engine.space.free() == free
     assert engine.background.is_failing("checkpoint")
-    commit(engine, lambda view: view.delete_nodes(NODES[100:], detach=True))
+    commit(engine, lambda view: view.delete_nodes(NODES[100:199], detach=True))
     with suppress(DiskFull):
         engine.close()
     again = opened(disk, "1KB")

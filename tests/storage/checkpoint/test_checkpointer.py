@@ -38,7 +38,7 @@ def small_chunks(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
 
 
 def _make_small(patch: pytest.MonkeyPatch, rows: int, region: int) -> None:
-    for module in ("disk.section", "properties.values", "properties.forms", "graph.slots"):
+    for module in ("disk.section", "properties.values", "graph.slots"):
         patch.setattr(f"memoradb.storage.{module}.CHUNK_ROWS", rows)
     patch.setattr("memoradb.storage.properties.stored.SMALL_VALUES_MAX", 2)
     patch.setattr("memoradb.core.regions.REGION_BYTES", region)

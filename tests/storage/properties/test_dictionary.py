@@ -64,7 +64,7 @@ def test_strings_are_unpacked_as_they_were_packed(strings: list[str]) -> None:
 def test_only_dense_reads_decode_a_whole_part(monkeypatch: pytest.MonkeyPatch, stride: int, decoded: int) -> None:
     strings, calls = list(map(str, range(PART))), []
     monkeypatch.setattr("memoradb.storage.properties.dictionary.unpack", lambda part: calls.append(part) or strings)
-    assert PackedStrings([Section("part", pack(strings))], [])[::stride] == strings[::stride]
+    assert PackedStrings([Section("part", pack(strings))], [0, PART], [])[::stride] == strings[::stride]
     assert len(calls) == decoded
 
 

@@ -9,6 +9,7 @@ from memoradb.core.columns import lift
 from memoradb.core.values import Value
 from memoradb.storage.disk.section import Section
 from memoradb.storage.disk.vfs_memory import MemoryVfs
+from memoradb.storage.properties.extents import chunk_extents
 from memoradb.storage.properties.forms import Form
 from memoradb.storage.properties.pieced import PiecedList, decoded_cache
 from memoradb.storage.properties.pieces import encoded_pieces
@@ -22,7 +23,7 @@ values = st.one_of(st.none(), st.integers(-5, 5), st.text("ab", max_size=3), st.
 def pieced(items: list[Value], chunk_rows: int, budget: int = 1 << 20) -> PiecedList:
     chunks = [items[i : i + chunk_rows] for i in range(0, len(items), chunk_rows)]
     sections = [Section("x", dict(encoded_pieces(chunk)), {"rows": len(chunk)}) for chunk in chunks]
-    return PiecedList(sections, chunk_rows, decoded_cache(budget))
+    return PiecedList(chunk_extents(sections), len(items), decoded_cache(budget))
 
 
 @given(
@@ -53,9 +54,9 @@ def test_it_behaves_as_a_list(items: list, chunk_rows: int, budget: int, writes:
 def test_one_value_decodes_one_piece() -> None:
     found = pieced([f"{i} " + "long " * 50 for i in range(5_000)], 2_048)
     assert found[3_000] == "3000 " + "long " * 50
-    assert found._cache.statistics.entries == 1
+    assert found.cache.statistics.entries == 1
     assert found.take(np.array([1, 3_001, 4_999]), 5_000)[1].startswith("3001 ")  # type: ignore[union-attr]
-    assert found._cache.statistics.entries == 3
+    assert found.cache.statistics.entries == 3
 
 
 @pytest.mark.parametrize("again", [False, True])

@@ -15,10 +15,12 @@ from pyroaring import BitMap
 from memoradb.core.columns import ListColumn
 from memoradb.core.errors import StorageError
 from memoradb.core.temporal import Date, at_instant
-from memoradb.storage.checkpoint.manifest import DENSE_FORMAT, FORMAT
+from memoradb.fuzz.thresholds import tiny, under
+from memoradb.storage.checkpoint.manifest import DENSE_FORMAT, FORMAT, UNBOUNDED_FORMAT
 from memoradb.storage.disk.vfs_memory import Crashed, Fault, MemoryVfs
 from memoradb.storage.opening.check import check
 from memoradb.storage.properties import key_index, layout, row_map, stored
+from memoradb.storage.properties.budget import Budget
 from memoradb.storage.properties.column import PropertyColumn
 from memoradb.storage.properties.reclaim import reclaim
 from memoradb.storage.properties.values import Values
@@ -119,13 +121,19 @@ def small_limits(monkeypatch):
     monkeypatch.setattr("memoradb.storage.checkpoint.checkpointer.Checkpointer.due", lambda _: False)
 
 
-@pytest.mark.parametrize("seed", range(4))
+@pytest.fixture(params=range(4))
+def seed(request):
+    """Return a seed. With an odd one, a few values fill a file."""
+    with tiny(under("storage.properties.pieces", "storage.properties.list_writer") if request.param % 2 else []):
+        yield request.param
+
+
 def test_all_snapshots_agree_with_a_model_through_checkpoints_and_restarts(seed, small_limits):
     model, held = Model(seed), []
     for _ in range(10):
         for _ in range(6):
             model.write()
-        model.checkpoint(model.random.choice([FORMAT, FORMAT, FORMAT, DENSE_FORMAT]))
+        model.checkpoint(model.random.choice([FORMAT, FORMAT, FORMAT, UNBOUNDED_FORMAT, DENSE_FORMAT]))
         held.append((model.engine.snapshot(), dict(model.nodes)))
         for state in held:
             assert_holds(*state)
@@ -271,7 +279,7 @@ def column_with(items, start=0):
 
 
 def is_rebuilt(column, dead=(), room_bytes=inf):
-    return reclaim(column, BitMap(dead), room_bytes, nullcontext(), lambda: None)
+    return reclaim(column, BitMap(dead), Budget(memory_bytes=room_bytes), nullcontext())
 
 
 @pytest.mark.parametrize(("dead", "room_bytes", "expected"), [(5, inf, False), (30, inf, True), (30, 10, False)])

@@ -48,7 +48,7 @@ def loaded(sections):
 @pytest.fixture
 def chunks(monkeypatch):
     """Use chunks of four rows."""
-    for module in ("disk.section", "properties.values", "properties.forms"):
+    for module in ("disk.section", "properties.values"):
         monkeypatch.setattr(f"memoradb.storage.{module}.CHUNK_ROWS", 4)
 
 
