@@ -40,7 +40,7 @@ from ..disk.vfs import Vfs
 from ..log.place import LogPlace, place_before
 from ..log.segment import segment_numbers
 from ..properties.budget import Budget
-from ..properties.pieces import BULK_BYTES
+from ..properties.pieces import FILE_BYTES
 from ..properties.reclaim import reclaim
 from .contents import Pin, dump, installing
 from .files import Written, write_checkpoint
@@ -490,7 +490,7 @@ class Checkpointer:
             self._log_bytes_known = written.manifest.log_bytes
             self._time_at_last_us = written.manifest.time_us
             self.count += 1
-            if budget.has_granted:  # the next checkpoint frees the replaced files, even without a commit
+            if budget.granted_bytes > FILE_BYTES:  # the next checkpoint frees the originals, even without a commit
                 self._checkpointed = None
             self._writer.mark()
             if self._shipping is not None:
@@ -639,7 +639,7 @@ class Checkpointer:
             self._verify(checkpoints[-1].number)
         self._inventory.collect(checkpoints, kept)
         sizes = [sum(checkpoint.sizes) for checkpoint in checkpoints[-KEPT:]]
-        if sizes[0] - sizes[-1] > min(sizes[-1], BULK_BYTES) or self._crowding_bytes(checkpoints[-KEPT:])[0]:
+        if sizes[0] - sizes[-1] > min(sizes[-1], FILE_BYTES) or self._crowding_bytes(checkpoints[-KEPT:])[0]:
             self._checkpointed = None  # the next checkpoint replaces this fallback, even without a commit
         if not self.retention.is_all:
             self._writer.forget(horizon)

@@ -176,6 +176,14 @@ class PiecedList:
         return start, stop, self.cache.get_or_load((self._name, start), lambda: _decoded(extent, piece))
 
 
+def items_at(data: list[Value] | PiecedList, slots: IntArray) -> list[Value]:
+    """Return the values of a list, which are null beyond its end."""
+    length = len(data)
+    if isinstance(data, PiecedList):
+        return data.take(slots, length)
+    return [data[slot] if slot < length else None for slot in slots.tolist()]
+
+
 def clear_items(items: list[Value], places: IntArray) -> list[Value]:
     """Set items of a list to null, and return their old values."""
     listed: list[int] = places.tolist()

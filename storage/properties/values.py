@@ -13,7 +13,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import cache, partial
-from math import inf
 from typing import Any
 
 import numpy as np
@@ -52,6 +51,7 @@ from memoradb.core.vector_columns import VectorColumn, pack_all, vector_column
 from ..disk.section import ReadLater, Section, chunk_slice, chunks_of, place
 from ..graph.bitmaps import bitmap_of
 from .budget import Budget
+from .chunks import Overwritten, chunk_sections, pinned_items
 from .dictionary import LookedUp, StringDictionary
 from .extents import Extent, chunk_extents, read_extents, within
 from .forms import (
@@ -64,7 +64,6 @@ from .forms import (
     codes_of,
     form_for,
     form_of,
-    numbers_in,
     parts_of,
     read_state,
     started,
@@ -72,17 +71,13 @@ from .forms import (
 )
 from .list_writer import ListWriter
 from .overwrites import replaced
-from .pieced import DecodedCache, PiecedList, clear_items, decoded_cache
+from .pieced import DecodedCache, PiecedList, clear_items, decoded_cache, items_at
 from .pieces import (
     BOUNDED,
     BULK_BYTES,
-    FILE_BYTES,
     any_bounded,
     are_null,
-    cuts,
     encoded,
-    encoded_pieces,
-    weights,
 )
 from .vector_heap import HeapPin, VectorHeap
 
@@ -134,9 +129,6 @@ def _present(present: BoolArray, slots: IntArray, run: slice | None) -> BoolArra
 
 STEP_ROWS = 1 << 15
 """Values read per step, so that no single call holds the GIL for long."""
-
-Overwritten = Callable[[slice], dict[int, Value]]
-"""Returns the pinned values of the rows in a range that were overwritten since."""
 
 
 class Values(ReadLater):
@@ -223,7 +215,7 @@ class Values(ReadLater):
         if state.form is Form.EMPTY or not length or not len(slots):
             return ConstantColumn(None, len(slots))
         if state.form is Form.LIST:
-            return ListColumn(_items(state.data, slots))
+            return ListColumn(items_at(state.data, slots))
         run = _run(slots)
         if run is not None and run.stop > length:
             run = None
@@ -567,7 +559,7 @@ class Values(ReadLater):
             metadata["packed"] = not self.needs_packing
         arrays: dict[str, NDArray[Any]] = {}
         if pin.is_bounded and form is Form.LIST:
-            writer = ListWriter(name, pin.length, partial(_pinned_items, state.data, overwritten), pin.budget)
+            writer = ListWriter(name, pin.length, partial(pinned_items, state.data, overwritten), pin.budget)
             if self._stored_list == name:
                 yield from writer.sections(self.extents(), pin.dirty_rows, self.needs_purge)
             else:
@@ -575,55 +567,14 @@ class Values(ReadLater):
             yield Section(name, writer.table.arrays(), metadata | {BOUNDED: True})
             return
         for chunk in chunks_of(pin.length):
-            yield from self._known(name, chunk, pin, form) or self._chunk(name, chunk, pin, state, overwritten)
+            known = self._known(name, chunk, pin, form)
+            yield from known or chunk_sections(name, chunk, pin.length, state, overwritten, pin.is_bounded)
         if state.zones is not None:
             arrays["zones"] = encoded([list(entry) for entry in state.zones.entries()])
         if state.dictionary is not None:
             metadata["strings"] = count = len(state.dictionary)  # read last, so that it covers all codes in the chunks
             yield from state.dictionary.dump(f"{name}-strings", count, pin.is_bounded)
         yield Section(name, arrays, metadata)
-
-    def _chunk(
-        self, name: str, chunk: int, pin: ValuesPin, state: State, overwritten: Overwritten
-    ) -> Iterator[Section]:
-        """Build the sections of a chunk by copying its rows and undoing the writes made after the pin."""
-        rows = chunk_slice(chunk, pin.length)
-        start, count = rows.start, rows.stop - rows.start
-        metadata: dict[str, Value] = {"rows": count, "form": int(state.form)}
-        if state.form is Form.LIST:
-            values = _pinned_items(state.data, overwritten, np.arange(start, rows.stop))
-            yield Section(f"{name}-{chunk}", encoded_pieces(values), metadata)
-            return
-        arrays = {"data": state.data[rows].copy()}
-        arrays |= {f"data_{i}": array[rows].copy() for i, array in enumerate(state.rest, 1)}
-        present = state.present[rows].copy()
-        misfits = {s: v for s, v in state.misfits.copy().items() if rows.start <= s < rows.stop}
-        for slot, old in overwritten(rows).items():
-            misfits.pop(slot, None)
-            numbers = numbers_in(state, old)
-            present[slot - start] = numbers is not None
-            if numbers is not None:
-                for array, number in zip(arrays.values(), numbers, strict=True):
-                    array[slot - start] = number
-            elif old is not None:
-                misfits[slot] = old
-        ordered = sorted(misfits)
-        sizes = weights([misfits[slot] for slot in ordered])
-        if pin.is_bounded and sizes.sum() > FILE_BYTES:
-            metadata[BOUNDED] = True
-            for cut in cuts(sizes, FILE_BYTES):  # the unchanged ones find their files by their hashes
-                part = ordered[cut.start : cut.stop]
-                yield Section(f"{name}-misfits-{chunk}-{part[0]}", _misfit_arrays(misfits, part))
-        elif misfits:
-            arrays |= _misfit_arrays(misfits, ordered)
-        if state.form in (Form.INTEGER, Form.FLOAT) and present.any():
-            shown = arrays["data"].compress(present)
-            low, high = shown.min().item(), shown.max().item()
-            if low == low and abs(low) != inf and abs(high) != inf:
-                metadata |= {"min": low, "max": high}
-        if not present.all():
-            arrays["present"] = present
-        yield Section(f"{name}-{chunk}", arrays, metadata)
 
     def _held(self, name: str, pin: ValuesPin) -> Sequence[Section] | None:
         """Return the previous checkpoint's sections if the column is unchanged, otherwise None."""
@@ -680,7 +631,7 @@ class Values(ReadLater):
     def _read_from_files(self, length: int, cache: DecodedCache) -> None:
         """Keep only those values of a list in memory that were written since the pin."""
         rows = slots_of(within(self._dirty_rows, 0, length))
-        changed, fresh = _items(self.state.data, rows), self.state.data[length:]
+        changed, fresh = items_at(self.state.data, rows), self.state.data[length:]
         data = PiecedList(self.extents(), length, cache)
         data.update(zip(rows.tolist(), changed, strict=True))
         data.extend(fresh)
@@ -750,25 +701,6 @@ class Values(ReadLater):
 
 def _list_state(extents: Callable[[], Sequence[Extent]], length: int, cache: DecodedCache | None) -> State:
     return State(Form.LIST, PiecedList(extents(), length, cache or decoded_cache()))
-
-
-def _items(data: list[Value] | PiecedList, slots: IntArray) -> list[Value]:
-    """Return the values of a list, which are null beyond its end."""
-    length = len(data)
-    if isinstance(data, PiecedList):
-        return data.take(slots, length)
-    return [data[slot] if slot < length else None for slot in slots.tolist()]
-
-
-def _pinned_items(data: list[Value] | PiecedList, overwritten: Overwritten, slots: IntArray) -> list[Value]:
-    """Return the values that ascending slots of a list had at the pin."""
-    values = _items(data, slots)
-    old = overwritten(slice(slots.item(0), slots.item(-1) + 1))
-    return list(map(old.get, slots.tolist(), values)) if old else values
-
-
-def _misfit_arrays(misfits: dict[int, Value], slots: list[int]) -> dict[str, NDArray[Any]]:
-    return {"misfit_slots": np.array(slots, np.int64), "misfits": encoded([misfits[slot] for slot in slots])}
 
 
 def _in_memory(data: list[Value] | PiecedList, slot: int) -> Value:

@@ -6,15 +6,16 @@ from contextlib import suppress
 import numpy as np
 import pytest
 
+from memoradb.core.clock import ManualClock
 from memoradb.core.errors import DiskFull
 from memoradb.fuzz.thresholds import TINY, tiny, under
 from memoradb.memql.session import QueryEngine
 from memoradb.storage.checkpoint.manifest import FORMAT, UNBOUNDED_FORMAT, newest_manifests
 from memoradb.storage.disk.vfs_memory import MemoryVfs
+from memoradb.storage.engine import Engine
 from memoradb.storage.opening.check import check
 from memoradb.storage.properties.pieces import any_bounded, decoded
-from tests.storage.properties.test_reclaim import NODE, assign, create, delete
-from tests.storage.test_full_disk import opened
+from tests.storage.properties.writes import NODE, assign, create, delete
 from tests.storage.work import calls_to
 from tests.storage.workload import PATH
 from tests.traces import traces
@@ -45,9 +46,12 @@ def scaled(monkeypatch):
     monkeypatch.setattr("memoradb.storage.properties.vector_heap.block_rows", lambda _: 40)
     monkeypatch.setattr("memoradb.storage.log.open_segment.SEGMENT_BYTES", 4 * FILE_BYTES)
     monkeypatch.setattr("memoradb.storage.checkpoint.checkpointer.STATE_HASH_ELEMENTS", 0)
-    monkeypatch.setattr("memoradb.core.limits.CHECKPOINT_REPLAY_MS", 10**9)
     with tiny(under("storage.properties.pieces")):
         yield
+
+
+def opened(vfs, history="all"):
+    return Engine.open(PATH, vfs=vfs, history=history, clock=ManualClock(), background=False)
 
 
 def stored(values, format=FORMAT, history="all"):

@@ -24,12 +24,11 @@ from memoradb.storage.properties.budget import Budget
 from memoradb.storage.properties.column import PropertyColumn
 from memoradb.storage.properties.reclaim import reclaim
 from memoradb.storage.properties.values import Values
-from memoradb.storage.view import Element
 from tests.storage.internals import as_written
+from tests.storage.properties.writes import NODE, assign, create, delete
 from tests.storage.work import calls_to
-from tests.storage.workload import PATH, commit, open_engine
+from tests.storage.workload import PATH, open_engine
 
-NODE = Element.NODE
 KINDS = {
     "integer": lambda n: n,
     "string": lambda n: f"{n:0200}",
@@ -40,19 +39,6 @@ KINDS = {
     "misfit": lambda n: n if n % 20 else "odd",
     "mixed": lambda n: (n, str(n), [n + 0.5] * 8)[n % 3],
 }
-
-
-def create(engine, count, **columns):
-    properties = {key: ListColumn(list(values)) for key, values in columns.items()}
-    commit(engine, lambda view: view.create_nodes(count, ["A"], properties))
-
-
-def assign(engine, slots, key, values):
-    commit(engine, lambda view: view.set_property(NODE, np.array(slots), key, ListColumn(list(values))))
-
-
-def delete(engine, slots):
-    commit(engine, lambda view: view.delete_nodes(np.array(slots), detach=True))
 
 
 def file_sizes(engine):
