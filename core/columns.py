@@ -291,6 +291,10 @@ class Dictionary(Protocol):
         """Return each string's rank in code point order, indexed by code."""
         ...
 
+    def ranking_work(self) -> int:
+        """Estimate the work of the next call of ``ranks``, in strings sorted."""
+        ...
+
 
 class StringColumn:
     """A column of strings stored as int32 dictionary codes; -1 is null."""

@@ -382,6 +382,7 @@ class Engine:
         store.builder.failures = self.background
         if self.checkpointer is not None:
             store.builder.on_built = self.checkpointer.index_built
+            store.builder.on_rebuilt = self.checkpointer.index_rebuilt
         store.builder.resume()
 
     # --- reading

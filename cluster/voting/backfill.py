@@ -187,7 +187,7 @@ class BackfillSource:
             return Piece(ask.to, ask.sender, ask.part, ask.offset, *piece)
         if entries := self._read(ask.sender, ask.first, min(ask.last, applied)):
             return PastEntries(ask.to, ask.sender, entries)
-        _, oldest = self._past.oldest()
+        oldest = self._past.offered()
         if oldest is None or oldest.position < ask.first:
             return None
         return PastBeginning(ask.to, ask.sender, snapshot_of(oldest))

@@ -64,7 +64,7 @@ def order_codes(column: Column, rows: int) -> tuple[object, IntArray] | None:
     """Return (domain, order-preserving integer codes), or None if the column has no cheap encoding.
 
     Codes from different columns are comparable if their domains are equal. ``rows`` is the total number of rows to
-    encode; a dictionary that is much larger is not worth ranking.
+    encode; a much larger dictionary is not worth ranking, unless most of its order is known.
     """
     if isinstance(column, TypedColumn):
         if column.kind == Kind.FLOAT:
@@ -77,11 +77,12 @@ def order_codes(column: Column, rows: int) -> tuple[object, IntArray] | None:
             codes = np.where(column.mask, _NULL, codes)
         return column.kind, codes
     if isinstance(column, StringColumn):
-        if not 0 < len(column.dictionary) < 4 * rows:
+        if not len(column.dictionary) or column.dictionary.ranking_work() >= 4 * rows:
             return None
-        ranks = column.dictionary.ranks().take(column.codes, mode="clip")
+        by_code = column.dictionary.ranks()
+        ranks = by_code.take(column.codes, mode="clip")
         missing = column.codes < 0
-        of = (id(column.dictionary), len(column.dictionary))
+        of = (id(column.dictionary), len(by_code))
         return of, np.where(missing, _NULL, ranks) if missing.any() else ranks
     if isinstance(column, TemporalColumn) and len(column.arrays) == 1:
         codes = column.arrays[0].astype(np.int64, copy=False)

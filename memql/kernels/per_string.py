@@ -230,6 +230,10 @@ class DerivedDictionary:
         ranks[order] = np.arange(len(order))
         return ranks
 
+    def ranking_work(self) -> int:
+        """Return the number of strings, all of which ``ranks`` sorts."""
+        return len(self._strings)
+
 
 class Translation:
     """A string-to-string function, precomputed for a small dictionary as a mapping between codes."""

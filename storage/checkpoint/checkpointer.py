@@ -53,6 +53,7 @@ from .manifest import (
     Manifest,
     newest_manifests,
     read_manifest,
+    usable_part,
     verify_checkpoint,
 )
 from .retention import HistoryPoint, Retention, SteadyTime
@@ -270,6 +271,10 @@ class Checkpointer:
         """Request a checkpoint after a background build, which recovery would otherwise repeat."""
         self._lacks_index = True
         self._wanted.set()
+
+    def index_rebuilt(self) -> None:
+        """Let the next checkpoint store an index even without a commit. One now would delay a waiting statement."""
+        self._checkpointed = None
 
     def touch(self) -> None:
         """After a commit, write a checkpoint if one is due, or wake the background thread to do so.
@@ -650,7 +655,8 @@ class Checkpointer:
     def _verify(self, number: int) -> None:
         """Before log is removed, make sure that the checkpoint which replaces it is intact and durable."""
         if number != self._verified and not self.retention.is_all:
-            if damage := verify_checkpoint(self._vfs, self._path, read_manifest(self._vfs, self._path, number)):
+            manifest = read_manifest(self._vfs, self._path, number)
+            if usable_part(manifest, damage := verify_checkpoint(self._vfs, self._path, manifest)) is None:
                 raise damage[0]
             self._vfs.sync_directory(f"{self._path}/metadata")
             self._verified = number

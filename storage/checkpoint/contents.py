@@ -31,7 +31,8 @@ from ..store.search_indexes import is_fulltext, is_vector
 from ..store.snapshot import Snapshot
 from ..view import ERASURES, Element, IndexDefinition, IndexKind, definition_from_value, definition_to_value
 from .adjacency import AdjacencyPin, load_adjacency
-from .manifest import DENSE_FORMAT, FORMAT, TERMS_ONLY_FORMAT, UNBOUNDED_FORMAT, UNSPLIT_IDS_FORMAT
+from .indexes import PinnedIndexes, load_orders, load_segments
+from .manifest import DENSE_FORMAT, FORMAT, TERMS_ONLY_FORMAT, UNBOUNDED_FORMAT, UNINDEXED_FORMAT, UNSPLIT_IDS_FORMAT
 
 _FOLDERS: Final = {Element.NODE: "nodes", Element.RELATIONSHIP: "edges"}
 _ROWS: Final = "edges/rows"
@@ -55,6 +56,7 @@ class Pin:
         ]
         self.types = store.live_by_type.pinned()
         self.indexes = dict(store.indexes)
+        self.derived = PinnedIndexes(self.snapshot, _FOLDERS)
         self.requests = [] if store.requests is None else store.requests.dump()
         self.adjacency = AdjacencyPin(self.snapshot)
 
@@ -78,7 +80,9 @@ def dump(pin: Pin) -> Iterator[Section]:
         yield Section(f"{folder}/state", {"dead": _bits(dead[element])}, {"next_id": pin.next_ids[element]})
     yield from store.relationships.dump_rows(_ROWS, snapshot.relationships_top)
     for columns in pin.columns:
-        yield from columns.dump()
+        for section in columns.dump():
+            pin.derived.note(section)
+            yield section
         snapshot.check_undo()
     labels = {str(i): _bits(bitmap) for i, bitmap in enumerate(snapshot.label_sets.values())}
     yield Section("nodes/labels", labels, {"names": list(snapshot.label_sets)})
@@ -98,6 +102,8 @@ def dump(pin: Pin) -> Iterator[Section]:
         else:
             yield from index.dump(prefix, snapshot.position)
         snapshot.check_undo()
+    if pin.format > UNINDEXED_FORMAT:
+        yield from pin.derived.dump()
 
 
 def installing(pin: Pin, sections: Mapping[str, Section], is_short: bool = False) -> Iterator[Callable[[], None]]:
@@ -121,6 +127,8 @@ def installing(pin: Pin, sections: Mapping[str, Section], is_short: bool = False
     for index in pin.indexes.values():
         if is_vector(index):
             yield partial(index.installed, sections)
+    if pin.format > UNINDEXED_FORMAT:
+        yield from pin.derived.installing(sections)
     yield store.refresh
 
 
@@ -161,15 +169,19 @@ def _load(sections: dict[str, Section], postpones: bool = False) -> GraphStore:
     for i, type in enumerate(store.types):
         store.live_by_type[type] = types["live"][i]
     load_adjacency(store, sections)
+    load_orders(store, sections, _FOLDERS)
     for i, definition in enumerate(map(definition_from_value, indexes["definitions"])):
         index = store.indexes[definition.name] = store.make_index(definition)
-        if isinstance(index, RebuiltIndex) or is_fulltext(index):
-            index.fill_later(lambda definition=definition: store.indexed_values(definition), store.run_build)
+        segments = load_segments(sections, i)
+        if isinstance(index, RebuiltIndex):
+            index = store.refill_later(definition, segments)
         if is_fulltext(index):
+            index.fill_later(lambda definition=definition: store.indexed_values(definition), store.run_build)
             index.on_rebuilt = lambda: None if store.builder is None else store.builder.on_built()
         if index.load(sections, _index_section(definition, i)):
             continue
         if postponed := store.postponed(definition):
+            postponed.segments = segments
             store.indexes[definition.name] = postponed
         elif index.is_settled:
             store.indexes[definition.name] = store.filled_index(definition, store.position)

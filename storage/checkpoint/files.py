@@ -8,9 +8,10 @@ from typing import TYPE_CHECKING
 from msgspec import Struct
 from msgspec.structs import replace
 
-from memoradb.core.errors import CorruptionError
+from memoradb.core.errors import CorruptionError, DiskFull
 
 from ..disk.data_file import DataFile
+from ..disk.derived import is_derived, report_damage
 from ..disk.reserve import check_room
 from ..disk.section import Section
 from ..disk.vfs import Vfs
@@ -60,8 +61,14 @@ def write_checkpoint(
     found: dict[str, Section] = {}
     changed: set[str] = set()
     for section in sections:
-        written = _write_section(vfs, directory, section, changed, rest, cipher, borrows)
-        found[written.name] = written
+        is_optional = is_derived(section.name)
+        try:
+            written = _write_section(vfs, directory, section, changed, rest, cipher, borrows and not is_optional)
+            found[written.name] = written
+        except (DiskFull, CorruptionError) as error:
+            if not is_optional:  # an index must not prevent the checkpoint that frees a full disk
+                raise
+            report_damage(error)
         rest()
     files = [section.file for section in found.values() if section.file is not None]
     # The hash of an encrypted graph would confirm a guess of its contents.
@@ -129,7 +136,15 @@ def open_checkpoint(
     Compressed files are decompressed on demand, and ``cold`` caches the frames.
 
     Raises:
-        CorruptionError: a file is missing, truncated, or has a damaged header.
+        CorruptionError: a file that is not derived is missing, truncated, or has a damaged header.
     """
     cold = cold or cold_cache()
-    return {file.section: _open_section(vfs, directory, file, cold) for file in manifest.files}
+    sections: dict[str, Section] = {}
+    for file in manifest.files:
+        try:
+            sections[file.section] = _open_section(vfs, directory, file, cold)
+        except CorruptionError as error:
+            if not is_derived(file.section):
+                raise
+            report_damage(error)
+    return sections

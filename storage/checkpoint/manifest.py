@@ -9,7 +9,7 @@ compressed.
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Any
 
@@ -19,6 +19,7 @@ from memoradb.core.codec import crc32c, digest
 from memoradb.core.errors import CorruptionError, StorageError
 
 from ..disk.data_file import DataFile
+from ..disk.derived import is_derived, report_damage
 from ..disk.file_format import other_format
 from ..disk.holds import held_files
 from ..disk.vfs import Vfs, unless_in_use
@@ -32,6 +33,8 @@ TERMS_ONLY_FORMAT = 5
 """The last format in which full-text indexes have no written words."""
 UNBOUNDED_FORMAT = 5
 """The last format in which the files of a property have a fixed number of values, however long these are."""
+UNINDEXED_FORMAT = 5
+"""The last format without the sections of ``indexes``."""
 UNSPLIT_IDS_FORMAT = 4
 """The last format in which the ids of all nodes are in one section, and those of all relationships in another."""
 DENSE_FORMAT = 3
@@ -90,6 +93,10 @@ class Manifest(msgspec.Struct, frozen=True):
 def _checksum(fields: dict[str, Any]) -> int:
     """Compute a manifest's checksum. The method must stay the same in future format versions."""
     return crc32c(msgspec.json.encode({**fields, "crc32c": 0}))
+
+
+def _with_checksum(manifest: Manifest) -> Manifest:
+    return msgspec.structs.replace(manifest, crc32c=_checksum(msgspec.to_builtins(manifest)))
 
 
 def manifest_name(number: int) -> str:
@@ -153,8 +160,7 @@ def newest_manifests(vfs: Vfs, directory: str) -> Iterator[Manifest]:
 
 def write_manifest(vfs: Vfs, directory: str, manifest: Manifest) -> Manifest:
     """Durably write a manifest, which publishes its checkpoint. Return it with the checksum filled in."""
-    manifest = msgspec.structs.replace(manifest, crc32c=0)
-    manifest = msgspec.structs.replace(manifest, crc32c=_checksum(msgspec.to_builtins(manifest)))
+    manifest = _with_checksum(manifest)
     vfs.make_directory(f"{directory}/metadata")
     vfs.write_atomically(f"{directory}/metadata/{manifest_name(manifest.number)}", encode_manifest(manifest))
     return manifest
@@ -207,6 +213,28 @@ def verify_checkpoint(vfs: Vfs, directory: str, manifest: Manifest) -> list[Corr
         if hashed.hex() != file.hash:
             found.append(CorruptionError(f"{path} is not what its manifest says.", file=path))
     return found
+
+
+def usable_part(manifest: Manifest, damage: Sequence[CorruptionError]) -> Manifest | None:
+    """Return a checkpoint without its damaged files if all of these are derived, and otherwise None."""
+    paths = {"/".join(error.file.removesuffix(PACKED).split("/")[-2:]) for error in damage}
+    if not paths:
+        return manifest
+    if not all(map(is_derived, paths)):
+        return None
+    files = [file for file in manifest.files if file.path not in paths]
+    return _with_checksum(msgspec.structs.replace(manifest, files=files))
+
+
+def without_damaged_indexes(
+    vfs: Vfs, directory: str, manifest: Manifest, is_copied: Callable[[str], bool] = lambda _: False
+) -> Manifest:
+    """Verify the derived files of a checkpoint that are about to be copied. Report and leave out the damaged ones."""
+    files = [file for file in manifest.files if is_derived(file.path) and not is_copied(file.path)]
+    damage = verify_checkpoint(vfs, directory, msgspec.structs.replace(manifest, files=files))
+    for error in damage:
+        report_damage(error)
+    return usable_part(manifest, damage) or manifest
 
 
 # --- garbage collection

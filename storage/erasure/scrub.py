@@ -25,6 +25,8 @@ from ..checkpoint.manifest import DENSE_FORMAT, FOLDERS, collect, manifest_numbe
 from ..checkpoint.opener import open_store
 from ..disk.vfs import Vfs
 from ..index.index import Index
+from ..index.rebuilt import RebuiltIndex
+from ..index.segments import Segments
 from ..log.segment import segment_numbers
 from ..properties.reclaim import purge
 from ..store.apply import bury_nodes, bury_relationships
@@ -62,6 +64,11 @@ def scrub(store: GraphStore, rest: Callable[[], None] = lambda: None) -> GraphSt
 def _rebuilt(store: GraphStore, old: Index) -> Index:
     if is_fulltext(old):  # the store says which elements live, since burying one does not tell the indexes
         return old.living(store.covered_slots(old.definition))
+    if isinstance(old, RebuiltIndex):  # a segment without outdated elements has nothing but live values
+        parts = old.segments.current().among(store.covered(old.definition))
+        index = store.refill_later(old.definition, Segments(tuple(part for part in parts if not part.outdated)))
+        index.settle()
+        return index
     return store.filled_index(old.definition, store.position)
 
 

@@ -6,6 +6,7 @@ Start with ``index``, the protocol that every index implements, and ``range_inde
   ``composite_run``, and other entries in ``postings``, whose order is in ``sorted_keys``.
 - ``text_index`` finds substrings by trigrams; ``point_index`` finds points by box or distance.
 - ``rebuilt`` is the base class of these four, and ``removals`` keeps removed entries for older snapshots.
+- ``segments`` are the parts in which checkpoints store them; ``ordered`` and ``trigrams`` have their contents.
 - ``condition`` defines the predicates that they evaluate, and ``interval`` the one for scans in order.
 - ``upkeep`` maintains indexes while a changeset is applied.
 - ``populating`` wraps an index during an online build; ``declared`` represents definitions that hold no data.

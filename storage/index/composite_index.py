@@ -11,8 +11,10 @@ from operator import is_
 from typing import Any, Final
 
 import numpy as np
+from numpy.typing import NDArray
 from pyroaring import BitMap
 
+from memoradb.core.array_sets import is_in
 from memoradb.core.arrays import distinct
 from memoradb.core.columns import Column, ConstantColumn, IntArray, Kind, ListColumn, StringColumn, TypedColumn
 from memoradb.core.footprint import NUMBER_BYTES
@@ -25,14 +27,14 @@ from .composite_run import CompositeRun, run_of_rows
 from .condition import Condition, Keys
 from .frozen import FROZEN_ROWS_MIN
 from .interval import EVERYTHING, Cut, Interval
+from .ordered import OrderedIndex
 from .postings import Postings, listed
-from .rebuilt import RebuiltIndex
 
 Key = tuple[Any, ...]
 """A tuple with one equivalence key per indexed property."""
 
 
-class CompositeIndex(RebuiltIndex):
+class CompositeIndex(OrderedIndex):
     """A range index on one label and several keys. Supports one writer and concurrent readers."""
 
     def __init__(self, definition: IndexDefinition) -> None:
@@ -60,12 +62,9 @@ class CompositeIndex(RebuiltIndex):
     # --- changes
 
     def add(self, slots: IntArray, values: Sequence[Column], position: int) -> None:
-        if len(slots) >= FROZEN_ROWS_MIN and not self._elements and self._run is None:
-            found = run_of_rows(slots, values)
-            if found is not None:
-                run, others = found
-                self._run, self._elements = run, len(run)
-                slots, values = slots.take(others), [column.take(others) for column in values]
+        if (added := self.add_run(slots, values)) is not None:
+            others = np.flatnonzero(~is_in(slots, added))
+            slots, values = slots.take(others), [column.take(others) for column in values]
         if all(map(is_own_key, values)):
             # Non-null integers and strings are their own equivalence keys.
             keys = list(zip(*(column.values() for column in values), strict=True))
@@ -80,6 +79,18 @@ class CompositeIndex(RebuiltIndex):
             if row[0] is not None:
                 self._insert(slot, row)
 
+    def add_run(self, slots: IntArray, values: Sequence[Column]) -> NDArray[Any] | None:
+        if len(slots) < FROZEN_ROWS_MIN or self._elements or self._run is not None:
+            return None
+        if (run := run_of_rows(slots, values)) is None:
+            return None
+        self._run, self._elements = run, len(run)
+        return run.slots
+
+    def in_order(self, slots: IntArray, values: Sequence[Column]) -> NDArray[Any] | None:
+        run = run_of_rows(slots, values)
+        return None if run is None else run.slots
+
     def _insert(self, slot: int, values: Sequence[Value]) -> None:
         key = key_of(values)
         is_own = all(map(is_, key, values))
@@ -87,7 +98,7 @@ class CompositeIndex(RebuiltIndex):
         self._elements += 1
 
     def replace(self, slot: int, old: Sequence[Value] | None, new: Sequence[Value] | None, position: int) -> None:
-        self.removals.last_change = position
+        self.note_change(slot, position)
         self.removals.note(slot, position)
         if old is not None and old[0] is not None:
             self._remove(slot, key_of(old))

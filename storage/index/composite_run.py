@@ -1,4 +1,4 @@
-"""The bulk-loaded part of a composite index: immutable sorted rows of numbers and strings, with their slots.
+"""The bulk-loaded part of a composite index: immutable sorted rows of keys, with their slots.
 
 There is one array per key, and rows are sorted lexicographically. Rows that agree in their leading keys therefore form
 a contiguous range (a ``Stretch``) ordered by the next key. Strings are stored as their ranks in sort order, so string
@@ -10,34 +10,47 @@ from __future__ import annotations
 import bisect
 from collections.abc import Iterator, Sequence
 from functools import cached_property
-from itertools import pairwise
-from operator import itemgetter
+from itertools import chain, pairwise
 from typing import Any, TypeAlias
 
 import numpy as np
 from numpy.typing import NDArray
 from pyroaring import BitMap
 
-from memoradb.core.columns import BoolArray, Column, Dictionary, IntArray, Kind, StringColumn, TypedColumn
-from memoradb.core.footprint import array_bytes, weighed
-from memoradb.core.pieces import ITEMS, paced_sorted
+from memoradb.core.columns import BoolArray, Column, IntArray, Kind, StringColumn, TypedColumn
+from memoradb.core.footprint import array_bytes
+from memoradb.core.temporal_columns import TemporalColumn
 from memoradb.core.values import Value
 
+from ..properties.string_order import inverse
 from .condition import Keys
 from .frozen import CommonValues, are_gone
+from .ordered import sorted_rows
+from .run_keys import NUMBERS, Coding, keys_of
 
 Stretch: TypeAlias = tuple[int, int]
 
 
 class _Numbers:
-    """A numeric key column of a run."""
+    """A key column of a run. Among rows that agree in the earlier keys, the ``nulls`` come last."""
 
-    def __init__(self, keys: NDArray[Any]) -> None:
-        self.keys = keys
+    def __init__(self, keys: NDArray[Any], nulls: BoolArray | None, coding: Coding = NUMBERS) -> None:
+        self.nulls = nulls
+        self.keys = keys if nulls is None else np.where(nulls, 0, keys)
+        self._coding = coding
+
+    @property
+    def arrays(self) -> list[NDArray[Any]]:
+        """The arrays by which rows are sorted."""
+        return [self.keys] if self.nulls is None else [self.nulls, self.keys]
+
+    def first_null(self, start: int, stop: int) -> int:
+        """Return the row at which the nulls of a stretch begin."""
+        return stop if self.nulls is None else bisect.bisect_left(self.nulls.data, True, start, stop)
 
     def number(self, value: Value) -> Any:
         """Return the stored form of ``value``, or None if it cannot occur in this column."""
-        return value if (type(value) is int or type(value) is float) and value == value else None
+        return self._coding.key(value) if type(value) in self._coding.types and value == value else None
 
     def between(self, condition: Keys, within: Stretch) -> Stretch:
         """Narrow the row range ``within`` to the rows that satisfy the condition's range or prefix."""
@@ -48,34 +61,36 @@ class _Numbers:
                 return start, start
         low, high = condition.low, condition.high
         if low is not None:
-            start = (bisect.bisect_left if low.inclusive else bisect.bisect_right)(view, low.value, start, stop)
+            search = bisect.bisect_left if low.inclusive else bisect.bisect_right
+            start = search(view, self.number(low.value), start, stop)
         if high is not None:
-            stop = (bisect.bisect_right if high.inclusive else bisect.bisect_left)(view, high.value, start, stop)
+            search = bisect.bisect_right if high.inclusive else bisect.bisect_left
+            stop = search(view, self.number(high.value), start, stop)
         return start, stop
 
-    def values(self, keys: NDArray[Any]) -> list[Any]:
-        """Convert stored keys back to values."""
-        return keys.tolist()
+    def value(self, row: int) -> Value:
+        """Return the value in a row."""
+        return None if self.nulls is not None and self.nulls[row] else self._decoded(self.keys.item(row))
+
+    def _decoded(self, key: Any) -> Value:
+        return self._coding.value(key)
 
 
 class _Strings(_Numbers):
     """A string key column of a run, stored as ranks in sort order."""
 
-    def __init__(self, codes: NDArray[np.int32], dictionary: Dictionary) -> None:
-        self._dictionary = dictionary
-        used = np.zeros(len(dictionary), np.bool_)
-        used[codes] = True
-        strings = [(dictionary.string(code), code) for code in weighed(np.flatnonzero(used).tolist())]
-        strings = paced_sorted(strings, itemgetter(0), ITEMS)
-        self._codes = [code for _, code in strings]
-        self._places = np.full(len(used), -1, np.int32)
-        self._places[self._codes] = np.arange(len(strings))
-        super().__init__(self._places.take(codes))
+    def __init__(self, column: StringColumn) -> None:
+        self._dictionary = column.dictionary
+        self._ranks = column.dictionary.ranks()
+        super().__init__(self._ranks[column.codes].astype(np.int32), column.nulls())
+
+    @cached_property
+    def _codes(self) -> memoryview:
+        return inverse(self._ranks, np.int32).data
 
     def number(self, value: Value) -> int | None:
         code = self._dictionary.code(value) if type(value) is str else -1
-        place = int(self._places[code]) if 0 <= code < len(self._places) else -1
-        return None if place < 0 else place
+        return self._ranks.item(code) if 0 <= code < len(self._ranks) else None
 
     def between(self, condition: Keys, within: Stretch) -> Stretch:
         low, high, prefix = condition.low, condition.high, condition.prefix
@@ -95,19 +110,22 @@ class _Strings(_Numbers):
         start = bisect.bisect_left(self.keys.data, first, *within)
         return start, max(start, bisect.bisect_left(self.keys.data, last, *within))
 
-    def values(self, keys: NDArray[Any]) -> list[Any]:
-        return [self._dictionary.string(self._codes[place]) for place in keys.tolist()]
+    def _decoded(self, key: Any) -> Value:
+        return self._dictionary.string(self._codes[key])
 
 
 class CompositeRun:
-    """Sorted rows with a number or string for every key. Removed slots stay in the arrays, listed in ``gone``."""
+    """Sorted rows of keys. Removed slots stay in the arrays, listed in ``gone``."""
 
     def __init__(self, parts: Sequence[_Numbers], slots: IntArray) -> None:
-        order = np.lexsort([slots, *(part.keys for part in reversed(parts))])
+        unsorted = chain.from_iterable(part.arrays for part in parts)
+        *self._arrays, self.slots = sorted_rows(*unsorted, slots.astype(np.uint32))
+        arrays = iter(self._arrays)
         for part in parts:
-            part.keys = part.keys.take(order)
+            if part.nulls is not None:
+                part.nulls = next(arrays)
+            part.keys = next(arrays)
         self._parts = parts
-        self.slots = slots.take(order).astype(np.uint32)
         self.common = CommonValues(self.slots)
         self.gone = BitMap()
         self.top = int(slots.max()) + 1
@@ -118,13 +136,16 @@ class CompositeRun:
     @property
     def memory_bytes(self) -> int:
         """Estimated memory use in bytes."""
-        return array_bytes(self.slots, *(part.keys for part in self._parts)) + self.gone.__sizeof__()
+        return array_bytes(self.slots, *self._arrays) + self.gone.__sizeof__()
 
     def equal(self, values: Sequence[Value]) -> Stretch:
-        """Return the range of rows whose leading keys equal ``values``."""
+        """Return the range of rows whose leading keys are equivalent to ``values``."""
         start, stop = 0, len(self)
         for part, value in zip(self._parts, values, strict=False):
-            key = part.number(value)
+            if value is None:
+                start = part.first_null(start, stop)
+                continue
+            key, stop = part.number(value), part.first_null(start, stop)
             if key is None:
                 return start, start
             start = bisect.bisect_left(part.keys.data, key, start, stop)
@@ -143,7 +164,8 @@ class CompositeRun:
         """Return the slots of the live rows that satisfy ``condition``, in any order."""
         start, stop = self.equal(condition.equal)
         if condition.has_next and start < stop:
-            start, stop = self._parts[len(condition.equal)].between(condition, (start, stop))
+            part = self._parts[len(condition.equal)]
+            start, stop = part.between(condition, (start, part.first_null(start, stop)))
         slots = self.slots[start:stop].astype(np.int64)
         return slots.compress(~are_gone(slots, self.gone)) if self.gone else slots
 
@@ -156,7 +178,7 @@ class CompositeRun:
         """Yield each distinct tuple of values with its live slots."""
         starts = np.flatnonzero(self._first())
         slots = self.slots.tolist()
-        rows = zip(*(part.values(part.keys.take(starts)) for part in self._parts), strict=True)
+        rows = zip(*(map(part.value, starts.tolist()) for part in self._parts), strict=True)
         for row, (start, stop) in zip(rows, pairwise([*starts.tolist(), len(self)]), strict=True):
             kept = [slot for slot in slots[start:stop] if slot not in self.gone]
             if kept:
@@ -166,34 +188,35 @@ class CompositeRun:
         """Return a mask of the rows that differ from their predecessor."""
         first = np.zeros(len(self), np.bool_)
         first[:1] = True
-        for part in self._parts:
-            first[1:] |= part.keys[1:] != part.keys[:-1]
+        for array in self._arrays:
+            first[1:] |= array[1:] != array[:-1]
         return first
 
 
-def run_of_rows(slots: IntArray, columns: Sequence[Column]) -> tuple[CompositeRun, IntArray] | None:
-    """Build a run from the rows without null or NaN, and return it with the positions of the other rows.
+def run_of_rows(slots: IntArray, columns: Sequence[Column]) -> CompositeRun | None:
+    """Build a run from the rows that have a first key and no NaN.
 
-    Return None if no row qualifies or a column is neither numeric nor dictionary-encoded.
+    Return None if no row qualifies, or if a column has neither a coding nor a dictionary.
     """
-    whole = np.ones(len(slots), np.bool_)
+    if not all(isinstance(column, StringColumn | TypedColumn | TemporalColumn) for column in columns):
+        return None
+    nulls = columns[0].nulls()
+    is_kept = np.ones(len(slots), np.bool_) if nulls is None else ~nulls
     for column in columns:
-        if isinstance(column, StringColumn):
-            whole &= column.codes >= 0
-        elif isinstance(column, TypedColumn) and column.kind in (Kind.INTEGER, Kind.FLOAT):
-            if column.mask is not None:
-                whole &= ~column.mask
-            if column.kind is Kind.FLOAT:
-                whole &= ~np.isnan(column.data)
+        if isinstance(column, TypedColumn) and column.kind is Kind.FLOAT:
+            is_kept &= ~np.isnan(column.data)
+    if not is_kept.all():
+        rows = np.flatnonzero(is_kept)
+        slots, columns = slots.take(rows), [column.take(rows) for column in columns]
+    if not len(slots):
+        return None
+    parts: list[_Numbers] = []
+    for column in columns:
+        if isinstance(column, StringColumn) and len(column.dictionary):
+            parts.append(_Strings(column))
+        elif (coded := keys_of(column)) is not None:
+            keys, coding = coded
+            parts.append(_Numbers(keys, column.nulls(), coding))
         else:
             return None
-    rows = np.flatnonzero(whole)
-    if not len(rows):
-        return None
-    parts = [
-        _Strings(column.codes.take(rows), column.dictionary)
-        if isinstance(column, StringColumn)
-        else _Numbers(column.data.take(rows))  # pyright: ignore[reportAttributeAccessIssue]
-        for column in columns
-    ]
-    return CompositeRun(parts, slots.take(rows)), np.flatnonzero(~whole)
+    return CompositeRun(parts, slots)

@@ -12,6 +12,7 @@ from memoradb.core.values import Value
 from ..changeset import Changeset
 from ..disk.section import Section
 from ..view import ONLINE, IndexDefinition, IndexState
+from .segments import Segments
 
 if TYPE_CHECKING:
     from ..store.graph_store import GraphStore
@@ -69,3 +70,14 @@ class Declared:
 
     def load(self, sections: dict[str, Section], prefix: str) -> bool:
         return True
+
+
+class Postponed(Declared):
+    """Stands in for a large index during recovery, and only notes which members of its segments change."""
+
+    def __init__(self, definition: IndexDefinition) -> None:
+        super().__init__(definition, POSTPONED)
+        self.segments = Segments()
+
+    def replace(self, slot: int, old: Sequence[Value] | None, new: Sequence[Value] | None, position: int) -> None:
+        self.segments.changed.add(slot)

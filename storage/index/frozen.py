@@ -5,7 +5,7 @@ tenth of a dictionary's memory and a hundredth of its build time, so indexes are
 changes are stored separately; see ``range_index``.
 
 Numbers and dates are searched directly; Python compares integers with floats exactly. Strings are searched by their
-dictionary codes. Only range and prefix searches need the strings' order, which is computed on first use.
+dictionary codes. Only range and prefix searches need the strings' order, which their dictionary has.
 """
 
 from __future__ import annotations
@@ -22,28 +22,23 @@ from numpy.typing import NDArray
 from pyroaring import BitMap
 
 from memoradb.core.array_sets import is_in
-from memoradb.core.arrays import run_starts, slots_of
+from memoradb.core.arrays import slots_of
 from memoradb.core.builds import build_shared
-from memoradb.core.calendar import DAY_SECONDS, SECOND_NS
-from memoradb.core.columns import BoolArray, Column, Dictionary, IntArray, Kind, StringColumn, TypedColumn
-from memoradb.core.footprint import ENTRY_BYTES, array_bytes, weighed
-from memoradb.core.pieces import ITEMS, paced_sorted
+from memoradb.core.columns import BoolArray, Column, Dictionary, IntArray, StringColumn
+from memoradb.core.footprint import array_bytes
 from memoradb.core.semantics import order_key
-from memoradb.core.temporal import Date, DateTime, LocalDateTime, LocalTime, at_instant
-from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
 from memoradb.core.values import Value
 
 from ..graph.bitmaps import bitmap_of, contained
 from .interval import Cut, Interval
+from .ordered import sorted_rows
+from .run_keys import NUMBERS, Coding, keys_of
 
 FROZEN_ROWS_MIN: Final = 1_024
 """Minimum elements for a new run. Smaller batches go into the index's dictionary."""
 
 TOGETHER_MIN: Final = 32
 """Minimum number of values for which a vectorised lookup is cheaper than individual ones."""
-
-_SECONDS_MAX: Final = (1 << 62) // SECOND_NS
-"""Largest distance from 1970, in seconds, of a datetime that is stored as int64 nanoseconds."""
 
 _NONE: Final = np.zeros(0, np.int64)
 
@@ -71,21 +66,13 @@ def are_gone(slots: IntArray, gone: BitMap) -> BoolArray:
 
 
 class Run:
-    """An immutable run of integers or floats with their slots, sorted by value and then by slot."""
+    """An immutable run of keys with their slots, sorted by key and then by slot."""
 
-    types: tuple[type, ...] = (int, float)
-    """The Python types that are comparable with the run's values."""
-
-    def __init__(self, keys: NDArray[Any], slots: NDArray[Any]) -> None:
-        if len(keys) > 1:
-            if (keys[1:] < keys[:-1]).any():
-                order = np.argsort(keys, kind="stable")
-                keys, slots = keys.take(order), slots.take(order)
-            self.distinct = 1 + int((keys[1:] != keys[:-1]).sum())
-        else:
-            self.distinct = len(keys)
-        self.keys = keys
-        self.slots = slots.astype(np.uint32)
+    def __init__(self, keys: NDArray[Any], slots: NDArray[Any], coding: Coding = NUMBERS) -> None:
+        self.coding = coding
+        self.types, self.number = coding.types, coding.key
+        self.keys, self.slots = sorted_rows(keys, slots.astype(np.uint32))
+        self.distinct = 1 + int(np.count_nonzero(self.keys[1:] != self.keys[:-1]))
         self._view: Any = self.keys.data
         self._low, self._high = self._view[0], self._view[-1]
         self.common = CommonValues(self.slots)
@@ -95,13 +82,9 @@ class Run:
     def __len__(self) -> int:
         return len(self.keys)
 
-    def number(self, value: Any) -> Any:
-        """Return the stored key for a value of one of ``types``, or None if it cannot occur in the run."""
-        return value
-
     def values(self, keys: NDArray[Any]) -> list[Any]:
         """Convert stored keys back to values."""
-        return keys.tolist()
+        return list(map(self.coding.value, keys.tolist()))
 
     # --- equality
 
@@ -133,13 +116,13 @@ class Run:
         """Look up many values. Return the matches as arrays (index in ``values``, slot), sorted by both."""
         keys: list[Any] = []
         places: list[int] = []
-        if type(self) is Run and set(map(type, values)) == {type(self._low)}:
+        if self.coding is NUMBERS and set(map(type, values)) == {type(self._low)}:
             # Fast path: all values have the keys' type, so no per-value conversion is needed.
             wanted = np.array(values, self.keys.dtype)
             rows = np.flatnonzero((wanted >= self._low) & (wanted <= self._high))
             return self._find_sorted(wanted.take(rows), rows)
         low, high, key_type = self._low, self._high, type(self._low)
-        plain = key_type if type(self) is Run else None
+        plain = key_type if self.coding is NUMBERS else None
         others: list[int] = []  # numbers of the other type, which an array would round
         for place, value in enumerate(values):
             key = value if type(value) is plain else self.number(value) if type(value) in self.types else None
@@ -225,7 +208,7 @@ class Run:
 
     def joined(self, other: Run) -> Run | None:
         """Merge two runs, or return None if their key types differ."""
-        if type(self) is not type(other) or self.keys.dtype != other.keys.dtype:
+        if self.coding != other.coding or self.keys.dtype != other.keys.dtype:
             return None
         return self._with(np.concatenate([self.keys, other.keys]), np.concatenate([self.slots, other.slots]))
 
@@ -235,7 +218,7 @@ class Run:
         return self._with(self.keys.take(kept), self.slots.take(kept)) if len(kept) else None
 
     def _with(self, keys: NDArray[Any], slots: NDArray[Any]) -> Run:
-        return type(self)(keys, slots)
+        return Run(keys, slots, self.coding)
 
     @property
     def memory_bytes(self) -> int:
@@ -251,106 +234,38 @@ class Run:
             yield value, slots[start:stop]
 
 
-class DateRun(Run):
-    """A run of dates, stored as days since 1970."""
-
-    types = (Date,)
-
-    def number(self, value: Date) -> int:
-        return value.days
-
-    def values(self, keys: NDArray[Any]) -> list[Any]:
-        return list(map(Date, keys.tolist()))
-
-
-class LocalTimeRun(Run):
-    """A run of local times, stored as nanoseconds since midnight."""
-
-    types = (LocalTime,)
-
-    def number(self, value: LocalTime) -> int:
-        return value.ns
-
-    def values(self, keys: NDArray[Any]) -> list[Any]:
-        return list(map(LocalTime, keys.tolist()))
-
-
-class LocalDateTimeRun(Run):
-    """A run of local datetimes within 146 years of 1970, stored as nanoseconds since then."""
-
-    types = (LocalDateTime,)
-
-    def number(self, value: LocalDateTime) -> int:
-        return value.days * DAY_SECONDS * SECOND_NS + value.ns
-
-    def values(self, keys: NDArray[Any]) -> list[Any]:
-        return [LocalDateTime(*divmod(key, DAY_SECONDS * SECOND_NS)) for key in keys.tolist()]
-
-
-class UtcDateTimeRun(Run):
-    """A run of datetimes in UTC, without a zone name, stored like local datetimes."""
-
-    types = (DateTime,)
-
-    def number(self, value: DateTime) -> Any:
-        if value.offset or value.zone:  # equals no key, and sorts right beside the same instant in UTC
-            from fractions import Fraction
-
-            return value.utc_ns() + Fraction(-1 if value.offset < 0 else 1, 2)
-        return value.utc_ns()
-
-    def values(self, keys: NDArray[Any]) -> list[Any]:
-        return [at_instant(key, 0) for key in keys.tolist()]
-
-
 class _Names(Struct, frozen=True):
-    """The codes of a run's distinct strings in string order, with their slots."""
+    """The codes and slots of a run in string order."""
 
-    codes: list[int]
-    begins: list[int]
-    """The offset in ``slots`` of each string's slots, followed by the total length."""
+    codes: memoryview
     slots: NDArray[Any]
 
 
 class StringRun(Run):
     """A run of strings, stored as codes of one dictionary."""
 
-    types = (str,)
-
     def __init__(self, keys: NDArray[Any], slots: NDArray[Any], dictionary: Dictionary) -> None:
-        super().__init__(keys, slots)
+        super().__init__(keys, slots, Coding((str,), dictionary.code, dictionary.string))
         self.dictionary = dictionary
         self._names: _Names | None = None
-
-    def number(self, value: str) -> int | None:
-        code = self.dictionary.code(value)
-        return None if code < 0 else code
-
-    def values(self, keys: NDArray[Any]) -> list[Any]:
-        return list(map(self.dictionary.string, keys.tolist()))
-
-    def joined(self, other: Run) -> Run | None:
-        same = isinstance(other, StringRun) and other.dictionary is self.dictionary
-        return super().joined(other) if same else None
 
     def _with(self, keys: NDArray[Any], slots: NDArray[Any]) -> Run:
         return StringRun(keys, slots, self.dictionary)
 
     def _bisect(self, cut: Cut) -> int:
         names, search = self._sorted(), bisect.bisect_right if cut.is_after else bisect.bisect_left
-        return names.begins[search(names.codes, cut.value, key=self.dictionary.string)]
+        return search(names.codes, cut.value, key=self.dictionary.string)
 
     def _ordered_slots(self) -> NDArray[Any]:
         return self._sorted().slots
 
     def _value_at(self, place: int) -> Value:
-        names = self._sorted()
-        return self.dictionary.string(names.codes[bisect.bisect_right(names.begins, place) - 1])
+        return self.dictionary.string(self._sorted().codes[place])
 
     @property
     def memory_bytes(self) -> int:
         names = self._names
-        return super().memory_bytes + (0 if names is None else names.slots.nbytes + ENTRY_BYTES * len(names.codes))
+        return super().memory_bytes + (0 if names is None else names.slots.nbytes + names.codes.nbytes)
 
     def _sorted(self) -> _Names:
         while self._names is None:
@@ -358,15 +273,12 @@ class StringRun(Run):
         return self._names
 
     def _sort(self) -> None:
-        starts = run_starts(self.keys)
-        counts = np.diff(starts, append=len(self))
-        codes = self.keys.take(starts).tolist()
-        strings = list(map(self.dictionary.string, weighed(codes)))
-        order = paced_sorted(list(range(len(strings))), strings.__getitem__, ITEMS)
-        places = np.array(order, np.int64)
-        begins = np.concatenate([np.zeros(1, np.int64), np.cumsum(counts.take(places))])
-        slots = self.slots.take(_ranges(starts.take(places), counts.take(places)))
-        self._names = _Names([codes[i] for i in order], begins.tolist(), slots)
+        rows = self.dictionary.ranks()[self.keys]
+        rows <<= 32  # sorting each rank with its row in one number is several times faster than argsort
+        rows |= np.arange(len(self), dtype=np.uint32)
+        rows.sort()
+        rows &= 0xFFFF_FFFF
+        self._names = _Names(self.keys.take(rows).data, self.slots.take(rows))
 
 
 def _ranges(starts: NDArray[Any], counts: NDArray[Any]) -> IntArray:
@@ -376,36 +288,16 @@ def _ranges(starts: NDArray[Any], counts: NDArray[Any]) -> IntArray:
     return np.arange(total) + np.repeat(starts - ends + counts, counts)
 
 
-def _is_utc(column: TemporalColumn) -> bool:
-    """Return whether the column has datetimes, and all are in UTC without a zone name."""
-    rows = np.arange(len(column)) if column.mask is None else np.flatnonzero(~column.mask)
-    zones = column.arrays[-1].take(rows)
-    first = column.item(int(rows[0])) if len(rows) else None
-    return first is not None and not first.offset and not first.zone and bool((zones == zones[0]).all())
-
-
 def run_of(slots: IntArray, column: Column) -> Run | None:
-    """Build a run from ascending ``slots``, skipping null and NaN. Return None if empty or unsupported."""
-    made: type[Run] = Run
+    """Build a run of ``slots``, skipping null and NaN. Return None if empty or unsupported."""
     if isinstance(column, StringColumn):
-        kept = np.flatnonzero(column.codes >= 0)
-        return StringRun(column.codes.take(kept), slots.take(kept), column.dictionary) if len(kept) else None
-    if isinstance(column, TypedColumn) and column.kind in (Kind.INTEGER, Kind.FLOAT):
-        keys = column.data
-    elif isinstance(column, TemporalColumn):
-        keys = column.arrays[0]
-        if column.kind == TemporalKind.DATE:
-            made = DateRun
-        elif column.kind == TemporalKind.LOCAL_TIME:
-            made = LocalTimeRun
-        elif column.kind == TemporalKind.LOCAL_DATETIME and (abs(keys) < _SECONDS_MAX).all():
-            made, keys = LocalDateTimeRun, keys * SECOND_NS + column.arrays[1]
-        elif column.kind == TemporalKind.DATETIME and (abs(keys) < _SECONDS_MAX).all() and _is_utc(column):
-            made, keys = UtcDateTimeRun, keys * SECOND_NS + column.arrays[1]
-        else:
-            return None
-    else:
+        codes = column.codes
+        if (nulls := column.nulls()) is not None:
+            codes, slots = codes[~nulls], slots[~nulls]
+        return StringRun(codes, slots, column.dictionary) if len(codes) else None
+    if (coded := keys_of(column)) is None:
         return None
+    keys, coding = coded
     absent = column.nulls()
     if keys.dtype == np.float64:
         nan = np.isnan(keys)
@@ -413,7 +305,7 @@ def run_of(slots: IntArray, column: Column) -> Run | None:
     if absent is not None and absent.any():
         kept = np.flatnonzero(~absent)
         keys, slots = keys.take(kept), slots.take(kept)
-    return made(keys, slots) if len(keys) else None
+    return Run(keys, slots, coding) if len(keys) else None
 
 
 class Frozen(Struct, frozen=True):
@@ -475,12 +367,9 @@ class Frozen(Struct, frozen=True):
                 found |= run.common.holders(*rows) - self.gone
         return found
 
-    def contents(self) -> dict[Any, list[int]]:
-        """Return a mapping from each value to its live slots, ascending."""
-        found: dict[Any, list[int]] = {}
+    def items(self) -> Iterator[tuple[Value, list[int]]]:
+        """Yield the values of each run with their live slots."""
         for run in self.runs:
             for value, slots in run.items():
-                kept = [slot for slot in slots if slot not in self.gone]
-                if kept:
-                    found[value] = sorted([*found.get(value, ()), *kept])
-        return found
+                if kept := [slot for slot in slots if slot not in self.gone]:
+                    yield value, kept

@@ -9,7 +9,8 @@ normalised to [-180, 180], and a distance becomes one bounding box, or two at th
 from __future__ import annotations
 
 import math
-from collections.abc import Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import chain, pairwise
 from typing import Any
 
 import numpy as np
@@ -22,15 +23,20 @@ from memoradb.core.footprint import ENTRY_BYTES, array_bytes, bitmap_bytes
 from memoradb.core.spatial import EARTH_RADIUS_M, WGS_84, WGS_84_3D, Point
 from memoradb.core.values import Value
 
+from ..graph.bitmaps import contained
 from ..view import IndexDefinition
 from .condition import Condition, InBox, Near
 from .rebuilt import RebuiltIndex
+from .segments import Arrays, Segment, Source
 
 STRIP_SIDE = 64
 """Target points per square tile: n points are divided into sqrt(n / STRIP_SIDE) strips."""
 
 FRESH_POINTS_MIN = 256
 """Minimum number of unpacked points that may accumulate before repacking."""
+
+SEGMENT_POINTS_MAX = 1 << 16
+"""Maximum elements in a segment, whose file then has 1.5 MB."""
 
 _EARTH = (WGS_84, WGS_84_3D)
 _EVERYWHERE = (-math.inf, math.inf)
@@ -57,8 +63,8 @@ class _Tiles(Struct, frozen=True):
         strips = max(1, math.isqrt(count // STRIP_SIDE))
         by_x = np.argsort(x, kind="stable")
         starts = [count * i // strips for i in range(strips + 1)]
-        strip = np.repeat(np.arange(strips), np.diff(starts))
-        order = by_x.take(np.lexsort((y.take(by_x), strip)))
+        in_strips = (by_x[start:stop] for start, stop in pairwise(starts))
+        order = np.concatenate([rows.take(y.take(rows).argsort()) for rows in in_strips])
         return _Tiles(x.take(order), y.take(order), slots.take(order), starts, x.take(by_x.take(starts[:-1])))
 
     def find(self, box: Box) -> list[IntArray]:
@@ -109,7 +115,7 @@ class PointIndex(RebuiltIndex):
         self._pack_if_due()
 
     def replace(self, slot: int, old: Sequence[Value] | None, new: Sequence[Value] | None, position: int) -> None:
-        self.removals.last_change = position
+        self.note_change(slot, position)
         if old is not None and isinstance(old[0], Point):
             self.removals.note(slot, position)
             if self._fresh.pop(slot, None) is None:
@@ -121,28 +127,37 @@ class PointIndex(RebuiltIndex):
     def _pack_if_due(self) -> None:
         if len(self._fresh) <= max(FRESH_POINTS_MIN, self._packed // 8):
             return
-        systems: dict[int, list[tuple[int, float, float]]] = {}
-        for slot, point in self._fresh.items():
-            x, y = _place(point)
-            systems.setdefault(point.srid, []).append((slot, x, y))
+        parts = [_rows(self._fresh.items())]
+        for srid, known in self._tiles.items():
+            kept = ~contained(known.slots, self._stale)
+            rows = {"slots": known.slots, "x": known.x, "y": known.y, "srids": np.full(len(kept), srid)}
+            parts.append({name: array.compress(kept) for name, array in rows.items()})
+        self._pack(parts)
+
+    def _pack(self, parts: Sequence[Arrays]) -> None:
+        """Replace all points with those of ``parts``, which have the arrays of ``_rows``."""
+        slots, x, y, srids = (np.concatenate([part[name] for part in parts]) for name in ("slots", "x", "y", "srids"))
         tiles = {}
-        for srid in sorted({*systems, *self._tiles}):
-            rows = np.array(systems.get(srid, ()), np.float64).reshape(-1, 3)
-            slots, x, y = rows[:, 0].astype(np.int64), rows[:, 1], rows[:, 2]
-            known = self._tiles.get(srid)
-            if known is not None:
-                kept = np.fromiter((s not in self._stale for s in known.slots.tolist()), np.bool_, len(known.slots))
-                slots = np.concatenate([known.slots.compress(kept), slots])
-                x, y = np.concatenate([known.x.compress(kept), x]), np.concatenate([known.y.compress(kept), y])
-            if len(slots):
-                tiles[srid] = _Tiles.pack(x, y, slots)
+        for srid in distinct(srids).tolist():
+            own = srids == srid
+            tiles[srid] = _Tiles.pack(x[own], y[own], slots[own].astype(np.int64))
         # Publish the tiles before clearing the fresh points. Readers read in the opposite order and so miss none.
         self._tiles = tiles
         self._fresh = {}
         self._stale = BitMap()
         self._packed = sum(len(t.slots) for t in tiles.values())
 
+    def new_segments(self, source: Source) -> Iterator[Segment]:
+        for slots in source.portions(SEGMENT_POINTS_MAX):
+            values = chain.from_iterable(source.decoded(slots))
+            yield Segment.of(slots, _rows(zip(slots.tolist(), values, strict=True)), len(slots) == SEGMENT_POINTS_MAX)
+
+    def attach(self, segments: Sequence[tuple[Segment, Arrays]]) -> None:
+        if segments:
+            self._pack([segment.rows(arrays) for segment, arrays in segments])
+
     def contents(self) -> dict[Any, Any]:
+        self.settle()
         found = {
             slot: (srid, x, y)
             for srid, tiles in self._tiles.items()
@@ -167,6 +182,14 @@ class PointIndex(RebuiltIndex):
                 found += tiles.find(box)
         found.append(np.array(self.removals.since(position), np.int64))
         return distinct(np.concatenate(found))
+
+
+def _rows(values: Iterable[tuple[int, Value]]) -> Arrays:
+    """Return the points among (slot, value) pairs as parallel arrays, sorted by x."""
+    points = [(slot, value.srid, *_place(value)) for slot, value in values if isinstance(value, Point)]
+    table = np.array(points, np.float64).reshape(-1, 4)
+    slots, srids, x, y = table[table[:, 2].argsort(kind="stable")].T
+    return {"slots": slots.astype(np.uint32), "srids": srids.astype(np.int32), "x": x, "y": y}
 
 
 def _place(point: Point) -> tuple[float, float]:

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import numpy as np
 from msgspec import Struct
+from pyroaring import BitMap
 
 from memoradb.core.arrays import slots_of
 from memoradb.core.cancellation import before_wait, check_cancelled, uninterrupted
@@ -27,8 +28,11 @@ from memoradb.core.vector_columns import VectorColumn
 
 from ..changeset import Changeset
 from ..disk.section import Section
+from ..graph.bitmaps import bitmap_of
 from ..view import ONLINE, Element, IndexDefinition, IndexState
 from .index import Index
+from .rebuilt import RebuiltIndex
+from .segments import Source
 
 if TYPE_CHECKING:
     from ..store.graph_store import GraphStore
@@ -72,14 +76,11 @@ def _joined(columns: list[Column]) -> Column:
     return whole if isinstance(whole, VectorColumn) else lift(whole.values())
 
 
-def covered_in(snapshot: Snapshot, definition: IndexDefinition) -> IntArray:
-    """Return the sorted slots of the elements that have one of an index's labels or types."""
+def covered_in(snapshot: Snapshot, definition: IndexDefinition) -> BitMap:
+    """Return the elements that have one of an index's labels or types."""
     if definition.element is Element.RELATIONSHIP:
-        return np.sort(snapshot.relationships(definition.labels))
-    covered = snapshot.nodes_with_label(definition.labels[0])
-    for label in definition.labels[1:]:
-        covered = covered | snapshot.nodes_with_label(label)
-    return slots_of(covered)
+        return bitmap_of(snapshot.relationships(definition.labels))
+    return BitMap().union(*map(snapshot.nodes_with_label, definition.labels))
 
 
 class PopulatingIndex:
@@ -190,8 +191,16 @@ class PopulatingIndex:
             SnapshotTooOld: concurrent writes caused the snapshot to expire.
         """
         definition = self.definition
-        slots = covered_in(snapshot, definition)
-        self.total = len(slots)
+        pending = covered_in(snapshot, definition)
+        self.total = len(pending)
+        if isinstance(self.target, RebuiltIndex):
+            source = Source(snapshot.store, definition, pending, snapshot.position)
+            for rows in self.target.add_bulk(source):
+                self.done += rows
+                yield rows
+            snapshot.check_undo()
+            pending = source.pending
+        slots = slots_of(pending)
         for start in range(0, len(slots), ROWS):
             part = slots[start : start + ROWS]
             values = [snapshot.property(definition.element, part, key) for key in definition.keys]

@@ -1,7 +1,7 @@
 """Range and unique indexes on one key: sorted runs for bulk data and a dictionary for everything else.
 
-Numbers, strings and dates added in bulk go into sorted arrays (``frozen``), with tombstones for removals. Other entries
-go into a dictionary from equivalence key to slots (``postings``).
+Numbers, booleans, strings and dates added in bulk go into sorted arrays (``frozen``), with tombstones for removals.
+Other entries go into a dictionary from equivalence key to slots (``postings``).
 
 The index reflects the latest state, and keeps removed entries with their log position for older readers. A reader whose
 snapshot precedes ``last_change`` must recheck the candidates against its own values, so the writer advances
@@ -18,6 +18,7 @@ from typing import Any, TypeAlias
 
 import numpy as np
 from msgspec import Struct
+from numpy.typing import NDArray
 from pyroaring import BitMap
 
 from memoradb.core.arrays import distinct
@@ -33,8 +34,9 @@ from ..view import IndexDefinition, RangeBound
 from .condition import Condition, Keys, between
 from .frozen import FROZEN_ROWS_MIN, TOGETHER_MIN, Frozen, run_of
 from .interval import Interval, earliest
+from .ordered import OrderedIndex
 from .postings import Held, Postings, listed
-from .rebuilt import REMOVAL_BYTES, RebuiltIndex
+from .rebuilt import REMOVAL_BYTES
 
 GROUP_ROWS_MIN = 64
 """Minimum rows for which an insertion groups equal values first and handles each value once."""
@@ -62,7 +64,7 @@ class _Removal(Struct, frozen=True, gc=False):
     slot: int
 
 
-class RangeIndex(RebuiltIndex):
+class RangeIndex(OrderedIndex):
     """A range index on one label and one key. Supports one writer and concurrent readers.
 
     Null is not indexed. NaN is, for scans in order, but no seek or range finds it. ``removals`` lists the existing
@@ -120,20 +122,29 @@ class RangeIndex(RebuiltIndex):
                 # Runs need typed columns, so lift the values of each type separately.
                 alike = lift([column.items[row] for row in rows])
                 part = slots.take(np.array(rows, np.int64))
-                if len(rows) < FROZEN_ROWS_MIN or not self._freeze(part, alike):
+                if not self._freeze(part, alike):
                     self._add_some(part, [alike])
 
     def _freeze(self, slots: IntArray, column: Column) -> bool:
         """Try to store the values as a new run; return whether that succeeded."""
-        if int(slots.min()) < self._frozen.top or not (run := run_of(slots, column)):
+        if self.add_run(slots, [column]) is None:
             return False
-        frozen = self._frozen.with_run(run)
-        if frozen is None:
-            return False
-        self._frozen = frozen
-        self._members |= bitmap_of(run.slots)
         self._add_nans(slots, column)
         return True
+
+    def add_run(self, slots: IntArray, values: Sequence[Column]) -> NDArray[Any] | None:
+        if len(slots) < FROZEN_ROWS_MIN or int(slots.min()) < self._frozen.top:
+            return None
+        run = run_of(slots, values[0])
+        if run is None or (frozen := self._frozen.with_run(run)) is None:
+            return None
+        self._frozen = frozen
+        self._members |= bitmap_of(run.slots)
+        return run.slots
+
+    def in_order(self, slots: IntArray, values: Sequence[Column]) -> NDArray[Any] | None:
+        run = run_of(slots, values[0])
+        return None if run is None else run.slots
 
     def _add_nans(self, slots: IntArray, column: Column) -> None:
         """Add the NaNs of a typed column, which runs and groups leave out."""
@@ -176,7 +187,7 @@ class RangeIndex(RebuiltIndex):
         self._members.update(slots)
 
     def replace(self, slot: int, old: Sequence[Value] | None, new: Sequence[Value] | None, position: int) -> None:
-        self.removals.last_change = position
+        self.note_change(slot, position)
         if old is None or old[0] is None:
             self.removals.note(slot, position)
         else:
@@ -201,6 +212,7 @@ class RangeIndex(RebuiltIndex):
     def remove_all(self, slots: list[int], values: Sequence[Value], position: int) -> None:
         """Remove the distinct ``slots``, which have ``values``."""
         self.removals.last_change = position
+        self.segments.changed.update(slots)
         keys: Sequence[Any] = values
         if not _OWN_KEYS.issuperset(map(type, values)):
             indexed = [value is not None for value in values]
@@ -243,8 +255,7 @@ class RangeIndex(RebuiltIndex):
 
     def contents(self) -> dict[Any, Any]:
         self.settle()
-        in_runs = self._frozen.contents().items()
-        return self._entries.contents((equivalence_key(value), slots) for value, slots in in_runs)
+        return self._entries.contents((equivalence_key(value), slots) for value, slots in self._frozen.items())
 
     # --- lookups
 

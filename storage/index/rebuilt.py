@@ -1,9 +1,9 @@
-"""The base class of indexes that are rebuilt from the columns on first use instead of being checkpointed."""
+"""The base class of the indexes that are loaded on first use, from their segments and the columns."""
 
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from operator import call
 from typing import TYPE_CHECKING, Any
 
@@ -11,10 +11,12 @@ from memoradb.core.cancellation import uninterrupted
 from memoradb.core.columns import Column, IntArray
 
 from ..changeset import Changeset
+from ..disk.derived import verified
 from ..disk.section import Section
 from ..view import ONLINE, IndexDefinition, IndexState
 from .condition import Condition
 from .removals import Removals
+from .segments import SEGMENT_ROWS_MIN, Arrays, Segment, Segments, Source
 
 if TYPE_CHECKING:
     from ..store.graph_store import GraphStore
@@ -26,7 +28,7 @@ REMOVAL_BYTES = 150
 """Estimated bytes per removed entry that is kept for older readers."""
 
 Fill = Callable[[], tuple[IntArray, Sequence[Column]]]
-"""A function that returns the slots an index covers and one column of values per key."""
+"""A function that returns the slots that an index lacks, and one column of values per key."""
 
 RunBuild = Callable[[Callable[[], None]], None]
 """A function that runs a deferred build and waits for it; see ``GraphStore.run_build``."""
@@ -45,11 +47,13 @@ def differences(found: Mapping[Any, Any], expected: Mapping[Any, Any], name: str
 
 
 class RebuiltIndex:
-    """Base class of range, text and point indexes, providing lazy building and tracking of removals."""
+    """Base class of range, text and point indexes, providing lazy loading and tracking of changes."""
 
     def __init__(self, definition: IndexDefinition) -> None:
         self.definition = definition
         self.removals = Removals()
+        self.segments = Segments()
+        """What the next checkpoint need not build again."""
         self.is_settled = True
         """Whether the index has been built. Every commit asks every index."""
         self._fill: Fill | None = None
@@ -84,12 +88,19 @@ class RebuiltIndex:
     def _build(self) -> None:
         with uninterrupted(), self._filling:
             if self._fill is not None:
-                self.add(*self._fill(), 0)
+                slots, values = self._fill()
+                if len(slots):
+                    self.add(slots, values, 0)
                 self._fill, self.is_settled = None, True
 
     def add(self, slots: IntArray, values: Sequence[Column], position: int) -> None:
         """Add elements that are not in the index yet."""
         raise NotImplementedError
+
+    def note_change(self, slot: int, position: int) -> None:
+        """Record that the entry of an existing element changes. Call this before changing it."""
+        self.removals.last_change = position
+        self.segments.changed.add(slot)
 
     def candidates(self, condition: Condition, position: int) -> IntArray:
         """Return a sorted, duplicate-free superset of the slots that satisfy ``condition`` at ``position``."""
@@ -122,9 +133,56 @@ class RebuiltIndex:
         return None
 
     def dump(self, prefix: str, position: int | None = None) -> list[Section]:
-        """Return no sections: rebuilding from the columns is as fast as reading a file."""
+        """Return no sections: ``checkpoint.indexes`` stores the segments."""
         return []
 
     def load(self, sections: dict[str, Section], prefix: str) -> bool:
-        """Return False: checkpoints hold no data for this index."""
+        """Return False; see ``dump``."""
         return False
+
+    # --- segments
+
+    def is_worth_storing(self, source: Source) -> bool:
+        """Return whether the pending elements are enough for a segment."""
+        return len(source.pending) >= SEGMENT_ROWS_MIN
+
+    def new_segments(self, source: Source) -> Iterator[Segment]:
+        """Build segments of the pending elements, one at a time. This neither reads nor changes the index."""
+        raise NotImplementedError
+
+    def attach(self, segments: Sequence[tuple[Segment, Arrays]]) -> None:
+        """Fill an empty index with the members of segments."""
+        raise NotImplementedError
+
+    def add_bulk(self, source: Source) -> Iterator[int]:
+        """Fill an empty index, yielding the size of each step. The caller adds the elements that remain pending."""
+        found = self.read_segments(source)
+        for segment, _ in found:
+            source.pending -= segment.members
+        if self.is_worth_storing(source):
+            for segment in self.new_segments(source):
+                found.append((segment, dict(segment.section.arrays)))
+                yield len(segment.members)
+            source.pending.clear()
+            self.segments = Segments(tuple(segment for segment, _ in found), self.segments.changed)
+        self.attach(found)
+
+    def lacks_files(self, source: Source, total: int) -> bool:
+        """After ``add_bulk`` of ``total`` elements, return whether it did work that a checkpoint would save."""
+        return any(part.section.file is None for part in self.segments.parts)
+
+    def read_segments(self, source: Source) -> list[tuple[Segment, Arrays]]:
+        """Return the intact segments of the pending elements, and forget all others."""
+        current = self.segments.current()
+        found = self.verified_segments(current.among(source.pending))
+        self.segments = Segments(tuple(segment for segment, _ in found), current.changed)
+        return found
+
+    @staticmethod
+    def verified_segments(parts: Iterable[Segment]) -> list[tuple[Segment, Arrays]]:
+        """Return the intact segments with their arrays."""
+        return [(part, arrays) for part in parts if (arrays := verified(part.section)) is not None]
+
+    def installed(self, parts: Sequence[Segment]) -> None:
+        """Adopt the segments of a new checkpoint. Writer only."""
+        self.segments = Segments(tuple(parts), self.segments.changed)

@@ -1,38 +1,50 @@
 """A trigram index for STARTS WITH, ENDS WITH and CONTAINS (Zobel, Moffat 1998).
 
-Each trigram has a posting list of the slots whose string contains it. Strings are padded with two markers at each end,
-so even a one-character prefix or suffix has a trigram. A search intersects the posting lists of its trigrams, and the
-caller rechecks the candidates. A substring shorter than three characters uses the union of all trigrams containing it.
+Each trigram has a posting list of the slots whose string contains it. A search intersects the posting lists of its
+trigrams, and the caller rechecks the candidates. A substring shorter than three characters uses the union of all
+trigrams that start with it. The bulk is in segments (``trigrams``), and later strings in bitmaps until a checkpoint.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from typing import Any
+from itertools import compress
+from typing import Any, Final
 
 import numpy as np
+from msgspec import Struct, field
 from pyroaring import BitMap
 
-from memoradb.core.arrays import run_starts, slots_of
+from memoradb.core.arrays import distinct, slots_of
 from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import Column, IntArray, StringColumn
-from memoradb.core.footprint import bitmap_bytes
+from memoradb.core.columns import Column, IntArray
+from memoradb.core.footprint import array_bytes, bitmap_bytes
 from memoradb.core.values import Value
 
 from ..graph.bitmaps import bitmap_of
 from ..view import IndexDefinition
 from .condition import Condition, TextMatch
 from .rebuilt import RebuiltIndex
+from .segments import Arrays, Segment, Source
+from .trigrams import END, START, posting_lists, segments_of, starting_with, trigrams, with_all, with_short
 
-_START, _END = "\x02\x02", "\x03\x03"
-LETTERS_MAX = 500_000
-"""Maximum characters per batch of trigram extraction."""
-
-POSTING_BYTES = 150
+POSTING_BYTES: Final = 150
 """Estimated fixed bytes per posting list, excluding its slots."""
 
-_BITS = 21
-"""Bits per code point in a packed trigram."""
+SEGMENT_LETTERS_MIN: Final = 1 << 15
+"""Characters from which even a few strings get a segment. They take as long to index as ``SEGMENT_ROWS_MIN`` names."""
+
+
+class _Lists(Struct):
+    """The posting lists of an index. A checkpoint replaces all fields at once."""
+
+    segments: Sequence[tuple[Segment, Arrays]] = ()
+    stored: BitMap = field(default_factory=BitMap)
+    """The members of the segments that have not changed."""
+    recent: dict[int, BitMap] = field(default_factory=dict)
+    """The posting lists of all other elements."""
+    bytes: int = 0
+    """Size of the segments that have no file, and of the slots in ``recent``, at two bytes each."""
 
 
 class TextIndex(RebuiltIndex):
@@ -43,10 +55,8 @@ class TextIndex(RebuiltIndex):
 
     def __init__(self, definition: IndexDefinition) -> None:
         super().__init__(definition)
-        self._postings: dict[int, BitMap] = {}
+        self._lists = _Lists()
         self._all = BitMap()
-        self._entries = 0
-        """Total number of slots in all posting lists."""
 
     def __len__(self) -> int:
         self.settle()
@@ -54,69 +64,92 @@ class TextIndex(RebuiltIndex):
 
     @property
     def memory_bytes(self) -> int:
-        """Estimated memory use in bytes, at two bytes per slot in a bitmap."""
-        return super().memory_bytes + POSTING_BYTES * len(self._postings) + 2 * self._entries + bitmap_bytes(self._all)
+        """Estimated memory use in bytes, without mapped segments."""
+        lists = self._lists
+        return super().memory_bytes + POSTING_BYTES * len(lists.recent) + lists.bytes + bitmap_bytes(self._all)
 
     # --- changes
 
     def add(self, slots: IntArray, values: Sequence[Column], position: int) -> None:
-        strings, owners = _strings(values[0])
-        if not strings:
-            return
-        if owners is None:
-            holders, counts = slots, np.ones(len(slots), np.int64)
-        else:
-            # Many slots may share a string, so group the slots by string.
-            kept = np.flatnonzero(owners >= 0)
-            owners = owners.take(kept)
-            holders = slots.take(kept.take(np.argsort(owners, kind="stable")))
-            counts = np.bincount(owners, minlength=len(strings))
-        self._all |= bitmap_of(holders)
-        starts = np.cumsum(counts) - counts
-        for first, last in _portions(strings):
-            check_cancelled()
-            grams, numbers = trigrams(strings[first:last])
-            numbers += first
-            # Pair each trigram of a string with every slot that has the string.
-            repeats = counts.take(numbers)
-            within = np.arange(int(repeats.sum())) - np.repeat(np.cumsum(repeats) - repeats, repeats)
-            self._post(np.repeat(grams, repeats), holders.take(np.repeat(starts.take(numbers), repeats) + within))
-
-    def _post(self, grams: IntArray, holders: IntArray) -> None:
-        """Add each slot in ``holders`` to the posting list of the corresponding trigram."""
-        order = np.argsort(grams, kind="stable")
-        grams, holders = grams.take(order), holders.take(order)
-        self._entries += len(holders)
-        edges = run_starts(grams)
-        starts = edges.tolist()
-        for gram, start, stop in zip(grams.take(edges).tolist(), starts, [*starts[1:], len(grams)], strict=True):
-            found = self._postings.get(gram)
-            if found is None:
-                self._postings[gram] = bitmap_of(holders[start:stop])
-            else:
-                found |= bitmap_of(holders[start:stop])
+        lists = self._lists
+        for segment in segments_of(slots, [values[0].values()]):
+            arrays = dict(segment.section.arrays)
+            self._all |= bitmap_of(arrays["slots"])
+            lists.bytes += 2 * len(arrays["rows"])
+            for gram, holders in posting_lists(arrays):
+                found = lists.recent.get(gram)
+                if found is None:
+                    lists.recent[gram] = bitmap_of(holders)
+                else:
+                    found |= bitmap_of(holders)
 
     def replace(self, slot: int, old: Sequence[Value] | None, new: Sequence[Value] | None, position: int) -> None:
-        self.removals.last_change = position
-        before = _grams_of(None if old is None else old[0])
-        after = _grams_of(None if new is None else new[0])
-        if before:
+        self.note_change(slot, position)
+        lists = self._lists
+        if slot in self._all:
             self.removals.note(slot, position)
+        before = _grams_of(None if old is None or slot in lists.stored else old[0])
+        after = _grams_of(None if new is None else new[0])
+        lists.stored.discard(slot)
         for gram in before - after:
-            found = self._postings[gram]
+            found = lists.recent[gram]
             found.discard(slot)
             if not found:
-                del self._postings[gram]
+                del lists.recent[gram]
         for gram in after - before:
-            self._postings.setdefault(gram, BitMap()).add(slot)
-        self._entries += len(after) - len(before)
-        if before and not after:
-            self._all.discard(slot)
-        elif after:
+            lists.recent.setdefault(gram, BitMap()).add(slot)
+        lists.bytes += 2 * (len(after) - len(before))
+        if after:
             self._all.add(slot)
+        else:
+            self._all.discard(slot)
 
     def contents(self) -> dict[Any, Any]:
-        return {gram: found.to_array().tolist() for gram, found in self._postings.items()} | {"all": list(self._all)}
+        self.settle()
+        lists = self._lists
+        found = {gram: slots.copy() for gram, slots in lists.recent.items()}
+        for segment, arrays in lists.segments:
+            members = segment.members & lists.stored
+            for gram, slots in posting_lists(arrays):
+                holders = found.setdefault(gram, BitMap())
+                holders |= bitmap_of(slots) & members
+        return {gram: slots for gram, slots in found.items() if slots} | {"all": self._all.copy()}
+
+    # --- segments
+
+    def is_worth_storing(self, source: Source) -> bool:
+        if super().is_worth_storing(source):
+            return True
+        letters = 0
+        for values in source.decoded(slots_of(source.pending)):
+            letters += sum(len(value) for value in values if type(value) is str)
+            if letters >= SEGMENT_LETTERS_MIN:
+                return True
+        return False
+
+    def new_segments(self, source: Source) -> Iterator[Segment]:
+        slots = slots_of(source.pending)
+        return segments_of(slots, source.decoded(slots))
+
+    def attach(self, segments: Sequence[tuple[Segment, Arrays]]) -> None:
+        self._lists = _lists_of(segments)
+        for segment, arrays in segments:
+            self._all |= bitmap_of(arrays["slots"]) & segment.members
+
+    def installed(self, parts: Sequence[Segment]) -> None:
+        """Also search the new files from now on, and free the bitmaps that they replace."""
+        super().installed(parts)
+        if not self.is_settled:
+            return
+        old, new = self._lists, _lists_of(self.verified_segments(self.segments.current().parts))
+        if (old.stored & self._all) - new.stored:  # the disk had no room for a segment
+            return
+        if others := self._all - new.stored:
+            for gram, slots in old.recent.items():
+                if slots.intersect(others):
+                    new.recent[gram] = slots & others
+            new.bytes += 2 * sum(map(len, new.recent.values()))
+        self._lists = new
 
     # --- lookups
 
@@ -129,78 +162,35 @@ class TextIndex(RebuiltIndex):
         return slots_of(found | BitMap(gone) if gone else found)
 
     def _found(self, condition: TextMatch) -> BitMap:
-        text = condition.text
+        text, lists = condition.text, self._lists
         if not text:
             return self._all.copy()
-        sought = {"STARTS WITH": _START + text, "ENDS WITH": text + _END}.get(condition.operator, text)
-        if len(sought) >= 3:
-            postings: list[BitMap] = []
-            for gram in sorted(set(trigrams([sought], marked=False)[0].tolist())):
-                found = self._postings.get(gram)
-                if found is None:
-                    return BitMap()
-                postings.append(found)
-            postings.sort(key=len)
-            return BitMap.intersection(*postings) if len(postings) > 1 else postings[0].copy()
-        part = [ord(letter) for letter in text]
-        matching = [bitmap for gram, bitmap in self._postings.copy().items() if _has(gram, part)]
-        return BitMap.union(*matching) if len(matching) > 1 else matching[0].copy() if matching else BitMap()
+        sought = {"STARTS WITH": START + text, "ENDS WITH": text + END}.get(condition.operator, text)
+        grams = distinct(trigrams(sought))
+        found = BitMap()
+        for segment, arrays in lists.segments:
+            check_cancelled()
+            slots = with_all(arrays, grams) if len(grams) else with_short(arrays, text)
+            if len(slots):
+                found |= bitmap_of(slots) & segment.members
+        found &= lists.stored
+        if len(grams):
+            nothing = BitMap()
+            postings = sorted((lists.recent.get(gram, nothing) for gram in grams.tolist()), key=len)
+            return found | BitMap.intersection(*postings)
+        recent = lists.recent.copy()
+        is_matching = starting_with(np.fromiter(recent, np.int64, len(recent)), text)
+        return found.union(*compress(recent.values(), is_matching.tolist()))
 
 
-def _strings(column: Column) -> tuple[list[str], IntArray | None]:
-    """Return a column's strings and each row's index into them, with -1 for rows that are not strings.
-
-    The indices are None if row i simply has string i.
-    """
-    if isinstance(column, StringColumn):
-        codes, numbers = np.unique(column.codes, return_inverse=True)
-        missing = int(len(codes) > 0 and codes[0] < 0)
-        strings = [column.dictionary.string(code) for code in codes[missing:].tolist()]
-        return strings, numbers.astype(np.int64) - missing
-    items = column.values()
-    strings = [v for v in items if type(v) is str]
-    if len(strings) == len(items):
-        return strings, None
-    owners = np.full(len(items), -1, np.int64)
-    owners[[i for i, v in enumerate(items) if type(v) is str]] = np.arange(len(strings))
-    return strings, owners
-
-
-def _portions(strings: Sequence[str]) -> Iterator[tuple[int, int]]:
-    """Yield index ranges of about ``LETTERS_MAX`` characters, which bounds the memory used for trigrams."""
-    ends = np.cumsum([len(s) for s in strings])
-    first = 0
-    while first < len(strings):
-        before = int(ends[first - 1]) if first else 0
-        last = max(first + 1, int(np.searchsorted(ends, before + LETTERS_MAX, "right")))
-        yield first, last
-        first = last
-
-
-def trigrams(strings: Sequence[str], marked: bool = True) -> tuple[IntArray, IntArray]:
-    """Return each string's distinct trigrams as parallel arrays (packed trigram, string index)."""
-    if marked:
-        strings = [f"{_START}{s}{_END}" for s in strings]
-    data = "".join(strings).encode("utf-32-le", "surrogatepass")
-    letters = np.frombuffer(data, "<u4").astype(np.int64)
-    owners = np.repeat(np.arange(len(strings)), [len(s) for s in strings])
-    inside = np.flatnonzero(owners[:-2] == owners[2:])
-    letter = letters.take
-    grams = letter(inside) << 2 * _BITS | letter(inside + 1) << _BITS | letter(inside + 2)
-    owners = owners.take(inside)
-    order = np.lexsort((grams, owners))
-    grams, owners = grams.take(order), owners.take(order)
-    fresh = np.ones(len(grams), np.bool_)
-    fresh[1:] = (grams[1:] != grams[:-1]) | (owners[1:] != owners[:-1])
-    return grams.compress(fresh), owners.compress(fresh)
+def _lists_of(segments: Sequence[tuple[Segment, Arrays]]) -> _Lists:
+    lists = _Lists(segments)
+    for segment, arrays in segments:
+        lists.stored |= segment.members
+        if segment.section.file is None:
+            lists.bytes += array_bytes(*arrays.values())
+    return lists
 
 
 def _grams_of(value: Value) -> set[int]:
-    return set(trigrams([value])[0].tolist()) if type(value) is str else set()
-
-
-def _has(gram: int, part: list[int]) -> bool:
-    """Return whether a packed trigram contains the one or two consecutive code points in ``part``."""
-    mask = (1 << _BITS) - 1
-    letters = [gram >> 2 * _BITS, gram >> _BITS & mask, gram & mask]
-    return any(letters[i : i + len(part)] == part for i in range(4 - len(part)))
+    return set(distinct(trigrams(f"{START}{value}{END}")).tolist()) if type(value) is str else set()

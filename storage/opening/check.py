@@ -30,9 +30,11 @@ from ..checkpoint.manifest import (
     manifest_name,
     manifest_numbers,
     read_manifest,
+    usable_part,
     verify_checkpoint,
 )
 from ..checkpoint.opener import open_store
+from ..disk.derived import is_derived
 from ..disk.vfs import RealVfs, Vfs
 from ..log.place import START, LogPlace, place_of
 from ..log.reader import LogReader
@@ -135,7 +137,8 @@ class Report(Struct):
     def add(self, error: MemoraDBError) -> None:
         """Record an error as a problem."""
         if isinstance(error, CorruptionError):
-            self.problems.append(Problem(error.file, error.offset_bytes, error.message))
+            remedy = " No data is lost: the index is rebuilt on first use." if is_derived(error.file) else ""
+            self.problems.append(Problem(error.file, error.offset_bytes, error.message + remedy))
         else:
             self.problems.append(Problem(self.path, 0, error.message))
 
@@ -231,9 +234,9 @@ class Check:
             for error in damaged:
                 self._report.add(error)
             self._report.files += len(manifest.files)
-            if not damaged:
+            if usable := usable_part(manifest, damaged):
                 self._report.checkpoints += 1
-                found.append(manifest)
+                found.append(usable)
                 if self._latest:
                     break
         return sorted(found, key=lambda manifest: manifest.position)

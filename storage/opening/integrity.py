@@ -7,14 +7,18 @@ are protected by checksums, so a mismatch indicates a bug or faulty memory.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from itertools import chain, pairwise, starmap
+from operator import lt
 
 import numpy as np
 from pyroaring import BitMap
 
 from memoradb.core.arrays import distinct, slots_of
 from memoradb.core.columns import Column, IntArray
+from memoradb.core.pieces import ITEMS, slices
 from memoradb.core.semantics import is_equal_to_itself
 
+from ..disk.derived import verified
 from ..graph.bitmaps import bitmap_of, mask_of
 from ..index.composite_index import CompositeIndex, Key, key_of
 from ..index.index import Index
@@ -34,6 +38,7 @@ def inconsistencies(store: GraphStore, progress: Callable[[str, float], None] = 
     yield from _elements(store)
     yield from _counts(store)
     yield from _adjacency(store)
+    yield from _string_orders(store)
     for done, (name, index) in enumerate(store.indexes.items(), 1):
         progress(f"index {name}", done / (1 + len(store.indexes)))
         for fault in _index(store, index):
@@ -115,6 +120,20 @@ def _adjacency(store: GraphStore) -> Iterator[str]:
 
 
 # --- indexes
+
+
+def _string_orders(store: GraphStore) -> Iterator[str]:
+    """Check that each stored order has every string once, ascending."""
+    for columns in store.columns.values():
+        for key, column in columns.items():
+            values = column.layout.values
+            stored = values.string_order.stored
+            if stored is None or (arrays := verified(stored)) is None or values.state.dictionary is None:
+                continue
+            codes = arrays["codes"]
+            strings = chain.from_iterable(map(values.state.dictionary.decode, slices(codes.tolist(), ITEMS)))
+            if not np.array_equal(np.sort(codes), np.arange(len(codes))) or not all(starmap(lt, pairwise(strings))):
+                yield f"The stored order of the strings of `{key}` is wrong."
 
 
 def _index(store: GraphStore, index: Index) -> Iterator[str]:

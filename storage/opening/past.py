@@ -16,7 +16,14 @@ from msgspec.structs import replace
 from memoradb.core.errors import CorruptionError, StorageError
 
 from ..checkpoint.beginning import PAST, UNPURGED, beginning, past_end
-from ..checkpoint.manifest import Manifest, collect, map_data, newest_manifests, readable_manifests
+from ..checkpoint.manifest import (
+    Manifest,
+    collect,
+    map_data,
+    newest_manifests,
+    readable_manifests,
+    without_damaged_indexes,
+)
 from ..checkpoint.packed import cold_cache
 from ..disk.vfs import Vfs
 from ..log.groups import GroupState
@@ -56,6 +63,11 @@ class Past:
         if own is not None and own.position <= past_end(self._vfs, self._path):
             return self._folder, self._fetched_beginning()
         return self._path, own
+
+    def offered(self) -> Manifest | None:
+        """Return the oldest checkpoint as another member can fetch it."""
+        folder, manifest = self.oldest()
+        return manifest and without_damaged_indexes(self._vfs, folder, manifest)
 
     def read(self, first: int, last: int) -> Iterator[Record]:
         """Yield the committed entries from ``first`` to ``last``, ending before the first that is not here."""

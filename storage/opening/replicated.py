@@ -23,6 +23,7 @@ from ..checkpoint.manifest import (
     holds,
     manifest_numbers,
     newest_manifests,
+    usable_part,
     verify_checkpoint,
     write_manifest,
 )
@@ -159,8 +160,9 @@ class _Tail:
 
 
 def newest_intact(vfs: Vfs, path: str) -> Manifest | None:
-    """Return the newest checkpoint whose files match their hashes, if there is one."""
-    return next((m for m in newest_manifests(vfs, path) if not verify_checkpoint(vfs, path, m)), None)
+    """Return the newest checkpoint whose files match their hashes, if there is one, without its damaged indexes."""
+    usable = (usable_part(manifest, verify_checkpoint(vfs, path, manifest)) for manifest in newest_manifests(vfs, path))
+    return next(filter(None, usable), None)
 
 
 # --- damage

@@ -31,6 +31,7 @@ from ..checkpoint.manifest import (
     manifest_numbers,
     newest_numbers,
     read_manifest,
+    usable_part,
     verify_checkpoint,
     write_manifest,
 )
@@ -267,9 +268,9 @@ class _Salvage:
             try:
                 manifest = read_manifest(self._vfs, self._source, number)
                 errors: list[CorruptionError] = verify_checkpoint(self._vfs, self._source, manifest)
-                if not errors and manifest.database == uuid:
-                    open_store(self._vfs, self._source, manifest)
-                    found.append(manifest)
+                if (usable := usable_part(manifest, errors)) and manifest.database == uuid:
+                    open_store(self._vfs, self._source, usable)
+                    found.append(usable)
                 for error in errors:
                     self._damaged(error)
             except MemoraDBError as error:

@@ -10,7 +10,7 @@ import sys
 import threading
 import zlib
 from bisect import bisect_right
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from itertools import chain, compress, pairwise, repeat
 from typing import Any, Final, overload
 
@@ -21,10 +21,11 @@ from memoradb.core.builds import build_shared
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import IntArray, ListColumn
 from memoradb.core.footprint import ENTRY_BYTES
-from memoradb.core.pieces import HUGE, ITEMS, fair_step, paced_sorted, slices, utf8
+from memoradb.core.pieces import HUGE, fair_step, slices, utf8
 
 from ..disk.section import Section
 from .pieces import BOUNDED, BULK_BYTES, FILE_BYTES, cuts
+from .string_order import StringOrder
 
 PART: Final = 1 << 13
 """Number of strings per file, unless they exceed ``FILE_BYTES``."""
@@ -169,6 +170,10 @@ class PackedStrings(Sequence[str]):
                     return start + place
         return self.packed + self.fresh.index(string) if string in self.fresh else -1
 
+    def encoded(self) -> list[Mapping[str, NDArray[Any]]]:
+        """Return the arrays of the file-backed strings."""
+        return [part.arrays for part in self._parts]
+
     def hashes(self) -> NDArray[np.uint32]:
         """Return the hashes of the file-backed strings."""
         return np.concatenate([part.arrays["hashes"] for part in self._parts])
@@ -248,7 +253,7 @@ class StringDictionary:
         self.string_bytes = _bytes_of(self._strings)
         self._lookup: _Lookup | None = None
         self._building = threading.Lock()
-        self._ranks: IntArray | None = None
+        self.order = StringOrder()
         self._parts: Sequence[Section] = ()
         """The checkpoint sections of full parts."""
         self._starts = [0]
@@ -383,16 +388,24 @@ class StringDictionary:
 
     def ranks(self) -> IntArray:
         count = len(self._strings)
-        while (found := self._ranks) is None or len(found) < count:
+        while len(found := self.order.ranks) < count:
             build_shared(self._rank, count)
         return found
 
+    def ranking_work(self) -> int:
+        return self.order.work(len(self))
+
     def _rank(self) -> None:
-        strings = list(self.strings())
-        order = paced_sorted(list(range(len(strings))), strings.__getitem__, ITEMS)
-        ranks = np.empty(len(order), np.int64)
-        ranks[np.array(order, np.int64)] = np.arange(len(order))
-        self._ranks = ranks
+        self.order.extend(self)
+
+    def encoded(self, count: int) -> Iterator[Mapping[str, NDArray[Any]]]:
+        """Yield at least the first ``count`` strings in parts, as ``pack`` encodes them."""
+        strings, packed = self._strings, 0
+        if isinstance(strings, PackedStrings):
+            yield from strings.encoded()
+            packed = strings.packed
+        for start in range(packed, count, PART):
+            yield pack(strings[start : min(start + PART, count)])
 
     # --- dump and load
 
@@ -450,7 +463,7 @@ class StringDictionary:
         """Memory used by the in-memory strings and the lookup structures."""
         lookup = self._lookup
         hashes = 0 if lookup is None else ENTRY_BYTES * len(lookup.codes) + 8 * (len(self) - len(lookup.codes))
-        return self.string_bytes + hashes + (0 if self._ranks is None else self._ranks.nbytes)
+        return self.string_bytes + hashes + self.order.ranks.nbytes
 
 
 def _bytes_of(strings: Sequence[str]) -> int:

@@ -28,6 +28,7 @@ from memoradb.core.zones import ZoneDictionary
 from ..disk.section import Section, assembled, chunk_slice, place
 from .dictionary import LookedUp, StringDictionary
 from .pieces import decoded
+from .string_order import StringOrder
 
 
 class Form(IntEnum):
@@ -119,7 +120,7 @@ def parts_of(name: str, sections: Sequence[Section]) -> list[Section]:
     return [section for section in sections if section.name.startswith(f"{name}-")]
 
 
-def read_state(head: Section, chunks: Sequence[Section], sections: Sequence[Section]) -> State:
+def read_state(head: Section, chunks: Sequence[Section], sections: Sequence[Section], order: StringOrder) -> State:
     """Load the state of a column that is not a list from its checkpoint ``sections``."""
     form, length = Form(head.metadata["form"]), head.metadata["length"]
     if form is Form.EMPTY:
@@ -141,6 +142,8 @@ def read_state(head: Section, chunks: Sequence[Section], sections: Sequence[Sect
             misfits.update(zip(slots, decoded(chunk.arrays["misfits"]), strict=True))
     strings = parts_of(f"{head.name}-strings", sections)
     dictionary = StringDictionary.load(strings, head.metadata["strings"]) if form is Form.STRING else None
+    if dictionary is not None:
+        dictionary.order = order
     kind = TEMPORAL_KINDS.get(form)
     parts = () if kind is None else DTYPES[kind][1:]
     rest = tuple(assembled(chunks, f"data_{i}", length, dtype) for i, dtype in enumerate(parts, 1))

@@ -79,6 +79,7 @@ from .pieces import (
     are_null,
     encoded,
 )
+from .string_order import StringOrder
 from .vector_heap import HeapPin, VectorHeap
 
 STRING_MEAN_MAX = 200
@@ -164,7 +165,14 @@ class Values(ReadLater):
         """The packed values, once there have been any."""
         self.needs_packing = False
         """Whether the column is a list from a checkpoint that was written before vectors were packed."""
+        self._unread_order = StringOrder()
         self.state = EMPTY
+
+    @property
+    def string_order(self) -> StringOrder:
+        """The order of the dictionary, which this does not load."""
+        dictionary = self.__dict__.get("state", EMPTY).dictionary
+        return self._unread_order if dictionary is None else dictionary.order
 
     @property
     def form(self) -> Form:
@@ -663,7 +671,7 @@ class Values(ReadLater):
         if head.metadata["form"] == Form.LIST:
             self.read_later(state=partial(_list_state, self.extents, self.length, cache))
         else:
-            self.read_later(state=partial(read_state, head, chunks, self._files))
+            self.read_later(state=partial(read_state, head, chunks, self._files, self._unread_order))
         self.needs_packing = head.metadata["form"] == Form.LIST and not head.metadata.get("packed")
         if len(self._files) < len(sections):
             self.vectors = VectorHeap()

@@ -31,16 +31,17 @@ from memoradb.core.limits import DELTA_EDGES_MAX
 from memoradb.core.values import Value
 
 from ..graph.adjacency import Adjacency, AdjacencyState
-from ..graph.bitmaps import mask_of
+from ..graph.bitmaps import bitmap_of, mask_of
 from ..graph.combined import CombinedAdjacency
 from ..graph.slots import ElementTable, RelationshipTable
 from ..index.composite_index import CompositeIndex
-from ..index.declared import POSTPONED, Declared, failed
+from ..index.declared import Declared, Postponed, failed
 from ..index.index import Index
 from ..index.point_index import PointIndex
 from ..index.populating import ONLINE_ROWS_MIN, POSTPONED_TEXTS_MIN
 from ..index.range_index import RangeIndex
 from ..index.rebuilt import RebuiltIndex
+from ..index.segments import Segments, Source
 from ..index.text_index import TextIndex
 from ..properties.column import PropertyColumn
 from ..properties.key_index import KeyIndex
@@ -372,7 +373,7 @@ class GraphStore:
             case IndexKind.LOOKUP | IndexKind.EXISTENCE | IndexKind.TYPE:
                 return Declared(definition)
 
-    def postponed(self, definition: IndexDefinition) -> Index | None:
+    def postponed(self, definition: IndexDefinition) -> Postponed | None:
         """Return a placeholder if recovery should not build this index."""
         if not self.postpones or self.builder is not None or definition.kind.is_constraint or not definition.keys:
             return None
@@ -381,17 +382,30 @@ class GraphStore:
         rows_min = POSTPONED_TEXTS_MIN if definition.kind is IndexKind.FULLTEXT else ONLINE_ROWS_MIN
         if sum(sizes) < rows_min or not self.make_index(definition).state.is_online:
             return None
-        return Declared(definition, POSTPONED)
+        return Postponed(definition)
 
-    def refill_later(self, definition: IndexDefinition) -> None:
-        """Replace an index with one that is rebuilt from the columns on first use.
+    def refill_later(self, definition: IndexDefinition, segments: Segments | None = None) -> RebuiltIndex:
+        """Replace an index with one that is loaded on first use, from ``segments`` and the columns.
 
-        Only valid for indexes that checkpoints do not store, and if no reader needs an older state.
+        Only valid for range, text and point indexes, and if no reader needs an older state.
         """
         index = self.make_index(definition)
         assert isinstance(index, RebuiltIndex)
-        index.fill_later(lambda: self.indexed_values(definition), self.run_build)
+        index.segments = segments or Segments()
+        index.fill_later(partial(self._add_bulk, index), self.run_build)
         self.indexes = {**self.indexes, definition.name: index}
+        return index
+
+    def _add_bulk(self, index: RebuiltIndex) -> Rows:
+        """Load the bulk of an index, and return the remaining rows. If much was not stored, ask for a checkpoint."""
+        source = Source(self, index.definition, self.covered(index.definition), _NEWEST)
+        total = len(source.pending)
+        for _ in index.add_bulk(source):
+            pass
+        if self.builder is not None and index.lacks_files(source, total):
+            self.builder.on_rebuilt()
+        slots = slots_of(source.pending)
+        return slots, source.gather(slots)
 
     @property
     def is_settled(self) -> bool:
@@ -425,13 +439,16 @@ class GraphStore:
         if len(slots):
             index.add(slots, values, position)
 
+    def covered(self, definition: IndexDefinition) -> BitMap:
+        """Return the live elements with any of an index's labels or types."""
+        if definition.element is Element.RELATIONSHIP:
+            return bitmap_of(self.covered_slots(definition))
+        return BitMap().union(*(self.labels.get(label, BitMap()) for label in definition.labels))
+
     def covered_slots(self, definition: IndexDefinition) -> IntArray:
-        """Return the sorted slots of the live elements with any of an index's labels or types."""
+        """Return the same as sorted slots."""
         if definition.element is Element.NODE:
-            covered = BitMap()
-            for label in definition.labels:
-                covered = covered | self.labels.get(label, BitMap())
-            return slots_of(covered)
+            return slots_of(self.covered(definition))
         table = self.relationships
         codes = [self.type_codes[type] for type in definition.labels if type in self.type_codes]
         slots = np.flatnonzero(is_in(table.type_code[: table.count], codes))

@@ -20,7 +20,7 @@ from memoradb.core.errors import Cancelled, SnapshotTooOld, StorageError
 from memoradb.core.heap import give_back_freed_memory
 
 from ..background import BackgroundFailures, Task
-from ..index.declared import POSTPONED
+from ..index.declared import Postponed
 from ..index.index import Index
 from ..index.populating import ONLINE_ROWS_MIN, PopulatingIndex
 from ..index.rebuilt import RebuiltIndex
@@ -82,6 +82,8 @@ class IndexBuilder:
         """Called with the element count after each build step. It may block to throttle the build."""
         self.on_built: Callable[[], None] = lambda: None
         """Called when a build has made something that a checkpoint should store."""
+        self.on_rebuilt: Callable[[], None] = lambda: None
+        """Called when the first use of an index has built a part that the latest checkpoint lacks."""
 
     def takes(self, rows: int) -> bool:
         """Return whether an index over ``rows`` elements should be built in the background."""
@@ -96,10 +98,10 @@ class IndexBuilder:
         store = self._store
         with self._write_lock:
             for name, index in store.indexes.items():
-                if index.state is not POSTPONED:
+                if not isinstance(index, Postponed):
                     continue
                 if isinstance(target := store.make_index(index.definition), RebuiltIndex):
-                    store.refill_later(index.definition)
+                    store.refill_later(index.definition, index.segments)
                 else:
                     resumed = PopulatingIndex(target, is_resumed=True)
                     store.indexes = {**store.indexes, name: resumed}
@@ -269,8 +271,7 @@ class IndexBuilder:
             CURRENT.set(None)  # the token would take the swap for a drop
             store.indexes = {**store.indexes, name: index.target}
             store.schema_version += 1
-            if not isinstance(index.target, RebuiltIndex):
-                self.on_built()
+            self.on_built()
         while not self._stopping.wait(0):
             with self._write_lock:
                 store.refresh()

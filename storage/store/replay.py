@@ -2,8 +2,8 @@
 
 A log consists mostly of small, similar changesets. Applied singly, each pays for decoding, bitmap and array updates,
 and a snapshot. Merged by ``changeset.batch``, thousands share those costs. The final state is identical, including
-slots and the order of names, but intermediate states are not readable. Indexes that are derived from columns are
-rebuilt on first use.
+slots and the order of names, but intermediate states are not readable. Range, text and point indexes only note the
+changed elements, and read their values on first use.
 """
 
 from __future__ import annotations
@@ -26,8 +26,10 @@ from ..changeset.compact import shape_of
 from ..changeset.origin import request_of, split
 from ..graph.bitmaps import bitmap_of
 from ..index import upkeep
+from ..index.declared import Postponed
 from ..index.index import Index
 from ..index.rebuilt import RebuiltIndex
+from ..index.segments import Segments
 from ..properties.column import PropertyColumn
 from ..properties.forms import Form
 from ..view import Element
@@ -247,11 +249,15 @@ class _Follow:
         for index in list(store.indexes.values()):
             if not _concerns(merged, index):
                 continue
+            slots = self._changed(merged, index)
+            if isinstance(index, Postponed):
+                index.segments.changed.update(bitmap_of(slots))
+                continue
             if isinstance(index, RebuiltIndex) and not keep_undo:
-                store.refill_later(index.definition)
+                segments = Segments(index.segments.parts, index.segments.changed | bitmap_of(slots))
+                store.refill_later(index.definition, segments)
                 continue
             index.settle()
-            slots = self._changed(merged, index)
             self._rows.append((index, slots, upkeep.rows_of(store, index.definition, slots)))
 
     def _changed(self, merged: Merged, index: Index) -> Ints:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
+from memoradb.core.arrays import slots_of
 from memoradb.core.errors import SnapshotTooOld, WriteConflict
 
 from ..changeset import Changeset
@@ -23,7 +24,7 @@ class NewIndexes:
         for definition in changeset.create_indexes:
             if not definition.keys:
                 continue
-            slots = covered_in(base, definition)
+            slots = slots_of(covered_in(base, definition))
             if definition.kind.is_constraint or builder is None or not builder.takes(len(slots)):
                 try:
                     values = [base.property(definition.element, slots, key) for key in definition.keys]

@@ -21,6 +21,7 @@ from memoradb.core.values import Value
 from memoradb.memql.administration.catalogue import Catalogue
 from memoradb.storage.checkpoint.beginning import PAST
 from memoradb.storage.disk.backup_targets import KnownTarget, record_target
+from memoradb.storage.disk.derived import is_derived, report_damage
 from memoradb.storage.disk.purged import write_purged
 from memoradb.storage.disk.vfs import RealVfs, Vfs
 from memoradb.storage.erasure import receipts
@@ -255,8 +256,10 @@ def _download(
             if paths[name] not in left or crc32c(vfs.map(path)[piece.offset :][: piece.size]) != piece.crc:
                 try:
                     file.write_at(piece.offset, repository.read_piece(name, piece))
-                except Damaged:
-                    if not zeroes_damage:
+                except Damaged as error:
+                    if is_derived(name):
+                        report_damage(error)
+                    elif not zeroes_damage:
                         raise
                     file.write_at(piece.offset, bytes(piece.size))
             file.sync()

@@ -11,7 +11,14 @@ from msgspec.structs import replace
 
 from memoradb.core.errors import CorruptionError, DiskFull, ForeignDirectory, HistoryUnavailable, StorageError
 from memoradb.storage.checkpoint.beginning import PAST, UNPURGED, past_end
-from memoradb.storage.checkpoint.manifest import PACKED, Manifest, encode_manifest, map_data, newest_manifests
+from memoradb.storage.checkpoint.manifest import (
+    PACKED,
+    Manifest,
+    encode_manifest,
+    map_data,
+    newest_manifests,
+    without_damaged_indexes,
+)
 from memoradb.storage.checkpoint.packed import cold_cache
 from memoradb.storage.disk.holds import Hold, first_safe_segment
 from memoradb.storage.disk.purged import read_purged
@@ -198,8 +205,9 @@ class Source(ExitStack):
         Raises:
             HistoryUnavailable: the checkpoint has been removed.
         """
-        *paths, last = checkpoint_parts(manifest)
         with self._hold(lambda: hold_checkpoint(self._vfs, self._path, manifest)):  # then the mappings keep the files
+            manifest = without_damaged_indexes(self._vfs, self._path, manifest, is_copied)
+            *paths, last = checkpoint_parts(manifest)
             found = dict(self._stored(path) for path in paths if not is_copied(path))
         return found | {last: memoryview(encode_manifest(manifest))}
 
@@ -218,8 +226,12 @@ class Source(ExitStack):
         if not position or past_end(vfs, self._path) != position:
             return {}
         paths = [NAMES[0], *(f"log/{segment_name(header.number)}" for header, _ in segments(vfs, f"{folder}/log"))]
-        paths += (path for manifest in newest_manifests(vfs, folder) for path in checkpoint_parts(manifest))
         found = dict(self._stored(f"{PAST}/{path}") for path in paths)
+        for manifest in newest_manifests(vfs, folder):
+            usable = without_damaged_indexes(vfs, folder, manifest)
+            *paths, last = checkpoint_parts(usable)
+            found.update(self._stored(f"{PAST}/{path}") for path in paths)
+            found[f"{PAST}/{last}"] = memoryview(encode_manifest(usable))
         if self.purged and vfs.exists(f"{folder}/{UNPURGED}"):
             return {}
         return found if past_end(vfs, self._path) == position else {}  # discarding it removes its superblock first

@@ -358,7 +358,7 @@ def test_an_index_that_comes_with_changes_of_what_it_covers_holds_the_changed_va
 
 
 def test_long_texts_are_taken_in_by_portions(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("memoradb.storage.index.text_index.LETTERS_MAX", 20)
+    monkeypatch.setattr("memoradb.storage.index.trigrams.LETTERS_MAX", 20)
     view = a_bulk().snapshot()
     for condition in SAMPLES["text"]:
         assert view.index_search("text", condition).tolist() == scan(view, DEFINITIONS[2], condition)
