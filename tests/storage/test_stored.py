@@ -17,7 +17,7 @@ from tests.end_to_end.processes import Ports, served
 from tests.ports import free_port
 from tests.released.running import RELEASES
 from tests.storage.archives import about, ask, unpack
-from tests.storage.stored import sample_aged, sample_documents, sample_types, sample_users
+from tests.storage.stored import sample_aged, sample_bounded, sample_documents, sample_types, sample_users
 from tests.storage.stored.sample_database import dump
 from tests.storage.stored.sample_memories import KEY
 from tests.traces import traces
@@ -45,7 +45,7 @@ def test_a_database_of_an_earlier_version_has_all_that_it_had(name, tmp_path):
         (sample_aged.NAME, sample_aged),
         ("split-aged", sample_aged),
         (sample_documents.NAME, sample_documents),
-        ("written-documents", sample_documents),
+        (sample_bounded.NAME, sample_bounded),
     ],
 )
 def test_a_graph_with_a_long_history_has_every_state_that_it_had(name, sample, tmp_path):
