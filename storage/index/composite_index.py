@@ -63,6 +63,7 @@ class CompositeIndex(OrderedIndex):
 
     def add(self, slots: IntArray, values: Sequence[Column], position: int) -> None:
         if (added := self.add_run(slots, values)) is not None:
+            self._elements += len(added)
             others = np.flatnonzero(~is_in(slots, added))
             slots, values = slots.take(others), [column.take(others) for column in values]
         if all(map(is_own_key, values)):
@@ -84,8 +85,11 @@ class CompositeIndex(OrderedIndex):
             return None
         if (run := run_of_rows(slots, values)) is None:
             return None
-        self._run, self._elements = run, len(run)
+        self._run = run
         return run.slots
+
+    def note_members(self, slots: BitMap) -> None:
+        self._elements += len(slots)
 
     def in_order(self, slots: IntArray, values: Sequence[Column]) -> NDArray[Any] | None:
         run = run_of_rows(slots, values)

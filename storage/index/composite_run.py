@@ -82,7 +82,7 @@ class _Strings(_Numbers):
     def __init__(self, column: StringColumn) -> None:
         self._dictionary = column.dictionary
         self._ranks = column.dictionary.ranks()
-        super().__init__(self._ranks[column.codes].astype(np.int32), column.nulls())
+        super().__init__(self._ranks.astype(np.int32)[column.codes], column.nulls())
 
     @cached_property
     def _codes(self) -> memoryview:

@@ -11,6 +11,7 @@ from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
+from pyroaring import BitMap
 
 from memoradb.core.arrays import slots_of
 from memoradb.core.cancellation import check_cancelled
@@ -32,6 +33,10 @@ class OrderedIndex(RebuiltIndex):
         """Add elements, in any order, as a run. Return the slots that it has, or None if they cannot form one."""
         raise NotImplementedError
 
+    def note_members(self, slots: BitMap) -> None:
+        """Count the elements of a run that was just added."""
+        raise NotImplementedError
+
     def new_segments(self, source: Source) -> Iterator[Segment]:
         for slots in source.portions(SEGMENT_ROWS_MAX):
             typed, values = source.typed(slots)
@@ -44,15 +49,18 @@ class OrderedIndex(RebuiltIndex):
         for segment, arrays in self.read_segments(source):
             parts.append(slots := segment.rows(arrays)["slots"])
             others -= segment.members if len(slots) == len(segment.members) else bitmap_of(slots)
-        stored = np.concatenate([*parts, slots_of(others)])
-        if not len(stored):
+        members = source.pending - others
+        if len(others) >= SEGMENT_ROWS_MIN:  # fewer are not worth a merge
+            parts.append(slots_of(others))
+            members |= others
+        if not members:
             return
-        slots, values = source.typed(stored)
+        slots, values = source.typed(np.concatenate(parts, dtype=np.int64))
         if len(slots) and (added := self.add_run(slots, values)) is not None:
-            if len(added) == len(stored):
-                source.pending.clear()
-            else:
-                source.pending -= bitmap_of(added)
+            if len(added) < len(members):
+                members = bitmap_of(added)
+            self.note_members(members)
+            source.pending -= members
             yield len(added)
 
     def lacks_files(self, source: Source, total: int) -> bool:

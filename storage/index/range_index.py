@@ -127,8 +127,9 @@ class RangeIndex(OrderedIndex):
 
     def _freeze(self, slots: IntArray, column: Column) -> bool:
         """Try to store the values as a new run; return whether that succeeded."""
-        if self.add_run(slots, [column]) is None:
+        if (added := self.add_run(slots, [column])) is None:
             return False
+        self.note_members(bitmap_of(added))
         self._add_nans(slots, column)
         return True
 
@@ -139,8 +140,10 @@ class RangeIndex(OrderedIndex):
         if run is None or (frozen := self._frozen.with_run(run)) is None:
             return None
         self._frozen = frozen
-        self._members |= bitmap_of(run.slots)
         return run.slots
+
+    def note_members(self, slots: BitMap) -> None:
+        self._members |= slots
 
     def in_order(self, slots: IntArray, values: Sequence[Column]) -> NDArray[Any] | None:
         run = run_of(slots, values[0])
