@@ -230,7 +230,9 @@ class _Lookup:
         if not len(self._hashes):
             return {}
         hashed = np.array([zlib.crc32(s.encode("utf-8", "surrogatepass")) for s in strings], np.uint32)
-        likely = self._hashes.take(np.searchsorted(self._hashes, hashed), mode="clip") == hashed
+        order, places = hashed.argsort(), np.empty(len(hashed), np.int64)
+        places[order] = self._hashes.searchsorted(hashed.take(order))  # ascending searches stay in the cache
+        likely = self._hashes.take(places, mode="clip") == hashed
         return {s: code for s in compress(strings, likely.tolist()) if (code := self.find(s)) >= 0}
 
 
