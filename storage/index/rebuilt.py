@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from memoradb.core.cancellation import uninterrupted
 from memoradb.core.columns import Column, IntArray
+from memoradb.core.values import Value
 
 from ..changeset import Changeset
 from ..disk.derived import verified
@@ -95,6 +96,10 @@ class RebuiltIndex:
 
     def add(self, slots: IntArray, values: Sequence[Column], position: int) -> None:
         """Add elements that are not in the index yet."""
+        raise NotImplementedError
+
+    def replace(self, slot: int, old: Sequence[Value] | None, new: Sequence[Value] | None, position: int) -> None:
+        """Update one element's entry, after ``note_change``."""
         raise NotImplementedError
 
     def note_change(self, slot: int, position: int) -> None:

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, Final
 import numpy as np
 from numpy.typing import DTypeLike, NDArray
 
+from memoradb.core.arrays import distinct
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import IntArray
 from memoradb.core.pieces import ITEMS, paced_sorted, slices
@@ -90,7 +91,9 @@ def _places(dictionary: StringDictionary, codes: NDArray[Any], strings: list[str
     for bit in reversed(range(len(codes).bit_length())):
         check_cancelled()
         further = np.minimum(places + (1 << bit), len(codes))
-        passed = dictionary.decode(codes.take(further - 1).tolist())
+        probes = distinct(further)  # neighbours share most of theirs
+        decoded = dictionary.decode(codes.take(probes - 1).tolist())
+        passed = map(decoded.__getitem__, probes.searchsorted(further).tolist())
         places = np.where(np.fromiter(map(lt, passed, strings), np.bool_, len(strings)), further, places)
     return places
 

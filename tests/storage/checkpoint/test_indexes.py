@@ -11,7 +11,7 @@ import memoradb
 from memoradb.core.errors import DiskFull
 from memoradb.fuzz.thresholds import TINY, tiny
 from memoradb.storage.checkpoint import files
-from memoradb.storage.checkpoint.container import decode_section
+from memoradb.storage.checkpoint.container import SEALED_MAGIC, decode_section
 from memoradb.storage.checkpoint.manifest import UNINDEXED_FORMAT
 from memoradb.storage.disk.derived import is_derived
 from memoradb.storage.disk.vfs import RealVfs
@@ -203,6 +203,19 @@ def test_no_file_has_a_trigram_of_an_erased_text(tmp_path, is_overwritten):
             db.execute("MATCH (n {i: 0}) SET n.name = 'other'")
         db.execute("CALL db.erase([$id], 'asked')", {"id": db.execute("MATCH (n {i: 0}) RETURN elementId(n)").value()})
     assert index_files(tmp_path) and not is_stored()
+
+
+def test_the_index_files_of_an_encrypted_database_are_encrypted(tmp_path, monkeypatch, built):
+    monkeypatch.setenv("MEMORADB_KEY", "a long key for this test only")
+    with memoradb.open(tmp_path) as db:
+        fill(db, 1_100)
+    assert {file.read_bytes()[:8] for file in index_files(tmp_path)} == {SEALED_MAGIC}
+    for file in tmp_path.glob("nodes/index-segment-[0-3]-*"):
+        flip(file)
+    built.clear()
+    with memoradb.open(tmp_path) as db:
+        assert_like_a_scan(db)
+    assert not built
 
 
 def test_an_earlier_format_has_no_index_files(path):
