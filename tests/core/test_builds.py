@@ -9,20 +9,20 @@ from memoradb.core import builds
 from memoradb.core.cancellation import CURRENT
 from memoradb.core.errors import Cancelled
 from memoradb.storage.graph import combined
-from memoradb.storage.index import frozen, postings
-from memoradb.storage.properties import dictionary
+from memoradb.storage.index import postings
+from memoradb.storage.properties import string_order
 from memoradb.storage.text import dictionaries
 
 RANGE = "CREATE INDEX FOR (p:P) ON (p.x)"
 CASES = {
-    "strings of a run": (frozen, "paced_sorted", RANGE, "MATCH (p:P) WHERE p.x STARTS WITH 'user299' RETURN p.x"),
+    "strings of a run": (string_order, "_sorted", RANGE, "MATCH (p:P) WHERE p.x STARTS WITH 'user299' RETURN p.x"),
     "keys outside runs": (
         postings,
         "paced_sorted",
         "CREATE INDEX FOR (p:P) ON (p.is, p.x)",
-        "MATCH (p:P {is: true}) WHERE p.x STARTS WITH 'user299' RETURN p.x",
+        "MATCH (p:P {is: [1]}) WHERE p.x STARTS WITH 'user299' RETURN p.x",
     ),
-    "ranks of strings": (dictionary, "paced_sorted", RANGE, "MATCH (p:P) RETURN p.few ORDER BY p.few SKIP 2989"),
+    "ranks of strings": (string_order, "_sorted", RANGE, "MATCH (p:P) RETURN p.few ORDER BY p.few SKIP 2989"),
     "vocabulary": (
         dictionaries,
         "paced_sorted",
@@ -52,7 +52,7 @@ def test_a_cancelled_reader_s_build_serves_the_next_reader(case, tmp_path, monke
         raise Cancelled("The statement was cancelled.")
 
     with memoradb.open(tmp_path / "db") as db:
-        db.execute("UNWIND range(1, 3000) AS i CREATE (:P {x: 'user' + toString(i), few: toString(i % 200), is: true})")
+        db.execute("UNWIND range(1, 3000) AS i CREATE (:P {x: 'user' + toString(i), few: toString(i % 200), is: [1]})")
         db.execute(setup)
         monkeypatch.setattr(builds, "DETACHED_ITEMS_MIN", 100)
         monkeypatch.setattr(module, name, held_back)
