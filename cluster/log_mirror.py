@@ -23,7 +23,7 @@ from memoradb.storage.log.rewrite import Change
 from memoradb.storage.log.segment import segment_name
 
 from .roster import Membership
-from .words import Borrow, Checkpointed, GiveBack, Lent, Word
+from .words import Borrow, Checkpointed, EndSegment, GiveBack, Lent, Word
 
 
 class LogMirror:
@@ -96,7 +96,10 @@ class LogMirror:
         self._checkpointed = self._pinned[0]
         self.forget(0)
 
-    def forget(self, before_index: int) -> None:
+    def end_segment(self) -> None:
+        self._say(EndSegment())
+
+    def forget(self, before_index: int, *, before_segment: int = 0) -> None:
         self._say(Checkpointed(self._checkpointed, before_index))
 
     def sync(self) -> None:

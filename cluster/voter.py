@@ -319,6 +319,9 @@ class Voter:
                 self._horizon = max(self._horizon, word.horizon)
                 self._backfill.must_look = True
                 self._compact()
+            case words.EndSegment():
+                if self.core.log.snapshot is None:  # otherwise the log is about to be replaced
+                    self._queue.queue(self.log.end_segment)
             case words.Frozen():
                 self._files = words.Frozen
             case words.Borrow():

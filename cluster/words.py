@@ -84,6 +84,10 @@ class Checkpointed(_Word, frozen=True):
     horizon: int
 
 
+class EndSegment(_Word, frozen=True):
+    """Asks for a new log segment, so that the current one can expire."""
+
+
 class Frozen(_Word, frozen=True):
     """Answers ``Freeze``: no checkpoint is being written."""
 
@@ -228,6 +232,7 @@ EngineWord: TypeAlias = (
     | Pong
     | Cramped
     | Checkpointed
+    | EndSegment
     | Frozen
     | Borrow
     | GiveBack

@@ -43,6 +43,7 @@ from ..properties.budget import Budget
 from ..properties.pieces import FILE_BYTES
 from ..properties.reclaim import reclaim
 from .contents import Pin, dump, installing
+from .expiry import SWEEPS, Expiry
 from .files import Written, write_checkpoint
 from .inventory import Inventory
 from .manifest import (
@@ -99,7 +100,7 @@ THROTTLE_SECONDS: Final = 1.0
 FIRST_SWEEP_NS: Final = 1_000_000_000
 """Nanoseconds from opening to the first sweep, so that it does not slow the first statements."""
 SWEEP_NS: Final = 60_000_000_000
-"""Nanoseconds between sweeps, unless the history is shorter."""
+"""Nanoseconds between sweeps, unless a short history needs more; see ``expiry``."""
 
 
 class CheckpointLog(Protocol):
@@ -122,7 +123,9 @@ class CheckpointLog(Protocol):
 
     def mark(self) -> None: ...
 
-    def forget(self, before_index: int) -> None: ...
+    def end_segment(self) -> None: ...
+
+    def forget(self, before_index: int, *, before_segment: int = 0) -> None: ...
 
     def trim(self) -> bool: ...
 
@@ -167,6 +170,8 @@ class Checkpointer:
         """Limits the rebuilt columns, which are in memory until they are written."""
         self.format: Callable[[], int] = lambda: FORMAT
         """Returns the format to write. A cluster keeps an earlier one until it is finalized."""
+        self.on_expired: Callable[[int], None] = lambda position: None
+        """Gets the position of the checkpoint before which a history with a duration has expired."""
         self._pause = pause
         self._members = members
         self._store = store
@@ -297,9 +302,9 @@ class Checkpointer:
         self._is_urgent = True
         self._wanted.set()
 
-    def _try(self) -> None:
+    def _try(self, is_forced: bool = False) -> None:
         try:
-            self.checkpoint(borrows=False)
+            self.checkpoint(is_forced=is_forced, borrows=False)
         except Exception as error:
             self._failures.failed("checkpoint", error)
             self._replay_ns, self._lacks_index = 0, False
@@ -329,17 +334,36 @@ class Checkpointer:
         self._wanted.set()
 
     def rest(self) -> None:
-        """If it is time, sweep, and retry the work that has failed."""
+        """If it is time, sweep, let history expire, and retry the work that has failed."""
         now_ns = self._clock.monotonic_ns()
         if now_ns < self._sweep_at_ns:
             return
-        duration_ns = SWEEP_NS if self.retention.duration_us is None else self.retention.duration_us * 1_000
-        self._sweep_at_ns = now_ns + min(SWEEP_NS, max(FIRST_SWEEP_NS, duration_ns))
+        interval_ns = SWEEP_NS if self.retention.duration_us is None else self.retention.duration_us * 1_000 // SWEEPS
+        self._sweep_at_ns = now_ns + min(SWEEP_NS, max(FIRST_SWEEP_NS, interval_ns))
         self.sweep()
-        if self._failures.is_failing("checkpoint"):
-            self._try()
+        delays_expiry = self._delays_expiry()
+        if delays_expiry or self._failures.is_failing("checkpoint"):
+            self._try(is_forced=delays_expiry)
         if self._failures.is_failing("merge"):
             self._merge()
+
+    def _expiry(self) -> Expiry | None:
+        duration_us = self.retention.duration_us
+        if duration_us is None or self._shipping is not None:  # an object store applies the duration itself
+            return None
+        return Expiry(self._vfs, self._path, duration_us, self._time.now_us(duration_us))
+
+    def _delays_expiry(self) -> bool:
+        """Return whether history would expire late without a checkpoint now."""
+        with suppress(StorageError), self._working:  # the sweep has reported the error
+            if expiry := self._expiry():
+                position, checkpoints = self._store.position, self._inventory.read()
+                if expiry.needs_checkpoint(position, checkpoints):
+                    return True
+                # The others only free files, which is no reason to write to a database that is merely read.
+                if self._writer.bytes or self.count:
+                    return expiry.needs_segment(position) or expiry.needs_fallback(checkpoints)
+        return False
 
     def _merge(self) -> None:
         with self._working, self._failures.watching("merge"):
@@ -460,7 +484,11 @@ class Checkpointer:
                 self._failures.succeeded("checkpoint")
                 return None
             self._fold(at_rest=True)
+            expiry = self._expiry()
+            ends_segment = expiry is not None and expiry.needs_segment(self._store.position)
             with self._lock:
+                if ends_segment:
+                    self._writer.end_segment()
                 if self._shipping is not None:
                     self._shipping.prepare(self._store)
                 point = self._writer.point_at(self._store.position)
@@ -646,7 +674,11 @@ class Checkpointer:
         sizes = [sum(checkpoint.sizes) for checkpoint in checkpoints[-KEPT:]]
         if sizes[0] - sizes[-1] > min(sizes[-1], FILE_BYTES) or self._crowding_bytes(checkpoints[-KEPT:])[0]:
             self._checkpointed = None  # the next checkpoint replaces this fallback, even without a commit
-        if not self.retention.is_all:
+        if horizon and self._expiry():
+            self.on_expired(horizon)
+            needed = min(c.segment for c in checkpoints if c.number in kept and c.position >= horizon)
+            self._writer.forget(horizon, before_segment=needed)
+        elif not self.retention.is_all:
             self._writer.forget(horizon)
         # Encrypted files do not compress, and shipped ones might have to be fetched first.
         if self.cipher is None and self._shipping is None:

@@ -83,9 +83,10 @@ def thinned(
             chain = [checkpoint]
         elif checkpoint.position > horizon:
             is_spaced = distance(last, checkpoint) >= 1
-            if _is_step(last, checkpoint, retention):
-                # However little is written, some checkpoint must grow old enough for a duration to end at.
-                is_kept = is_spaced or retention.duration_us is not None
+            if retention.duration_us is not None and _is_step(last, following, retention):
+                is_kept = True  # otherwise its commits would expire only with the next, more than a step late
+            elif _is_step(last, checkpoint, retention):
+                is_kept = is_spaced
             else:
                 is_kept = is_spaced and _is_worth_its_size(last, checkpoint, present)
             if is_kept:

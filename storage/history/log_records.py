@@ -39,12 +39,14 @@ class _Kept(Struct, frozen=True):
     """Usable checkpoints, sorted by log position."""
     first: int
     """The number of the oldest log segment, or 1 if there is none yet."""
+    expired: int = 0
+    """The position of the first checkpoint, if the history before it has expired."""
 
     @property
     def horizon(self) -> int:
         """The oldest log position whose state can be rebuilt."""
         base = beginning(self.manifests, self.first)
-        return 0 if base is None else base.position
+        return self.expired if base is None else base.position
 
 
 class LogRecords:
@@ -58,6 +60,7 @@ class LogRecords:
         self._path = path
         self._uuid = uuid
         self._lock = threading.Lock()
+        self._expired = 0
         self._places: list[LogPlace] = [START]
         """Known log locations, sorted by record index."""
         self._marks: list[Mark] = []
@@ -96,6 +99,10 @@ class LogRecords:
         with self._lock:
             self._newest.clear()
             self._newest_after, self._newest_bytes = position, 0
+
+    def expire(self, position: int) -> None:
+        """Hide the history before a checkpoint. Its log may stay, as for a backup or for another member."""
+        self._expired = position
 
     def forget(self) -> None:
         with self._lock:
@@ -179,8 +186,11 @@ class LogRecords:
                     continue  # damaged or deleted since the listing: fall back to an older checkpoint
             found[number] = manifest
         self._manifests = found
-        whole = (manifest for manifest in found.values() if manifest.place.segment >= first)
-        return _Kept(tuple(sorted(whole, key=lambda m: m.position)), first)
+        whole = sorted((m for m in found.values() if m.place.segment >= first), key=lambda m: m.position)
+        expired = self._expired
+        if all(manifest.position != expired for manifest in whole):  # a purge has removed that checkpoint
+            expired = 0
+        return _Kept(tuple(manifest for manifest in whole if manifest.position >= expired), first, expired)
 
     @property
     def horizon(self) -> int:

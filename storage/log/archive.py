@@ -130,8 +130,11 @@ class Archive:
                     self._sizes[number] = len(self._vfs.map(path))
         self._vfs.sync_directory(self._directory)
 
-    def forget(self, floors: Mapping[int, int]) -> None:
+    def forget(self, floors: Mapping[int, int], before_segment: int = 0) -> None:
         """Remove the segments that end before every group's index in ``floors``, which defaults to 0, unless held.
+
+        A segment that ends exactly there stays, because a checkpoint may point to its very end, unless the caller knows
+        that none points before ``before_segment``.
 
         Raises:
             StorageError: a segment cannot be removed. One that is only in use is left to the next call.
@@ -144,8 +147,8 @@ class Archive:
                 if not remove_unless_held(self._vfs, path, number, self._remove):
                     return
             for (header, _), (after, _) in pairwise(found):
-                # Only segments that end strictly earlier go: a checkpoint may point to a segment's very end.
-                if any(state.index >= floors.get(state.group, 0) for state in after.groups):
+                margin = 0 if header.number < before_segment else 1
+                if any(state.index + margin > floors.get(state.group, 0) for state in after.groups):
                     return
                 if not remove_unless_held(self._vfs, path, header.number, self._remove):
                     return

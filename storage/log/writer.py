@@ -10,9 +10,10 @@ from __future__ import annotations
 import threading
 import time
 from collections.abc import Callable
+from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
-from memoradb.core.errors import ConfigurationError, ReadOnlyDatabase, StorageError
+from memoradb.core.errors import ConfigurationError, DiskFull, ReadOnlyDatabase, StorageError
 from memoradb.core.limits import RECORD_BYTES_MAX, SEGMENT_BYTES_FIRST
 
 from ..disk.vfs import File, Vfs
@@ -169,10 +170,10 @@ class LogWriter:
         self.archive.pack(header.number)
         return True
 
-    def forget(self, before_index: int, group: int = 0) -> None:
+    def forget(self, before_index: int, group: int = 0, *, before_segment: int = 0) -> None:
         """Release a group's entries before ``before_index`` and remove the segments that no group needs.
 
-        The caller must have a checkpoint at that index or later.
+        The caller must have a checkpoint at that index or later. See ``Archive.forget`` for ``before_segment``.
 
         Raises:
             StorageError: a segment cannot be removed.
@@ -180,7 +181,7 @@ class LogWriter:
         with self._lock:
             self._floors[group] = max(before_index, self._floors.get(group, 0))
             floors = dict(self._floors)
-        self.archive.forget(floors)
+        self.archive.forget(floors, before_segment)
 
     def rewrite(self, before_segment: int, change: Change) -> None:
         """Replace payloads in the full segments before a number. Raises like ``rewrite_segment``."""
@@ -526,6 +527,11 @@ class LogWriter:
                 self._roll(0, size)
             self._sync_file(self._segment.file)  # a checkpoint is about to refer to this segment
         return self.place
+
+    def end_segment(self) -> None:
+        """Continue in a small segment, if there is room for one, so that retention can remove the current one."""
+        with suppress(DiskFull):
+            self.begin_segment(SEGMENT_BYTES_FIRST)
 
     def restart(self, state: GroupState) -> None:
         """Restart a group's log after ``state``. A durable local checkpoint must cover everything up to it.

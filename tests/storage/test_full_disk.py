@@ -139,7 +139,7 @@ def test_history_expires_without_writes_but_not_because_the_clock_jumps(disk: Me
     assert engine.history.horizon == 0 and not disk.exists(orphan)
     clock.advance(2 * DAY_NS)
     engine.rest()
-    assert engine.history.horizon == 25 and engine.metrics()["checkpoints"] == 0
+    assert engine.history.horizon == engine.position
 
 
 def test_no_log_goes_that_a_damaged_checkpoint_would_have_to_replace(disk: MemoryVfs) -> None:
