@@ -224,7 +224,7 @@ def check_may_commit(options: Options) -> None:
 def commit(transaction: OwnTransaction, result: StatementResult, options: Options) -> Committed:
     """Commit an auto-commit transaction, and record its log position and number in the summary."""
     if options.check_write is not None:
-        options.check_write(result)
+        options.check_write(result, transaction.overlay)
     if options.answer is not None:
         transaction.origin = structs.replace(transaction.origin or Origin(), answer=options.answer(result))
     committed = transaction.commit(options.commit != "submit")
@@ -306,7 +306,7 @@ def _atomically(
         with checking_uniqueness(overlay) if options.caller.protocol == "bolt" else nullcontext():
             result = engine.run(text, prepared, given, view, options, overlay)
         if options.check_write is not None:
-            options.check_write(result)
+            options.check_write(result, None)
         return result
     except BaseException:
         overlay.rollback_to(savepoint)

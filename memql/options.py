@@ -15,6 +15,8 @@ from memoradb.core.values import Value
 from .result import RowSink, StatementResult
 
 if TYPE_CHECKING:  # a client has options, and must not load the engine
+    from memoradb.storage.view import GraphWriter
+
     from .exec.runtime.context import KernelUse
 
 CommitMode: TypeAlias = Literal["wait", "submit", "refuse"]
@@ -41,7 +43,8 @@ class Options(Struct):
             values, with references for elements, and it has no more rights than the caller.
         sink: takes the rows of a large read without procedures. Its result then has only their count.
         metadata: what a Bolt client has attached to the transaction, for ``tx.getMetaData``.
-        check_write: gets the result of a write before that takes effect. If it raises, the write is taken back.
+        check_write: gets the result of a write before that takes effect, and its changes if they are about to be
+            committed. If it raises, the write is taken back.
     """
 
     timeout_ms: int | None = None
@@ -61,7 +64,7 @@ class Options(Struct):
     is_subquery: bool = False
     sink: RowSink | None = None
     metadata: Mapping[str, Value] | None = None
-    check_write: Callable[[StatementResult], None] | None = None
+    check_write: Callable[[StatementResult, GraphWriter | None], None] | None = None
 
 
 PLAIN_OPTIONS: Final = Options()

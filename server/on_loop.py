@@ -19,13 +19,15 @@ from memoradb.core.cancellation import CURRENT, Cancellation
 from memoradb.core.errors import DeadlineExceeded
 from memoradb.memql.options import Options
 from memoradb.memql.result import StatementResult
+from memoradb.storage.overlay.overlay import Overlay
 from memoradb.storage.store.graph_store import GraphStore
 from memoradb.storage.transactions.transaction import Committed, Transaction
+from memoradb.storage.view import GraphWriter
 
 from .core import SessionCore
 from .request import NOT_NOW, NotNow, Request
 from .scheduler import LEASE_NS, Task
-from .short_statements import LOOP_BUDGET_NS, SHORT_NS, SHORT_ROWS_MAX, Usage, are_few
+from .short_statements import LOOP_BUDGET_NS, SHORT_NS, SHORT_ROWS_MAX, Usage, are_few, has_short_values
 from .syncing import Pending
 from .transport.runs import is_light
 from .workers import Workers
@@ -56,10 +58,11 @@ class _Budget(Cancellation):
                 self.end_by(task.deadline_ns)
                 self._look_ns = min(self._look_ns, task.deadline_ns)
 
-    def check_write(self, result: StatementResult) -> None:
+    def check_write(self, result: StatementResult, committing: GraphWriter | None) -> None:
         """Refuse a large write. Once it has taken effect, neither its commit nor its answer could be stopped."""
         is_small = result.row_count <= SHORT_ROWS_MAX and (not result.columns or is_light(result.values))
-        if not (is_small and are_few(result.summary.counters)):
+        is_small = is_small and are_few(result.summary.counters)
+        if not is_small or (isinstance(committing, Overlay) and not has_short_values(committing)):
             self._usage.mean_ns = LOOP_BUDGET_NS
             raise DeadlineExceeded("The write is too large for the event loop.")
 

@@ -8,8 +8,11 @@ from typing import Final
 from msgspec.structs import astuple
 
 from memoradb.core.counters import Counters
+from memoradb.core.errors import MemoraDBError
 from memoradb.memql.plan.restart import Restart
 from memoradb.memql.result import StatementResult
+from memoradb.storage.overlay.indexed_text import indexes_more_than
+from memoradb.storage.overlay.overlay import Overlay
 from memoradb.storage.transactions.transaction import Transaction
 
 SHORT_NS: Final = 5_000_000
@@ -24,6 +27,12 @@ SHORT_ROWS_MAX: Final = 1_000
 SHORT_CHANGES_MAX: Final = 400
 """The changes of a commit on the loop. With four indexes to update, each takes about 12 microseconds."""
 
+SHORT_WRITTEN_BYTES_MAX: Final = 1 << 20
+"""The size of the values of such a commit. Encoding and storing a byte takes about 4 nanoseconds."""
+
+SHORT_INDEXED_MAX: Final = 8_192
+"""The characters that it indexes. Each takes 0.3 microseconds in a text index, and about 1 in a full-text index."""
+
 SHORT_TEXT_MAX: Final = 4_096
 """Maximum length, in characters, of a statement that is remembered."""
 
@@ -32,8 +41,15 @@ SHORT_MAX: Final = 10_000
 
 
 def are_few(changes: Counters) -> bool:
-    """Return whether a commit is short. A statement can make many changes far more quickly than they are applied."""
+    """Return whether changes are few enough for the loop. A statement makes them far faster than they are applied."""
     return sum(astuple(changes)) <= SHORT_CHANGES_MAX
+
+
+def has_short_values(overlay: Overlay) -> bool:
+    """Return whether a commit of few changes also has few bytes to store and to index."""
+    if overlay.memory is not None and overlay.memory.written > SHORT_WRITTEN_BYTES_MAX:
+        return False
+    return not indexes_more_than(overlay, SHORT_INDEXED_MAX)
 
 
 @dataclass(slots=True)
@@ -79,4 +95,8 @@ class ShortStatements:
 
     def is_small(self, transaction: Transaction) -> bool:
         """Return whether a transaction has done so little that its commit is short too."""
-        return transaction.used_ns < LOOP_BUDGET_NS and are_few(transaction.overlay.counters)
+        overlay = transaction.overlay
+        try:
+            return transaction.used_ns < LOOP_BUDGET_NS and are_few(overlay.counters) and has_short_values(overlay)
+        except MemoraDBError:  # a value cannot be read, which is for the commit to report
+            return False

@@ -194,6 +194,42 @@ def test_a_large_commit_runs_in_a_worker_however_quick_its_statements_are(monkey
     assert 2 <= max(sizes_on_loop) <= SHORT_CHANGES_MAX
 
 
+@pytest.mark.parametrize("transaction", [None, 1])
+@pytest.mark.parametrize(
+    ("change", "length", "leaves"),
+    [
+        ("SET d:Listed", 10_000, True),
+        ("DETACH DELETE old", 10_000, True),
+        ("SET old.text = ''", 10_000, True),
+        ("CREATE (d)-[:QUOTES {text: d.text}]->(d)", 10_000, True),
+        ("FOREACH (i IN range(1, 50) | CREATE ({text: d.text + i}))", 30_000, True),
+        ("SET old.seen = true, d.text = d.text + '.'", 10_000, False),
+    ],
+)
+def test_a_commit_of_few_but_long_values_runs_in_a_worker(monkeypatch, transaction, change, length, leaves):
+    text, threads, submit = f"MATCH (d:Doc {{k: $k}})-->(old) {change} RETURN 1", [], Engine.submit
+
+    async def run():
+        async with served(None) as (session, core):
+            execute = core.database.execute
+            execute("CREATE TEXT INDEX FOR (n:Listed) ON (n.text)")
+            execute("CREATE FULLTEXT INDEX quotes FOR ()-[r:QUOTES]-() ON EACH [r.text]")
+            for k, value in enumerate(["a", "b", "c" * length]):
+                execute("CREATE (:Doc {k: $k, text: $text})-[:R]->(:Listed {text: $text})", {"k": k, "text": value})
+            monkeypatch.setattr(
+                Engine, "submit", lambda *given: threads.append(threading.get_ident()) or submit(*given)
+            )
+            for k in range(3):
+                if transaction:
+                    await session.begin(Request(transaction=1))
+                await ask(session, text, parameters={"k": k}, transaction=transaction)
+                if transaction:
+                    await session.commit(Request(transaction=1))
+
+    asyncio.run(run())
+    assert [thread != threading.get_ident() for thread in threads[1:]] == [False, leaves]
+
+
 def test_the_commits_that_arrive_during_a_sync_share_the_next_in_the_same_thread(tmp_path, monkeypatch):
     syncing_threads, may_sync, sync = [], threading.Event(), LogWriter._sync_file
 
