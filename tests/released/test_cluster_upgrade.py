@@ -14,12 +14,13 @@ import memoradb
 from memoradb.cluster.local import LocalCluster, wait_for
 from memoradb.storage.disk.derived import is_derived
 from memoradb.storage.opening.check import check
+from tests.campaigns import SOAK, SOAK_SEED
 from tests.cli.command import memoradb as command
 from tests.ports import free_port
 from tests.released.running import LAST_RELEASE, release_environment
 from tests.storage import documents
 
-pytestmark = pytest.mark.soak
+pytestmark = [SOAK, pytest.mark.skipif(not SOAK_SEED, reason="starts nine servers, so only `make soak` runs it")]
 
 LAST_FORMAT = 6
 COUNT = 1_200

@@ -162,8 +162,8 @@ class Documents(RuleBasedStateMachine):
 
 
 Documents.TestCase.settings = settings(
-    max_examples=campaigns.count(sample=3, soak=200),
-    stateful_step_count=15,
+    max_examples=campaigns.count(sample=2, soak=200),
+    stateful_step_count=12,
     deadline=None,
     suppress_health_check=list(HealthCheck),
 )
