@@ -62,6 +62,9 @@ KNN_K_MAX: Final = 10_000
 BATCH_ROWS: Final = 16_384
 """Rows per batch, chosen so that a batch's columns fit in the L2 cache."""
 
+BATCH_BYTES: Final = 16 << 20
+"""Approximate bytes of stored properties per batch. A statement that names long ones has fewer rows in a batch."""
+
 EXPAND_ROWS_MAX: Final = 32_768
 """Maximum rows that an expand step produces before passing them on."""
 

@@ -9,6 +9,7 @@ from memoradb.core.errors import MemQLError
 from memoradb.core.garbage import GradualList
 from memoradb.storage.view import Counters, GraphView
 
+from .batch_size import batch_rows
 from .depth import too_complex
 from .exec.runtime.context import Context, batch_bytes
 from .exec.runtime.materialise import Meter, shown
@@ -38,7 +39,10 @@ def result_of(
     endings = context.endings = None if writer is None else []
     has_answer = False
     try:
-        pieces, count = _drain(physical, context, logical.columns)
+        long_values = engine.storage.long_values()
+        if long_values and context.batch_rows is None:
+            context.batch_rows = batch_rows(physical, long_values)
+        pieces, count = _drain(physical, context, logical.columns, sum(long_values.values()))
         if writer is not None:
             for ending in endings or ():
                 ending()
@@ -72,14 +76,16 @@ def result_of(
     return result
 
 
-def _drain(physical: PhysicalPlan, context: Context, columns: tuple[str, ...]) -> tuple[list[list[Shown]], int]:
+def _drain(
+    physical: PhysicalPlan, context: Context, columns: tuple[str, ...], long_bytes: int
+) -> tuple[list[list[Shown]], int]:
     options, logical = context.options or PLAIN_OPTIONS, physical.logical
     batches = unweighted(context.batches(physical.root, Frame.top()), context)
     # A write or a procedure may hold a lock, which must not wait for a client.
     if options.sink is not None and columns and logical.read_only and logical.restart is Restart.ANY_TIME:
         from .streamed import stream  # only servers need it
 
-        return stream(batches, context, columns, options.sink)
+        return stream(batches, context, columns, options.sink, long_bytes)
     pieces: list[list[Shown]] = []
     count = 0
     meter = Meter(context.hold)

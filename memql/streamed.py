@@ -18,11 +18,16 @@ FIRST_ROWS: Final = 256
 
 
 def stream(
-    batches: Iterable[Batch], context: Context, columns: tuple[str, ...], sink: RowSink
+    batches: Iterable[Batch], context: Context, columns: tuple[str, ...], sink: RowSink, long_bytes: int
 ) -> tuple[list[list[Shown]], int]:
-    """Return the pieces of a small result, or none if they went to the sink, and the number of rows."""
+    """Return the pieces of a small result, or none if they went to the sink, and the number of rows.
+
+    ``long_bytes`` is the size of the long properties that an element of this graph may have.
+    """
     pieces: list[list[Shown]] = []
     count, step, pending_bytes = 0, FIRST_ROWS, 0
+    if long_bytes:  # up to four steps are taken at once
+        step = min(step, 1 + limits.BATCH_BYTES // (4 * long_bytes))
     meter = Meter(context.hold)
     for batch in batches:
         start, size = 0, batch_bytes(batch)

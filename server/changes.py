@@ -8,6 +8,7 @@ from typing import Any, Final, NamedTuple
 
 from msgspec import structs
 
+from memoradb.core.footprint import value_bytes
 from memoradb.core.spaces import Spaces
 from memoradb.memql.changes import Change, CommittedChanges, check_after, committed_changes
 from memoradb.storage.engine import Engine
@@ -17,6 +18,9 @@ COMMITS: Final = 100
 
 CHANGES_MAX: Final = 10_000
 """A page ends with the transaction that brings it to this many changes."""
+
+PAGE_BYTES: Final = 16 << 20
+"""It also ends with the one that brings its property values to about this size, a quarter of the largest frame."""
 
 WAIT_MS_MAX: Final = 60_000
 POLL_SECONDS: Final = 0.02
@@ -60,11 +64,12 @@ def page(storage: Engine, after: int, limit: int = COMMITS, spaces: Spaces | Non
     """Return the page after a log position. This reads the log, so call it from a worker."""
     newest = following = storage.position
     commits: list[CommittedChanges] = []
-    size = 0
+    size = size_bytes = 0
     for committed in committed_changes(storage, after, newest, spaces):
-        if len(commits) >= limit or size >= CHANGES_MAX:
+        if len(commits) >= limit or size >= CHANGES_MAX or size_bytes >= PAGE_BYTES:
             following = commits[-1].position if commits else after
             break
         size += len(committed.changes)
+        size_bytes += value_bytes([change.properties for change in committed.changes])
         commits.append(committed)
     return Page(commits, following, newest)

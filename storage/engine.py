@@ -16,7 +16,7 @@ from __future__ import annotations
 
 import threading
 import uuid as uuids
-from collections.abc import Callable, Generator, Iterable
+from collections.abc import Callable, Generator, Iterable, Mapping
 from contextlib import ExitStack, contextmanager, nullcontext, suppress
 from functools import partial
 from itertools import count
@@ -64,6 +64,7 @@ from .opening.sole_writer import fence, guard
 from .store.apply import apply, settle_indexes
 from .store.graph_store import GraphStore
 from .store.index_builder import IndexBuilder
+from .store.long_values import LongValues
 from .store.prepared import ROWS_MIN, prepared
 from .store.replay import Replay
 from .store.search_indexes import is_vector, vector_index
@@ -197,6 +198,7 @@ class Engine:
             forgets=forgets,
         )
         """Access to past states and changes."""
+        self._long_values = LongValues()
         self._idle: IdleWatch | None = None
         self.checkpointer: Checkpointer | None = None
         self._log = log if isinstance(log, LogWriter) else None
@@ -957,6 +959,10 @@ class Engine:
 
             with signals.held():
                 self.checkpointer.checkpoint(check)
+
+    def long_values(self) -> Mapping[str, int]:
+        """Return the mean bytes of each property that is too long for a full batch. Usually there is none."""
+        return self._long_values.mean_bytes(self.store, 0 if self.checkpointer is None else self.checkpointer.count)
 
     def rest(self) -> None:
         """Expire transactions and run the maintenance that background threads otherwise do."""

@@ -47,6 +47,8 @@ class RunState(Struct):
     """Feedback no longer replaces the plan."""
     usual_ns: int = 0
     """The duration of the last watched run."""
+    reads: frozenset[str] | None = None
+    """The read set, once ``batch_size`` has needed it."""
 
 
 class PhysicalPlan(Struct, frozen=True):

@@ -501,6 +501,11 @@ class Values(ReadLater):
         return sum(section.file.size for section in self._files if section.file)
 
     @property
+    def list_file_bytes(self) -> int:
+        """The part of ``file_bytes`` that readers must decode."""
+        return 0 if self._stored_list is None else self.file_bytes
+
+    @property
     def bytes(self) -> int:
         """The approximate size of all values, mapped or not."""
         return max(self.file_bytes, self._form_bytes()) + (0 if self.vectors is None else self.vectors.bytes)

@@ -8,4 +8,5 @@ stores. ``prepared`` shortens the time for which a large ``apply`` holds the wri
 ``elements`` joins ``label_reads``, ``property_reads`` and ``relationship_reads``, which share the state in ``pinned``.
 ``pinned_dict`` holds labels and type counts, ``visible`` a guard's part of them, and ``names`` lists names on demand.
 ``null_proofs`` keeps the costliest kind of fact across commits, and ``spaces_cache`` what restricted callers cache.
+``long_values`` names the properties for which batches must be small.
 """
