@@ -1,4 +1,4 @@
-"""Writes the saved results into the tables of README.md and docs/performance.md, without measuring.
+"""Writes the saved results into the tables of README.md and the manual, without measuring.
 
     make figures
 
@@ -17,6 +17,7 @@ from bench.saved import RESULTS, Record, load
 
 README: Final = ROOT / "README.md"
 PERFORMANCE: Final = ROOT / "docs" / "performance.md"
+STORAGE: Final = ROOT / "docs" / "operations" / "storage.md"
 SAVED: Final = RESULTS / "manual.json"
 
 LABELS: Final = {
@@ -148,11 +149,21 @@ def _summary(tables: dict[str, Table]) -> Table:
     return summary
 
 
+def _sizing() -> Table:
+    table: Table = [["Part", "MB", "Multiple of the raw data"]]
+    for row in load(RESULTS / "storage.json")["rows"]:
+        section, _, name = row["name"].partition(": ")
+        if section == "documents":
+            table.append([name, row["measured"], round(row["ratio"], 2)])
+    return table
+
+
 def blocks() -> dict[Path, dict[str, str]]:
     """Return the generated parts of each page, by name."""
     results = load(SAVED)["rows"]
     return {
         PERFORMANCE: {result["name"]: _with_caption(result) for result in results},
+        STORAGE: {"sizing": markdown(_sizing())},
         README: {"figures": markdown(_summary({result["name"]: result["table"] for result in results}))},
     }
 

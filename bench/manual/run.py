@@ -40,7 +40,7 @@ from bench.report import ROUNDS
 from bench.retrieval import beside, fusion, libraries, ranking
 from bench.saved import RESULTS, load, save
 from bench.small.run import MEASURES, cell_name
-from bench.small.table import CONDITIONS, STATEMENTS
+from bench.small.table import STATEMENTS, TIMED_CONDITIONS
 
 from . import busy, corrected, corrections, pages
 from .contexts import coverage
@@ -228,10 +228,10 @@ def years(kept: str) -> Table:
 
 def small() -> Table:
     """Measure short statements, as the ratio of each hard case to its easy one."""
-    rows = _rows_of("small", ["small", "--only", ",".join(CONDITIONS)])
-    table: Table = [["", "Plain graph, ms", *CONDITIONS]]
+    rows = _rows_of("small", ["small", "--only", ",".join(TIMED_CONDITIONS)])
+    table: Table = [["", "Plain graph, ms", *TIMED_CONDITIONS]]
     for name in STATEMENTS:
-        ratios = [round(rows[cell_name(name, condition)]["ratio"], 1) for condition in CONDITIONS]
+        ratios = [round(rows[cell_name(name, condition)]["ratio"], 1) for condition in TIMED_CONDITIONS]
         table.append([name, rows[cell_name(name, "nodes")]["reference"], *ratios])
     return table
 
@@ -239,7 +239,7 @@ def small() -> Table:
 def sizes() -> Table:
     """Measure short statements, memory and disk space on larger graphs."""
     rows = _rows_of("small", ["small", "--only", ",".join(MEASURES)])
-    cells = {cell_name(name, condition) for name in STATEMENTS for condition in CONDITIONS}
+    cells = {cell_name(name, condition) for name in STATEMENTS for condition in TIMED_CONDITIONS}
     fields = ("name", "measured", "reference", "unit", "reference_name", "ratio")
     table = [[row[field] for field in fields] for name, row in rows.items() if name not in cells]
     return [["", "Measured", "Reference", "Unit", "The reference is", "Ratio"], *reversed(table)]

@@ -21,7 +21,7 @@ from . import aged_history, sizes
 from .aged_slots import deleted_slots, ids_out_of_order
 from .checking import checking
 from .sizes import RUNS, milliseconds
-from .table import CONDITIONS, RATIO_MAX, STATEMENTS, Case, Databases, Statement
+from .table import CONDITIONS, RATIO_MAX, STATEMENTS, TIMED_CONDITIONS, Case, Databases, Statement
 
 PEOPLE: Final = 20_000
 
@@ -34,7 +34,7 @@ MEASURES: Final = (
 
 def _sample(databases: Databases, statement: Statement, case: Case, runs: int = RUNS) -> float:
     times = []
-    for _ in range(runs):
+    for _ in range(1 if case.graph.is_reopened else runs):  # opening is slow, and nothing stays warm
         with databases.prepared(statement, case) as run:
             times.append(milliseconds(run))
     return statistics.median(times)
@@ -46,7 +46,7 @@ def cell_name(statement: str, condition: str) -> str:
 
 def cells(folder: Path, scale: float, conditions: Sequence[str]) -> Iterator[Row]:
     """Time every statement under some conditions."""
-    cases = {repr(case): case for condition in conditions for case in CONDITIONS[condition]}
+    cases = {repr(case): case for condition in conditions for case in TIMED_CONDITIONS[condition]}
     with Databases(folder, int(PEOPLE * scale)) as databases:
         for name, statement in STATEMENTS.items():
             # Cases that share a graph would otherwise get a compiled plan before the others do.
@@ -54,7 +54,7 @@ def cells(folder: Path, scale: float, conditions: Sequence[str]) -> Iterator[Row
                 _sample(databases, statement, case, WARM_UP_RUNS)
             times = alternate({key: partial(_sample, databases, statement, case) for key, case in cases.items()})
             for condition in conditions:
-                easy, hard = CONDITIONS[condition]
+                easy, hard = TIMED_CONDITIONS[condition]
                 yield Row(cell_name(name, condition), times[repr(hard)], times[repr(easy)], "easy case", "ms")
 
 
@@ -71,7 +71,7 @@ def workload(stores: Stores, scale: float) -> Workload:
 
 
 def main() -> None:
-    known = [*CONDITIONS, *MEASURES]
+    known = [*TIMED_CONDITIONS, *MEASURES]
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--only", default="", help=f"some of these, with commas: {', '.join(known)}")
     parser.add_argument("--scale", type=float, default=1.0, help="multiplies the sizes; only a run at 1 is saved")
@@ -79,7 +79,7 @@ def main() -> None:
     chosen = options.only.replace(",", " ").split() or known
     if not set(chosen).issubset(known):
         parser.error(f"--only takes {', '.join(known)}.")
-    measures = [partial(cells, conditions=[name for name in chosen if name in CONDITIONS])]
+    measures = [partial(cells, conditions=[name for name in chosen if name in TIMED_CONDITIONS])]
     measures += [MEASURES[name] for name in chosen if name in MEASURES]
     rows: list[Row] = []
     for measure in measures:

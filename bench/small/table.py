@@ -21,6 +21,7 @@ NAMES: Final = 1_000
 """The number of unrelated types, labels or keys."""
 VILLAGE: Final = 1_000
 """People know only others among the same thousand. Statements start in the last village, at high slots."""
+DOCUMENTS: Final = 2_000
 SPACE: Final = "ours"
 
 
@@ -78,6 +79,10 @@ class Graph:
     keys: int = 1
     has_deletes: bool = False
     has_supernode: bool = False
+    document_length: int = 0
+    """The characters of each of ``DOCUMENTS`` further nodes. They are in the same property as the people's names."""
+    is_reopened: bool = False
+    """Whether the database is closed and opened before each run."""
 
 
 @dataclass(frozen=True)
@@ -108,9 +113,15 @@ CONDITIONS: Final = {
     "commit": (Case(_CROWDED), Case(_CROWDED, follows_commit=True)),
     "transaction": _crowded(Case(is_in_transaction=True)),
     "spaces": _crowded(Case(is_restricted=True, follows_commit=True)),
+    "long_values": (Case(Graph(document_length=10)), Case(Graph(document_length=4_000))),
 }
 """The easy and the hard case of each condition. A transaction and a guard have work of their own, so both cases of
 those conditions have one, and the hard case has all that is hard about the other graphs."""
+
+TIMED_CONDITIONS: Final = CONDITIONS | {
+    "just_opened": (Case(Graph(is_reopened=True)), Case(replace(_LARGE, is_reopened=True)))
+}
+"""With those that only the benchmark has. A first statement verifies the files that it maps, so its work does grow."""
 
 _UNRELATED_WRITE: Final = """
     MATCH (p:Person {id: 500})-[old:VISITED]->() SET p.seen = $run DELETE old
@@ -152,13 +163,17 @@ class Databases(ExitStack):
         self._built: dict[Graph, memoradb.Database] = {}
         self._runs = itertools.count()
 
-    def _build(self, graph: Graph) -> memoradb.Database:
-        database = self.enter_context(open_unsynced(self._folder / str(len(self._built))))
+    def _build(self, graph: Graph) -> None:
+        database = self._built[graph] = open_unsynced(self._folder / str(len(self._built)))
+        self.callback(lambda: self._built[graph].close())
         people = self._people * graph.growth
         tagged = people - VILLAGE if graph.has_supernode else 20
         sizes = {"people": people, "village": VILLAGE, "names": NAMES, "tagged": tagged}
         for text in _SETUP:
             database.execute(text, {"space": SPACE, **sizes, **vars(graph)})
+        if graph.document_length:
+            texts = [str(number).ljust(graph.document_length, ".") for number in range(DOCUMENTS)]
+            database.execute("UNWIND $texts AS text CREATE (:Document {name: text})", {"texts": texts})
         database.checkpoint()
         if graph.has_deletes:
             for text in _DELETES:
@@ -166,13 +181,12 @@ class Databases(ExitStack):
         # Readers combine the adjacency of all types once it has paid off. Let every graph get that far.
         for person in range(people // 400):
             database.execute(STATEMENTS["up to two hops of any type"].text, {"a": people - 1 - person % VILLAGE})
-        return database
 
     @contextmanager
     def prepared(self, statement: Statement, case: Case) -> Iterator[Callable[[], Collection[object]]]:
         """Bring about a case, and yield a function that runs the statement in it. Call that function once."""
         if case.graph not in self._built:
-            self._built[case.graph] = self._build(case.graph)
+            self._build(case.graph)
         database = self._built[case.graph]
         first = self._people * case.graph.growth - VILLAGE
         parameters = {"a": first + 7, "b": first + 500, "space": SPACE, "run": next(self._runs)}
@@ -180,6 +194,10 @@ class Databases(ExitStack):
             database.execute(statement.before, parameters)
         if case.follows_commit:
             database.execute(_UNRELATED_WRITE, parameters)
+        if case.graph.is_reopened:
+            database.close()
+            path = self._folder / str(list(self._built).index(case.graph))
+            database = self._built[case.graph] = open_unsynced(path)
         caller = database.restricted(SPACE) if case.is_restricted else database
         if case.is_in_transaction:
             with caller.begin() as transaction:

@@ -38,6 +38,8 @@ from bench.parts import (
 )
 from bench.report import ROUNDS, Row, alternate, calibration, median_us, publish
 
+from .documents import measure as measure_documents
+
 SHIM = Path(__file__).with_name("fsync_shim.c")
 NODES, RELATIONSHIPS = 1_000_000, 10_000_000
 MODULE, PEERS = __name__, f"{__package__}.peers"
@@ -647,6 +649,12 @@ def resident(folder: str, nodes: int, relationships: int) -> float:
     database.close()
     shutil.rmtree(folder)
     return found
+
+
+@section
+def documents(setup: Setup) -> list[Row]:
+    """Measure the disk space and memory of texts with embeddings."""
+    return measure_documents(setup.size(10_000))
 
 
 def main() -> None:
