@@ -1,4 +1,4 @@
-"""The benchmark tables of README and the performance page are those of the saved results."""
+"""The benchmark tables of README and the manual are those of the saved results."""
 
 import re
 
@@ -6,7 +6,7 @@ import pytest
 
 from bench.manual import pages
 
-pytestmark = pytest.mark.parametrize("page", [pages.README, pages.PERFORMANCE], ids=lambda page: page.name)
+pytestmark = pytest.mark.parametrize("page", list(pages.blocks()), ids=lambda page: page.name)
 
 
 def test_a_page_shows_the_saved_results(page):
