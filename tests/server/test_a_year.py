@@ -93,8 +93,8 @@ def test_nothing_grows_with_age(tmp_path, monkeypatch):
         print(f"{name}: {history[0][name]:,}, then {middle:,.0f}, then {last:,.0f}")
         if name == "memory blocks":  # of the whole process, so a share of them would hide a leak
             allowed = middle + 1_500 + third * replaced
-        elif name == "log segments":  # the open one, the one before it, and one that is prepared
-            allowed = 3
+        elif name == "log segments":  # one for each step of the history, the one before, the open and a prepared one
+            allowed = min(middle + 1, HISTORY_STEPS + 3)
         elif name == "bytes beside the log":
             allowed = 1.25 * middle + (HISTORY_STEPS + KEPT) * BYTES_PER_DELETED * third * replaced
         elif name == "memory of the graph":
