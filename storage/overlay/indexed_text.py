@@ -31,11 +31,12 @@ def indexes_more_than(overlay: OverlayView, characters: int) -> bool:
 def _values(overlay: OverlayView, index: IndexDefinition) -> Iterator[Value]:
     changes, element = overlay.changes, index.element
     for slot in _touched(changes, index):
-        if slot not in changes.dead[element]:
-            yield from _indexed(overlay, index, slot)
+        if slot not in changes.dead[element] and _covers(overlay, index, slot):
+            for key in index.keys:
+                yield _new_value(overlay, element, slot, key)
         # A full-text index removes a document without reading it.
-        if index.kind is IndexKind.TEXT and slot < changes.chunks(element).base:
-            yield from _indexed(overlay.base, index, slot)
+        if index.kind is IndexKind.TEXT and slot < changes.chunks(element).base and _covers(overlay.base, index, slot):
+            yield overlay.base.item(element, slot, index.keys[0])
 
 
 def _touched(changes: Changes, index: IndexDefinition) -> BitMap:
@@ -51,12 +52,21 @@ def _touched(changes: Changes, index: IndexDefinition) -> BitMap:
     return slots
 
 
-def _indexed(view: OverlayView | Snapshot, index: IndexDefinition, slot: int) -> list[Value]:
+def _covers(view: OverlayView | Snapshot, index: IndexDefinition, slot: int) -> bool:
     if index.element is Element.NODE:
-        is_covered = any(view.label_reader(label)(slot) for label in index.labels)
-    else:
-        is_covered = view.relationship_at(slot)[0] in index.labels
-    return [view.item(index.element, slot, key) for key in index.keys] if is_covered else []
+        return not set(index.labels).isdisjoint(view.node_labels(slot))
+    return view.relationship_at(slot)[0] in index.labels
+
+
+def _new_value(overlay: OverlayView, element: Element, slot: int, key: str) -> Value:
+    """Read a value as it is buffered. ``overlay.item`` builds a column for it, which would slow a short commit."""
+    patches, chunks = overlay.changes.patches.get((element, key)), overlay.changes.chunks(element)
+    if patches and slot in patches:
+        return patches[slot]
+    if slot < chunks.base:
+        return overlay.base.item(element, slot, key)
+    chunk = chunks.at(slot)
+    return chunk.properties[key].item(slot - chunk.start) if key in chunk.properties else None
 
 
 def _length(value: Value) -> int:
