@@ -220,7 +220,7 @@ def usable_part(manifest: Manifest, damage: Sequence[CorruptionError]) -> Manife
     paths = {"/".join(error.file.removesuffix(PACKED).split("/")[-2:]) for error in damage}
     if not paths:
         return manifest
-    if not all(map(is_derived, paths)):
+    if not all(map(is_derived, sorted(paths))):
         return None
     files = [file for file in manifest.files if file.path not in paths]
     return _with_checksum(msgspec.structs.replace(manifest, files=files))

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from typing import Any
-
-from numpy.typing import NDArray
+from typing import TYPE_CHECKING, Any
 
 from memoradb.core.errors import CorruptionError, MemoraDBError
 
-from .section import Section
+if TYPE_CHECKING:  # a voter reads manifests, and must not load numpy
+    from numpy.typing import NDArray
+
+    from .section import Section
 
 
 def is_derived(name: str) -> bool:
