@@ -1034,8 +1034,10 @@ class Engine:
 
     def _unmap(self) -> None:
         """Let go of the files if mappings block them or their space. A running read keeps its own until it ends."""
-        is_full = self.space is not None and self.space.is_low  # a removed file keeps its space while it is mapped
-        if self.path is None or not (is_full or is_blocked(self.path)):
+        if self.path is None:
+            return
+        # A removed file keeps its space while it is mapped, and the steps for a full disk reopen the database.
+        if not is_blocked(self.path) and not (self.space is not None and self.space.has_been_low):
             return
         with suppress(MemoraDBError):  # a commit that waits for its sync must not find the store replaced
             self.await_commit(self.store, self.store.position)

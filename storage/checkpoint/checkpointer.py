@@ -32,6 +32,7 @@ from memoradb.core import limits
 from memoradb.core.cancellation import uninterrupted
 from memoradb.core.clock import Clock
 from memoradb.core.errors import ConsensusError, CorruptionError, SnapshotTooOld, StorageError
+from memoradb.core.garbage import collect_all
 from memoradb.core.heap import give_back_freed_memory
 
 from ..background import BackgroundFailures
@@ -458,6 +459,8 @@ class Checkpointer:
         latest = self._checkpoint(check, is_forced, borrows, budget)
         rounds = KEPT if budget.has_granted or not budget.fits(budget.refused_bytes) else 0
         least_refused = budget.refused_bytes
+        if borrows and budget.refused_bytes > FILE_BYTES and not budget.fits(budget.refused_bytes):
+            collect_all()  # a removed file keeps its space for as long as garbage, such as a closed store, maps it
         while rounds and budget.refused_bytes:
             budget = self._budget(borrows, self.tail_bytes(), rest)
             latest = self._checkpoint(check, False, borrows, budget) or latest

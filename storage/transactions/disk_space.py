@@ -37,6 +37,7 @@ class DiskSpace:
         self._reserve = reserve
         self.is_low = False
         """Whether the last check found too little space for a write."""
+        self.has_been_low = False
         self.on_low: Callable[[], None] = lambda: None
         """Called when space becomes low. It must not block."""
         self.tail_bytes: Callable[[], int] = lambda: 0
@@ -83,6 +84,7 @@ class DiskSpace:
         if owed and 4 * owed > spare:  # early, since writers continue while the checkpoint is written
             self.on_long_tail()
         if self.is_low and not was_low:
+            self.has_been_low = True
             self.on_low()
         if self.is_low and not only_deletes(changeset):
             raise DiskFull(
