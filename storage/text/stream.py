@@ -79,12 +79,18 @@ class Stream(ReadLater):
         """Append segments. The ``further`` ones are not merged."""
         self.segments = extended(self.segments, segment) + further
 
-    def append_from(self, other: Stream, kept: BoolArray) -> None:
-        """Append the rows of another stream that a mask over all rows selects, and only their words."""
+    def append_from(self, other: Stream, kept: BoolArray, sorts_words: bool = False) -> None:
+        """Append the rows of another stream that a mask over all rows selects, and only their words.
+
+        New words are numbered in the order of their first use, or with ``sorts_words`` alphabetically.
+        """
         for segment in other.below(len(kept)):
             if (own := kept[segment.first : segment.stop]).any():
                 lengths = np.diff(segment.starts)
                 words, fields = np.divmod(segment.tokens[own.repeat(lengths)], self.fields)
+                if sorts_words:
+                    for word in paced(sorted(map(other.vocabulary.terms.__getitem__, np.unique(words).tolist()))):
+                        self.vocabulary[word]  # numbers it
                 words = renumbered(words, lambda word: self.vocabulary[other.vocabulary.terms[word]])
                 first = self.segments[-1].stop if self.segments else 0
                 self.append(Segment(first, np.concatenate(([0], lengths[own].cumsum())), words * self.fields + fields))

@@ -103,7 +103,8 @@ class WrittenWords:
             return WrittenWords(self._fields, lacking=int(np.count_nonzero(rows)))
         copy = WrittenWords(self._fields)
         for stream in self.streams:
-            copy.newest.append_from(stream, rows)
+            # A stored row has its words in the order of their numbers, which may be their order in an erased text.
+            copy.newest.append_from(stream, rows, sorts_words=True)
         return copy
 
     def forked(self, version: Version) -> WrittenWords:

@@ -168,3 +168,14 @@ Documents.TestCase.settings = settings(
     suppress_health_check=list(HealthCheck),
 )
 TestDocuments = campaigns.SAMPLED(Documents.TestCase)
+
+
+def test_the_words_that_survive_an_erasure_do_not_keep_their_order_in_the_erased_text():
+    engine = open_engine(vfs := MemoryVfs())
+    execute = QueryEngine(engine).execute
+    execute(documents.INDEXES["words"], {})
+    execute("CREATE (:Doc {id: 0, text: 'zoe dismissed max'}), (:Doc {text: 'max thanked zoe, class dismissed'})", {})
+    engine.checkpoint()
+    execute("MATCH (n {id: 0}) CALL db.erase(n) YIELD erasure RETURN 1", {})
+    engine.purger.run()
+    assert traces(vfs, ["zoedismissedmax"]) == []
