@@ -22,7 +22,7 @@ from memoradb.core.coercion import to_string
 from memoradb.core.errors import ArgumentError, ProcedureError
 from memoradb.core.limits import STRING_LENGTH_MAX
 from memoradb.core.patterns.pattern import compile_pattern
-from memoradb.core.pieces import paced, spend
+from memoradb.core.pieces import paced, spend, text_pieces
 from memoradb.core.temporal import DateTime, LocalDateTime, LocalTime, Time
 from memoradb.core.values import Value
 
@@ -81,7 +81,8 @@ def _words(text: str) -> list[str]:
 
 
 def _clean(text: str) -> str:
-    return "".join(filter(str.isalnum, unicodedata.normalize("NFD", text.lower().translate(_UMLAUTS))))
+    decomposed = (unicodedata.normalize("NFD", piece.translate(_UMLAUTS)) for piece in text_pieces(text.lower()))
+    return "".join("".join(filter(str.isalnum, piece)) for piece in decomposed)
 
 
 def _base64(text: str, alphabet: bytes) -> str:
