@@ -18,7 +18,7 @@ from memoradb.storage.disk.backup_targets import known_targets
 from memoradb.storage.erasure import register
 from memoradb.storage.log import rewrite
 from tests.backup.drives import unplug_during
-from tests.backup.erased import ERASE, MARKER, holds, waiting
+from tests.backup.erased import ERASE, MARKER, TRIGRAM, holds, waiting
 from tests.backup.sites import Site, Store
 from tests.traces import traces
 
@@ -67,6 +67,19 @@ def test_the_next_backup_follows_whether_or_not_it_ends_in_a_rewritten_segment(t
             assert engine.position == position
     assert not traces(tmp_path, [MARKER])
     assert site.write().back_up().sent_bytes < 2_000
+
+
+def test_a_backup_keeps_no_trigram_of_an_erased_text(tmp_path, monkeypatch):
+    monkeypatch.setattr("memoradb.storage.index.text_index.SEGMENT_LETTERS_MIN", 8)
+    site = Site().write(2)
+    site.queries.execute("CREATE TEXT INDEX FOR (n:Note) ON (n.text)")
+    site.queries.execute("CREATE (:Note:Secret {text: $text}), (:Note {text: 'another text'})", {"text": MARKER})
+    site.write(3, checkpoints=True).back_up()
+    assert holds(site.store, TRIGRAM)
+    purge(site)
+    site.back_up()
+    assert not holds(site.store, TRIGRAM)
+    check_followed(site, tmp_path)
 
 
 def test_a_backup_before_the_purge_or_within_it_restores_and_stays_pending(tmp_path, monkeypatch):

@@ -15,7 +15,8 @@ from memoradb.memql.session import QueryEngine
 from memoradb.storage.erasure.receipts import Erasure
 from memoradb.storage.opening.check import check
 from memoradb.storage.opening.directory import Seat, write_identity
-from tests.backup.erased import ERASE, MARKER, holds
+from memoradb.storage.view import Element, IndexDefinition, IndexKind
+from tests.backup.erased import ERASE, MARKER, TRIGRAM, holds
 from tests.backup.sites import Store
 from tests.cli.command import memoradb as command
 from tests.cluster.replicas import GRAPH, PATH, Pair, Replicas, damage, values
@@ -107,6 +108,24 @@ def test_a_member_that_was_down_takes_redacted_entries() -> None:
     group.start(3)
     group.wait(200)
     purge(group[3])
+    check_clean(group)
+
+
+def test_no_member_keeps_a_trigram_of_an_erased_text(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("memoradb.storage.index.text_index.SEGMENT_LETTERS_MIN", 8)
+    group = with_secret()
+    index = IndexDefinition("letters", IndexKind.TEXT, Element.NODE, ("Secret",), ("text",))
+    group[1].write(lambda view: view.create_index(index))
+    checkpoint_twice(group, 1, 2, 3)
+    group[1].voter.change(Change((learner(4),)))
+    group.start(4)
+    group.wait(500)
+    assert all(traces(group.disks[id], [TRIGRAM]) for id in group.up)
+    erase(group, 1)
+    for pair in group.up.values():
+        purge(pair)
+    group.wait(5)
+    assert not any(traces(group.disks[id], [TRIGRAM]) for id in group.up)
     check_clean(group)
 
 
