@@ -8,7 +8,7 @@ from memoradb.core.values import Value
 from memoradb.storage.checkpoint.container import decode_section
 from memoradb.storage.disk.section import Section
 from memoradb.storage.vector.vector_index import Source, VectorIndex
-from memoradb.storage.vector_costs import Ways
+from memoradb.storage.vector_costs import Ways, has_signs
 from memoradb.storage.view import Element, IndexDefinition, IndexKind, Scored
 from tests.storage.internals import encode_section
 
@@ -32,9 +32,11 @@ def small_graphs(patch: pytest.MonkeyPatch, graph_ns: int = 0) -> None:
     """Lower the thresholds, so that HNSW graphs are built and used for few rows."""
     link_from(patch, 300)
     patch.setattr("memoradb.storage.vector_costs.EXACT_CANDIDATES_MAX", 50)
-    patch.setattr(
-        "memoradb.storage.vector.segment.ways", lambda *a: Ways(2, 1 if a[3] >= 128 else 3, graph_ns if a[4] else 3)
-    )
+
+    def ways(rows, candidates, k, dimensions, ef, *_):
+        return Ways(2, 1 if has_signs(dimensions) else 3, graph_ns if ef else 3)
+
+    patch.setattr("memoradb.storage.vector.segment.ways", ways)
 
 
 class Stored(VectorIndex):
