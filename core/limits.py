@@ -63,7 +63,7 @@ BATCH_ROWS: Final = 16_384
 """Rows per batch, chosen so that a batch's columns fit in the L2 cache."""
 
 BATCH_BYTES: Final = 16 << 20
-"""Approximate bytes of stored properties per batch. A statement that names long ones has fewer rows in a batch."""
+"""Approximate bytes of stored properties per batch. An operator that reads long ones gets fewer rows at a time."""
 
 EXPAND_ROWS_MAX: Final = 32_768
 """Maximum rows that an expand step produces before passing them on."""

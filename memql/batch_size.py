@@ -1,23 +1,37 @@
-"""Choose the rows of a batch by the size of the properties that a statement names."""
+"""Give smaller batches to the operators that read long properties. Those below them keep their full batches."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Final
 
 from memoradb.core import limits
 
+from .exec.runtime.operator import Operator
 from .optimize.planner import PhysicalPlan
-from .plan.properties import effects
+from .plan.expr import Property, children
+from .plan.properties import expressions_of
 
 BATCH_ROWS_MIN: Final = 64
-"""The size applies to all operators of the statement, so a few huge values must not make them work row by row."""
+"""Later operators get the small batches too, so a few huge values must not make them work row by row."""
 
 
-def batch_rows(plan: PhysicalPlan, mean_bytes: Mapping[str, int]) -> int | None:
-    """Return the rows that fit in ``BATCH_BYTES``, or None if the plan reads none of the long properties."""
-    reads = plan.runs.reads
-    if reads is None:
-        reads = plan.runs.reads = effects(plan.rewritten).reads
-    row_bytes = sum(size for key, size in mean_bytes.items() if f"key:{key}" in reads)
-    return max(BATCH_ROWS_MIN, limits.BATCH_BYTES // row_bytes) if row_bytes else None
+def output_rows(plan: PhysicalPlan, mean_bytes: Mapping[str, int]) -> dict[Operator, int]:
+    """Return the rows that fit in ``BATCH_BYTES``, for each operator whose consumer reads a long property."""
+    if plan.runs.keys_read is None:
+        plan.runs.keys_read = [(reader, keys) for reader in plan.root.walk() if (keys := frozenset(_keys(reader)))]
+    found: dict[Operator, int] = {}
+    for reader, keys in plan.runs.keys_read:
+        if row_bytes := sum(size for key, size in mean_bytes.items() if key in keys):
+            found |= dict.fromkeys(reader.children, max(BATCH_ROWS_MIN, limits.BATCH_BYTES // row_bytes))
+    return found
+
+
+def _keys(operator: Operator) -> Iterator[str]:
+    """Yield the property keys in an operator's own expressions."""
+    waiting = expressions_of(operator)
+    while waiting:
+        expr = waiting.pop()
+        if type(expr) is Property:
+            yield expr.key
+        waiting += children(expr)

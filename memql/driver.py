@@ -9,7 +9,7 @@ from memoradb.core.errors import MemQLError
 from memoradb.core.garbage import GradualList
 from memoradb.storage.view import Counters, GraphView
 
-from .batch_size import batch_rows
+from .batch_size import output_rows
 from .depth import too_complex
 from .exec.runtime.context import Context, batch_bytes
 from .exec.runtime.materialise import Meter, shown
@@ -40,8 +40,8 @@ def result_of(
     has_answer = False
     try:
         long_values = engine.storage.long_values()
-        if long_values and context.batch_rows is None:
-            context.batch_rows = batch_rows(physical, long_values)
+        if long_values:
+            context.output_rows = output_rows(physical, long_values)
         pieces, count = _drain(physical, context, logical.columns, sum(long_values.values()))
         if writer is not None:
             for ending in endings or ():

@@ -47,8 +47,8 @@ class RunState(Struct):
     """Feedback no longer replaces the plan."""
     usual_ns: int = 0
     """The duration of the last watched run."""
-    reads: frozenset[str] | None = None
-    """The read set, once ``batch_size`` has needed it."""
+    keys_read: list[tuple[Operator, frozenset[str]]] | None = None
+    """The property keys that operators read, once ``batch_size`` has needed them."""
 
 
 class PhysicalPlan(Struct, frozen=True):

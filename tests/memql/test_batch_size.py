@@ -1,5 +1,6 @@
 """Batches, streamed results and pages of changes are bounded by bytes. The limits are scaled down."""
 
+from collections import defaultdict
 from unittest.mock import Mock
 
 import pytest
@@ -9,6 +10,7 @@ from memoradb.core import limits
 from memoradb.memql.options import Options
 from memoradb.server import changes
 from memoradb.storage.properties.column import PropertyColumn
+from memoradb.storage.view import Element
 
 COUNT, LENGTH = 1_000, 1_000
 
@@ -25,12 +27,29 @@ def db(tmp_path, monkeypatch):
         yield db
 
 
-@pytest.mark.parametrize(("key", "rows"), [("raw", range(64, 101)), ("k", [COUNT])])
-def test_only_a_statement_that_reads_long_values_has_small_batches(db, monkeypatch, key, rows):
-    counts, gather = [], PropertyColumn.gather
-    monkeypatch.setattr(PropertyColumn, "gather", lambda *given: counts.append(len(given[1])) or gather(*given))
-    assert len(db.execute(f"MATCH (d:Doc) RETURN d.{key}").rows) == COUNT
-    assert max(counts) in rows
+@pytest.mark.parametrize(
+    "text",
+    [
+        "MATCH (d:Doc) WHERE d.k > 0 RETURN d.raw",
+        "MATCH (d:Doc) WHERE d.k > 0 RETURN count(DISTINCT d.raw)",
+        "MATCH (d:Doc) WITH d ORDER BY d.k LIMIT 500 RETURN d {.raw}",
+        "RETURN COLLECT { MATCH (d:Doc) WHERE d.k > 0 RETURN d.raw }",
+        "MATCH (d:Doc) WHERE d.k > 0 SET d.copy = d.raw",
+    ],
+)
+def test_only_the_operators_that_read_long_values_get_small_batches(db, monkeypatch, text):
+    db.execute(f"EXPLAIN {text}")  # statistics sample the values
+    counts, gather = defaultdict(list), PropertyColumn.gather
+
+    def counted(column, slots, *rest):
+        counts[column].append(len(slots))
+        return gather(column, slots, *rest)
+
+    monkeypatch.setattr(PropertyColumn, "gather", counted)
+    db.execute(text)
+    columns = db.storage.store.columns[Element.NODE]
+    assert 64 <= max(counts[columns["raw"]]) <= 100
+    assert max(counts[columns["k"]]) == COUNT
 
 
 def test_whole_documents_are_streamed_a_few_at_a_time(db):

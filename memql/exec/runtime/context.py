@@ -201,6 +201,8 @@ class Context:
     """Whether a procedure has issued the statement."""
     endings: list[Callable[[], None]] | None = field(default=None, init=False, repr=False)
     """What procedures have left for the end of the statement; None if it does not write in one transaction."""
+    output_rows: Mapping[Operator, int] | None = field(default=None, init=False, repr=False)
+    """The smaller batches into which the output of some operators is cut; see ``batch_size``."""
     rows_passed: float = field(default=0, init=False, repr=False)
     """The rows that operators have passed on under a token. Infinite after weights, which are not worth summing."""
     _held_bytes: int = field(default=0, repr=False)
@@ -434,11 +436,12 @@ class Context:
 
     def batches(self, operator: Operator, frame: Frame) -> Iterator[Batch]:
         """Run ``operator`` with cancellation checks and profiling. Operators must run their children this way."""
+        batches = operator.run(frame, self)
+        if self.output_rows and (rows := self.output_rows.get(operator)):
+            batches = (batch.slice(start, start + rows) for batch in batches for start in range(0, batch.length, rows))
         if self.profile is not None:
-            return self.profile.watch(operator, self._checked(operator.run(frame, self)), frame.n)
-        if self.cancellation is not None:
-            return self._checked(operator.run(frame, self))
-        return operator.run(frame, self)
+            return self.profile.watch(operator, self._checked(batches), frame.n)
+        return batches if self.cancellation is None else self._checked(batches)
 
     def _checked(self, batches: Iterator[Batch]) -> Iterator[Batch]:
         token = self.cancellation

@@ -202,6 +202,14 @@ class Operator(Struct, eq=False, kw_only=True):
         fields = [getattr(self, name) for name in self.__struct_fields__ if name[0] != "_" and name != "estimate"]
         return tuple(subqueries_in(tuple(fields)))
 
+    def walk(self) -> Iterator[Operator]:
+        """Yield this operator and all below it, also those of subqueries."""
+        waiting: list[Operator] = [self]
+        while waiting:
+            yield (operator := waiting.pop())
+            waiting += operator.children
+            waiting += (subquery.plan for subquery in operator.subqueries if isinstance(subquery.plan, Operator))
+
     @property
     def name(self) -> str:
         """The operator's name in EXPLAIN."""
