@@ -13,6 +13,7 @@ from typing import Final
 
 import numpy as np
 
+from memoradb.core.arrays import distinct
 from memoradb.core.columns import BoolArray, ListColumn
 from memoradb.core.pieces import paced
 from memoradb.core.serde import decode_column, encode_column
@@ -89,7 +90,7 @@ class Stream(ReadLater):
                 lengths = np.diff(segment.starts)
                 words, fields = np.divmod(segment.tokens[own.repeat(lengths)], self.fields)
                 if sorts_words:
-                    for word in paced(sorted(map(other.vocabulary.terms.__getitem__, np.unique(words).tolist()))):
+                    for word in paced(sorted(map(other.vocabulary.terms.__getitem__, distinct(words).tolist()))):
                         self.vocabulary[word]  # numbers it
                 words = renumbered(words, lambda word: self.vocabulary[other.vocabulary.terms[word]])
                 first = self.segments[-1].stop if self.segments else 0
