@@ -125,7 +125,7 @@ def test_a_statement_is_planned_again_a_bounded_number_of_times(db, monkeypatch,
 
 @pytest.mark.parametrize("error", [None, Cancelled, DeadlineExceeded])
 def test_after_a_slow_run_the_next_with_its_values_is_watched(db, monkeypatch, error):
-    def slow(physical, context, columns):
+    def slow(physical, context, *_):
         context.clock.advance(10**9)
         context.rows_passed = feedback.ROWS_MIN
         if error is not None:
