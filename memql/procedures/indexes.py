@@ -102,11 +102,13 @@ class _VectorQueries:
         self._name = name
 
     def pieces(self, arguments: Sequence[Sequence[Value]]) -> Iterator[Sequence[Sequence[Value]]]:
+        from ..exec.runtime.operator import DEMAND_GROWTH
         from ..exec.scans.search_request import QUERIES_MAX, queries_together
 
         start = 0
         while start < len(arguments):
-            some = arguments[start : start + min(1 + 7 * start, QUERIES_MAX)]  # a LIMIT may want only the first
+            stop = min(DEMAND_GROWTH * start + 1, start + QUERIES_MAX)  # a LIMIT may want only the first
+            some = arguments[start:stop]
             size = queries_together([count for _, count, _ in some])
             yield some[:size]
             start += size
