@@ -218,8 +218,8 @@ class Engine:
             )
             self.checkpointer.cipher = self.cipher
             self.checkpointer.memory = self.memory
-            assert self.space is not None and on_disk is not None
-            self.checkpointer.on_expired = on_disk.own.expire
+            assert self.space is not None
+            self.checkpointer.on_expired = self.history.expire
             self.space.on_low = self.checkpointer.sweep_soon
             self.space.tail_bytes = self.checkpointer.tail_bytes
             self.space.on_long_tail = self.checkpointer.checkpoint_soon

@@ -93,7 +93,7 @@ class Past:
 
     def __init__(self, call: Call) -> None:
         assert call.context.past is not None, "memories are in a database"
-        history, rights = call.context.past.history, call.context.caller.spaces
+        history, rights = call.context.past.history.with_expired(), call.context.caller.spaces
         self._nodes: dict[int, Node] = {}
         self._links: list[tuple[str, int, int]] = []
         self.reasons: list[tuple[int, str, set[int]]] = []

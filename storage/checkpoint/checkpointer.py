@@ -171,8 +171,8 @@ class Checkpointer:
         """Limits the rebuilt columns, which are in memory until they are written."""
         self.format: Callable[[], int] = lambda: FORMAT
         """Returns the format to write. A cluster keeps an earlier one until it is finalized."""
-        self.on_expired: Callable[[int], None] = lambda position: None
-        """Gets the position of the checkpoint before which a history with a duration has expired."""
+        self.on_expired: Callable[[int, int], None] = lambda checkpointed, overdue_us: None
+        """Hides what has expired of a history with a duration; see ``History.expire``."""
         self._pause = pause
         self._members = members
         self._store = store
@@ -677,8 +677,9 @@ class Checkpointer:
         sizes = [sum(checkpoint.sizes) for checkpoint in checkpoints[-KEPT:]]
         if sizes[0] - sizes[-1] > min(sizes[-1], FILE_BYTES) or self._crowding_bytes(checkpoints[-KEPT:])[0]:
             self._checkpointed = None  # the next checkpoint replaces this fallback, even without a commit
-        if horizon and self._expiry():
-            self.on_expired(horizon)
+        if expiry := self._expiry():
+            self.on_expired(horizon, expiry.overdue_us)
+        if horizon and expiry:
             needed = min(c.segment for c in checkpoints if c.number in kept and c.position >= horizon)
             self._writer.forget(horizon, before_segment=needed)
         elif not self.retention.is_all:

@@ -3,6 +3,9 @@
 History begins at a checkpoint, and the log is removed in whole segments. So each of the ``HISTORY_STEPS`` in which
 something was committed ends with a checkpoint and a new segment. A state then outlasts the duration by at most one step
 and two intervals between sweeps.
+
+Those checkpoints are missing after a purge, and where the history was longer when it was written. The states between
+the remaining ones are then hidden by their time, and their files go with the next checkpoint that expires.
 """
 
 from __future__ import annotations
@@ -27,6 +30,8 @@ class Expiry:
         self._vfs, self._path = vfs, path
         self._expired_us = now_us - duration_us
         self._step_began_us = now_us - duration_us // HISTORY_STEPS
+        self.overdue_us = self._expired_us - duration_us // HISTORY_STEPS - duration_us // SWEEPS
+        """A state that ended by this time cannot wait for the next sweep."""
 
     def needs_segment(self, position: int) -> bool:
         """Return whether the active segment may have a commit that is a step old. ``position`` is the latest."""

@@ -22,7 +22,8 @@ from ..store.snapshot import Snapshot
 from ..view import Element, schema_number
 from .change_index import ChangeIndex
 from .last_changes import LastChanges
-from .records import Answered, Commit, Entry, Records
+from .log_records import forgotten
+from .records import Answered, Commit, Entry, Mark, Records
 from .replay_cursor import ReplayCursor
 from .versions import Version, version_at, versions
 
@@ -61,6 +62,8 @@ class History:
         self._records = records
         self._present = present
         self._forgets = forgets
+        self._expired = Mark(0, 0, 0)
+        """The commit before which history is hidden, although its files may still exist."""
         self._views: Cache[int, ReplayCursor] = Cache(LruPolicy(bytes_max))
         self._numbers = count(1)
         self._outdated = 0
@@ -81,7 +84,28 @@ class History:
     @property
     def horizon(self) -> int:
         """The oldest position that can be read; 0 is the empty graph before the first transaction."""
-        return self._records.horizon
+        return max(self._records.horizon, self._expired.position)
+
+    def expire(self, checkpointed: int, overdue_us: int) -> None:
+        """Hide the history before a checkpoint's position, and in any case the states that ended by ``overdue_us``.
+
+        The log may stay, as for a backup, for another member, or because the next checkpoint is much later.
+        """
+        mark = self._records.mark_at(checkpointed)
+        if mark.position > self._expired.position:
+            self._expired = mark
+        with suppress(HistoryUnavailable):  # the checkpoint was late enough
+            position = self.position_at(overdue_us)
+            if position > self.horizon:
+                self._expired = self._mark_at(position)
+
+    def with_expired(self) -> History:
+        """Return this history with what ``expire`` hides. An erasure must find all that is still on the disk."""
+        if self._expired.position <= self._records.horizon:
+            return self
+        whole = History(self._records, self._present, forgets=True)
+        whole._change_index = self._change_index
+        return whole
 
     def forget(self) -> None:
         """Drop the cached states and entries, because the log or a checkpoint was rewritten."""
@@ -192,6 +216,8 @@ class History:
         mark = self._records.mark_of_transaction(transaction + 1)
         if transaction == mark.transaction != mark.position:  # a cluster's log also has entries without a changeset
             mark = self._records.mark_of_transaction(transaction)
+        if mark.position < self._expired.position:
+            mark = self._expired
         if transaction == mark.transaction:
             return mark.position
         if transaction > mark.transaction:
@@ -212,6 +238,8 @@ class History:
             HistoryUnavailable: the time is before the retained history.
         """
         mark = self._records.mark_of_time(time_us)
+        if mark.position < self._expired.position:
+            mark = self._expired
         if mark.time_us > time_us and self.horizon:
             raise HistoryUnavailable(
                 f"The state at {time_us} microseconds since 1970 is no longer kept; the oldest is that at position "
@@ -235,8 +263,13 @@ class History:
 
     def transaction_at(self, position: int) -> int:
         """Return the number of the last transaction at or before ``position``, or 0."""
+        return self._mark_at(position).transaction
+
+    def _mark_at(self, position: int) -> Mark:
+        if position == self._expired.position > 0:
+            return self._expired
         commit = self.commit_at(position)
-        return self._records.mark_at(position).transaction if commit is None else commit.transaction
+        return self._records.mark_at(position) if commit is None else Mark(position, commit.transaction, commit.time_us)
 
     def requests_since(self, time_us: int) -> RequestTable:
         """Build a request table from the log's latest commits, or an empty one if these cannot be read."""
@@ -270,6 +303,8 @@ class History:
         """
         newest = self._present().position
         upto = newest if upto is None else min(upto, newest)
+        if after < min(upto, self._expired.position):
+            raise forgotten(after, self.horizon)
         return (_commit(entry, values) for entry in self._records.entries(after, upto))
 
     def element_history(
@@ -292,7 +327,7 @@ class History:
         start = max(self.horizon, after)
         first = None
         if start:
-            mark = self._records.mark_at(start)
+            mark = self._expired if start == self._expired.position else self._records.mark_at(start)
             made = Commit(start, mark.transaction, mark.time_us, EMPTY)
             first = version_at(self.at(start), element, identity, made)
         newest = self._present().position

@@ -39,14 +39,12 @@ class _Kept(Struct, frozen=True):
     """Usable checkpoints, sorted by log position."""
     first: int
     """The number of the oldest log segment, or 1 if there is none yet."""
-    expired: int = 0
-    """The position of the first checkpoint, if the history before it has expired."""
 
     @property
     def horizon(self) -> int:
         """The oldest log position whose state can be rebuilt."""
         base = beginning(self.manifests, self.first)
-        return self.expired if base is None else base.position
+        return 0 if base is None else base.position
 
 
 class LogRecords:
@@ -60,7 +58,6 @@ class LogRecords:
         self._path = path
         self._uuid = uuid
         self._lock = threading.Lock()
-        self._expired = 0
         self._places: list[LogPlace] = [START]
         """Known log locations, sorted by record index."""
         self._marks: list[Mark] = []
@@ -99,10 +96,6 @@ class LogRecords:
         with self._lock:
             self._newest.clear()
             self._newest_after, self._newest_bytes = position, 0
-
-    def expire(self, position: int) -> None:
-        """Hide the history before a checkpoint. Its log may stay, as for a backup or for another member."""
-        self._expired = position
 
     def forget(self) -> None:
         with self._lock:
@@ -186,11 +179,8 @@ class LogRecords:
                     continue  # damaged or deleted since the listing: fall back to an older checkpoint
             found[number] = manifest
         self._manifests = found
-        whole = sorted((m for m in found.values() if m.place.segment >= first), key=lambda m: m.position)
-        expired = self._expired
-        if all(manifest.position != expired for manifest in whole):  # a purge has removed that checkpoint
-            expired = 0
-        return _Kept(tuple(manifest for manifest in whole if manifest.position >= expired), first, expired)
+        whole = (manifest for manifest in found.values() if manifest.place.segment >= first)
+        return _Kept(tuple(sorted(whole, key=lambda m: m.position)), first)
 
     @property
     def horizon(self) -> int:
@@ -238,7 +228,7 @@ class LogRecords:
             return
         horizon = self.horizon
         if after < horizon:
-            raise _forgotten(after, horizon)
+            raise forgotten(after, horizon)
         with self._lock:
             near = self._newest_after is not None and after >= self._newest_after
             newest = tuple(self._newest) if near else ()
@@ -260,7 +250,7 @@ class LogRecords:
             horizon = self.horizon
             if after >= horizon:
                 raise
-            raise _forgotten(after, horizon) from error  # the segment was deleted during the read
+            raise forgotten(after, horizon) from error  # the segment was deleted during the read
 
     def mark_at(self, position: int) -> Mark:
         return self._mark(_position, position)
@@ -281,7 +271,7 @@ class LogRecords:
         }
 
 
-def _forgotten(after: int, horizon: int) -> HistoryUnavailable:
+def forgotten(after: int, horizon: int) -> HistoryUnavailable:
     return HistoryUnavailable(
         f"Changes after position {after} are no longer kept; the oldest are those after {horizon}.",
         horizon=horizon,

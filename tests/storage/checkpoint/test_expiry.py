@@ -6,6 +6,7 @@ import pytest
 
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import HistoryUnavailable
+from memoradb.memql.session import QueryEngine
 from memoradb.storage.checkpoint.retention import Retention
 from memoradb.storage.disk.vfs_memory import Crashed, MemoryVfs
 from memoradb.storage.engine import Engine
@@ -49,6 +50,37 @@ def test_each_state_expires_within_a_quarter_of_the_duration(rate):
     assert check(PATH, engine.vfs).problems == []
 
 
+@pytest.mark.parametrize("seconds", [SECONDS - 2, 2 * SECONDS])
+@pytest.mark.parametrize("cause", ["erasure", "shorter history"])
+def test_states_expire_on_time_without_a_checkpoint_between_them(cause, seconds):
+    vfs, clock = MemoryVfs(), ManualClock(10**18)
+    engine = opened(vfs, clock) if cause == "erasure" else Engine.open(PATH, vfs=vfs, clock=clock, background=False)
+    for now in range(seconds):
+        commit(engine, adding(now))
+        wait(engine, clock, 1)
+    if cause == "erasure":
+        horizon = engine.history.horizon
+        QueryEngine(engine).execute("MATCH (n) WHERE id(n) = 0 CALL db.erase(n) YIELD erasure RETURN 1")
+        engine.purger.run()
+        assert engine.history.horizon >= horizon
+    else:
+        engine.close()
+        engine = opened(vfs, clock)
+    history = engine.history
+    for now in range(seconds + 1, seconds + SECONDS):
+        wait(engine, clock, 1)
+        horizon = history.horizon
+        assert now + 1 - LATEST <= horizon <= max(0, now + 1 - SECONDS)
+        if horizon > 1:
+            assert values(history.at(horizon))[-1] == horizon - 1
+            assert history.position_of_transaction(history.transaction_at(horizon)) == horizon
+            for read in (history.at, history.changes, history.position_of_transaction):
+                with pytest.raises(HistoryUnavailable):
+                    read(horizon - 1)
+            with pytest.raises(HistoryUnavailable):
+                history.position_at(10**15 + (horizon - 2) * 10**6)
+
+
 def with_a_deleted_card():
     engine = opened(MemoryVfs(), clock := ManualClock(10**18))
     create(engine, 1, card=["card 4111"])
@@ -66,6 +98,15 @@ def test_a_quiet_database_removes_its_expired_log_and_then_writes_nothing():
     files = engine.vfs.files()
     wait(engine, clock, LATEST)
     assert engine.vfs.files() == files
+
+
+def test_an_erasure_finds_what_has_expired_but_is_still_on_the_disk():
+    engine, clock = with_a_deleted_card()
+    engine.history.expire(0, clock.now_ns() // 1_000)
+    assert (engine.history.horizon, engine.history.with_expired().horizon) == (2, 0)
+    QueryEngine(engine).execute("CALL db.erase([$id])", {"id": f"n:{engine.uuid}:0"})
+    engine.purger.run()
+    assert traces(engine.vfs, ["card 4111"]) == []
 
 
 @pytest.mark.slow
