@@ -24,12 +24,15 @@ from memoradb.core.columns import (
     FloatArray,
     IntArray,
     Kind,
+    PathColumn,
+    RaggedColumn,
     StringColumn,
     TypedColumn,
 )
 from memoradb.core.footprint import step_size, weighed
 from memoradb.core.garbage import GradualList
 from memoradb.core.lazy_columns import CodedLists, ElementIds
+from memoradb.core.limits import GROUPING_ROWS_MIN
 from memoradb.core.pieces import CHECKED_ITEMS, ITEMS, fair_step, paced, paced_sorted, slices
 from memoradb.core.semantics import equivalence_key, order_key
 from memoradb.core.temporal_columns import TemporalColumn
@@ -90,6 +93,36 @@ def order_codes(column: Column, rows: int) -> tuple[object, IntArray] | None:
     return None
 
 
+def sequence_words(column: Column) -> tuple[object, list[IntArray]] | None:
+    """Encode paths or short lists as arrays in which two rows are equal exactly if they are equivalent.
+
+    Return the items' kind or dictionary, and the arrays: the lengths, then the items at each position, which are zero
+    beyond a row's end. Return None for other columns, and for items that have no such encoding.
+    """
+    if isinstance(column, PathColumn):
+        form, items = PathColumn, column.relationships
+    elif type(column) is not RaggedColumn:
+        return None
+    elif isinstance(child := column.child, StringColumn):
+        form, items = child.dictionary, child.codes
+    elif isinstance(child, TypedColumn) and child.mask is None:
+        form, items = child.kind, child.data
+    else:
+        return None
+    starts, lengths = column.offsets[:-1], np.diff(column.offsets)
+    if column.mask is not None:
+        lengths[column.mask] = -1
+    if not len(lengths) or lengths.max() > SHARED_ITEMS_MIN:
+        return None
+    items = float_codes(items) if form is Kind.FLOAT else items.astype(np.int64, copy=False)
+    words = [lengths]
+    if isinstance(column, PathColumn):  # its first node and its relationships decide the other nodes
+        words.append(np.where(lengths < 0, 0, column.nodes.take(starts + np.arange(len(starts)))))
+    for position in range(int(lengths.max())):
+        words.append(np.where(position < lengths, items.take(starts + position, mode="clip"), 0))
+    return form, words
+
+
 def column_codes(column: Column, key: Callable[[Value], Any] = equivalence_key) -> IntArray:
     """Return one integer per row, such that two rows get the same integer only if their values are equivalent."""
     if isinstance(column, ConstantColumn):
@@ -106,6 +139,8 @@ def column_codes(column: Column, key: Callable[[Value], Any] = equivalence_key) 
         return _ranked(column.data, column.mask)
     if isinstance(column, TemporalColumn):
         return _temporal_ranks(column)
+    if len(column) >= GROUPING_ROWS_MIN and (encoded := sequence_words(column)) is not None:
+        return combined_codes(encoded[1], len(column))[0]
     codes: dict[Any, int] = {}
     values = column.values()
     if _CONTAINERS.isdisjoint(map(type, values)):

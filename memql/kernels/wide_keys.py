@@ -1,4 +1,4 @@
-"""Number encoded keys that do not fit into one integer: datetimes, floats, or many columns.
+"""Number encoded keys that do not fit into one integer: datetimes, floats, paths, short lists, or many columns.
 
 Rows are numbered by a hash of their arrays, and then compared with the first row of that number.
 """
@@ -6,6 +6,7 @@ Rows are numbered by a hash of their arrays, and then compared with the first ro
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from itertools import chain, zip_longest
 from operator import is_
 from typing import Final
 
@@ -14,7 +15,7 @@ import numpy as np
 from memoradb.core.columns import Column, IntArray, Kind, StringColumn, TypedColumn
 from memoradb.core.temporal_columns import TemporalColumn
 
-from .grouping import float_codes
+from .grouping import float_codes, sequence_words
 from .integer_table import MIX, IntegerTable
 
 _HALF: Final = np.uint64(32)
@@ -60,10 +61,15 @@ class WideKeys:
             return None
         nulls = np.zeros(len(columns[0]), np.int64)  # one bit for each column
         words, forms = [nulls] if row is None else [nulls, row], list[object]()
+        sequences: list[list[IntArray]] = []
         for place, column in enumerate(columns):
             if isinstance(column, StringColumn):
                 forms.append(column.dictionary)
                 words.append(column.codes.astype(np.int64))
+                continue
+            if (encoded := sequence_words(column)) is not None:
+                forms += list, encoded[0]
+                sequences.append(encoded[1])
                 continue
             if isinstance(column, TemporalColumn):
                 forms += column.kind, column.zones
@@ -78,12 +84,21 @@ class WideKeys:
                 arrays = tuple(np.where(column.mask, 0, array) for array in arrays)
             words += arrays
         self._forms = self._forms or forms
-        return np.array(words, np.int64) if all(map(is_, forms, self._forms)) else None
+        if not all(map(is_, forms, self._forms)):
+            return None
+        if sequences:
+            # The items come last, by position, so that a longer list only appends words. Earlier keys have zeros there.
+            zeros = np.zeros_like(nulls)
+            words += chain.from_iterable(zip_longest(*sequences, fillvalue=zeros))
+            words += [zeros] * (len(self._firsts) - len(words))
+            if added := len(words) - len(self._firsts):
+                self._firsts = np.vstack([self._firsts, np.zeros((added, self._firsts.shape[1]), np.int64)])
+        return np.array(words, np.int64)
 
 
 def _hashed(words: IntArray) -> IntArray:
     hashes = np.zeros(words.shape[1], np.uint64)
-    for word in words.view(np.uint64):
+    for word in words.view(np.uint64)[::-1]:  # from the last, so that trailing zeros change no hash
         hashes ^= word
         hashes ^= hashes >> _HALF
         hashes *= MIX
