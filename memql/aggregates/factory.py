@@ -2,40 +2,29 @@
 
 from __future__ import annotations
 
-from memoradb.core.columns import lift
-from memoradb.core.footprint import step_size
-from memoradb.core.pieces import slices
-from memoradb.core.values import Value
-
 from ..functions.aggregate import AGGREGATES
 from .aggregator import Aggregator
 from .carried import Carried
+from .distinct import Distinct
 from .extremes import Extreme
 from .holistic import Gathered, Percentile
-from .sums import Count, CountDistinct, Sum
-
-
-def _added(values: list[Value], mean: bool) -> Value:
-    total = Sum(mean)
-    total.grow(1)
-    for some in slices(values, step_size(values)):
-        total.update(None, [lift(some)], None, len(some))
-    return total.result().item(0)
+from .sums import Count, Sum
 
 
 def aggregator(function: str, distinct: bool) -> Aggregator:
     """Create an aggregator for ``function``, whose name must be in lower case."""
-    if function == "count":
-        return CountDistinct() if distinct else Count()
     if function == "carried":
         return Carried()
-    if function in ("min", "max"):
+    if function in ("min", "max"):  # duplicates make no difference
         return Extreme(function == "max")
+    if distinct:
+        return Distinct(aggregator(function, False), keeps_order=function not in ("count", "sum", "avg"))
+    if function == "count":
+        return Count()
     if function in ("sum", "avg"):
-        mean = function == "avg"
-        return Gathered(lambda values, _: _added(values, mean), distinct) if distinct else Sum(mean)
-    if function in ("percentilecont", "percentiledisc") and not distinct:
+        return Sum(function == "avg")
+    if function in ("percentilecont", "percentiledisc"):
         return Percentile(function == "percentilecont")
     finish = AGGREGATES[function]
     assert finish is not None, f"{function} is declared without `finish`, so it needs an aggregator here"
-    return Gathered(finish, distinct)
+    return Gathered(finish)

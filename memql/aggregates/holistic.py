@@ -1,4 +1,4 @@
-"""Aggregates that keep every value until the end: collect, percentiles, deviations, and most DISTINCT ones."""
+"""Aggregates that keep every value until the end: collect, percentiles and deviations."""
 
 from __future__ import annotations
 
@@ -9,30 +9,21 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.columns import Column, IntArray, Kind, StringColumn, TypedColumn, lift
-from memoradb.core.footprint import items_bytes, weighed
+from memoradb.core.columns import Column, IntArray, Kind, TypedColumn, lift
+from memoradb.core.footprint import items_bytes
 from memoradb.core.garbage import FREED_AT_ONCE, free_unshared
-from memoradb.core.lazy_columns import CodedLists
-from memoradb.core.semantics import equivalence_key
 from memoradb.core.values import Value
 
 from ..functions.aggregate import Finish, checked_share, discrete, interpolated
-from ..kernels.grouping import group_rows
-from .aggregator import ENTRY_BYTES, Aggregator, listed, present, total_rows
-
-_GROUPED_ROWS_MIN = 256
-"""The batch size from which encoded values are deduplicated by their codes first."""
-
-_ENCODED = (StringColumn, CodedLists, TypedColumn)
+from .aggregator import Aggregator, listed, present, total_rows
 
 
 class Gathered(Aggregator):
-    """Buffers each group's values, optionally deduplicated, and applies ``finish`` to them at the end."""
+    """Buffers each group's values and applies ``finish`` to them at the end."""
 
-    def __init__(self, finish: Finish, distinct: bool) -> None:
+    def __init__(self, finish: Finish) -> None:
         super().__init__()
         self._finish = finish
-        self._distinct = distinct
         self._values: list[Any] = []
         self._extra: list[Value] = []
         self._bytes = 0
@@ -47,7 +38,7 @@ class Gathered(Aggregator):
     def grow(self, groups: int) -> None:
         super().grow(groups)
         for _ in range(groups - len(self._values)):
-            self._values.append({} if self._distinct else [])
+            self._values.append([])
             self._extra.append(None)
             self._bytes += 80
 
@@ -57,17 +48,7 @@ class Gathered(Aggregator):
             for code, value in zip(listed(codes, rows), extra, strict=True):
                 self._extra[code] = value
         codes, column, weights = present(codes, columns[0], weights)
-        if self._distinct and len(column) >= _GROUPED_ROWS_MIN and isinstance(column, _ENCODED):
-            _, first = group_rows([column], codes, len(column))
-            codes, column = None if codes is None else codes.take(first), column.take(first)
         values = column.values()
-        if self._distinct:
-            before = sum(map(len, self._values)) if self.groups < rows else -1
-            for code, value in zip(listed(codes, len(values)), weighed(values), strict=True):
-                self._values[code].setdefault(equivalence_key(value), value)
-            fresh = sum(map(len, self._values)) - before if before >= 0 else len(values)
-            self._bytes += fresh * ENTRY_BYTES + items_bytes(values) * fresh // max(len(values), 1)
-            return
         self._bytes += 8 * (len(values) if weights is None else total_rows(weights, len(values))) + items_bytes(values)
         if weights is not None:
             for code, value, weight in zip(listed(codes, len(values)), values, weights.tolist(), strict=True):
@@ -84,11 +65,11 @@ class Gathered(Aggregator):
         for i, (values, extra) in enumerate(zip(self._values, self._extra, strict=True)):
             if i % 64 == 0:
                 self.check()
-            out.append(self._finish(list(values.values()) if self._distinct else values, extra))
+            out.append(self._finish(values, extra))
         return lift(out)
 
     def part(self, groups: IntArray) -> Aggregator:
-        out = Gathered(self._finish, self._distinct)
+        out = Gathered(self._finish)
         numbers = groups.tolist()
         out.groups = len(numbers)
         out._values = [self._values[g] for g in numbers]
@@ -106,7 +87,7 @@ class Percentile(Gathered):
     """Computes a percentile. Ungrouped numbers of one type take a fast path that selects from sorted runs."""
 
     def __init__(self, continuous: bool) -> None:
-        super().__init__(interpolated if continuous else discrete, False)
+        super().__init__(interpolated if continuous else discrete)
         self._continuous = continuous
         self._kind: Kind | None = None
         self._runs: list[NDArray[Any]] = []

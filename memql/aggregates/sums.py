@@ -2,25 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from typing import Final
 
 import numpy as np
 
 from memoradb.core.arithmetic import add, checked
-from memoradb.core.arrays import extremes
-from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import Column, ConstantColumn, IntArray, Kind, TypedColumn, lift
 from memoradb.core.duration import Duration
 from memoradb.core.errors import ArithmeticOverflow, TypeMismatch
-from memoradb.core.limits import BATCH_ROWS, GROUPING_ROWS_MIN
 from memoradb.core.semantics import type_name
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Value
 
-from ..kernels.group_numbers import GroupNumbers
-from ..kernels.grouping import dense_room
 from .aggregator import ENTRY_BYTES, Aggregator, grown, listed, present, total_rows
-from .sorted_set import SortedSet
 
 COUNTED_SHARE: Final = 4
 """The number of groups per batch row below which counting uses ``np.bincount`` instead of ``np.add.at``."""
@@ -206,121 +199,3 @@ class Sum(Aggregator):
             else:
                 out.append(total.divided(rows) if isinstance(total, Duration) else total / rows)
         return lift(out)
-
-
-SORTED_MAX: Final = 16_384
-"""The rows after which count(DISTINCT) moves to a table, if that can address its keys directly."""
-
-VALUE_BITS: Final = 38
-"""The bits for the value in a packed pair. The others have its group."""
-
-
-class CountDistinct(Aggregator):
-    """Computes count(DISTINCT x) from the distinct (group, value) pairs.
-
-    Elements and integers are packed with their group and sorted. Other values, and many dense ones, go into a table.
-    """
-
-    def __init__(self) -> None:
-        super().__init__()
-        self._pairs = GroupNumbers(check=check_cancelled)
-        self._counts = np.zeros(1, np.int64)
-        self._sorted = SortedSet()
-        self._kind, self._is_packed, self._sorted_rows = Kind.INTEGER, False, 0
-
-    def update(self, codes: IntArray | None, columns: list[Column], weights: IntArray | None, rows: int) -> None:
-        codes, column, _ = present(codes, columns[0], None)
-        codes, column = _without_repeats(codes, column)
-        self._counts = grown(self._counts, self.groups)
-        if len(column) and not self._sort(codes, column):
-            self._number_sorted()
-            self._number(codes, column)
-
-    def _sort(self, codes: IntArray | None, column: Column) -> bool:
-        """Add the rows to the sorted set; return False if the table must be used instead."""
-        if self._pairs.count or not isinstance(column, TypedColumn) or column.data.dtype != np.int64:
-            return False
-        if self._sorted.size and (self._kind, self._is_packed) != (column.kind, codes is not None):
-            return False
-        keys, rows = column.data, self._sorted_rows + len(column)
-        if codes is None:
-            if rows > SORTED_MAX:
-                return False
-        else:
-            least, most = extremes(keys)
-            if least < 0 or most >> VALUE_BITS or self.groups >> (63 - VALUE_BITS):
-                return False
-            if self._sorted_rows <= SORTED_MAX < rows and self.groups * (most - least) <= dense_room(rows):
-                return False
-            keys = codes.astype(np.int64, copy=False) << VALUE_BITS | keys
-        self._kind, self._is_packed, self._sorted_rows = column.kind, codes is not None, rows
-        self._sorted.add(keys)
-        return True
-
-    def _sorted_pairs(self) -> Iterator[tuple[IntArray, Column]]:
-        """Yield the groups and values of the sorted set, in batches."""
-        keys = self._sorted.keys()
-        for start in range(0, len(keys), BATCH_ROWS):
-            check_cancelled()
-            some = keys[start : start + BATCH_ROWS]
-            if self._is_packed:
-                yield some >> VALUE_BITS, TypedColumn(self._kind, some & (1 << VALUE_BITS) - 1)
-            else:
-                yield np.zeros(len(some), np.int64), TypedColumn(self._kind, some)
-
-    def _numbered_pairs(self) -> Iterator[tuple[IntArray, Column]]:
-        """Yield the groups and values of the table, in batches."""
-        for start in range(0, self._pairs.count, BATCH_ROWS):
-            codes, values = self._pairs.key_columns(start, min(start + BATCH_ROWS, self._pairs.count))
-            assert isinstance(codes, TypedColumn)
-            yield codes.data, values
-
-    def _number_sorted(self) -> None:
-        """Move the pairs from the sorted set into the table."""
-        if self._sorted.size:
-            for codes, values in self._sorted_pairs():
-                self._number(codes, values)
-            self._sorted = SortedSet()
-
-    def _number(self, codes: IntArray | None, column: Column) -> None:
-        rows = len(column)
-        if codes is None:
-            codes = np.zeros(rows, np.int64)
-        _, fresh = self._pairs.assign([TypedColumn(Kind.INTEGER, codes), column], None, rows)
-        np.add.at(self._counts, codes.take(fresh), 1)
-
-    def result(self) -> Column:
-        counts = grown(self._counts, self.groups)[: self.groups]
-        if self._sorted.size and self._is_packed:
-            counts = np.bincount(self._sorted.keys() >> VALUE_BITS, minlength=self.groups).astype(np.int64, copy=False)
-        elif self._sorted.size:
-            counts = counts.copy()
-            counts[0] = len(self._sorted.keys())
-        return TypedColumn(Kind.INTEGER, counts)
-
-    def part(self, groups: IntArray) -> Aggregator:
-        out = CountDistinct()
-        out.grow(len(groups))
-        number = np.full(self.groups, -1, np.int64)
-        number[groups] = np.arange(len(groups))
-        for codes, values in self._sorted_pairs() if self._sorted.size else self._numbered_pairs():
-            mine = number.take(codes)
-            kept = np.flatnonzero(mine >= 0)
-            out.update(mine.take(kept), [values.take(kept)], None, len(kept))
-        return out
-
-    @property
-    def bytes(self) -> int:
-        return self._counts.nbytes + self._pairs.bytes + 16 * self._sorted.size  # with the copy that a merge makes
-
-
-def _without_repeats(codes: IntArray | None, column: Column) -> tuple[IntArray | None, Column]:
-    """Drop the rows that equal the one before, if most do. Later hops and longer branches repeat a node like that."""
-    if codes is None or not isinstance(column, TypedColumn) or len(column) < GROUPING_ROWS_MIN:
-        return codes, column
-    is_new = np.ones(len(column), np.bool_)
-    is_new[1:] = (column.data[1:] != column.data[:-1]) | (codes[1:] != codes[:-1])
-    if 2 * np.count_nonzero(is_new) > len(column):
-        return codes, column
-    kept = np.flatnonzero(is_new)
-    return codes.take(kept), column.take(kept)

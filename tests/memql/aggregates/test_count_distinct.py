@@ -7,7 +7,8 @@ import pytest
 
 from memoradb.core.columns import lift
 from memoradb.core.values import NodeRef
-from memoradb.memql.aggregates import sorted_set, sums
+from memoradb.memql.aggregates import distinct, sorted_set
+from memoradb.memql.aggregates.factory import aggregator
 
 SPARSE = [number * 10**6 for number in range(30)]
 POOLS = [SPARSE] * 8 + [[0, 1, 2], [-1, 2**38, 2**63 - 1], [0.0, "a"], [NodeRef(0), NodeRef(10**6)], []]
@@ -17,10 +18,10 @@ POOLS = [SPARSE] * 8 + [[0, 1, 2], [-1, 2**38, 2**63 - 1], [0.0, "a"], [NodeRef(
 @pytest.mark.parametrize("groups", [1, 7])
 def test_the_counts_are_those_of_sets(monkeypatch, step_keys, groups):
     monkeypatch.setattr(sorted_set, "STEP_KEYS", step_keys)
-    monkeypatch.setattr(sums, "SORTED_MAX", 40)
+    monkeypatch.setattr(distinct, "SORTED_MAX", 40)
     rng = random.Random(groups)
     for _ in range(60):
-        state, expected = sums.CountDistinct(), [set() for _ in range(groups)]
+        state, expected = aggregator("count", True), [set() for _ in range(groups)]
         state.grow(groups)
         for _ in range(rng.randint(0, 6)):
             values = rng.choices([*rng.choice(POOLS), None], k=rng.randint(1, 50))
