@@ -73,6 +73,33 @@ def distinct(values: NDArray[T]) -> NDArray[T]:
     return ordered if all_true(first) else ordered.compress(first)
 
 
+def distinct_pairs(rows: NDArray[np.int64], slots: NDArray[np.int64]) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
+    """Sort (row, slot) pairs and remove duplicates."""
+    pairs = distinct(rows << 32 | slots)
+    return pairs >> 32, pairs & 0xFFFFFFFF
+
+
+def distinct_places(values: NDArray[np.int32]) -> tuple[NDArray[np.int32], NDArray[np.int64] | None]:
+    """Return the sorted distinct values and each value's place among them, or None if that is its own place.
+
+    >>> distinct_places(np.array([3, -1, 3], np.int32))[1].tolist()
+    [1, 0, 1]
+    """
+    if all_true(values[1:] > values[:-1]):
+        return values, None
+    ordered, order = _stably_sorted(np.add(values, 1, dtype=np.int64))  # faster without the -1 of a null
+    first, places = _changes(ordered), np.empty(len(values), np.int64)
+    places[order] = first.cumsum() - 1
+    return values.take(order.compress(first)), places
+
+
+def as_index(ascending: NDArray[Any], origin: int = 0) -> NDArray[np.int64] | slice:
+    """Return an index for distinct sorted positions that count from ``origin``: a slice if they are consecutive."""
+    if len(ascending) and ascending[-1] - ascending[0] < len(ascending):
+        return slice(int(ascending[0]) - origin, int(ascending[-1]) - origin + 1)
+    return np.subtract(ascending, origin, dtype=np.int64)
+
+
 def first_places(values: NDArray[T]) -> tuple[NDArray[T], NDArray[np.int64]]:
     """Return the sorted distinct values of an integer array and the index of each one's first occurrence.
 

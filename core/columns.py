@@ -17,7 +17,7 @@ Null is ``None`` among Python values. Typed columns have a mask that is True for
 from __future__ import annotations
 
 import itertools
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from enum import IntEnum
 from functools import cached_property
 from itertools import repeat
@@ -27,6 +27,9 @@ from typing import Any, Final, Protocol, TypeAlias
 import numpy as np
 from numpy.typing import NDArray
 
+from .arrays import distinct_places
+from .cancellation import check_cancelled
+from .encoded_strings import Bytes, EncodedStrings
 from .packed_vectors import PACKABLE, Packed, pack
 from .temporal_columns import KINDS, TemporalColumn, concat_temporal, temporal_column
 from .values import NodeRef, PathRef, RelationshipRef, Value
@@ -283,6 +286,14 @@ class Dictionary(Protocol):
         """Return the string for each code. Codes must not be negative."""
         ...
 
+    def pieces(self, codes: NDArray[Any], as_bytes: bool) -> Iterator[EncodedStrings | list[str]]:
+        """Yield the strings of distinct ascending codes in order, in pieces of bounded size.
+
+        A piece with enough strings is encoded if it is stored so, or if the caller prefers it ``as_bytes``. Its spans
+        then ascend, and its text may be a view of a file.
+        """
+        ...
+
     def code(self, string: str) -> int:
         """Return the code of ``string``, or -1 if it is not in the dictionary."""
         ...
@@ -316,15 +327,29 @@ class StringColumn:
         return None if code < 0 else self.dictionary.string(code)
 
     def values(self) -> list[Value]:
-        codes = self.codes.tolist()
-        if len(codes) < _FEW_STRINGS:  # asking for all strings may decode all of them
-            return [None if c < 0 else self.dictionary.string(c) for c in codes]
+        if len(self.codes) < _FEW_STRINGS:  # asking for all strings may decode all of them
+            return [None if c < 0 else self.dictionary.string(c) for c in self.codes.tolist()]
         strings = self.dictionary.strings()
         if isinstance(strings, list):
-            return [None if c < 0 else strings[c] for c in codes]
+            return [None if c < 0 else strings[c] for c in self.codes.tolist()]
         # This dictionary decodes lazily. Fetch each string once, in code order for locality.
-        decoded: dict[int, Value] = {c: strings[c] for c in sorted(set(codes)) if c >= 0}
-        return list(map(decoded.get, codes))
+        codes, places = distinct_places(self.codes)
+        decoded: list[Value] = [None] if codes[0] < 0 else []
+        for piece in self.dictionary.pieces(codes[len(decoded) :], as_bytes=False):
+            decoded += piece if isinstance(piece, list) else piece.decoded()
+        return decoded if places is None else np.fromiter(decoded, object, len(decoded)).take(places).tolist()
+
+    def utf8(self) -> tuple[IntArray, Bytes]:
+        """Return the offsets and UTF-8 bytes of the rows as new arrays. A null is empty."""
+        if not len(self.codes):
+            return np.zeros(1, np.int64), np.zeros(0, np.uint8)
+        codes, places = distinct_places(self.codes)
+        parts = [EncodedStrings.of([""])] if codes[0] < 0 else []
+        for piece in self.dictionary.pieces(codes[len(parts) :], as_bytes=False):
+            check_cancelled()
+            parts.append(EncodedStrings.of(piece) if isinstance(piece, list) else piece)
+        packed = EncodedStrings.joined(parts)
+        return packed if places is None else EncodedStrings.at(*packed).take(places).packed()
 
     def take(self, positions: IntArray) -> Column:
         return StringColumn(self.codes.take(positions), self.dictionary)

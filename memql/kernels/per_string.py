@@ -6,7 +6,7 @@ statement ends, which is safe because codes never change.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from itertools import islice
 from typing import Any, Final, TypeAlias
 
@@ -218,6 +218,11 @@ class DerivedDictionary:
         """Return the string for each code."""
         strings = self._strings
         return [strings[code] for code in codes]
+
+    def pieces(self, codes: NDArray[Any], as_bytes: bool) -> Iterator[list[str]]:
+        """Yield the strings of the codes in pieces, which are never encoded."""
+        for start in range(0, len(codes), RUN_STRINGS):
+            yield self.decode(codes[start : start + RUN_STRINGS].tolist())
 
     def code(self, string: str) -> int:
         """Return the code of ``string``, or -1 if it is absent."""

@@ -10,16 +10,18 @@ import sys
 import threading
 import zlib
 from bisect import bisect_right
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from itertools import chain, compress, pairwise, repeat
 from typing import Any, Final, overload
 
 import numpy as np
 from numpy.typing import NDArray
 
+from memoradb.core.arrays import as_index
 from memoradb.core.builds import build_shared
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import IntArray, ListColumn
+from memoradb.core.encoded_strings import ENCODED_MIN, EncodedStrings
 from memoradb.core.footprint import ENTRY_BYTES
 from memoradb.core.pieces import HUGE, fair_step, slices, utf8
 
@@ -48,6 +50,9 @@ UNREAD_SHARE: Final = 8
 DECODED_AT_ONCE: Final = 1 << 10
 """Minimum number of strings in one such step, which takes about 0.5 ms."""
 
+COPIED_MIN: Final = PART // 4
+"""Number of a part's in-memory strings from which a search reads an encoded copy of the part."""
+
 WHOLE_MAX: Final = 1 << 10
 """Maximum number of strings for which a dictionary is decoded eagerly on load."""
 
@@ -63,17 +68,25 @@ def pack(strings: Sequence[str]) -> dict[str, NDArray[Any]]:
 
 def unpack(section: Section, start: int = 0, stop: int | None = None) -> list[str]:
     """Decode the strings ``[start:stop]`` of a section produced by ``pack``."""
-    bounds = section.arrays["offsets"][start : None if stop is None else stop + 1]
-    offsets, text = (bounds - bounds[0]).tolist(), section.arrays["text"][bounds[0] : bounds[-1]].tobytes()
-    if text.isascii():  # byte offsets equal character offsets, and decoding once is three times faster
-        whole = text.decode("ascii")
-        return [whole[a:b] for a, b in pairwise(offsets)]
-    return [text[a:b].decode("utf-8", "surrogatepass") for a, b in pairwise(offsets)]
+    return _encoded(section).take(slice(start, stop)).decoded()
+
+
+def _encoded(section: Section) -> EncodedStrings:
+    return EncodedStrings.at(section.arrays["offsets"], section.arrays["text"])
 
 
 def _starts(parts: Sequence[Section], count: int) -> list[int]:
     """Return the first code of each part, and then ``count``. A part records it if an earlier one is short."""
     return [*(part.metadata.get("first", number * PART) for number, part in enumerate(parts)), count]
+
+
+def stretches(codes: NDArray[Any], starts: Sequence[int], count_min: int) -> Iterator[tuple[int, int, int]]:
+    """Yield each part that has at least ``count_min`` of the ascending codes, with their range of positions."""
+    first = max(0, bisect_right(starts, int(codes[0])) - 1)
+    bounds = codes.searchsorted(np.array(starts[first : bisect_right(starts, int(codes[-1])) + 1], codes.dtype))
+    for part, (start, stop) in enumerate(pairwise(bounds.tolist()), first):
+        if stop - start >= count_min:
+            yield part, start, stop
 
 
 def _file_bytes(*parts: Section) -> int:
@@ -170,9 +183,10 @@ class PackedStrings(Sequence[str]):
                     return start + place
         return self.packed + self.fresh.index(string) if string in self.fresh else -1
 
-    def encoded(self) -> list[Mapping[str, NDArray[Any]]]:
-        """Return the arrays of the file-backed strings."""
-        return [part.arrays for part in self._parts]
+    def stretches(self, codes: NDArray[Any]) -> Iterator[tuple[int, EncodedStrings]]:
+        """For each file with many of the ascending codes, yield the position of the first, and their strings."""
+        for part, start, stop in stretches(codes, self._starts, ENCODED_MIN):
+            yield start, _encoded(self._parts[part]).take(as_index(codes[start:stop], self._starts[part]))
 
     def hashes(self) -> NDArray[np.uint32]:
         """Return the hashes of the file-backed strings."""
@@ -256,6 +270,8 @@ class StringDictionary:
         self._lookup: _Lookup | None = None
         self._building = threading.Lock()
         self.order = StringOrder()
+        self._copies: dict[int, EncodedStrings] = {}
+        """Parts of the in-memory strings that were searched as bytes, by their first code."""
         self._parts: Sequence[Section] = ()
         """The checkpoint sections of full parts."""
         self._starts = [0]
@@ -400,14 +416,42 @@ class StringDictionary:
     def _rank(self) -> None:
         self.order.extend(self)
 
-    def encoded(self, count: int) -> Iterator[Mapping[str, NDArray[Any]]]:
-        """Yield at least the first ``count`` strings in parts, as ``pack`` encodes them."""
-        strings, packed = self._strings, 0
+    def pieces(self, codes: NDArray[Any], as_bytes: bool) -> Iterator[EncodedStrings | list[str]]:
+        done = 0
+        for start, encoded in self._stretches(codes, as_bytes) if len(codes) >= ENCODED_MIN else ():
+            yield from self._decoded_pieces(codes[done:start])
+            yield encoded
+            done = start + len(encoded)
+        yield from self._decoded_pieces(codes[done:])
+
+    def _decoded_pieces(self, codes: NDArray[Any]) -> Iterator[list[str]]:
+        for start in range(0, len(codes), PART):
+            some, strings = codes[start : start + PART], self._strings
+            if isinstance(strings, list) and isinstance(index := as_index(some), slice):
+                yield strings[index]
+            else:
+                yield self.decode(some.tolist())
+
+    def _stretches(self, codes: NDArray[Any], as_bytes: bool) -> Iterator[tuple[int, EncodedStrings]]:
+        """Yield the stretches of the codes that are worth reading as bytes, each after its position."""
+        copies, strings, packed = self._copies, self._strings, 0
+        if isinstance(strings, _Unread) and not as_bytes:
+            strings = self._asked(strings, len(codes))
         if isinstance(strings, PackedStrings):
-            yield from strings.encoded()
+            yield from strings.stretches(codes)
             packed = strings.packed
-        for start in range(packed, count, PART):
-            yield pack(strings[start : min(start + PART, count)])
+        if not as_bytes or codes[-1] < packed:
+            return
+        starts = range(packed, len(strings) + PART, PART)
+        for part, start, stop in stretches(codes, starts, COPIED_MIN):
+            first = starts[part]
+            copy = copies.get(first)
+            if copy is None or first + len(copy) <= codes[stop - 1]:
+                some = strings[first : first + PART]
+                if sum(map(len, some)) > FILE_BYTES:
+                    continue
+                copy = copies[first] = EncodedStrings.of(some)
+            yield start, copy.take(as_index(codes[start:stop], first))
 
     # --- dump and load
 
@@ -458,14 +502,15 @@ class StringDictionary:
             return
         self._strings = PackedStrings(self._parts, self._starts, list(strings[self._starts[-1] :]))
         self.string_bytes = _bytes_of(self._strings)
-        self._lookup = None
+        self._lookup, self._copies = None, {}
 
     @property
     def memory_bytes(self) -> int:
         """Memory used by the in-memory strings and the lookup structures."""
         lookup = self._lookup
         hashes = 0 if lookup is None else ENTRY_BYTES * len(lookup.codes) + 8 * (len(self) - len(lookup.codes))
-        return self.string_bytes + hashes + self.order.ranks.nbytes
+        copies = sum(len(copy.text) + 16 * len(copy) for copy in list(self._copies.values()))
+        return self.string_bytes + hashes + copies + self.order.ranks.nbytes
 
 
 def _bytes_of(strings: Sequence[str]) -> int:

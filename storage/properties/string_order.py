@@ -1,12 +1,10 @@
 """The order of a dictionary's strings, which ORDER BY, comparisons and range indexes share.
 
-Codes never change, so an order of the first strings stays valid, and later strings are merged into it. UTF-8 sorts like
-code points, which lets many strings be sorted without decoding them.
+Codes never change, so an order of the first strings stays valid, and later strings are merged into it.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
 from operator import lt
 from typing import TYPE_CHECKING, Any, Final
 
@@ -15,7 +13,9 @@ from numpy.typing import DTypeLike, NDArray
 
 from memoradb.core.arrays import distinct
 from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import IntArray
+from memoradb.core.columns import IntArray, StringColumn
+from memoradb.core.encoded_order import DECODED_MAX, sorted_positions
+from memoradb.core.encoded_strings import EncodedStrings
 from memoradb.core.pieces import ITEMS, paced_sorted, slices
 
 from ..disk.derived import verified
@@ -26,12 +26,6 @@ if TYPE_CHECKING:
 
 SEARCHED_SHARE: Final = 32
 """New strings are placed by binary search if they are at most one in this many. Otherwise sorting all is faster."""
-
-DECODED_MAX: Final = 256
-"""Number of strings that Python sorts in about the fixed time of one pass over arrays."""
-
-_STEP_BYTES: Final = 7
-"""Bytes compared in one pass. The eighth byte of the key says how many of them the string has."""
 
 
 class StringOrder:
@@ -48,7 +42,7 @@ class StringOrder:
         codes = inverse(self.ranks) if stored is None else stored
         known, count = len(codes), len(dictionary)
         if (count - known) * SEARCHED_SHARE > known:
-            codes = _sorted(dictionary, np.concatenate([codes, np.arange(known, count)]))
+            codes = _sorted(dictionary, np.arange(count))
         elif count > known:
             new = _sorted_decoded(dictionary, np.arange(known, count))
             places = [_places(dictionary, codes, dictionary.decode(part)) for part in slices(new.tolist(), ITEMS)]
@@ -104,36 +98,7 @@ def _sorted_decoded(dictionary: StringDictionary, codes: IntArray) -> IntArray:
 
 
 def _sorted(dictionary: StringDictionary, codes: IntArray) -> IntArray:
-    """Sort a permutation of the first codes in place, by a radix sort from the left. Sorted stretches cost little."""
+    """Sort codes by their strings."""
     if len(codes) <= DECODED_MAX:
         return _sorted_decoded(dictionary, codes)
-    words, offsets = _words(dictionary.encoded(len(codes)))
-    tied, groups, depth = np.arange(len(codes)), np.zeros(len(codes), np.int64), 0
-    while len(tied) > DECODED_MAX:
-        check_cancelled()
-        unsorted = codes.take(tied)
-        starts = offsets.take(unsorted) + depth
-        lengths = np.minimum(offsets.take(unsorted + 1) - starts, _STEP_BYTES).astype(np.uint8)
-        beyond = 8 * (8 - lengths)
-        keys = words[starts] >> beyond << beyond | lengths
-        is_same_group = groups[1:] == groups[:-1]
-        if (is_same_group & (keys[1:] < keys[:-1])).any():
-            order = np.lexsort((keys, groups))
-            codes[tied], keys, lengths = unsorted.take(order), keys.take(order), lengths.take(order)
-        continues = np.append(False, is_same_group & (keys[1:] == keys[:-1]) & (lengths[1:] == _STEP_BYTES))
-        is_tied = continues | np.append(continues[1:], False)
-        tied, groups = tied.compress(is_tied), np.cumsum(~continues).compress(is_tied)
-        depth += _STEP_BYTES
-    codes[tied] = _sorted_decoded(dictionary, codes.take(tied))
-    return codes
-
-
-def _words(parts: Iterable[Mapping[str, NDArray[Any]]]) -> tuple[NDArray[Any], IntArray]:
-    """Join encoded strings. Return the eight bytes from each offset as a number, and the offsets of the strings."""
-    texts, offsets = list[NDArray[Any]](), [np.zeros(1, np.int64)]
-    for part in parts:
-        check_cancelled()
-        texts.append(part["text"])
-        offsets.append(part["offsets"][1:] + offsets[-1][-1])
-    text = np.concatenate([*texts, np.zeros(8, np.uint8)])
-    return np.ndarray((len(text) - 7,), ">u8", text, strides=(1,)), np.concatenate(offsets)
+    return codes.take(sorted_positions(EncodedStrings.at(*StringColumn(codes.astype(np.int32), dictionary).utf8())))

@@ -4,6 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from memoradb.core import encoded_order
 from memoradb.storage.properties import string_order
 from memoradb.storage.properties.dictionary import StringDictionary
 from memoradb.storage.properties.string_order import inverse
@@ -17,6 +18,7 @@ strings = st.lists(pieces, max_size=4).map("".join)
 def test_new_strings_are_merged_into_the_order_of_code_points(batches, decoded_max, searched_share):
     dictionary = StringDictionary()
     with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(encoded_order, "DECODED_MAX", decoded_max)
         patch.setattr(string_order, "DECODED_MAX", decoded_max)
         patch.setattr(string_order, "SEARCHED_SHARE", searched_share)
         for batch in batches:
