@@ -31,6 +31,7 @@ from .temporal_python import PythonLike
 from .values import Value
 
 _EPOCH_DATE: Final = python_datetime.date(1970, 1, 1)
+_EPOCH_ORDINAL: Final = _EPOCH_DATE.toordinal()
 _EPOCH: Final = python_datetime.datetime(1970, 1, 1)
 
 
@@ -431,17 +432,19 @@ def from_python(value: python_datetime.date | python_datetime.time | python_date
     if isinstance(value, python_datetime.timedelta):
         return as_duration(value)
     if isinstance(value, python_datetime.datetime):
-        days = (value.date() - _EPOCH_DATE).days
+        days = value.toordinal() - _EPOCH_ORDINAL
         ns = _python_time_ns(value)
         offset = value.utcoffset()
         if offset is None:
             return LocalDateTime(days, ns)
         seconds = int(offset.total_seconds())
+        if type(value.tzinfo) is python_datetime.timezone:  # a fixed offset
+            return DateTime(days, ns, seconds, None)
         # Normalise via the instant, because Python allows local times that fall into a daylight saving gap.
         moment = days * DAY_NS + ns - seconds * SECOND_NS
         return at_instant(moment, getattr(value.tzinfo, "key", None) or seconds)
     if isinstance(value, python_datetime.date):
-        return Date((value - _EPOCH_DATE).days)
+        return Date(value.toordinal() - _EPOCH_ORDINAL)
     offset = value.utcoffset()
     ns = _python_time_ns(value)
     return LocalTime(ns) if offset is None else Time(ns, int(offset.total_seconds()))

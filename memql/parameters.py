@@ -7,16 +7,16 @@ from __future__ import annotations
 
 import datetime
 from collections.abc import Collection, Mapping, Sequence, Set
-from itertools import chain
-from typing import Any
+from itertools import chain, filterfalse, islice, repeat
+from typing import Any, Final
 
 from memoradb.core import limits
 from memoradb.core.errors import ArithmeticOverflow, LimitError, ParameterMissing, TypeMismatch
 from memoradb.core.extras import import_extra
-from memoradb.core.pieces import ITEMS, fair_step, paced, slices, spend, text_pieces
+from memoradb.core.pieces import CHARACTERS, ITEMS, fair_step, paced, slices, spend, text_pieces
 from memoradb.core.spans import Span
 from memoradb.core.spatial import Point
-from memoradb.core.temporal import DateTime, from_python
+from memoradb.core.temporal import Date, DateTime, LocalDateTime, from_python
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Node, NodeRef, Path, PathRef, Relationship, Value
 
 from .types import Type
@@ -80,44 +80,127 @@ def normalise_parameters(parameters: Mapping[str, Any]) -> dict[str, Value]:
     return plain
 
 
-_PIECE = 4_096
-_SCALARS = frozenset((str, float, bool, int, type(None), DateTime))
+STEP_VALUES: Final = 4_096
+"""The number of values of one level that are converted between checks for cancellation."""
+
+JOINED_ITEMS_MAX: Final = 16 * ITEMS
+"""The maximum number of items of sibling lists or maps that are joined into one level."""
+
+_LONG_LIST: Final = 64
+"""The mean length above which lists, such as embeddings, are converted one by one, which saves a copy."""
+
+_SMALL_MAP: Final = 8
+"""The entries of a map up to which a loop is faster than grouping its values by type."""
+
+_UNLOCATED: Final = "A value"
+"""Stands for the path of a value until the conversion has failed. Building paths takes longer than converting."""
+
+_UNCHANGED: Final = frozenset((float, bool, bytes, type(None), Date, DateTime, LocalDateTime))
 _PANDAS_NULLS = frozenset(("NaTType", "NAType"))
 """The types of ``pandas.NaT`` and ``pandas.NA``, by name, since pandas is optional and slow to import."""
 
 
-def _is_plain(values: Collection[Any]) -> bool:
-    """Return whether all values are scalars that need no conversion; a fast path for typical UNWIND lists."""
+def normalise(value: Any, where: str = "value") -> Value:
+    """Convert a Python value to an engine value: tuples to lists, numpy and datetime values to MemQL types.
+
+    Args:
+        value: the value passed by the client.
+        where: its name, with which the path in an error message begins.
+    """
+    try:
+        return _value(value, _UNLOCATED, 0)
+    except (TypeMismatch, ArithmeticOverflow, LimitError) as error:
+        unlocated = error
+    _value(value, where, 0)  # goes value by value, and raises at the first invalid one
+    raise unlocated  # a stream of rows can be read only once
+
+
+def _level(values: Sequence[Any], depth: int) -> Sequence[Value]:
+    """Convert values of the same depth, those of one type together. Return ``values`` itself if nothing changes."""
+    if len(values) > STEP_VALUES:
+        return _in_steps(values, depth)
+    spend(len(values) + 16)
     kinds = set(map(type, values))
-    if not kinds <= _SCALARS:
-        return False
-    if str in kinds and not all(map(str.isascii, (v for v in values if type(v) is str))):
-        return False
-    if int not in kinds:
-        return True
-    numbers = values if len(kinds) == 1 else [v for v in values if type(v) is int]
-    return min(numbers) >= INTEGER_MIN and max(numbers) <= INTEGER_MAX
+    made = values
+    for kind in kinds:
+        if kind in _UNCHANGED:
+            continue
+        same = values if len(kinds) == 1 else [value for value in values if type(value) is kind]
+        if kind is int and min(same) >= INTEGER_MIN and max(same) <= INTEGER_MAX:
+            continue
+        if kind is str:
+            if not all(map(str.isascii, same)):
+                _check_texts(same)
+            continue
+        converted = _of_one_type(kind, same, depth)
+        if same is values:
+            return converted
+        replacements = iter(converted)
+        made = [next(replacements) if type(given) is kind else kept for given, kept in zip(values, made, strict=True)]
+    return made
 
 
-def _plain_rows(rows: Sequence[Any]) -> bool:
-    """Return whether all rows are dicts with ASCII keys and plain scalars; a fast path for typical UNWIND rows."""
-    if set(map(type, rows)) != {dict}:
-        return False
-    if (entries := sum(map(len, rows))) > 16 * ITEMS:
-        return False
-    spend(entries)
-    names = set(chain.from_iterable(rows))
-    if not all(type(name) is str and name.isascii() for name in names):
-        return False
-    return _is_plain(list(chain.from_iterable(map(dict.values, rows))))
+def _in_steps(values: Sequence[Any], depth: int) -> Sequence[Value]:
+    made: list[Value] = []
+    is_changed = False
+    for some in slices(values, fair_step(STEP_VALUES)):
+        converted = _level(some, depth)
+        is_changed |= converted is not some
+        made += converted
+    return made if is_changed else values
 
 
-def _plain_lists(rows: Sequence[Any]) -> bool:
-    """Return whether all rows are lists of plain scalars, the other usual form of UNWIND rows."""
-    if set(map(type, rows)) != {list} or (entries := sum(map(len, rows))) > 16 * ITEMS:
-        return False
-    spend(entries)
-    return _is_plain(list(chain.from_iterable(rows)))
+def _of_one_type(kind: type, values: Sequence[Any], depth: int) -> list[Value]:
+    """Convert values of one type. The items of lists or maps form the next level."""
+    if kind is datetime.datetime or kind is datetime.date:
+        return list(map(from_python, values))
+    if kind in (dict, list, tuple) and len(values) > 1 and depth <= limits.VALUE_DEPTH_MAX:
+        count = sum(map(len, values))
+        if kind is dict and count <= JOINED_ITEMS_MAX:
+            return _maps(values, depth)
+        if count <= min(JOINED_ITEMS_MAX, _LONG_LIST * len(values)):
+            return _lists(values, depth)
+    return [_value(value, _UNLOCATED, depth) for value in values]
+
+
+def _lists(lists: Sequence[Any], depth: int) -> list[Value]:
+    items = list(chain.from_iterable(lists))
+    converted = _level(items, depth + 1)
+    if converted is items:
+        return list(map(list, lists))
+    return list(map(list, map(islice, repeat(iter(converted)), map(len, lists))))
+
+
+def _maps(maps: Sequence[Any], depth: int) -> list[Value]:
+    _check_keys(set(chain.from_iterable(maps)), _UNLOCATED)
+    items = list(chain.from_iterable(map(dict.values, maps)))
+    converted = _level(items, depth + 1)
+    if converted is items:
+        return list(map(dict.copy, maps))
+    return list(map(dict, map(zip, maps, repeat(iter(converted)))))  # each map takes a value for each of its keys
+
+
+def _check_texts(texts: Sequence[str]) -> None:
+    others = list(filterfalse(str.isascii, texts))
+    if sum(map(len, others)) <= CHARACTERS:
+        others = ["".join(others)]
+    for text in others:
+        _text(text, _UNLOCATED)
+
+
+def _check_keys(keys: Collection[Any], where: str) -> None:
+    try:
+        if len(keys) <= ITEMS and all(map(str.isascii, keys)):
+            return
+    except TypeError:
+        pass  # the loop names the type
+    for key in paced(keys):
+        if not isinstance(key, str):
+            raise TypeMismatch(
+                f"{where} has a map key that is no string but a Python {type(key).__name__}.",
+                detail="InvalidParameterType",
+            )
+        _text(key, f"A key of {where}")
 
 
 def _text(value: str, where: str) -> str:
@@ -138,61 +221,48 @@ def _text(value: str, where: str) -> str:
     return value
 
 
-def _items(values: Sequence[Any], first: int, where: str, depth: int) -> list[Value]:
-    """Normalise the elements of a list from position ``first`` on."""
-    spend(len(values) + 16)
-    if _is_plain(values):
-        return list(values)
-    if depth < limits.VALUE_DEPTH_MAX and _plain_rows(values):
-        return list(map(dict.copy, values))
-    if depth < limits.VALUE_DEPTH_MAX and _plain_lists(values):
-        return list(map(list.copy, values))
-    return [normalise(v, f"{where}[{i}]", depth + 1) for i, v in enumerate(values, first)]
+def _items(given: Sequence[Any], where: str, depth: int) -> list[Value]:
+    """Convert a list or tuple."""
+    if where is not _UNLOCATED:
+        return [_value(value, f"{where}[{i}]", depth + 1) for i, value in enumerate(paced(given))]
+    if len(given) <= STEP_VALUES:
+        return list(_level(given, depth + 1))
+    made: list[Value] = []
+    for some in slices(given, fair_step(STEP_VALUES)):  # the copy is made in steps too
+        made += _level(some, depth + 1)
+    return made
 
 
 def _entries(given: Mapping[Any, Any], where: str, depth: int) -> dict[str, Value]:
-    """Normalise the keys and values of a map."""
-    spend(len(given) + 16)
-    if len(given) > ITEMS or set(map(type, given)) != {str} or not all(map(str.isascii, given)):
-        for key in paced(given):
-            if not isinstance(key, str):
-                raise TypeMismatch(
-                    f"{where} has a map key that is no string but a Python {type(key).__name__}.",
-                    detail="InvalidParameterType",
-                )
-            _text(key, f"A key of {where}")
-    elif type(given) is dict and _is_plain(given.values()):
-        return dict(given)
+    """Convert a map."""
+    _check_keys(given, where)
+    if where is _UNLOCATED and type(given) is dict and _SMALL_MAP < len(given) <= ITEMS:
+        items = list(given.values())
+        converted = _level(items, depth + 1)
+        return given.copy() if converted is items else dict(zip(given, converted, strict=True))
     made: dict[str, Value] = {}
     for key, value in paced(given.items()):
-        is_plain = type(value) is str and value.isascii()
-        made[key] = value if is_plain else normalise(value, f"{where}.{key[:200]}", depth + 1)
+        made[key] = _value(value, where if where is _UNLOCATED else f"{where}.{key[:200]}", depth + 1)
     return made
 
 
 def _from_numpy(value: Any, where: str, depth: int) -> Value:
     """Convert a NumPy array or scalar. Vectors of floats need no checks, and a matrix is converted row by row."""
     if value.ndim and value.dtype.char in "efd":
-        if value.ndim == 1 and len(value) <= _PIECE:
+        if value.ndim == 1 and len(value) <= ITEMS:
             spend(len(value) + 16)
             return value.tolist()
         if value.ndim == 2 and depth < limits.VALUE_DEPTH_MAX:
             return [_from_numpy(row, where, depth + 1) for row in value.__array__()]
-    return normalise(value.tolist(), where, depth)
+    return _value(value.tolist(), where, depth)
 
 
-def normalise(value: Any, where: str = "value", depth: int = 0) -> Value:
-    """Convert a Python value to an engine value: tuples to lists, numpy and datetime values to MemQL types.
-
-    Args:
-        value: the value passed by the client.
-        where: its path, for error messages.
-        depth: the number of enclosing lists and maps.
-    """
+def _value(value: Any, where: str, depth: int) -> Value:
+    """Convert one value. ``where`` is its path or ``_UNLOCATED``, and ``depth`` counts the lists and maps around it."""
     kind = type(value)
     if kind is str:
-        return _text(value, where)
-    if kind is float or kind is bool or value is None or kind is bytes:
+        return value if value.isascii() else _text(value, where)
+    if kind in _UNCHANGED:
         return value
     if kind is int:
         if not INTEGER_MIN <= value <= INTEGER_MAX:
@@ -206,18 +276,15 @@ def normalise(value: Any, where: str = "value", depth: int = 0) -> Value:
             value=limits.VALUE_DEPTH_MAX,
             hint="A list that holds itself has no end either.",
         )
-    if isinstance(value, (list, tuple)):
-        if len(value) <= _PIECE:
-            return _items(value, 0, where, depth)
-        made: list[Value] = []
-        for some in slices(value, fair_step(_PIECE)):
-            made += _items(some, len(made), where, depth)
-        return made
+    if kind is dict:
+        return _entries(value, where, depth)
+    if kind is list or isinstance(value, (list, tuple)):
+        return _items(value, where, depth)
     if kind.__name__ in _PANDAS_NULLS and kind.__module__.startswith("pandas"):  # before dates, since NaT is one
         return None
     if isinstance(value, (datetime.date, datetime.time, datetime.timedelta)):
         return from_python(value)
-    if kind is dict or isinstance(value, Mapping):
+    if isinstance(value, Mapping):
         return _entries(value, where, depth)
     if kind is Point:  # its constructor also accepts a list
         return Point(value.srid, tuple(value.coordinates))
@@ -236,17 +303,17 @@ def normalise(value: Any, where: str = "value", depth: int = 0) -> Value:
         plain = (
             int(value) if isinstance(value, int) else float(value) if isinstance(value, float) else str.__str__(value)
         )
-        return normalise(plain, where, depth)
+        return _value(plain, where, depth)
     if isinstance(value, (bytearray, memoryview)):
         return bytes(value)
     if isinstance(value, (set, frozenset)):
         from memoradb.core.semantics import order_key
 
-        return sorted((normalise(v, where, depth + 1) for v in value), key=order_key)
+        return sorted((_value(v, where, depth + 1) for v in value), key=order_key)
     if kind.__module__.startswith("pyarrow") and (as_py := getattr(value, "as_py", None)):  # an item of an Arrow array
-        return normalise(_cell(as_py()), where, depth)
+        return _value(_cell(as_py()), where, depth)
     if (rows := _frame_rows(value, where)) is not None:
-        return normalise(rows, where, depth)
+        return _value(rows, where, depth)
     raise TypeMismatch(
         f"{where} is a Python {kind.__name__}, which MemQL has no type for.",
         hint=f"Convert it first: {_CONVERSIONS.get(kind.__name__, 'str(value)')}.",

@@ -40,7 +40,7 @@ def as_column(values: Sequence[Value], name: str) -> Column:
     if type(values) is np.ndarray and values.ndim == 2 and values.dtype.char in "efd":
         if lists := float_lists(values):
             return lists
-    return lift([normalise(v, f"{name}[{i}]") for i, v in enumerate(values)])
+    return lift(normalise(list(values), name))
 
 
 def as_ids(ids: Sequence[int], which: str) -> IntArray:
