@@ -34,7 +34,7 @@ from memoradb.core.limits import BATCH_ROWS, GROUPING_ROWS_MIN, SORT_RUN_ROWS
 from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
 from memoradb.core.values import Value
 
-from .grouping import ROOM_MAX, LongLists, dense_room, group_rows, row_keys
+from .grouping import ROOM_MAX, LongLists, dense_room, keyed_groups, row_keys
 from .integer_table import IntegerTable
 from .wide_keys import WideKeys
 
@@ -219,18 +219,13 @@ class GroupNumbers:
             return self._assign_packed(packed)
         if (found := self._assign_wide(columns, row, length)) is not None:
             return found
-        codes, first = self._group_rows(columns, row, length)
-        numbers = np.empty(len(first), np.int64)
-        fresh: list[int] = []
-        for i, key in enumerate(weighed(row_keys(columns, first, row, self._lists.key))):
-            number = self._numbers.get(key)
-            if number is None:
-                number = self._numbers[key] = self.count
-                self.count += 1
-                fresh.append(i)
-            numbers[i] = number
-        positions = first.take(np.array(fresh, np.int64))
-        if fresh:
+        codes, first, keys = self._keyed_groups(columns, row, length)
+        table = self._numbers
+        numbers = np.array([table.setdefault(key, len(table)) for key in weighed(keys)], np.int64)
+        # A new number first occurs where it is the largest so far.
+        positions = first.take(np.maximum.accumulate(numbers).searchsorted(np.arange(self.count, len(table))))
+        if len(positions):
+            self.count = len(table)
             self._keep([c.take(positions) for c in columns], None if row is None else row.take(positions))
         return numbers.take(codes), positions
 
@@ -246,8 +241,8 @@ class GroupNumbers:
             if (found := self._wide.find(columns, row)) is not None:
                 return found
             self._leave_wide()
-        codes, first = self._group_rows(columns, row, length)
-        known = [self._numbers.get(key, -1) for key in row_keys(columns, first, row, self._lists.key)]
+        codes, _, keys = self._keyed_groups(columns, row, length)
+        known = [self._numbers.get(key, -1) for key in keys]
         return np.array(known, np.int64).take(codes)
 
     def _assign_wide(
@@ -280,9 +275,11 @@ class GroupNumbers:
             keys = row_keys(columns, positions, row, self._lists.key)
             self._numbers.update(zip(keys, positions.tolist(), strict=True))
 
-    def _group_rows(self, columns: Sequence[Column], row: IntArray | None, length: int) -> tuple[IntArray, IntArray]:
+    def _keyed_groups(
+        self, columns: Sequence[Column], row: IntArray | None, length: int
+    ) -> tuple[IntArray, IntArray, list[tuple[Any, ...]]]:
         self._lists.next_batch()
-        return group_rows(columns, row, length, self._lists.key)
+        return keyed_groups(columns, row, length, self._lists.key)
 
     def _keep(self, columns: list[Column], rows: IntArray | None) -> None:
         self._kept.append(columns)

@@ -7,7 +7,7 @@ grouped with a direct-address array if the key space is not much larger than the
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from itertools import chain
 from operator import ne
 from typing import Any, Final
@@ -123,8 +123,14 @@ def sequence_words(column: Column) -> tuple[object, list[IntArray]] | None:
     return form, words
 
 
-def column_codes(column: Column, key: Callable[[Value], Any] = equivalence_key) -> IntArray:
+def column_codes(column: Column) -> IntArray:
     """Return one integer per row, such that two rows get the same integer only if their values are equivalent."""
+    codes = _encoded_codes(column)
+    return _keyed_codes(column, equivalence_key)[0] if codes is None else codes
+
+
+def _encoded_codes(column: Column) -> IntArray | None:
+    """Implement ``column_codes`` on a column's arrays, or return None if it needs the values."""
     if isinstance(column, ConstantColumn):
         return np.zeros(len(column), np.int64)
     if isinstance(column, StringColumn):
@@ -141,17 +147,22 @@ def column_codes(column: Column, key: Callable[[Value], Any] = equivalence_key) 
         return _temporal_ranks(column)
     if len(column) >= GROUPING_ROWS_MIN and (encoded := sequence_words(column)) is not None:
         return combined_codes(encoded[1], len(column))[0]
+    return None
+
+
+def _keyed_codes(column: Column, key: Callable[[Value], Any]) -> tuple[IntArray, list[Any]]:
+    """Implement ``column_codes`` on a column's values. Also return the key of each code."""
     codes: dict[Any, int] = {}
     values = column.values()
     if _CONTAINERS.isdisjoint(map(type, values)):
         found = (codes.setdefault(equivalence_key(v), len(codes)) for v in weighed(values))
-        return np.fromiter(found, np.int64, len(values))
+        return np.fromiter(found, np.int64, len(values)), list(codes)
     # Rows that repeat a list share one object, whose items are read once.
     _, first, which = np.unique(np.fromiter(map(id, values), np.uint64, len(values)), True, True)
     order = first.argsort()
     own = np.empty(len(first), np.int64)
     own[order] = [codes.setdefault(key(v), len(codes)) for v in weighed([values[i] for i in first[order].tolist()])]
-    return own.take(which)
+    return own.take(which), list(codes)
 
 
 def dense_ranks(codes: IntArray) -> tuple[IntArray, int]:
@@ -211,13 +222,11 @@ def firsts(codes: IntArray, room: int) -> IntArray:
     return first
 
 
-def group_rows(
-    columns: Sequence[Column], row: IntArray | None, length: int, key: Callable[[Value], Any] = equivalence_key
-) -> tuple[IntArray, IntArray]:
+def group_rows(columns: Sequence[Column], row: IntArray | None, length: int) -> tuple[IntArray, IntArray]:
     """Return each row's group and each group's first row. Groups are numbered in order of first appearance."""
     if not length:
         return np.zeros(0, np.int64), np.zeros(0, np.int64)
-    parts = [column_codes(c, key) for c in columns]
+    parts = [column_codes(c) for c in columns]
     if row is not None:
         parts.insert(0, row)
     return numbered(firsts(*combined_codes(parts, length)))
@@ -278,8 +287,40 @@ def row_keys(
 ) -> list[tuple[Any, ...]]:
     """Return hashable keys for the rows at ``positions``. Equivalent rows have equal keys across batches."""
     lists: list[list[Any]] = [] if row is None else [row.take(positions).tolist()]
-    lists.extend(list(map(key, weighed(c.take(positions).values()))) for c in columns)
+    lists.extend(_keys(column.take(positions), key) for column in columns)
     return list(zip(*lists, strict=True)) if lists else [()] * len(positions)
+
+
+def _keys(column: Column, key: Callable[[Value], Any]) -> list[Any]:
+    if isinstance(column, TypedColumn) and column.kind == Kind.INTEGER and column.mask is None:
+        return column.values()  # an integer is its own key
+    return list(map(key, weighed(column.values())))
+
+
+def keyed_groups(
+    columns: Sequence[Column], row: IntArray | None, length: int, key: Callable[[Value], Any]
+) -> tuple[IntArray, IntArray, list[tuple[Any, ...]]]:
+    """Return ``group_rows`` and the groups' ``row_keys``, computing the key of each value only once.
+
+    A few rows of encoded scalars each form a group, since their keys cost less than grouping them.
+    """
+    if not length or (length < GROUPING_ROWS_MIN and all(isinstance(c, TypedColumn | StringColumn) for c in columns)):
+        each = np.arange(length)
+        return each, each, row_keys(columns, each, row, key)
+    if row is not None:
+        columns = [TypedColumn(Kind.INTEGER, row), *columns]
+    parts: list[tuple[IntArray, list[Any] | None]] = []
+    for column in columns:
+        codes = _encoded_codes(column)
+        parts.append(_keyed_codes(column, key) if codes is None else (codes, None))
+    groups, first = numbered(firsts(*combined_codes([codes for codes, _ in parts], length)))
+    lists: list[Iterable[Any]] = []
+    for column, (codes, known) in zip(columns, parts, strict=True):
+        if known is None:
+            lists.append(_keys(column.take(first), key))
+        else:
+            lists.append(map(known.__getitem__, codes.take(first).tolist()))
+    return groups, first, list(zip(*lists, strict=True)) if lists else [()]
 
 
 # --- order ------------------------------------------------------------------

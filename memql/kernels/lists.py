@@ -30,6 +30,7 @@ from memoradb.core.columns import (
 from memoradb.core.errors import TypeMismatch
 from memoradb.core.footprint import column_bytes
 from memoradb.core.lazy_columns import MapColumn
+from memoradb.core.limits import GROUPING_ROWS_MIN
 from memoradb.core.pieces import ITEMS, paced
 from memoradb.core.semantics import type_name
 from memoradb.core.values import Value
@@ -57,9 +58,21 @@ def list_of(items: tuple[Evaluator, ...]) -> Evaluator:
         columns = [i(batch, context) for i in paced(items)]
         if all(isinstance(c, ConstantColumn) for c in columns):
             return ConstantColumn([c.value for c in columns if isinstance(c, ConstantColumn)], batch.length)
+        if batch.length >= GROUPING_ROWS_MIN and (elements := _of_elements(columns)) is not None:
+            return elements
         return _per_row(columns, batch.length, list)
 
     return evaluate
+
+
+def _of_elements(columns: list[Column]) -> Column | None:
+    """Keep a short list of nodes or of relationships in arrays, as ``nodes(p)`` is."""
+    for kind in (Kind.NODE, Kind.RELATIONSHIP):
+        slots = [c.data for c in columns if isinstance(c, TypedColumn) and c.kind == kind and c.mask is None]
+        if len(slots) == len(columns) <= SHORT_LIST:
+            items = np.column_stack(slots).ravel()
+            return RaggedColumn(np.arange(0, len(items) + 1, len(slots)), TypedColumn(kind, items))
+    return None
 
 
 def _per_row(columns: list[Column], length: int, make: Callable[[tuple[Value, ...]], Value]) -> Column:
