@@ -178,7 +178,12 @@ class Guarded(Snapshot):
         return slots.compress(~contained(slots, self._hidden_in(name)))
 
     def index_seek(self, name: str, values: Sequence[Value]) -> tuple[IntArray, IntArray]:
-        owners, slots = self._plain.index_seek(name, values)
+        return self._visible_pairs(name, *self._plain.index_seek(name, values))
+
+    def index_seek_rows(self, name: str, columns: Sequence[Sequence[Value]]) -> tuple[IntArray, IntArray]:
+        return self._visible_pairs(name, *self._plain.index_seek_rows(name, columns))
+
+    def _visible_pairs(self, name: str, owners: IntArray, slots: IntArray) -> tuple[IntArray, IntArray]:
         kept = ~contained(slots, self._hidden_in(name))
         return owners.compress(kept), slots.compress(kept)
 

@@ -605,6 +605,10 @@ class GraphView(Protocol):
         """
         ...
 
+    def index_seek_rows(self, name: str, columns: Sequence[Sequence[Value]]) -> tuple[IntArray, IntArray]:
+        """Like ``index_seek``, for a composite index: ``columns`` has the values of its leading keys."""
+        ...
+
     def index_find(self, name: str, value: Value) -> Sequence[int]:
         """Look up a single value like ``index_seek``. Do not modify the result."""
         ...

@@ -25,6 +25,8 @@ class Costs(Struct, frozen=True, kw_only=True):
     """Testing one node for a label."""
     seek_ns: float = 2_000.0
     """One equality lookup in a range index."""
+    search_ns: float = 100_000.0
+    """One lookup in a composite index that cannot run in a batch, such as an equality with a range."""
     range_row_ns: float = 30.0
     """One hit of a range lookup, including its recheck."""
     text_row_ns: float = 100.0

@@ -15,20 +15,22 @@ from numpy.typing import NDArray
 from pyroaring import BitMap
 
 from memoradb.core.array_sets import is_in
-from memoradb.core.arrays import distinct
+from memoradb.core.arrays import distinct, distinct_pairs
 from memoradb.core.columns import Column, ConstantColumn, IntArray, Kind, ListColumn, StringColumn, TypedColumn
 from memoradb.core.footprint import NUMBER_BYTES
 from memoradb.core.pieces import checked
 from memoradb.core.semantics import equivalence_key, is_equal_to_itself, order_key
 from memoradb.core.values import Value
 
+from ..graph.bitmaps import contained
 from ..view import IndexDefinition
 from .composite_run import CompositeRun, run_of_rows
 from .condition import Condition, Keys
-from .frozen import FROZEN_ROWS_MIN
+from .frozen import FROZEN_ROWS_MIN, TOGETHER_MIN
 from .interval import EVERYTHING, Cut, Interval
 from .ordered import OrderedIndex
-from .postings import Postings, listed
+from .postings import Postings, listed, pairs_of
+from .prefix_table import PrefixTable
 
 Key = tuple[Any, ...]
 """A tuple with one equivalence key per indexed property."""
@@ -41,6 +43,7 @@ class CompositeIndex(OrderedIndex):
         super().__init__(definition)
         self._run: CompositeRun | None = None
         self._entries = Postings(_order_keys)
+        self._prefixes = [PrefixTable(self._entries, width) for width in range(1, len(definition.keys))]
         self._elements = 0
 
     def __len__(self) -> int:
@@ -57,6 +60,7 @@ class CompositeIndex(OrderedIndex):
         """Estimated memory use in bytes, excluding strings, which are shared with the columns."""
         run, entries = self._run, self._entries
         keys = NUMBER_BYTES * len(self.definition.keys) * (len(entries.held) + len(entries.values))
+        keys += sum(table.memory_bytes for table in self._prefixes)
         return super().memory_bytes + keys + entries.memory_bytes + (0 if run is None else run.memory_bytes)
 
     # --- changes
@@ -139,17 +143,30 @@ class CompositeIndex(OrderedIndex):
     def seek(self, values: Sequence[Value], position: int) -> list[int]:
         """Return the candidate slots with the given values, ascending. Null and NaN match nothing."""
         self.settle()
-        if not all(map(is_equal_to_itself, values)):
+        if (key := _sought_key(values)) is None:
             return []
-        try:
-            held = self._entries.held.get(key_of(values))
-        except TypeError:
-            return []  # an unstorable value cannot be in the index
-        found = listed(held)
+        found = listed(self._entries.held.get(key))
         if self._run is not None and (frozen := self._run.find(values)):
             found = sorted({*found, *frozen}) if found else frozen
         gone = self.removals.since(position)
         return sorted({*found, *gone}) if gone else found
+
+    def seek_all(self, columns: Sequence[Sequence[Value]]) -> tuple[IntArray, IntArray]:
+        """Return the (row, slot) pairs whose latest leading values equal a row of ``columns``, in any order."""
+        self.settle()
+        owners, slots = (np.array(found, np.int64) for found in self._held_all(columns))
+        if self._run is None:
+            return owners, slots
+        in_run, of_run = self._run.find_all(columns)
+        return np.concatenate([in_run, owners]), np.concatenate([of_run, slots])
+
+    def _held_all(self, columns: Sequence[Sequence[Value]]) -> tuple[list[int], list[int]]:
+        if not self._entries.held:
+            return [], []
+        keys = sought_keys(columns)
+        if len(columns) < len(self.definition.keys):
+            return pairs_of(self._prefixes[len(columns) - 1].find(keys))
+        return pairs_of(enumerate(map(self._entries.held.get, keys)))
 
     def is_exact(self, condition: Condition) -> bool:
         return isinstance(condition, Keys) and len(condition.equal) == len(self.definition.keys)
@@ -157,6 +174,8 @@ class CompositeIndex(OrderedIndex):
     def lacks(self, keys: Sequence[Key]) -> bool:
         """Return whether the index contains none of ``keys``."""
         self.settle()
+        if len(keys) >= TOGETHER_MIN:
+            return not len(self.seek_all(list(zip(*keys, strict=True)))[1])
         if self._run is not None and any(map(self._run.find, keys)):
             return False
         return self._entries.held.keys().isdisjoint(keys)
@@ -169,7 +188,10 @@ class CompositeIndex(OrderedIndex):
             return np.array(self.seek(condition.equal, position), np.int64)
         if not all(map(is_equal_to_itself, condition.equal)):
             return np.zeros(0, np.int64)
-        found = self._entries.within(_interval(condition))
+        if condition.has_next or not condition.equal:
+            found = self._entries.within(_interval(condition))
+        else:
+            found = np.array(self._held_all([[value] for value in condition.equal])[1], np.int64)
         frozen = np.zeros(0, np.int64) if self._run is None else self._run.candidates(condition)
         removed = self.removals.since(position)  # read last: the writer records a removal before making it
         return distinct(np.concatenate([frozen, found, np.array(removed, np.int64)]))
@@ -187,6 +209,30 @@ def key_of(values: Sequence[Value]) -> Key:
 
 
 _OWN_KEYS: Final = frozenset((int, str))
+
+
+def sought_keys(columns: Sequence[Sequence[Value]]) -> list[Key | None]:
+    """Return the dictionary key of each row, or None if it can equal no entry."""
+    rows = zip(*columns, strict=True)
+    if all(_OWN_KEYS.issuperset(map(type, column)) for column in columns):
+        return list(rows)
+    return list(map(_sought_key, rows))
+
+
+def _sought_key(values: Sequence[Value]) -> Key | None:
+    try:
+        return key_of(values) if all(map(is_equal_to_itself, values)) else None
+    except TypeError:
+        return None  # an unstorable value cannot be in the index
+
+
+def with_changes(
+    known: tuple[IntArray, IntArray], changed: BitMap, current: tuple[IntArray, IntArray]
+) -> tuple[IntArray, IntArray]:
+    """Replace the (row, slot) pairs of the ``changed`` slots by the ``current`` ones, and sort all."""
+    kept = ~contained(known[1], changed)
+    rows, slots = (np.concatenate([old.compress(kept), new]) for old, new in zip(known, current, strict=True))
+    return distinct_pairs(rows, slots)
 
 
 def is_own_key(column: Column) -> bool:

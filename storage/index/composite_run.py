@@ -17,14 +17,15 @@ import numpy as np
 from numpy.typing import NDArray
 from pyroaring import BitMap
 
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import BoolArray, Column, IntArray, Kind, StringColumn, TypedColumn
 from memoradb.core.footprint import array_bytes
 from memoradb.core.temporal_columns import TemporalColumn
-from memoradb.core.values import Value
+from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Value
 
 from ..properties.string_order import inverse
 from .condition import Keys
-from .frozen import CommonValues, are_gone
+from .frozen import TOGETHER_MIN, CommonValues, are_gone
 from .ordered import sorted_rows
 from .run_keys import NUMBERS, Coding, keys_of
 
@@ -51,6 +52,16 @@ class _Numbers:
     def number(self, value: Value) -> Any:
         """Return the stored form of ``value``, or None if it cannot occur in this column."""
         return self._coding.key(value) if type(value) in self._coding.types and value == value else None
+
+    def numbers(self, values: Sequence[Value]) -> tuple[NDArray[Any], BoolArray]:
+        """Return the stored form of each value, and a mask of the values that can occur in this column."""
+        stored = float if self.keys.dtype.kind == "f" else int
+        dtype = np.float64 if stored is float else np.int64
+        if self._coding is NUMBERS and set(map(type, values)) == {stored}:
+            keys = np.array(values, dtype)
+            return keys, keys == keys
+        exact = [_converted(key, stored) for key in map(self.number, values)]
+        return np.array([key or 0 for key in exact], dtype), np.array([key is not None for key in exact], np.bool_)
 
     def between(self, condition: Keys, within: Stretch) -> Stretch:
         """Narrow the row range ``within`` to the rows that satisfy the condition's range or prefix."""
@@ -91,6 +102,12 @@ class _Strings(_Numbers):
     def number(self, value: Value) -> int | None:
         code = self._dictionary.code(value) if type(value) is str else -1
         return self._ranks.item(code) if 0 <= code < len(self._ranks) else None
+
+    def numbers(self, values: Sequence[Value]) -> tuple[NDArray[Any], BoolArray]:
+        strings = [value if type(value) is str else None for value in values]
+        known = {string: -1 if string is None else self._dictionary.code(string) for string in dict.fromkeys(strings)}
+        codes = np.fromiter(map(known.__getitem__, strings), np.int64, len(strings))
+        return self._ranks.take(codes, mode="clip"), (codes >= 0) & (codes < len(self._ranks))
 
     def between(self, condition: Keys, within: Stretch) -> Stretch:
         low, high, prefix = condition.low, condition.high, condition.prefix
@@ -160,6 +177,40 @@ class CompositeRun:
         found: list[int] = self.slots[start:stop].tolist()
         return [slot for slot in found if slot not in self.gone] if self.gone else found
 
+    def find_all(self, columns: Sequence[Sequence[Value]]) -> tuple[IntArray, IntArray]:
+        """Return the (row, slot) pairs of the live rows whose leading keys equal a row of ``columns``."""
+        count = len(columns[0])
+        if count < TOGETHER_MIN:
+            rows = zip(*columns, strict=True)
+            stretches = [(0, 0) if None in row else self.equal(row) for row in rows]
+            starts, stops = np.array(stretches, np.int64).reshape(count, 2).T
+        else:
+            starts, stops = self._stretches(columns)
+        lengths = stops - starts
+        owners = np.repeat(np.arange(count), lengths)
+        slots = self.slots.take(np.arange(len(owners)) + (stops - lengths.cumsum()).take(owners)).astype(np.int64)
+        if not self.gone:
+            return owners, slots
+        live = ~are_gone(slots, self.gone)
+        return owners.compress(live), slots.compress(live)
+
+    def _stretches(self, columns: Sequence[Sequence[Value]]) -> tuple[IntArray, IntArray]:
+        """Return the starts and stops of ``equal`` for many rows. Null matches nothing."""
+        first = self._parts[0]
+        keys, occurs = first.numbers(columns[0])
+        keys = keys.astype(first.keys.dtype)  # or NumPy would convert the whole run
+        starts = first.keys.searchsorted(keys)
+        stops = np.where(occurs, first.keys.searchsorted(keys, "right"), starts)
+        for part, values in zip(self._parts[1:], columns[1:], strict=False):
+            check_cancelled()
+            keys, occurs = part.numbers(values)
+            stops = np.where(occurs, stops, starts)
+            if part.nulls is not None:
+                stops = _bisected(part.nulls, np.less, True, starts, stops)
+            starts = _bisected(part.keys, np.less, keys, starts, stops)
+            stops = _bisected(part.keys, np.less_equal, keys, starts, stops)
+        return starts, stops
+
     def candidates(self, condition: Keys) -> IntArray:
         """Return the slots of the live rows that satisfy ``condition``, in any order."""
         start, stop = self.equal(condition.equal)
@@ -191,6 +242,24 @@ class CompositeRun:
         for array in self._arrays:
             first[1:] |= array[1:] != array[:-1]
         return first
+
+
+def _converted(key: Any, stored: type[int | float]) -> int | float | None:
+    """Return the number of a column's type that equals ``key``, or None."""
+    if key is None or (stored is int and not INTEGER_MIN <= key <= INTEGER_MAX):
+        return None
+    return stored(key) if stored(key) == key else None
+
+
+def _bisected(
+    keys: NDArray[Any], precedes: np.ufunc, wanted: NDArray[Any] | bool, starts: IntArray, stops: IntArray
+) -> IntArray:
+    """Return the first row of each sorted stretch whose key does not precede the wanted one, by binary search."""
+    for _ in range(int((stops - starts).max()).bit_length()):
+        middles = (starts + stops) >> 1
+        is_before = precedes(keys.take(middles, mode="clip"), wanted) & (middles < stops)
+        starts, stops = np.where(is_before, middles + 1, starts), np.where(is_before, stops, middles)
+    return starts
 
 
 def run_of_rows(slots: IntArray, columns: Sequence[Column]) -> CompositeRun | None:

@@ -43,6 +43,21 @@ def listed(held: Held | None) -> list[int]:
     return held if isinstance(held, list) else held.copy().to_array().tolist()
 
 
+def pairs_of(entries: Iterable[tuple[int, Held | None]]) -> tuple[list[int], list[int]]:
+    """Flatten the slots that were found for each row into parallel lists of rows and slots."""
+    rows: list[int] = []
+    slots: list[int] = []
+    for row, held in entries:
+        if isinstance(held, int):
+            rows.append(row)
+            slots.append(held)
+        elif held is not None:
+            several = listed(held)
+            rows += [row] * len(several)
+            slots += several
+    return rows, slots
+
+
 def _packed(slots: list[int]) -> Held:
     if len(slots) == 1:
         return slots[0]
@@ -121,6 +136,10 @@ class Postings:
                 del table[key]
 
     # --- lookups
+
+    def added_since(self, count: int) -> list[Any]:
+        """Return a piece of the keys that were added after the first ``count``, including those removed since."""
+        return self._log[count : count + ITEMS]
 
     def holders(self, key: Any) -> BitMap:
         """Return the slots of a key in a new bitmap."""

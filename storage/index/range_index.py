@@ -35,7 +35,7 @@ from .condition import Condition, Keys, between
 from .frozen import FROZEN_ROWS_MIN, TOGETHER_MIN, Frozen, run_of
 from .interval import Interval, earliest
 from .ordered import OrderedIndex
-from .postings import Held, Postings, listed
+from .postings import Held, Postings, listed, pairs_of
 from .rebuilt import REMOVAL_BYTES
 
 GROUP_ROWS_MIN = 64
@@ -344,19 +344,7 @@ class RangeIndex(OrderedIndex):
             held = list(map(table.get, values))
         else:
             held = [self._held(value) for value in values]
-        owners: list[int] = []
-        found: list[int] = []
-        if held.count(None) == len(held):
-            return owners, found
-        for i, slots in enumerate(held):
-            if isinstance(slots, int):
-                owners.append(i)
-                found.append(slots)
-            elif slots is not None:
-                several = listed(slots)
-                owners.extend([i] * len(several))
-                found.extend(several)
-        return owners, found
+        return ([], []) if held.count(None) == len(held) else pairs_of(enumerate(held))
 
     def _held(self, value: Value) -> Held | None:
         """Return the dictionary's slot or slots for ``value``, or None."""

@@ -25,7 +25,7 @@ from memoradb.core.pieces import ITEMS, checked
 from memoradb.core.values import Value
 
 from ..graph.bitmaps import below, bitmap_of, contained
-from ..index.composite_index import CompositeIndex
+from ..index.composite_index import CompositeIndex, with_changes
 from ..index.condition import Condition
 from ..index.index import Index
 from ..index.interval import Interval, earliest
@@ -135,13 +135,18 @@ class OwnIndexes:
         if view.changes.is_untouched:
             return view.base.index_seek(name, values)
         private, index = self._range_index(view, name)
-        positions, slots = (_NONE, _NONE) if _is_own(view, name) else view.base.index_seek(name, values)
-        clean = np.flatnonzero(~contained(slots, private.dirty))
-        own = index.seek_all(values, 0)
-        positions = np.concatenate([positions.take(clean), own[0]])
-        slots = np.concatenate([slots.take(clean), own[1]])
-        order = np.lexsort((slots, positions))
-        return positions.take(order), slots.take(order)
+        known = (_NONE, _NONE) if _is_own(view, name) else view.base.index_seek(name, values)
+        return with_changes(known, private.dirty, index.seek_all(values, 0))
+
+    def seek_rows(self, view: OverlayView, name: str, columns: Sequence[Sequence[Value]]) -> tuple[IntArray, IntArray]:
+        """Run ``GraphView.index_seek_rows``, including uncommitted changes."""
+        if view.changes.is_untouched:
+            return view.base.index_seek_rows(name, columns)
+        private = self._own(view, name)
+        if not isinstance(private.index, CompositeIndex):
+            raise EntityNotFound(f"`{name}` is no composite index.", detail="IndexNotFound")
+        known = (_NONE, _NONE) if _is_own(view, name) else view.base.index_seek_rows(name, columns)
+        return with_changes(known, private.dirty, private.index.seek_all(columns))
 
     def range(self, view: OverlayView, name: str, low: RangeBound | None, high: RangeBound | None) -> IntArray:
         """Run ``GraphView.index_range``, including uncommitted changes."""

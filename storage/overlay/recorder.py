@@ -24,6 +24,7 @@ from memoradb.core.semantics import equivalence_key, is_equal_to_itself
 from memoradb.core.spaces import Spaces
 from memoradb.core.values import Value
 
+from ..index.composite_index import key_of, sought_keys
 from ..index.condition import Condition, between
 from ..store.constraints import check_view
 from ..store.search_indexes import TextSearches, VectorSearches, similarity
@@ -352,6 +353,15 @@ class Recorder(TextSearches, VectorSearches):
         if definition is not None:
             self._reads.index_keys(definition, values)
         return self._overlay.index_seek(name, values)
+
+    def index_seek_rows(self, name: str, columns: Sequence[Sequence[Value]]) -> tuple[IntArray, IntArray]:
+        definition, width = self._definition(name), len(columns)
+        if definition is not None and width == len(definition.keys):
+            self._reads.index_keys(definition, list(zip(*columns, strict=True)))
+        elif definition is not None:
+            wanted = set(sought_keys(columns))
+            self._reads.index_test(definition, lambda held: key_of(held[:width]) in wanted)
+        return self._overlay.index_seek_rows(name, columns)
 
     def index_find(self, name: str, value: Value) -> Sequence[int]:
         definition = self._definition(name)

@@ -602,6 +602,9 @@ class OverlayView(TextSearches, VectorSearches):
     def index_seek(self, name: str, values: Sequence[Value]) -> tuple[IntArray, IntArray]:
         return self._indexes.seek(self, name, values)
 
+    def index_seek_rows(self, name: str, columns: Sequence[Sequence[Value]]) -> tuple[IntArray, IntArray]:
+        return self._indexes.seek_rows(self, name, columns)
+
     def index_find(self, name: str, value: Value) -> Sequence[int]:
         if self.changes.is_untouched:
             return self.base.index_find(name, value)

@@ -11,7 +11,7 @@ import numpy as np
 from pyroaring import BitMap
 
 from memoradb.core.array_sets import is_in
-from memoradb.core.arrays import slots_of
+from memoradb.core.arrays import distinct_pairs, slots_of
 from memoradb.core.columns import BoolArray, IntArray
 from memoradb.core.errors import EntityNotFound
 from memoradb.core.semantics import equals, equivalence_key
@@ -20,7 +20,7 @@ from memoradb.core.values import Value
 
 from ..graph.bitmaps import below, bitmap_of
 from ..graph.links import link_reader
-from ..index.composite_index import CompositeIndex, key_of
+from ..index.composite_index import CompositeIndex, key_of, with_changes
 from ..index.condition import Condition
 from ..index.index import Index
 from ..index.interval import Interval
@@ -134,6 +134,24 @@ class Snapshot(Elements, TextSearches, VectorSearches):
             kept = np.flatnonzero(slots < top)
             return owners.take(kept), slots.take(kept)
         return owners, slots
+
+    def index_seek_rows(self, name: str, columns: Sequence[Sequence[Value]]) -> tuple[IntArray, IntArray]:
+        index = self._index(name)
+        if not isinstance(index, CompositeIndex):
+            raise EntityNotFound(f"`{name}` is no composite index.", detail="IndexNotFound")
+        definition = index.definition
+        owners, slots = index.seek_all(columns)
+        inside = self._inside(definition, slots)
+        found = owners.compress(inside), slots.compress(inside)
+        if index.last_change <= self.position:  # check after the lookup, because the writer runs concurrently
+            return distinct_pairs(*found)
+        changed = index.changed_since(self.position)
+        slots = slots_of(changed)
+        slots = slots.compress(self._inside(definition, slots))
+        slots = slots.compress(self._covered(definition, slots))
+        earlier = CompositeIndex(definition)
+        earlier.add(slots, [self.property(definition.element, slots, key) for key in definition.keys], 0)
+        return with_changes(found, changed, earlier.seek_all(columns))
 
     def index_find(self, name: str, value: Value) -> Sequence[int]:
         index, position = self._range_index(name), self.position

@@ -11,7 +11,7 @@ import numpy as np
 from msgspec import Struct
 
 from memoradb.core.array_sets import intersection_of
-from memoradb.core.arrays import distinct
+from memoradb.core.arrays import distinct, distinct_pairs
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import IntArray
 from memoradb.core.errors import TypeMismatch
@@ -52,12 +52,6 @@ def spread(lists: Sequence[Value]) -> tuple[IntArray, list[Value]]:
     """Flatten one list per row into parallel sequences of row positions and values."""
     items = list(map(list_items, lists))
     return np.repeat(np.arange(len(items)), list(map(len, items))), list(chain.from_iterable(items))
-
-
-def distinct_pairs(positions: IntArray, slots: IntArray) -> Pairs:
-    """Sort (position, slot) pairs and remove duplicates."""
-    pairs = distinct(positions << 32 | slots)
-    return pairs >> 32, pairs & 0xFFFFFFFF
 
 
 def _united(found: Sequence[IntArray]) -> IntArray:
@@ -135,6 +129,11 @@ class Lookup(Search, frozen=True):
         return len(self.keys) == len(self.equal) == 1
 
     @property
+    def is_batched(self) -> bool:
+        """Whether many rows are looked up at once: it has only equalities, and at most one of them is an IN."""
+        return bool(self.equal) and sum(self.equal) <= 1 and not (self.low or self.high or self.prefix)
+
+    @property
     def is_one_value(self) -> bool:
         """Whether every key of the index is compared by ``=``."""
         return len(self.keys) == len(self.equal) and not any(self.equal)
@@ -148,6 +147,8 @@ class Lookup(Search, frozen=True):
             if self.equal[0]:
                 return distinct(view.index_seek(self.index, list_items(values[0]))[1])
             return np.array(view.index_find(self.index, values[0]), np.int64)
+        if self.is_batched and any(self.equal):
+            return self.pairs([[value] for value in values], 1, view)[1]
         found: list[IntArray] = []
         for conditions in self._conditions(values):
             check_cancelled()
@@ -155,13 +156,24 @@ class Lookup(Search, frozen=True):
         return _united(found)
 
     def pairs(self, columns: Sequence[Sequence[Value]], rows: int, view: GraphView) -> Pairs:
-        if not self.is_seek:
+        if not self.is_batched:
             return super().pairs(columns, rows, view)
-        if not self.equal[0]:
-            return view.index_seek(self.index, columns[0])
-        owners, values = spread(columns[0])
-        found, slots = view.index_seek(self.index, values)
+        if not any(self.equal):
+            return self._sought(columns, view)
+        listed = self.equal.index(True)
+        lists = columns[listed]
+        if len(columns) > 1:  # beside a null, even an operand that is no list is no error
+            lists = [None if None in row else row[listed] for row in zip(*columns, strict=True)]
+        owners, values = spread(lists)
+        repeated = [
+            values if many else list(map(column.__getitem__, owners.tolist()))
+            for many, column in zip(self.equal, columns, strict=True)
+        ]
+        found, slots = self._sought(repeated, view)
         return distinct_pairs(owners.take(found), slots)
+
+    def _sought(self, columns: Sequence[Sequence[Value]], view: GraphView) -> Pairs:
+        return view.index_seek(self.index, columns[0]) if self.is_seek else view.index_seek_rows(self.index, columns)
 
     def _conditions(self, values: Sequence[Value]) -> Iterator[Sequence[Condition]]:
         """Bind ``values``. An element matches if it satisfies all conditions of any yielded group."""

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 
 import numpy as np
 
-from memoradb.core.arrays import distinct
+from memoradb.core.arrays import distinct, distinct_pairs
 from memoradb.core.batch import Batch
 from memoradb.core.columns import Column, ConstantColumn, IntArray, node_column
 from memoradb.core.semantics import is_equal_to_itself
@@ -19,7 +19,7 @@ from ...plan.printer import show
 from ..runtime.context import Context
 from ..runtime.deferred_errors import prefixed
 from ..runtime.operator import Demand, Frame, Operator
-from .index_lookup import ById, distinct_pairs, list_items, spread
+from .index_lookup import ById, list_items, spread
 from .node_scan import cross, growing
 
 _VALUE = " value"

@@ -106,7 +106,9 @@ class Conditions:
                     found.append(_of_keys(index, leading))  # fewer keys may be cheaper, or possible earlier
                 leading.append(test)
             following = self._following(index, leading) if number < VARIANTS_MAX else []
-            found += following or [_of_keys(index, leading)]
+            found += following
+            if not following or any(test.needs for test in leading):  # the equalities alone run in batches
+                found.append(_of_keys(index, leading))
         return found
 
     def _equalities(self, key: str) -> list[_Test]:

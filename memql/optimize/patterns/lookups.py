@@ -177,13 +177,14 @@ class _Finder:
 
     def _costed(self, question: Question, index: IndexDefinition | None) -> AccessPath:
         costs, lookup, values = self._catalog.costs, question.lookup, question.values
+        needs = frozenset[str]().union(*map(free_variables, values))
         lists = list_operands(lookup, values)
         keys = max(1.0, prod(map(self._selectivity.length, lists)))
         if isinstance(lookup, Tuples):
             own, used = Variable(self._variable), lookup.lookup.keys[: len(lookup.positions)]
             share = self._selectivity.together([Call("=", (Property(own, key), Variable(" item"))) for key in used])
             labels, rows = self._labels, keys * self._total * share
-            cost = costs.seek_ns * (1.0 if lookup.lookup.is_seek else keys) + rows * costs.range_row_ns
+            cost = costs.seek_ns * (1.0 if lookup.lookup.is_batched else keys) + rows * costs.range_row_ns
         elif index is None or not isinstance(lookup, Lookup):
             labels, rows = self._labels, min(keys, max(self._total, 1.0))
             cost = costs.seek_ns + (rows * costs.range_row_ns if lists else 0.0)
@@ -194,9 +195,10 @@ class _Finder:
             else:
                 rows = self._total * self._selectivity.together(question.answers + question.narrows)
                 rows = max(rows, 1.0) if lists else rows
-            cost = costs.seek_ns * (1.0 if lookup.is_seek else keys)
+            cost = costs.seek_ns * (1.0 if lookup.is_batched else keys)
+            if lookup.equal and not lookup.is_batched and needs:  # it competes with a join on the equalities
+                cost = costs.search_ns * keys
             cost += rows * (costs.range_row_ns if index.kind.is_ordered else costs.text_row_ns)
-        needs = frozenset[str]().union(*map(free_variables, values))
         return AccessPath(self._variable, labels, rows, cost, needs, question.answers, lookup, values, question.narrows)
 
     # --- unions
