@@ -11,20 +11,20 @@ from typing import TYPE_CHECKING, Any, ClassVar, Final, Self, TypeVar, cast
 
 from msgspec.structs import asdict
 
-from memoradb.core.calendar import DAY_NS
 from memoradb.core.errors import MemoraDBError, QueryWarning
 from memoradb.core.extras import import_extra
 from memoradb.core.garbage import DEFERRED_MIN, collection_deferred
-from memoradb.core.packed_vectors import pack
 from memoradb.core.printable import printable
-from memoradb.core.temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time, format_offset
-from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Node, Path, Relationship, Value
+from memoradb.core.temporal import DateTime, LocalDateTime, LocalTime, Time
+from memoradb.core.values import Node, Path, Relationship, Value
 from memoradb.core.vectors import Vector
 from memoradb.memql.result import StatementResult, Summary
 
 if TYPE_CHECKING:
     import pandas
     import pyarrow
+
+    from .display.columns import ResultColumn
 
 Execute = TypeVar("Execute", bound=Callable[..., "Result"])
 
@@ -228,7 +228,9 @@ class Result(Sequence[Record]):
             MissingExtra: pyarrow is not installed.
         """
         pyarrow = import_extra("pyarrow", "arrow", "Arrow output")
-        arrays = [_arrow_array(pyarrow, values) for values in self._statement.values]
+        from .display.arrow import arrow_array
+
+        arrays = [arrow_array(column, plain) for column in self._by_column()]
         return pyarrow.Table.from_arrays(arrays, names=list(self.columns))
 
     def to_df(self) -> pandas.DataFrame:
@@ -240,9 +242,15 @@ class Result(Sequence[Record]):
         pandas = import_extra("pandas", "arrow", "A data frame")
         from .display.frames import series
 
-        frame = pandas.DataFrame(dict(enumerate(map(series, self._statement.values))))
+        frame = pandas.DataFrame(dict(enumerate(map(series, self._by_column()))))
         frame.columns = pandas.Index(list(self.columns))
         return frame
+
+    def _by_column(self) -> list[ResultColumn]:
+        from .display.columns import ResultColumn
+
+        pieces = self._statement.pieces()
+        return [ResultColumn([piece[i] for piece in pieces]) for i in range(len(self.columns))]
 
     def to_networkx(self) -> Any:
         """Return the nodes, relationships and paths in the rows as a ``networkx.MultiDiGraph``.
@@ -332,62 +340,3 @@ def plain_scalar(value: Value) -> Any:
     if isinstance(value, (DateTime, LocalDateTime, LocalTime, Time)):
         return value.text()
     return value.hex() if isinstance(value, bytes) else str(value)
-
-
-def _arrow_array(pyarrow: Any, values: list[Value]) -> Any:
-    kinds = {type(v) for v in values} - {type(None)}
-    if len(kinds) == 1:
-        (kind,) = kinds
-        if kind in (int, float, str, bool, bytes):
-            return pyarrow.array(values)
-        array = _arrow_temporal(pyarrow, kind, values)
-        if array is not None:
-            return array
-    try:
-        return pyarrow.array([list(v) if type(v) is Vector or pack(v) else plain(v) for v in values])
-    except (pyarrow.ArrowInvalid, pyarrow.ArrowTypeError, OverflowError):
-        import json
-
-        return pyarrow.array([None if v is None else json.dumps(plain(v)) for v in values])
-
-
-def _arrow_temporal(pyarrow: Any, kind: type, values: list[Value]) -> Any:
-    """Convert a temporal column to Arrow, as strings if a value overflows. Return None for unsupported types."""
-    try:
-        if kind is Date:
-            return pyarrow.array([None if v is None else v.days for v in values], pyarrow.int32()).cast(
-                pyarrow.date32()
-            )
-        if kind is LocalTime:
-            return pyarrow.array([None if v is None else v.ns for v in values], pyarrow.time64("ns"))
-        if kind is LocalDateTime:
-            moments = [None if v is None else v.days * DAY_NS + v.ns for v in values]
-            return _arrow_timestamps(pyarrow, moments, None)
-        if kind is DateTime:
-            zones = {v.zone or v.offset for v in values if v is not None}
-            zone = zones.pop() if len(zones) == 1 else 0
-            moments = [None if v is None else v.utc_ns() for v in values]
-            return _arrow_timestamps(pyarrow, moments, zone if isinstance(zone, str) else _offset_name(zone))
-        if kind is Duration:
-            parts = [None if v is None else (v.months, v.days, v.time_ns) for v in values]
-            return pyarrow.array(parts, pyarrow.month_day_nano_interval())
-    except (pyarrow.ArrowInvalid, OverflowError):
-        return pyarrow.array([None if v is None else str(v) for v in values])
-    return None
-
-
-def _arrow_timestamps(pyarrow: Any, moments: list[int | None], zone: str | None) -> Any:
-    """Build a timestamp array in nanoseconds (years 1677 to 2262), or else in microseconds if that is exact."""
-    unit, by = "ns", 1
-    if any(m is not None and not INTEGER_MIN <= m <= INTEGER_MAX for m in moments):
-        if any(m is not None and m % 1000 for m in moments):
-            raise OverflowError
-        unit, by = "us", 1000
-    return pyarrow.array([None if m is None else m // by for m in moments], pyarrow.timestamp(unit, zone))
-
-
-def _offset_name(seconds: int) -> str:
-    """Return Arrow's name for a UTC offset. Offsets that are not whole minutes fall back to UTC."""
-    if seconds == 0 or seconds % 60:
-        return "UTC"
-    return format_offset(seconds)

@@ -28,6 +28,7 @@ from memoradb.core.columns import (
     StringColumn,
     TypedColumn,
 )
+from memoradb.core.detached_strings import DetachedStrings
 from memoradb.core.footprint import NUMBER_BYTES, value_bytes
 from memoradb.core.lazy_columns import ElementIds
 from memoradb.core.packed_vectors import PACKABLE
@@ -223,12 +224,14 @@ def _materialised(column: Column, view: GraphView, meter: Meter) -> Column:
 
 
 def shown(column: Column, view: GraphView, meter: Meter) -> Column | list[Value]:
-    """Prepare a result column: return long columns of stable scalars unchanged and materialise the rest."""
+    """Prepare a result column: keep long columns of scalars as arrays that read no file, and materialise the rest."""
     if type(column) is FinishedColumn:
         return column.items if column.copy is None else list(map(column.copy, column.items))
     if len(column) >= SHOWN_ROWS_MIN:
         if isinstance(column, TypedColumn) and column.kind not in (Kind.NODE, Kind.RELATIONSHIP):
             return column
-        if isinstance(column, StringColumn) and isinstance(column.dictionary.strings(), list):
+        if isinstance(column, TemporalColumn):
             return column
+        if isinstance(column, StringColumn):
+            return DetachedStrings.of(column)
     return materialise(column, view, meter)

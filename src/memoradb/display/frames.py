@@ -9,48 +9,91 @@ import numpy as np
 import pandas
 
 from memoradb.core.calendar import DAY_NS, zone
-from memoradb.core.temporal import Date, DateTime, Duration, LocalDateTime, ns_of
+from memoradb.core.columns import Kind, TypedColumn
+from memoradb.core.temporal import Duration
+from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Value
+
+from .columns import ResultColumn, filled, shared_zone, ticks
 
 _DAYS: Final = range(-719_162, 2_932_897)
 """The years 1 to 9999, outside which pandas cannot print a date."""
 _NULLABLE: Final[dict[type, str]] = {int: "Int64", bool: "boolean"}
+_NAT: Final = INTEGER_MIN
 
 
-def series(values: list[Value]) -> pandas.Series:
-    """Return a column in the pandas type of its values, or as objects if no type holds them all exactly."""
-    kinds = set(map(type, values))
-    present = kinds - {type(None)}
-    kind = next(iter(present)) if len(present) == 1 else object
+def series(column: ResultColumn) -> pandas.Series:
+    """Return a copy of a column in the pandas type of its values, or as objects if no type holds them all exactly."""
+    kind, typed, found = column.kind, column.typed(), None
+    if isinstance(typed, TypedColumn):
+        found = _numbers(typed)
+    elif isinstance(typed, TemporalColumn):
+        found = _moments(typed)
+    elif kind is str and column.has_arrays:
+        found = _strings(column)
+    elif kind is Duration:
+        found = _durations(column.values())
+    if found is not None:
+        return found
+    values = column.values()
     if kind in (int, bool, float, str):
-        return pandas.Series(values, dtype=_NULLABLE.get(kind) if kinds != present else None)
-    if present == {int, float} and all(float(value) == value for value in values if type(value) is int):
+        return pandas.Series(values, dtype=_NULLABLE[kind] if kind in _NULLABLE and None in values else None)
+    if column.kinds == {int, float} and all(float(value) == value for value in values if type(value) is int):
         return pandas.Series(values, dtype=float)
-    found = _temporal(kind, values)
-    return pandas.Series(values, dtype=object) if found is None else found
+    return pandas.Series(values, dtype=object)
 
 
-def _temporal(kind: type, values: list[Value]) -> Any:
-    if kind is Duration and not any(value and value.months for value in values):
-        return _ticks([value and value.days * DAY_NS + value.time_ns for value in values], "timedelta64")
-    if kind not in (Date, LocalDateTime, DateTime) or not all(value.days in _DAYS for value in values if value):
+def _numbers(column: TypedColumn) -> pandas.Series:
+    if column.mask is None or not column.mask.any():
+        return pandas.Series(column.data, copy=False)
+    if column.kind == Kind.FLOAT:
+        return pandas.Series(np.where(column.mask, np.nan, column.data), copy=False)
+    masked = pandas.arrays.IntegerArray if column.kind == Kind.INTEGER else pandas.arrays.BooleanArray
+    return pandas.Series(masked(column.data, column.mask), copy=False)
+
+
+def _strings(column: ResultColumn) -> pandas.Series | None:
+    """Return None unless pandas keeps strings in Arrow, which depends on its version and options."""
+    dtype: Any = pandas.Series([""]).dtype
+    if getattr(dtype, "storage", None) != "pyarrow":
         return None
-    if kind is not DateTime:
-        return _ticks([value and value.days * DAY_NS + ns_of(value) for value in values], "datetime64")
-    found = _ticks([value and value.utc_ns() for value in values], "datetime64")
-    if found is None:
+    from .arrow import strings
+
+    array = strings(column, "large_string")
+    return None if array is None else pandas.Series(dtype.__from_arrow__(array))
+
+
+def _moments(column: TemporalColumn) -> pandas.Series | None:
+    """Return dates or datetimes in microseconds, or in nanoseconds if needed. Return None if they do not fit."""
+    if column.kind in (TemporalKind.LOCAL_TIME, TemporalKind.TIME):
         return None
-    found = found.dt.tz_localize("UTC")
-    shared, *others = {value.zone or value.offset for value in values if value}
-    if others:
+    mask, column = column.mask, filled(column)
+    days = column.local_days()
+    if int(days.min()) not in _DAYS or int(days.max()) not in _DAYS:
+        return None
+    unit, counts = "us", ticks(column, 1000, _NAT + 1)
+    if counts is None:
+        unit, counts = "ns", ticks(column, 1, _NAT + 1)
+    if counts is None:
+        return None
+    if mask is not None:
+        counts[mask] = _NAT
+    found = pandas.Series(counts.view(f"datetime64[{unit}]"), copy=False)
+    if column.zones is None:
+        return found
+    found, shared = found.dt.tz_localize("UTC"), shared_zone(column)
+    if shared is None:
         return found
     return found.dt.tz_convert(zone(shared) if isinstance(shared, str) else timezone(timedelta(seconds=shared)))
 
 
-def _ticks(nanoseconds: list[int | None], type: str) -> Any:
-    """Return a series in microseconds, or in nanoseconds if they are needed. Return None if they do not fit."""
+def _durations(values: list[Value]) -> pandas.Series | None:
+    """Return durations in microseconds, or in nanoseconds if needed. Return None if they have months or do not fit."""
+    if any(value and value.months for value in values):
+        return None
+    nanoseconds = [value and value.days * DAY_NS + value.time_ns for value in values]
     unit, size = ("ns", 1) if any(count and count % 1000 for count in nanoseconds) else ("us", 1000)
     if any(count and abs(count) > INTEGER_MAX * size for count in nanoseconds):
         return None
-    ticks = [INTEGER_MIN if count is None else count // size for count in nanoseconds]  # the minimum is NaT
-    return pandas.Series(np.array(ticks, np.int64).view(f"{type}[{unit}]"))
+    counts = [_NAT if count is None else count // size for count in nanoseconds]
+    return pandas.Series(np.array(counts, np.int64).view(f"timedelta64[{unit}]"))

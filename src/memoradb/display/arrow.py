@@ -1,0 +1,95 @@
+"""Convert result columns to Arrow arrays, which share no memory with the result."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable
+from typing import Any
+
+import numpy as np
+import pyarrow
+
+from memoradb.core.columns import TypedColumn
+from memoradb.core.detached_strings import DetachedStrings
+from memoradb.core.packed_vectors import pack
+from memoradb.core.temporal import Duration, Zone, format_offset
+from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
+from memoradb.core.values import INTEGER_MIN, Value
+from memoradb.core.vectors import Vector
+from memoradb.memql.result import Shown, values_of
+
+from .columns import ResultColumn, filled, shared_zone, ticks
+
+
+def arrow_array(column: ResultColumn, plain: Callable[[Value], Any]) -> Any:
+    """Return a column in the Arrow type of its values. ``plain`` converts those that have none."""
+    typed = column.typed()
+    if isinstance(typed, TypedColumn):
+        return pyarrow.array(typed.data, mask=typed.mask)
+    if column.kind is str and column.has_arrays and (texts := strings(column, pyarrow.string())) is not None:
+        return texts
+    try:
+        if isinstance(typed, TemporalColumn) and typed.kind != TemporalKind.TIME:
+            return _temporal(typed)
+        if column.kind is Duration:
+            parts = [None if v is None else (v.months, v.days, v.time_ns) for v in column.values()]
+            return pyarrow.array(parts, pyarrow.month_day_nano_interval())
+    except (pyarrow.ArrowInvalid, OverflowError):
+        return pyarrow.array([None if v is None else str(v) for v in column.values()])
+    values = column.values()
+    if column.kind in (int, float, str, bool, bytes):
+        return pyarrow.array(values)
+    try:
+        return pyarrow.array([list(v) if type(v) is Vector or pack(v) else plain(v) for v in values])
+    except (pyarrow.ArrowInvalid, pyarrow.ArrowTypeError, OverflowError):
+        return pyarrow.array([None if v is None else json.dumps(plain(v)) for v in values])
+
+
+def strings(column: ResultColumn, type: Any) -> Any:
+    """Return a column of strings as one array. Return None if it is too large for ``type``, or is not valid UTF-8."""
+    try:
+        return pyarrow.concat_arrays(list(map(_large_strings, column.parts))).cast(type)
+    except pyarrow.ArrowInvalid:
+        return None
+
+
+def _large_strings(part: Shown) -> Any:
+    if not isinstance(part, DetachedStrings):
+        return pyarrow.array(values_of(part), pyarrow.large_string())
+    if isinstance(part.entries, list):
+        part = part.compacted()
+    if isinstance(part.entries, list):
+        entries = pyarrow.array(part.entries, pyarrow.large_string())
+    else:
+        offsets, text = part.entries.packed()
+        buffers: list[Any] = [None, pyarrow.py_buffer(offsets), pyarrow.py_buffer(text)]
+        entries = pyarrow.Array.from_buffers(pyarrow.large_string(), len(part.entries), buffers)
+        if 0xED in text:  # the first byte of a lone surrogate, which is the only invalid form that storage writes
+            entries.validate(full=True)
+    if len(entries) == len(part) and np.array_equal(part.codes, np.arange(len(part))):
+        return entries
+    return entries.take(pyarrow.array(part.codes, mask=part.nulls()))
+
+
+def _temporal(column: TemporalColumn) -> Any:
+    """Convert dates or times. Timestamps count nanoseconds (years 1677 to 2262), or else microseconds."""
+    mask, column = column.mask, filled(column)
+    if column.kind == TemporalKind.DATE:
+        days = column.arrays[0].astype(np.int32)
+        if (days != column.arrays[0]).any():
+            raise OverflowError
+        return pyarrow.array(days, pyarrow.date32(), mask=mask)
+    if column.kind == TemporalKind.LOCAL_TIME:
+        return pyarrow.array(column.arrays[0], mask=mask).view(pyarrow.time64("ns"))
+    zone = None if column.zones is None else _zone_name(shared_zone(column) or 0)
+    for unit, unit_ns in (("ns", 1), ("us", 1000)):
+        if (counts := ticks(column, unit_ns, INTEGER_MIN)) is not None:
+            return pyarrow.array(counts, mask=mask).view(pyarrow.timestamp(unit, zone))
+    raise OverflowError
+
+
+def _zone_name(zone: Zone) -> str:
+    """Return Arrow's name for a zone. Offsets that are not whole minutes fall back to UTC."""
+    if isinstance(zone, str):
+        return zone
+    return "UTC" if zone == 0 or zone % 60 else format_offset(zone)
