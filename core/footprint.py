@@ -189,9 +189,14 @@ def _unpacked_bytes(column: VectorColumn) -> int:
     return (8 + NUMBER_BYTES) * sum(layout.dimensions * count for layout, count in counts.items())
 
 
-def batch_bytes(batch: Batch) -> int:
-    """Return the size of a batch: its columns, row numbers and weights."""
-    total = sum(map(column_bytes, batch.columns.values()))
+def batch_bytes(batch: Batch, shared: Collection[str] = ()) -> int:
+    """Return the size of a batch: its columns, row numbers and weights.
+
+    The Python objects in the columns ``shared`` are held elsewhere, so only the references to them count.
+    """
+    total = 0
+    for name, column in batch.columns.items():
+        total += column_bytes(column, 8 if name in shared else None)
     for array in (batch.row, batch.weight):
         total += 0 if array is None else array.nbytes
     return total

@@ -25,7 +25,7 @@ class Eager(Operator):
                 if memory.crowded:
                     rest.append(spill.write(batch))
                     continue
-                memory.add(batch_bytes(batch))
+                memory.add(batch_bytes(batch, shared=frame.argument.columns))
                 held.append(batch)
             yield from held
             yield from spill.read_all(rest)
