@@ -272,6 +272,7 @@ options.social = --persons $(PERSONS) --engines $(ENGINES)
 options.storage = --only '$(ONLY)'
 options.window = --memories $(MEMORIES) --stores '$(STORES)'
 options.years = --beam '$(BEAM)' --stores '$(STORES)' --only '$(ONLY)'
+options.tabular = --only '$(ONLY)' --scale $(SCALE) --rounds $(ROUNDS)
 before.retrieval = -$(PIP) apsw sqlite-vec tantivy
 after.cluster = $(if $(ONLY),,$(BIN)/python -m bench cluster faults)
 ONE_BLAS_THREAD := against beliefs ldbc manual mixed retrieval users

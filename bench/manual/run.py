@@ -41,6 +41,7 @@ from bench.retrieval import beside, fusion, libraries, ranking
 from bench.saved import RESULTS, load, save
 from bench.small.run import MEASURES, cell_name
 from bench.small.table import STATEMENTS, TIMED_CONDITIONS
+from bench.tabular import run as tabular
 
 from . import busy, corrected, corrections, pages
 from .contexts import coverage
@@ -85,6 +86,7 @@ PEERS: Final = {
     "public": (*PEER_PACKAGES, "lance_graph"),
     "ldbc": PEER_PACKAGES,
     "real": PEER_PACKAGES,
+    "tabular": tabular.PACKAGES,
     "others": PEER_PACKAGES,
     "libraries": ("usearch", "hnswlib"),
     **beside.PEERS,
@@ -273,6 +275,7 @@ def main() -> None:
         **beside.TABLES,
         "fusion": fusion.table,
         "ranking": ranking.table,
+        "tabular": tabular.table,
         "small": small,
         "sizes": sizes,
         "memories": lambda: memories(locomo(clone("locomo"))),

@@ -1,0 +1,129 @@
+"""Loads files, finds and sorts by name, and fetches data frames, beside DuckDB and Ladybug.
+
+    make bench-tabular [ONLY=peers,equivalents] [SCALE=0.1]
+
+``equivalents`` compares wrapped loads, nested parameters, composite lookups and DISTINCT with their plain forms. This
+command only prints; ``make bench-manual ONLY=tabular`` saves the table of the peers. ``make bench-against
+ONLY=tabular`` runs its statements, and others on 200 neighbours among three million people, beside another commit.
+"""
+
+from __future__ import annotations
+
+import argparse
+import tempfile
+from collections.abc import Callable, Generator
+from contextlib import contextmanager
+from functools import partial
+from itertools import product
+from pathlib import Path
+from typing import Any, Final
+
+import memoradb
+from bench.against.runner import Run, Stores, Workload
+from bench.manual.pages import Table, show
+from bench.parts import PEER_PACKAGES, require_peers
+from bench.report import ROUNDS, alternate, publish
+
+from . import equivalents
+from .equivalents import cpu_ms
+from .people import FORMATS, FRAMES, LINKS, PEOPLE, SEARCHES, SORTS, import_files, write_files
+
+PACKAGES: Final = (*PEER_PACKAGES, "pandas")
+_NEAR: Final = "MATCH (:P {id: 0})-[:NEAR]->(a)"
+_EACH: Final = "MATCH (o:P) WHERE o.id < 20 CALL (o) {{ MATCH (o)-[:NEAR]->(a) {} }} RETURN count(name)"
+NEIGHBOURS: Final = {
+    "filtered": f"{_NEAR} WHERE toLower(a.name) CONTAINS 'son 1' RETURN count(*)",
+    "sorted": f"{_NEAR} RETURN a.url ORDER BY a.url LIMIT 5",
+    "filtered for each row": _EACH.format("WHERE a.name CONTAINS 'son 1' RETURN a.name AS name"),
+    "sorted for each row": _EACH.format("RETURN a.name AS name ORDER BY name LIMIT 3"),
+    "`LIMIT 1`": f"{_NEAR} WHERE a.name CONTAINS 'son' WITH a LIMIT 1 RETURN count(*)",
+}
+
+
+def workload(stores: Stores, scale: float) -> Workload:
+    """Return MemoraDB's statements, for ``bench against``."""
+
+    def load(people: int, folder: Path) -> None:
+        write_files(stores.scratch, people, 1)
+        with memoradb.open(folder, durability="relaxed") as db:
+            import_files(db, stores.scratch, "parquet")
+            pairs = {"source": [i % 20 for i in range(4_000)], "target": [i * 7_919 % people for i in range(4_000)]}
+            db.import_relationships("NEAR", pairs)
+
+    @contextmanager
+    def prepared(people: int, text: str, as_frame: bool = False) -> Generator[Run]:
+        db = stores.opened(f"people-{people}", partial(load, people))
+        yield lambda: [db.execute(text).to_df().shape] if as_frame else db.execute(text).rows
+
+    people = round(PEOPLE * scale)
+    statements = {title: partial(prepared, people, text) for title, (text, _) in (SEARCHES | SORTS).items()}
+    statements |= {f"neighbours, {title}": partial(prepared, 10 * people, text) for title, text in NEIGHBOURS.items()}
+    statements["neighbours, fetched"] = partial(prepared, 10 * people, f"{_NEAR} RETURN a.name, a.url", as_frame=True)
+    return Workload(statements)
+
+
+def _load(data: Path, format: str, system: Any) -> float:
+    system.path = Path(tempfile.mkdtemp(dir=data))
+    return cpu_ms(system.open) + cpu_ms(system.copy, data, format) + cpu_ms(system.close)
+
+
+def _fetch(texts: tuple[str, str], form: str, system: Any) -> float:
+    return cpu_ms(system.fetch, *texts, form)
+
+
+def _after_opening(texts: tuple[str, str], system: Any) -> float:
+    system.close()
+    system.open()
+    return _fetch(texts, "rows", system)
+
+
+def _after_a_change(texts: tuple[str, str], system: Any) -> float:
+    system.fetch(
+        "MATCH (a:P {id: 7}) SET a.name = a.name + 'x'", "UPDATE P SET name = name || 'x' WHERE id = 7", "rows"
+    )
+    return _fetch(texts, "rows", system)
+
+
+def table(scale: float = 1.0, rounds: int = ROUNDS) -> Table:
+    """Measure the systems in turn. Exit if their answers differ."""
+    from .systems import SYSTEMS  # it needs the peers
+
+    rows: Table = [["", *(f"{name}, ms" for name in SYSTEMS), "Ratio to DuckDB"]]
+    with tempfile.TemporaryDirectory() as folder:
+        data = Path(folder)
+        write_files(data, round(PEOPLE * scale), round(LINKS * scale))
+        systems = {name: system(data) for name, system in SYSTEMS.items()}
+
+        def measure(title: str, work: Callable[..., float], *arguments: object) -> None:
+            times = alternate({name: partial(work, *arguments, system) for name, system in systems.items()}, rounds)
+            rows.append([title, *times.values(), times["MemoraDB"] / times["DuckDB"]])
+
+        for format, name in FORMATS.items():
+            measure(f"load from {name}, and close", _load, data, format)
+        for system in systems.values():
+            system.open()
+        for title, texts in (SEARCHES | SORTS).items():
+            if len({tuple(map(tuple, system.fetch(*texts, "rows"))) for system in systems.values()}) > 1:
+                raise SystemExit(f"The answers differ: {title}")
+            measure(title, _fetch, texts, "rows")
+        title, texts = next(iter(SORTS.items()))
+        measure(f"{title}, after opening", _after_opening, texts)
+        measure(f"{title}, after changing one", _after_a_change, texts)
+        for (title, texts), form in product(FRAMES.items(), ("pandas", "Arrow")):
+            measure(f"{title}, to {form}", _fetch, texts, form)
+        for system in systems.values():
+            system.close()
+    return rows
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--only", default="", help="peers or equivalents")
+    parser.add_argument("--scale", type=float, default=1.0)
+    parser.add_argument("--rounds", type=int, default=ROUNDS)
+    options = parser.parse_args()
+    if not options.only or "peers" in options.only:
+        require_peers(list(PACKAGES), "pandas")
+        show(table(options.scale, options.rounds))
+    if not options.only or "equivalents" in options.only:
+        publish("tabular", "Equivalent forms", list(equivalents.measure(options.rounds)), write=False)
