@@ -306,6 +306,10 @@ class Dictionary(Protocol):
         """Estimate the work of the next call of ``ranks``, in strings sorted."""
         ...
 
+    def spend_unranked(self, work: int) -> int:
+        """Count work that kept ranks would save, and return its sum since the last sort."""
+        ...
+
 
 class StringColumn:
     """A column of strings stored as int32 dictionary codes; -1 is null."""

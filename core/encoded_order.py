@@ -9,9 +9,13 @@ from numpy.typing import NDArray
 
 from .cancellation import check_cancelled
 from .encoded_strings import EncodedStrings, Offsets, windows
+from .pieces import ITEMS, paced_sorted
 
 DECODED_MAX: Final = 256
 """Number of strings that Python sorts in about the fixed time of one pass over arrays."""
+
+PASSES_MAX: Final = 24
+"""Number of passes that take about as long as sorting in Python, which then orders the long texts still tied."""
 
 _STEP_BYTES: Final = 7
 """Bytes compared in one pass. The eighth byte of the key says how many of them the string has."""
@@ -26,7 +30,8 @@ _PREFIX_BYTES_MAX: Final = 64
 def _common_prefix(strings: EncodedStrings) -> int:
     """Return a number of leading bytes in which all strings agree. A sample proposes it."""
     width = min(int(strings.lengths().min()), _PREFIX_BYTES_MAX)
-    for starts in (strings.starts[:: len(strings) >> 4 | 1], strings.starts):
+    overlapping = (strings.starts[start : start + ITEMS + 1] for start in range(0, len(strings), ITEMS))
+    for starts in (strings.starts[:: len(strings) >> 4 | 1], *overlapping):
         if not width:
             break
         heads = windows(strings.text, width)[starts].view(np.uint8)
@@ -61,7 +66,9 @@ def sorted_positions(strings: EncodedStrings) -> Offsets:
     """
     positions = np.arange(len(strings), dtype=np.int64)
     tied, groups, rest = positions.copy(), np.zeros(len(strings), np.int64), strings
-    while len(tied) > DECODED_MAX:
+    for _ in range(PASSES_MAX):
+        if len(tied) <= DECODED_MAX:
+            break
         keys, rest = _next_keys(rest)
         is_same_group = groups[1:] == groups[:-1]
         if (is_same_group & (keys[1:] < keys[:-1])).any():
@@ -73,8 +80,11 @@ def sorted_positions(strings: EncodedStrings) -> Offsets:
         kept = np.flatnonzero(continues | np.append(continues[1:], False))
         tied, groups, rest = tied.take(kept), np.cumsum(~continues, dtype=np.int64).take(kept), rest.take(kept)
     unsorted = positions.take(tied)
-    decoded = strings.take(unsorted).decoded()
-    positions[tied] = unsorted[sorted(range(len(decoded)), key=decoded.__getitem__)]
+    decoded: list[str] = []
+    for start in range(0, len(unsorted), ITEMS):
+        check_cancelled()
+        decoded += strings.take(unsorted[start : start + ITEMS]).decoded()
+    positions[tied] = unsorted[paced_sorted(list(range(len(decoded))), decoded.__getitem__, ITEMS)]
     return positions
 
 

@@ -13,7 +13,7 @@ import re
 import sys
 from collections.abc import Callable, Generator, Iterator, Sequence
 from contextlib import contextmanager, suppress
-from functools import lru_cache
+from functools import cached_property, lru_cache
 from importlib import import_module
 from typing import Any, Final
 
@@ -22,6 +22,7 @@ from ..errors import ArgumentError
 from ..pieces import slices, spend
 from .characters import LINE_ENDS
 from .cost import backtracking, states
+from .literals import required_texts
 from .translation import Target, Translation, Untranslatable
 
 STEPS_MAX: Final = 2_000_000
@@ -69,6 +70,11 @@ class Pattern:
             raise ArgumentError(f"Invalid regular expression {text[:1_000]!r}: {cause}.") from None
         self._bounds: dict[int, int] = {}
         self._programs: dict[Target, Any] = {}
+
+    @cached_property
+    def required_texts(self) -> list[list[str]]:
+        """Lists of texts. A matching subject has one text of each, once its ASCII letters are in lower case."""
+        return required_texts(self._tree)
 
     def matches(self, subject: str) -> bool:
         """Return whether the whole of ``subject`` matches."""

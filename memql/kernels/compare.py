@@ -24,10 +24,10 @@ from memoradb.core.temporal_columns import TemporalColumn
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN
 from memoradb.core.vector_columns import VectorColumn
 
-from . import temporal, vectors
+from . import byte_search, temporal, vectors
 from .membership import in_constant
-from .per_string import Memo, remembered
-from .strings import predicate, string_nulls
+from .per_string import Memo, RecasedColumn, remembered, unconverted
+from .strings import predicate, searched, string_nulls
 
 _NUMERIC = (Kind.INTEGER, Kind.FLOAT)
 _EXACT_FLOAT = 1 << 53
@@ -172,7 +172,7 @@ def _ordered(
 
 
 _numeric_equal = _numeric(np.equal, temporal.equal)
-_equal_strings = predicate("=", lambda strings, other: map(operator.eq, strings, repeat(other)))
+_equal_strings = searched("=", operator.eq, byte_search.equals)
 
 
 def equal(a: Column, b: Column) -> Column | None:
@@ -188,6 +188,8 @@ def equal(a: Column, b: Column) -> Column | None:
         if isinstance(b, ConstantColumn):
             if b.value is None:
                 return None
+            if isinstance(a, RecasedColumn) and type(b.value) is str and unconverted(a, ("=", b.value))[1]:
+                return _equal_strings(a, b, a.memo)
             code = a.dictionary.code(b.value) if type(b.value) is str else -2
             return TypedColumn(Kind.BOOLEAN, a.codes == (code if code >= 0 else -2), mask)
         if isinstance(b, StringColumn) and b.dictionary is a.dictionary:

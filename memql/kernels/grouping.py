@@ -29,6 +29,7 @@ from memoradb.core.columns import (
     StringColumn,
     TypedColumn,
 )
+from memoradb.core.encoded_order import DECODED_MAX
 from memoradb.core.footprint import step_size, weighed
 from memoradb.core.garbage import GradualList
 from memoradb.core.lazy_columns import CodedLists, ElementIds
@@ -37,6 +38,8 @@ from memoradb.core.pieces import CHECKED_ITEMS, ITEMS, fair_step, paced, paced_s
 from memoradb.core.semantics import equivalence_key, order_key
 from memoradb.core.temporal_columns import TemporalColumn
 from memoradb.core.values import Value
+
+from .string_sort import string_ranks
 
 INTEGER_64_MAX: Final = np.iinfo(np.int64).max
 _NULL: Final = INTEGER_64_MAX
@@ -363,6 +366,8 @@ def ranks(column: Column) -> IntArray:
         return _ranked(column.data, column.mask)
     if isinstance(column, TemporalColumn):
         return _temporal_ranks(column)
+    if isinstance(column, StringColumn) and len(column) > DECODED_MAX:
+        return string_ranks(column)
     values = column.values()
     if set(map(type, values)) == {str}:
         if len(values) <= CHECKED_ITEMS:

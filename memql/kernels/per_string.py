@@ -6,15 +6,20 @@ statement ends, which is safe because codes never change.
 
 from __future__ import annotations
 
+import weakref
 from collections.abc import Callable, Iterator, Sequence
-from itertools import islice
 from typing import Any, Final, TypeAlias
 
 import numpy as np
+from msgspec import Struct
+from msgspec.structs import replace
 from numpy.typing import NDArray
 
-from memoradb.core.arrays import distinct
-from memoradb.core.columns import Dictionary, IntArray, StringColumn
+from memoradb.core.arrays import all_true, as_index, distinct, distinct_places
+from memoradb.core.cancellation import check_cancelled
+from memoradb.core.columns import Column, Dictionary, IntArray, StringColumn
+
+from .byte_search import Convert, Screen
 
 
 def _go_on() -> None:
@@ -24,7 +29,7 @@ def _go_on() -> None:
 class Memo(dict[Any, Any]):
     """A per-statement cache for kernels. Keys keep their objects alive, so that object ids are not reused."""
 
-    __slots__ = ("check", "evictable")
+    __slots__ = ("__weakref__", "check", "evictable")
 
     def __init__(self) -> None:
         self.check: Callable[[], None] = _go_on
@@ -60,8 +65,44 @@ Later batches are likely to need the rest, and a single pass is fastest.
 RUN_STRINGS: Final = 8_192
 """The number of strings evaluated between cancellation checks."""
 
+FUSED_MAX: Final = 8
+"""The number of functions that each change the case of a column themselves. Further ones share a converted copy."""
+
 Compute: TypeAlias = Callable[[Sequence[str]], NDArray[Any]]
 """A function that maps each string to one result. It must report failures as values instead of raising."""
+
+
+class StringFunction(Struct, frozen=True):
+    """A function of one string, whose result for null is ``null``. ``convert`` first changes the string's case."""
+
+    compute: Compute
+    null: bool | int
+    screen: Screen | None = None
+    convert: Convert | None = None
+
+    def of_strings(self, strings: Sequence[str]) -> NDArray[Any]:
+        """Return the result for each string."""
+        return self.compute(strings if self.convert is None else list(map(self.convert, strings)))
+
+    def of_codes(self, dictionary: Dictionary, codes: NDArray[Any], check: Callable[[], None]) -> NDArray[Any]:
+        """Return the results for distinct ascending codes. Only what the screen leaves undecided is decoded."""
+        parts = [np.array([self.null])[:0]]
+        for piece in dictionary.pieces(codes, as_bytes=self.screen is not None):
+            if isinstance(piece, list) or self.screen is None:
+                parts += self._in_runs(piece if isinstance(piece, list) else piece.decoded(), check)
+                continue
+            check()
+            found, undecided = self.screen(piece, self.convert)
+            if len(rows := np.flatnonzero(undecided)):
+                rest = codes.take(rows + sum(map(len, parts)))
+                found[rows] = replace(self, screen=None).of_codes(dictionary, rest, check)
+            parts.append(found)
+        return np.concatenate(parts)
+
+    def _in_runs(self, strings: list[str], check: Callable[[], None]) -> Iterator[NDArray[Any]]:
+        for start in range(0, len(strings), RUN_STRINGS):
+            check()
+            yield self.of_strings(strings if len(strings) <= RUN_STRINGS else strings[start : start + RUN_STRINGS])
 
 
 class Identity:
@@ -82,14 +123,13 @@ class Identity:
 class Results:
     """A function's cached results, indexed by dictionary code. The last entry is for null, whose code is -1."""
 
-    __slots__ = ("_compute", "_dictionary", "_known", "_null", "_open", "_values")
+    __slots__ = ("_dictionary", "_function", "_known", "_open", "_values")
 
-    def __init__(self, dictionary: Dictionary, compute: Compute, null: bool | int) -> None:
+    def __init__(self, dictionary: Dictionary, function: StringFunction) -> None:
         self._dictionary = dictionary
-        self._compute = compute
-        self._null = null
+        self._function = function
         self._known = np.ones(1, np.bool_)
-        self._values = np.array([null])
+        self._values = np.array([function.null])
         self._open = 0
         """The number of strings whose result has not been computed yet."""
 
@@ -101,12 +141,12 @@ class Results:
         if self._open:
             known = self._known.take(codes)
             if not known.all():
-                self._find(codes.compress(~known), check)
+                self._find(codes.compress(~known) if known.any() else codes, check)
         return self._values.take(codes)
 
     def _grow(self, size: int) -> None:
         if size <= FEW_STRINGS:
-            new = self._compute(self._dictionary.strings()[len(self._known) - 1 : size])
+            new = self._function.of_strings(self._dictionary.strings()[len(self._known) - 1 : size])
             self._values = np.concatenate([self._values[:-1], new, self._values[-1:]])
             self._known = np.ones(size + 1, np.bool_)
             return
@@ -116,28 +156,20 @@ class Results:
         self._open += more
 
     def _find(self, codes: NDArray[np.int32], check: Callable[[], None]) -> None:
-        if len(self._known) <= SCATTER_MAX * len(codes):
+        if all_true(codes[1:] > codes[:-1]):
+            missing: NDArray[Any] = codes
+        elif len(self._known) <= SCATTER_MAX * len(codes):
             shown = np.zeros(len(self._known), np.bool_)
             shown[codes] = True
-            missing: NDArray[Any] = np.flatnonzero(shown)
+            missing = np.flatnonzero(shown)
         else:
             missing = distinct(codes)
         if len(missing) * ALL_SHARE >= self._open:
             missing = np.flatnonzero(~self._known)
-        are_all = len(missing) == len(self._dictionary)
-        strings = self._dictionary.strings() if are_all else []
-        every = iter(strings)
-        for start in range(0, len(missing), RUN_STRINGS):
-            check()
-            run = missing[start : start + RUN_STRINGS]
-            if are_all:
-                places = slice(start, start + len(run))
-                found = strings[places] if isinstance(strings, list) else list(islice(every, len(run)))
-            else:
-                places, found = run, self._dictionary.decode(run.tolist())
-            self._values[places] = self._compute(found)
-            self._known[places] = True
-            self._open -= len(run)
+        places = as_index(missing)
+        self._values[places] = self._function.of_codes(self._dictionary, missing, check)
+        self._known[places] = True
+        self._open -= len(missing)
 
 
 def remembered(memo: Memo | None, key: object, make: Callable[[], Any]) -> Any:
@@ -154,38 +186,108 @@ def remembered(memo: Memo | None, key: object, make: Callable[[], Any]) -> Any:
 
 
 def per_string(
-    column: StringColumn, key: object, compute: Compute, null: bool | int, memo: Memo | None
+    column: StringColumn,
+    key: object,
+    compute: Compute,
+    null: bool | int,
+    memo: Memo | None,
+    screen: Screen | None = None,
 ) -> NDArray[Any]:
     """Apply ``compute`` to a column, using ``null`` for nulls. ``key`` identifies the function and constants."""
-    size = len(column.dictionary)
+    column, convert = unconverted(column, key)
+    function, dictionary = StringFunction(compute, null, screen, convert), column.dictionary
+    size = len(dictionary)
     if len(column) < FEW_ROWS and size > FEW_STRINGS:
-        return _of_few(column, compute, null)
+        return _of_few(column, function)
     if size > KEPT_MAX or 0 < len(column) * SPARSE_SHARE < size:
-        return _of_batch(column, compute, null)
-    results = remembered(memo, (key, column.dictionary), lambda: Results(column.dictionary, compute, null))
+        return of_batch(column, function)
+    results = remembered(memo, (key, convert, dictionary), lambda: Results(dictionary, function))
     return results.of(column.codes) if memo is None else results.of(column.codes, memo.check)
 
 
-def _of_few(column: StringColumn, compute: Compute, null: bool | int) -> NDArray[Any]:
-    """Apply ``compute`` to every non-null row, without deduplicating or caching."""
+def _of_few(column: StringColumn, function: StringFunction) -> NDArray[Any]:
+    """Apply a function to every non-null row, without deduplicating or caching."""
     codes = column.codes.tolist()
     texts = column.dictionary.decode([code for code in codes if code >= 0])
     if len(texts) == len(codes):
-        return compute(texts)
-    found = np.array([null] * len(codes))
+        return function.of_strings(texts)
+    found = np.array([function.null] * len(codes))
     if texts:
-        found[column.codes >= 0] = compute(texts)
+        found[column.codes >= 0] = function.of_strings(texts)
     return found
 
 
-def _of_batch(column: StringColumn, compute: Compute, null: bool | int) -> NDArray[Any]:
-    """Apply ``compute`` to the distinct strings of one batch, without caching."""
-    shown = distinct(column.codes)
-    texts = column.dictionary.decode(shown.compress(shown >= 0).tolist())
-    found = compute(texts) if texts else np.array([null])[:0]
-    if len(texts) < len(shown):  # null has code -1, which sorts first
-        found = np.concatenate([np.array([null], found.dtype), found])
-    return found.take(np.searchsorted(shown, column.codes))
+def of_batch(column: StringColumn, function: StringFunction) -> NDArray[Any]:
+    """Apply a function to the distinct strings of one batch, without caching."""
+    codes, places = distinct_places(column.codes)
+    has_null = len(codes) > 0 and codes[0] < 0
+    found = function.of_codes(column.dictionary, codes[1:] if has_null else codes, check_cancelled)
+    if has_null:
+        found = np.append(function.null, found)
+    return found if places is None else found.take(places)
+
+
+class Recasing:
+    """A change of case for one large dictionary, with the strings that a statement has needed of it."""
+
+    def __init__(self, convert: Convert) -> None:
+        self.convert = convert
+        self.dictionary = DerivedDictionary()
+        self.fused: set[object] = set()
+        """The keys of the functions that read the original strings instead."""
+
+    def codes(self, strings: Sequence[str]) -> IntArray:
+        """Return the codes of the converted strings."""
+        return self.dictionary.intern_all(list(map(self.convert, strings)))
+
+
+class RecasedColumn(StringColumn):
+    """The result of ``toLower`` or ``toUpper``. Conditions read ``source``; other readers compute it on demand."""
+
+    def __init__(self, source: StringColumn, recasing: Recasing, memo: Memo | None) -> None:  # pyright: ignore[reportMissingSuperCall]
+        self.source, self.recasing = source, recasing
+        self._memo = None if memo is None else weakref.ref(memo)  # the memo may hold this column
+        self._codes: NDArray[np.int32] | None = None
+
+    @property
+    def memo(self) -> Memo | None:
+        """The statement's cache, while it exists."""
+        return None if self._memo is None else self._memo()
+
+    @property
+    def is_computed(self) -> bool:
+        """Whether the converted strings exist."""
+        return self._codes is not None
+
+    @property
+    def codes(self) -> NDArray[np.int32]:  # pyright: ignore[reportIncompatibleVariableOverride]
+        if self._codes is None:
+            self._codes = per_string(self.source, self.recasing, self.recasing.codes, -1, self.memo).astype(np.int32)
+        return self._codes
+
+    @property
+    def dictionary(self) -> Dictionary:  # pyright: ignore[reportIncompatibleVariableOverride]
+        _ = self.codes  # fills the dictionary
+        return self.recasing.dictionary
+
+    def __len__(self) -> int:
+        return len(self.source)
+
+    def take(self, positions: IntArray) -> Column:
+        if self.is_computed or len(positions) > len(self):
+            return super().take(positions)
+        source = StringColumn(self.source.codes.take(positions), self.source.dictionary)
+        return RecasedColumn(source, self.recasing, self.memo)
+
+
+def unconverted(column: StringColumn, key: object = None) -> tuple[StringColumn, Convert | None]:
+    """Return the column that the function ``key`` should read, and the change of case that is left to it."""
+    if not isinstance(column, RecasedColumn) or column.is_computed:
+        return column, None
+    fused = column.recasing.fused
+    if len(fused) < FUSED_MAX:
+        fused.add(key)
+    return (column.source, column.recasing.convert) if key in fused else (column, None)
 
 
 class DerivedDictionary:
@@ -238,6 +340,10 @@ class DerivedDictionary:
     def ranking_work(self) -> int:
         """Return the number of strings, all of which ``ranks`` sorts."""
         return len(self._strings)
+
+    def spend_unranked(self, work: int) -> int:
+        """Return zero, because ranks are not kept."""
+        return 0
 
 
 class Translation:

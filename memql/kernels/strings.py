@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import operator
 from collections.abc import Callable, Iterable, Sequence
+from functools import partial
 from itertools import islice, repeat
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
@@ -27,7 +28,9 @@ from memoradb.core.limits import BATCH_ROWS
 from memoradb.core.pieces import rows_per_check, slices
 from memoradb.core.semantics import contains
 
-from .per_string import FEW_STRINGS, DerivedDictionary, Memo, Translation, per_string, remembered
+from . import byte_search
+from .byte_search import Screen, requiring, searching
+from .per_string import FEW_STRINGS, Memo, RecasedColumn, Recasing, Translation, per_string, remembered
 
 if TYPE_CHECKING:
     from memoradb.core.patterns import pattern as regex
@@ -43,11 +46,13 @@ Test: TypeAlias = Callable[[Sequence[str], str], Iterable[bool]]
 
 def string_nulls(column: StringColumn) -> BoolArray | None:
     """Return the null mask, or None without allocating one if the column has no nulls."""
-    codes = column.codes
+    codes = (column.source if isinstance(column, RecasedColumn) else column).codes
     return codes < 0 if len(codes) and int(codes.min()) < 0 else None
 
 
-def predicate(name: str, test: Test) -> Callable[..., Column | None]:
+def predicate(
+    name: str, test: Test, screen_for: Callable[[str], Screen | None] = lambda _: None
+) -> Callable[..., Column | None]:
     """Build the kernel for ``text <name> constant``."""
 
     def kernel(a: Column, b: Column, memo: Memo | None = None) -> Column | None:
@@ -62,7 +67,7 @@ def predicate(name: str, test: Test) -> Callable[..., Column | None]:
             return np.frombuffer(bytearray().join(bytes(test(s, constant)) for s in slices(strings, step)), np.bool_)
 
         if isinstance(a, StringColumn):
-            found = per_string(a, (name, constant), verdicts, False, memo)
+            found = per_string(a, (name, constant), verdicts, False, memo, screen_for(constant))
             return TypedColumn(Kind.BOOLEAN, found, string_nulls(a))
         return _of_list(a.items, verdicts) if isinstance(a, ListColumn) else None
 
@@ -84,6 +89,15 @@ def _of_list(items: Sequence[Any], verdicts: Callable[[Sequence[str]], BoolArray
 
 def _matches(strings: Sequence[str], pattern: str) -> Iterable[bool]:
     return regex.compile_pattern(pattern).matches_each(strings)
+
+
+def _pattern_screen(pattern: str) -> Screen:
+    return requiring(lambda: regex.compile_pattern(pattern).required_texts)  # only a string may raise its error
+
+
+def searched(name: str, test: Callable[[str, str], bool], search: byte_search.Search) -> Callable[..., Column | None]:
+    """Build the kernel for a condition from its forms for one string and for bytes."""
+    return predicate(name, lambda strings, part: map(test, strings, repeat(part)), partial(searching, search))
 
 
 def _contain(strings: Sequence[str], part: str) -> Iterable[Any]:
@@ -109,18 +123,10 @@ def _mapped(convert: Callable[[str], str]) -> Callable[..., Column | None]:
             return None
         # Choose once per statement, so that all output batches share one dictionary.
         is_small = len(column.dictionary) <= FEW_STRINGS
-        chosen: Translation | DerivedDictionary = remembered(
-            memo, (convert, column.dictionary), lambda: Translation(convert) if is_small else DerivedDictionary()
+        chosen: Translation | Recasing = remembered(
+            memo, (convert, column.dictionary), lambda: Translation(convert) if is_small else Recasing(convert)
         )
-        if isinstance(chosen, Translation):
-            return chosen.of(column)
-        dictionary = chosen
-
-        def codes(strings: Sequence[str]) -> IntArray:
-            return dictionary.intern_all(list(map(convert, strings)))
-
-        found = per_string(column, (convert, dictionary), codes, -1, memo)
-        return StringColumn(found.astype(np.int32), dictionary)
+        return chosen.of(column) if isinstance(chosen, Translation) else RecasedColumn(column, chosen, memo)
 
     return kernel
 
@@ -135,10 +141,10 @@ def size(column: StringColumn, memo: Memo | None) -> Column:
 
 
 KERNELS: dict[str, Callable[..., Column | None]] = {
-    "STARTS WITH": predicate("STARTS WITH", lambda strings, part: map(str.startswith, strings, repeat(part))),
-    "ENDS WITH": predicate("ENDS WITH", lambda strings, part: map(str.endswith, strings, repeat(part))),
-    "CONTAINS": predicate("CONTAINS", _contain),
-    "=~": predicate("=~", _matches),
+    "STARTS WITH": searched("STARTS WITH", str.startswith, byte_search.starts_with),
+    "ENDS WITH": searched("ENDS WITH", str.endswith, byte_search.ends_with),
+    "CONTAINS": predicate("CONTAINS", _contain, partial(searching, byte_search.contains)),
+    "=~": predicate("=~", _matches, _pattern_screen),
     "tolower": _mapped(str.lower),
     "lower": _mapped(str.lower),
     "toupper": _mapped(str.upper),

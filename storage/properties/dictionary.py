@@ -413,6 +413,10 @@ class StringDictionary:
     def ranking_work(self) -> int:
         return self.order.work(len(self))
 
+    def spend_unranked(self, work: int) -> int:
+        self.order.spent += work
+        return self.order.spent
+
     def _rank(self) -> None:
         self.order.extend(self)
 

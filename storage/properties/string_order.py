@@ -35,6 +35,8 @@ class StringOrder:
         self.ranks: IntArray = np.zeros(0, np.int64)
         self.stored: Section | None = None
         """The order in the latest checkpoint, which is read on first use."""
+        self.spent = 0
+        """The work that statements have done without complete ranks. It is approximate if threads race."""
 
     def extend(self, dictionary: StringDictionary) -> None:
         """Rank all strings of the dictionary."""
@@ -47,7 +49,7 @@ class StringOrder:
             new = _sorted_decoded(dictionary, np.arange(known, count))
             places = [_places(dictionary, codes, dictionary.decode(part)) for part in slices(new.tolist(), ITEMS)]
             codes = np.insert(codes, np.concatenate(places), new)
-        self.ranks = inverse(codes)
+        self.ranks, self.spent = inverse(codes), 0
 
     def work(self, count: int) -> int:
         """Estimate the work of extending the order to ``count`` strings, in strings sorted."""

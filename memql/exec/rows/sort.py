@@ -9,12 +9,13 @@ from msgspec import field
 
 from memoradb.core.arrays import run_starts
 from memoradb.core.batch import Batch, concat_batches
-from memoradb.core.columns import IntArray
+from memoradb.core.columns import IntArray, StringColumn
 from memoradb.core.limits import SORT_RUN_ROWS
 
 from ...kernels.bounds import BoundedColumn, candidates, candidates_by_group, exact
 from ...kernels.compile import Evaluator, compile_bounded, compile_expression
 from ...kernels.grouping import group_rows, least_positions, order_codes
+from ...kernels.string_sort import SORTING_COST, LeadingStrings, rank_if_due
 from ...plan.expr import Expr
 from ...plan.nodes import SortKey
 from ...plan.printer import show
@@ -63,7 +64,12 @@ def _ordering(keys: Keys, frame: Frame) -> Ordering:
 def _sorted(batches: Iterator[Batch], keys: Keys, frame: Frame, context: Context) -> Iterator[Batch]:
     """Sort all rows stably by their key columns, spilling if necessary."""
     with context.spill() as spill, ExternalSort(_ordering(keys, frame), context, spill) as sort:
+        rows = 0
         for batch in batches:
+            rows += batch.length
+            for name, _, _ in keys:  # without ranks, a string is sorted twice: in its run and in the merge
+                if isinstance(column := batch.columns[name], StringColumn):
+                    rank_if_due(column.dictionary, 2 * SORTING_COST * batch.length, rows)
             sort.add(batch)
         for piece in sort.result():
             out = _without_keys(piece)
@@ -155,6 +161,14 @@ class Top(Operator):
             if len(rows):
                 yield _computed(batch, rows)
 
+    def _leading(self, batches: Iterator[Batch], wanted: int) -> Iterator[Batch]:
+        """Drop most rows by the bytes of their first key, if that is a string whose rank is not known."""
+        name, _, descending = self._keys[0]
+        leading = LeadingStrings(wanted, descending)
+        for batch in batches:
+            kept = leading.rows(batch.columns[name])
+            yield batch if kept is None else batch.take(kept)
+
     def _first(self, batches: Iterator[Batch], wanted: int, frame: Frame, context: Context) -> Iterator[Batch]:
         """Yield the first ``wanted`` rows of each argument row, in sort order."""
         ordering = _ordering(self._keys, frame)
@@ -162,7 +176,7 @@ class Top(Operator):
         rows = taken = 0
         bound: tuple[object, int] | None = None
         with context.held() as memory:
-            for batch in batches:
+            for batch in self._leading(batches, wanted) if frame.n == 1 else batches:
                 taken += batch.length
                 if bound is not None:
                     batch = self._within(batch, bound, taken)

@@ -12,7 +12,7 @@ from memoradb.memql.functions.registry import lookup
 from memoradb.memql.kernels import compare, lists, per_string, strings
 from memoradb.memql.kernels.compile import apply_scalar
 from memoradb.memql.kernels.membership import Members
-from memoradb.memql.kernels.per_string import ENTRIES_MAX, DerivedDictionary, Memo, Results
+from memoradb.memql.kernels.per_string import ENTRIES_MAX, DerivedDictionary, Memo, Results, StringFunction
 
 words = st.one_of(st.sampled_from(["", "a", "ab", "b", "A", "ß", "Ⅳ", "a\nb", "1"]), st.text("ab", max_size=3))
 batches = st.lists(st.lists(st.one_of(st.none(), words), min_size=1, max_size=8), min_size=1, max_size=5)
@@ -123,7 +123,7 @@ def test_each_string_is_asked_once_a_run_and_few_of_a_large_dictionary():
         return np.ones(len(texts), np.bool_)
 
     dictionary = DerivedDictionary([str(i) for i in range(1_000)])
-    results = Results(dictionary, compute, False)
+    results = Results(dictionary, StringFunction(compute, False))
     for _ in range(3):
         assert results.of(np.array([5, -1, 7, 5], np.int32)).tolist() == [True, False, True, True]
     assert sorted(asked) == ["5", "7"]
