@@ -13,7 +13,7 @@ Imports work in *parts*: columnar batches of rows, each committed as one transac
   nested values, ``frames`` data frames, ``partitions`` Spark's folders and ``kuzu`` Kuzu's exports. ``foreign``
   explains the rest, and ``wording`` writes the options in messages.
 - Detection: ``charsets`` finds the encoding, ``csv_layout`` the dialect and header, ``guessing`` the types and their
-  ``spellings``. ``csv_options`` override it, and ``archives`` opens zip files.
+  ``spellings``. ``guessing_arrow`` speeds that up, ``csv_options`` override it, and ``archives`` opens zip files.
 - Options for all formats: ``value_options`` declares them, and ``conversion`` applies them to the parts of a source.
 - Sets of tables: ``table_sets`` lists them, ``recognition`` (over ``references``) finds those of relationships,
   ``links`` applies keys and ends to their headers, and ``linked_source`` reads them.

@@ -100,9 +100,7 @@ def _guess_types(headers: Sequence[Header]) -> None:
         unread = header.origin.blocks()
         while undecided and (block := next(unread, None)):
             fields = [Field(str(i)) if i in undecided else IGNORED for i in range(len(header.fields))]
-            texts = _BlockReader(replace(header, fields=fields, relationships=False)).part(block).columns
-            for i, guess in undecided.items():
-                guess.see(texts.pop(str(i)).values())
+            _BlockReader(replace(header, fields=fields, relationships=False)).guess(block, undecided)
             undecided = {i: guess for i, guess in undecided.items() if not guess.is_text}
     types: dict[str, str] = {}
     for header, columns in places.items():
@@ -162,12 +160,26 @@ class _BlockReader:
                 self._parsers[i] = reader_of(one, options.array_delimiter)
         self._arrow = arrow_blocks(self._fields, self._dialect, options.array_delimiter)
 
-    def part(self, block: Block) -> NodeRows | RelationshipRows:
-        """Parse one block, with pyarrow if possible."""
+    def _is_regular(self, block: Block) -> bool:
+        """Return whether a block follows RFC 4180, and note fields that span lines."""
         is_regular = is_plain(block.data, replace(self._dialect, multiline=False))
         if not is_regular and (is_regular := is_plain(block.data, self._dialect)):
             self._file.note(_MULTILINE)
-        if self._arrow is not None and is_regular:
+        return is_regular
+
+    def guess(self, block: Block, guesses: dict[int, Guess]) -> None:
+        """Show each guess the texts of its column in one block."""
+        if self._is_regular(block) and self._arrow is not None and (texts := self._arrow.texts(block.data)):
+            for i, guess in guesses.items():
+                guess.see_many(texts[i])
+            return
+        columns = self._exactly(block).columns
+        for i, guess in guesses.items():
+            guess.see(columns.pop(self._fields[i].name).values())
+
+    def part(self, block: Block) -> NodeRows | RelationshipRows:
+        """Parse one block, with pyarrow if possible."""
+        if self._is_regular(block) and self._arrow is not None:
             found = self._arrow.columns(block.data)
             if found is not None:
                 columns, keys, texts, count = found

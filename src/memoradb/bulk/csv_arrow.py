@@ -1,4 +1,7 @@
-"""The fast path for CSV: parse a block with pyarrow, and give up if anything in it is unusual."""
+"""The fast path for CSV: parse a block with pyarrow, and give up if anything in it is unusual.
+
+The usual columns avoid ``to_numpy`` and Python operands, for which pyarrow imports pandas, which takes half a second.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +15,7 @@ import pyarrow.compute
 import pyarrow.csv as arrow_csv
 
 from memoradb.core.calendar import SECOND_NS
-from memoradb.core.columns import Column, IntArray, ListColumn, take_or_null
+from memoradb.core.columns import Column, IntArray, ListColumn, TypedColumn, take_or_null
 from memoradb.core.csv_records import Dialect
 from memoradb.core.errors import ArgumentError, MemoraDBError
 from memoradb.core.temporal_arrays import Declined
@@ -21,6 +24,7 @@ from memoradb.core.temporal_parse import parse_zone
 from memoradb.core.temporal_texts import parse_moments
 from memoradb.storage.arrow import column_of
 
+from .guessing_arrow import ArrowTexts
 from .header import Field, Role, reader_of
 from .ids import Keys
 from .text_values import INTEGER_BITS, Parser, default_zone
@@ -88,9 +92,8 @@ class ArrowBlocks:
         read = arrow_csv.ReadOptions(column_names=self._names, block_size=max(len(data) + 1, 1 << 12))
         return arrow_csv.read_csv(pyarrow.BufferReader(data), read, self._parse, self._convert)
 
-    def columns(self, data: bytes) -> Found | None:
-        """Return properties, ids and encoded labels or types by column number, and the row count; None to fall back."""
-        if not data.strip():
+    def _table(self, data: bytes) -> pyarrow.Table | None:
+        if not data or data.isspace():
             return None
         if not data.endswith(b"\n"):
             data += b"\n"  # otherwise pyarrow treats an empty last field after a quoted one as quoted
@@ -104,7 +107,17 @@ class ArrowBlocks:
                     table = table.set_column(self._used.index(name), name, texts)
         except pyarrow.ArrowException:
             return None
-        if self._skipped:
+        return None if self._skipped else table
+
+    def texts(self, data: bytes) -> dict[int, ArrowTexts] | None:
+        """Return untyped columns by their number; None to fall back."""
+        table = self._table(data)
+        return None if table is None else {int(name): ArrowTexts(table.column(name)) for name in self._used}
+
+    def columns(self, data: bytes) -> Found | None:
+        """Return properties, ids and encoded labels or types by column number, and the row count; None to fall back."""
+        table = self._table(data)
+        if table is None:
             return None
         properties: dict[int, Column] = {}
         keys: dict[int, Keys] = {}
@@ -112,7 +125,8 @@ class ArrowBlocks:
         for name in self._used:
             number = int(name)
             field = self._fields[number]
-            array: Any = table.column(name).combine_chunks()
+            chunks: Any = table.column(name)
+            array = chunks.chunk(0) if chunks.num_chunks == 1 else chunks.combine_chunks()
             if isinstance(array, pyarrow.ChunkedArray):
                 array = array.chunk(0) if array.num_chunks else pyarrow.array([], array.type)
             if field.role in (Role.LABEL, Role.TYPE):
@@ -149,7 +163,7 @@ class ArrowBlocks:
         return _parsed(array, reader_of(field, self._array_delimiter))
 
     def _lists(self, field: Field, array: Any, data: bytes) -> Column | None:
-        if field.type in _ITEMS and not compute.any(compute.equal(array, "")).as_py():
+        if field.type in _ITEMS and compute.min(compute.binary_length(array)).as_py() != 0:
             try:
                 items = compute.split_pattern(array, self._array_delimiter)
                 lists = items.cast(pyarrow.list_(_TYPES[field.type]))
@@ -163,8 +177,14 @@ class ArrowBlocks:
 def _choice(array: Any) -> tuple[list[str | None], IntArray]:
     encoded = array.dictionary_encode()
     options: list[str | None] = encoded.dictionary.to_pylist()
-    codes = np.asarray(encoded.indices.fill_null(len(options)).to_numpy(zero_copy_only=False), np.int64)
-    return [*options, None], codes
+    codes = _typed(encoded.indices)
+    return [*options, None], codes.data if codes.mask is None else np.where(codes.mask, len(options), codes.data)
+
+
+def _typed(array: Any) -> TypedColumn:
+    column = column_of(array, "")
+    assert isinstance(column, TypedColumn)
+    return column
 
 
 def _moments(field: Field, array: Any) -> Column | None:
@@ -176,20 +196,20 @@ def _moments(field: Field, array: Any) -> Column | None:
         # Arrow is faster, but forgets the offsets, so it gets only texts that all have the same one.
         suffix = _OFFSET.search(texts[0].as_py())
         if suffix and compute.all(compute.ends_with(texts, suffix[0])).as_py():
-            instants = texts.cast(pyarrow.timestamp("ns", "UTC")).cast(pyarrow.int64()).to_numpy()
+            instants = _typed(texts.cast(pyarrow.timestamp("ns", "UTC")).cast(pyarrow.int64())).data
             seconds, fractions = np.divmod(instants, SECOND_NS)
             moments = datetimes_at(seconds, fractions.astype(np.int32), parse_zone(suffix[0]) or 0)
         else:
             moments = parse_moments(texts.to_numpy(zero_copy_only=False).tolist(), default_zone(field.options))
     except (pyarrow.ArrowException, Declined, ArgumentError):
         return None
-    is_valid = array.is_valid().to_numpy(zero_copy_only=False)
+    is_valid = _typed(array.is_valid()).data
     return take_or_null(moments, np.where(is_valid, np.cumsum(is_valid) - 1, -1))
 
 
 def _may_be_wrapped(integers: Any, data: bytes) -> bool:
     """Return whether Arrow may have wrapped an overflowing hexadecimal literal to a negative number."""
-    return bool(compute.any(compute.less(integers, 0)).as_py()) and (b"0x" in data or b"0X" in data)
+    return (compute.min(integers).as_py() or 0) < 0 and (b"0x" in data or b"0X" in data)
 
 
 def _parsed(array: Any, parser: Parser) -> Column | None:

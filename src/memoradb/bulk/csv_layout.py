@@ -37,6 +37,8 @@ class _Rule:
     clue: str
     pattern: str
     note: str
+    firsts: str = ""
+    """The characters with which a match can begin, if it is a whole line."""
 
 
 class CsvFile:
@@ -160,11 +162,15 @@ class CsvFile:
             data, above = block.data, max(0, self._skipped + 1 - block.line)
             if above:
                 data = b"".join(data.split(b"\n", above)[above:])
+            starts = _line_starts(data)
             for rule in rules:
+                if rule.firsts and not any(map(starts.__contains__, _encoded(rule.firsts))):
+                    continue
                 if re.search(_encoded(rule.clue), b"\n" + data):
                     size, data = len(data), _deleted(data, rule.pattern, dialect)
                     if len(data) < size:
                         self.note(rule.note)
+                        starts = _line_starts(data)
             if self.options.trim is None and not self._trims and _is_padded(data, dialect):
                 self.note("some values begin or end with spaces, which texts keep; --trim removes them")
             last = data[-_SAMPLE_BYTES:].rstrip().rpartition(b"\n")[2] or last
@@ -186,6 +192,7 @@ class CsvFile:
                 rf"\n[{re.escape(firsts)}](?<=(?=(?:{pattern})\r?(?![^\n])).)",
                 rf"(?<![^\n])(?:{pattern})(?=\r?(?![^\n]))",
                 note,
+                firsts,
             )
 
         start, end = _edges(self.dialect)
@@ -221,6 +228,12 @@ def _encoded(text: str) -> bytes:
 def is_utf8(data: bytes) -> bool:
     """Return whether the bytes are valid UTF-8."""
     return data.isascii() or data.decode("utf-8", "ignore").encode() == data
+
+
+def _line_starts(data: bytes) -> bytes:
+    """Return the first byte of each line."""
+    raw = np.frombuffer(data, np.uint8)
+    return data[:1] + raw[1:].compress(raw[:-1] == 10).tobytes()
 
 
 def _edges(dialect: Dialect) -> tuple[str, str]:

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Iterable, Mapping
+from copy import copy
 from datetime import datetime
 from itertools import filterfalse, islice
-from typing import Final
+from typing import Final, Protocol
 
 from .spellings import DAY_FIRST, DECIMAL_COMMAS, DIGITS_MAX, MONTH_FIRST, SPELLINGS, Spelling
 from .text_values import dimensions_of
@@ -46,6 +47,18 @@ _DATE_NAME: Final = re.compile(r"(?i)(?<![a-z])(?:date|day|born|since)\b|date$|_
 _SERIAL_DAYS: Final = range(10_000, 60_000)
 """The years 1927 to 2064 as spreadsheets number their days."""
 _SAMPLE: Final = 1_000
+
+
+class Texts(Protocol):
+    """Many texts that can be searched without a Python object for each."""
+
+    def first(self, count: int | None) -> list[str]:
+        """Return the first texts, or all."""
+        ...
+
+    def unusual(self, type: str) -> list[str]:
+        """Return the texts that may not be values of ``type``, after the first of the longest texts."""
+        ...
 
 
 class Guess:
@@ -149,7 +162,7 @@ class Guess:
         if self.type != "double" or not _GROUPED.fullmatch(lines):
             self._grouped = None
         elif before != "double":
-            self._grouped = next(text for text in texts if "." in text)
+            self._grouped = next((text for text in texts if "." in text), None)  # -0 is a float without a point
         self._spellings = {
             one: has_clue or re.search(one.clue, lines) is not None
             for one, has_clue in self._spellings.items()
@@ -162,6 +175,30 @@ class Guess:
         for unit in {one.unit for one in self._spellings if one.unit}:
             self._units.update(re.findall(unit, lines))
 
+    def see_many(self, texts: Texts) -> None:
+        """Do what ``see`` does. If the first texts suggest a type, look only at those that could contradict it."""
+        sample = texts.first(2 * _SAMPLE)
+        if len(sample) == 2 * _SAMPLE and self.type != "string":
+            trial = self._after(sample)
+            if trial.type is None or trial.type == "string":
+                is_certain = self.type is None and trial.is_text and not trial.obstacle and _are_words(sample)
+            else:
+                suggested = trial.type
+                trial = self._after([*sample, *texts.unusual(suggested)])
+                may_be_grouped = suggested == "double" and _GROUPED.fullmatch("\n".join(filter(None, sample)) + "\n")
+                is_certain = trial.type == suggested and not may_be_grouped
+            if is_certain:
+                vars(self).update(vars(trial))
+                return
+        self.see(texts.first(None))
+
+    def _after(self, texts: list[str]) -> Guess:
+        """Return a copy that has also seen ``texts``."""
+        other = copy(self)
+        other._units = set(self._units)
+        other.see(texts)
+        return other
+
     def _widen(self, texts: list[str], lines: str) -> None:
         before = self.type
         candidates = list(_FORMS) if before is None else [before]
@@ -171,16 +208,26 @@ class Guess:
         self.type = next((t for t in candidates if is_one_line_each and _LINES[t].fullmatch(lines)), "string")
         if self.type == "long":
             self._longest = max(self._longest, max(texts, key=len), key=len).replace("-", "1").replace(" ", "1")
-        elif self.type == "double" != before and self._doubts_points and _GROUPED.fullmatch(lines):
+        elif self.type == "double" != before and self._doubts_points and "." in lines and _GROUPED.fullmatch(lines):
             self.type, self.obstacle = "string", next(text for text in texts if "." in text)
         elif "date" in self.type and (impossible := _impossible_date(dict.fromkeys(texts))):
             self.type, self.obstacle = "string", impossible
         elif self.type == "string":
-            # However many values are missing, their marker counts once at most.
-            distinct = dict.fromkeys(islice(filterfalse(NULL_MARKERS.__contains__, texts), _SAMPLE))
-            if before or _are_mostly_values(texts[:_SAMPLE]) or _are_mostly_values(distinct):
+            if before or _begin_with_values(texts):
                 others = list(filterfalse(_VALUE.fullmatch, texts))
                 self.obstacle = next(filterfalse(_NUMERIC.fullmatch, others), others[0] if others else None)
+
+
+def _begin_with_values(texts: list[str]) -> bool:
+    # However many values are missing, their marker counts once at most.
+    distinct = dict.fromkeys(islice(filterfalse(NULL_MARKERS.__contains__, texts), _SAMPLE))
+    return _are_mostly_values(texts[:_SAMPLE]) or _are_mostly_values(distinct)
+
+
+def _are_words(sample: list[str]) -> bool:
+    """Return whether ``_begin_with_values`` is false for every column that starts with the sample."""
+    texts = list(filter(None, sample))
+    return sum(text not in NULL_MARKERS for text in texts) >= _SAMPLE and not _begin_with_values(texts)
 
 
 def _are_mostly_values(texts: Collection[str]) -> bool:
