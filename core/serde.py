@@ -40,6 +40,7 @@ from .serde_values import decode as decode
 from .serde_values import encode as encode
 from .serde_values import encode_into as encode_into
 from .temporal_columns import DTYPES, KINDS, ZONED, TemporalColumn, TemporalKind
+from .text_column import TextColumn
 from .values import Value
 from .vector_columns import VectorColumn, float_lists, matrix_of
 from .zones import ZoneDictionary
@@ -142,7 +143,7 @@ _STRINGS: Final = frozenset((str, type(None)))
 
 def encode_packed_column(column: Column) -> bytes:
     """Encode like ``encode_column``, but pack every vector and list of floats, whatever the other rows hold."""
-    column = packed(column)
+    column = column if isinstance(column, TextColumn) else packed(column)
     if not isinstance(column, VectorColumn):
         return encode_column(column)
     return _encode_uniform(column) or _encode_values(column.packed_values())
@@ -177,6 +178,12 @@ def _encode_values(values: list[Value]) -> bytes:
     return bytes(out) if len(out) < HUGE else frozen_bytes(out)
 
 
+def _encode_strings(lengths: NDArray[np.int32], texts: list[bytes] | list[memoryview]) -> bytes:
+    out = bytearray((_COLUMN_STRING,))
+    write_varint(out, len(lengths))
+    return b"".join([bytes(out), lengths.astype("<i4", copy=False).tobytes(), *texts])
+
+
 def encode_column(column: Column) -> bytes:
     """Encode a column of storable values.
 
@@ -185,6 +192,8 @@ def encode_column(column: Column) -> bytes:
     """
     if isinstance(column, VectorColumn):
         return _encode_uniform(column) or encode_column(ListColumn(column.values()))
+    if isinstance(column, TextColumn):
+        return _encode_strings(column.lengths, [column.text])
     out = bytearray()
     count = len(column)
     if isinstance(column, (ListColumn, ConstantColumn)):
@@ -210,14 +219,11 @@ def encode_column(column: Column) -> bytes:
         return bytes(out)
     values = column.values()
     if values and set(map(type, values)) <= _STRINGS:
-        out.append(_COLUMN_STRING)
-        write_varint(out, count)
         raw = [b"" if v is None else v.encode("utf-8", "surrogatepass") if len(v) < HUGE else utf8(v) for v in values]
         lengths = np.fromiter(map(len, raw), "<i4", count)
         if None in values:
             lengths[[v is None for v in values]] = -1
-        out += lengths.tobytes()
-        return b"".join([bytes(out), *raw])
+        return _encode_strings(lengths, raw)
     if values and all(type(v) is list and v and type(v[0]) is float for v in values):
         size = len(values[0])
         if size >= 8 and all(len(v) == size and all(type(x) is float for x in v) for v in values):

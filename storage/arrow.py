@@ -37,9 +37,11 @@ from memoradb.core.columns import (
     take_or_null,
 )
 from memoradb.core.errors import ArgumentError, ArithmeticOverflow, TypeMismatch
+from memoradb.core.pieces import HUGE
 from memoradb.core.temporal import Duration
 from memoradb.core.temporal_columns import TemporalColumn, TemporalKind, datetimes_at
 from memoradb.core.temporal_parse import parse_zone
+from memoradb.core.text_column import TextColumn
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Value
 from memoradb.core.vector_columns import float_lists
 
@@ -75,7 +77,9 @@ def column_of(array: pyarrow.Array[Any], name: str) -> Column:
         return TypedColumn(Kind.BOOLEAN, _bits(array, 1), _nulls(array))
     if types.is_decimal(kind):
         return _decimals(array, kind, name)
-    if types.is_null(kind) or _is_text(types, kind) or _is_binary(types, kind):
+    if types.is_string(kind) or types.is_large_string(kind):
+        return _texts(array, np.int32 if types.is_string(kind) else np.int64)
+    if types.is_null(kind) or types.is_string_view(kind) or _is_binary(types, kind):
         return ListColumn(array.to_pylist())
     if types.is_date(kind) or types.is_time(kind) or types.is_timestamp(kind):
         return _temporals(array, kind, name)
@@ -95,8 +99,19 @@ def decoded(array: Any) -> Any:
     return (values.cast("large_string") if str(values.type) == "string_view" else values).take(array.indices)
 
 
-def _is_text(types: Any, kind: Any) -> bool:
-    return types.is_string(kind) or types.is_large_string(kind) or types.is_string_view(kind)
+def _texts(array: Any, offset_type: type) -> Column:
+    """Convert strings, and keep their bytes for the log."""
+    items = array.to_pylist()  # this also validates the bytes
+    _, bounds, text = array.buffers()
+    if array.null_count == len(array) or text is None:
+        return ListColumn(items)
+    offsets = np.frombuffer(bounds, offset_type, array.offset + len(array) + 1)[array.offset :]
+    lengths, mask = np.diff(offsets), _nulls(array)
+    if lengths.max() >= HUGE or (mask is not None and lengths[mask].any()):  # Arrow allows bytes under a null
+        return ListColumn(items)
+    if mask is not None:
+        lengths[mask] = -1
+    return TextColumn(items, lengths.astype(np.int32), memoryview(text)[offsets[0] : offsets[-1]])
 
 
 def _is_binary(types: Any, kind: Any) -> bool:

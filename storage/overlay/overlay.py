@@ -30,6 +30,7 @@ from memoradb.core.limits import PROPERTY_KEY_MAX
 from memoradb.core.origin import Origin
 from memoradb.core.semantics import check_storable, is_property_key
 from memoradb.core.temporal_columns import TemporalColumn
+from memoradb.core.text_column import TextColumn
 from memoradb.core.values import Value
 from memoradb.core.vector_columns import VectorColumn
 
@@ -354,7 +355,7 @@ def _checked_columns(properties: Mapping[str, Column]) -> dict[str, Column]:
                 check_storable(value, key)
         elif isinstance(column, TypedColumn) and column.kind not in _REFERENCES:
             pass  # numbers and booleans are always storable
-        elif not isinstance(column, (StringColumn, TemporalColumn)):
+        elif not isinstance(column, (StringColumn, TextColumn, TemporalColumn)):
             column = _checked(column, key)
         out[key] = column
     return out

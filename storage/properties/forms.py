@@ -22,6 +22,7 @@ from memoradb.core.temporal_columns import (
     numbers_of,
     valid,
 )
+from memoradb.core.text_column import TextColumn
 from memoradb.core.values import Value
 from memoradb.core.zones import ZoneDictionary
 
@@ -157,7 +158,7 @@ def form_of(values: Column) -> Form:
     """Choose the form that can store all of ``values``."""
     if isinstance(values, TypedColumn):
         return _FROM_KIND.get(values.kind, Form.LIST)
-    if isinstance(values, (StringColumn, LookedUp)):
+    if isinstance(values, (StringColumn, TextColumn, LookedUp)):
         return Form.STRING
     if isinstance(values, TemporalColumn):
         return Form[values.kind.name]

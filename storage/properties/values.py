@@ -45,6 +45,7 @@ from memoradb.core.temporal_columns import (
     value_of,
     with_zones,
 )
+from memoradb.core.text_column import TextColumn
 from memoradb.core.values import Value
 from memoradb.core.vector_columns import VectorColumn, pack_all, vector_column
 
@@ -260,7 +261,7 @@ class Values(ReadLater):
 
     def append(self, start: int, values: Column) -> None:
         """Write values to new slots from ``start`` on."""
-        is_raw = not isinstance(values, LookedUp)
+        is_raw = not isinstance(values, (TextColumn, LookedUp))
         if is_raw and isinstance(values := packed(values), VectorColumn):
             values = self._write_vectors(np.arange(start, start + len(values)), values)
         elif len(values) == 1:

@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import Column, ConstantColumn, ListColumn, RaggedColumn, concat, lift
 from memoradb.core.pieces import checked
+from memoradb.core.text_column import TextColumn
 from memoradb.core.vector_columns import VectorColumn
 
 from ..changeset import Changeset, NewNodes, NewRelationships
@@ -61,7 +62,7 @@ def _runs(chunks: Sequence[New]) -> Iterator[tuple[list[New], dict[str, Form]]]:
 
 def _typed(column: Column) -> Column:
     check_cancelled()
-    return lift(column.items) if isinstance(column, ListColumn) else column
+    return lift(column.items) if isinstance(column, ListColumn) and not isinstance(column, TextColumn) else column
 
 
 def _form(column: Column) -> Form:

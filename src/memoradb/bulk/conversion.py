@@ -10,6 +10,7 @@ from typing import Final, TypeAlias
 
 from memoradb.core.columns import Column, ListColumn, StringColumn, lift
 from memoradb.core.errors import MemoraDBError
+from memoradb.core.text_column import TextColumn
 from memoradb.core.values import Value
 from memoradb.core.vectors import Vector, as_floats
 
@@ -168,6 +169,8 @@ def _table_of(rows: NodeRows | RelationshipRows) -> _Table:
 
 
 def _texts_in(column: Column) -> Iterator[str]:
+    if isinstance(column, TextColumn):
+        return filter(None, column.items)
     values = column.values() if isinstance(column, ListColumn | StringColumn) else ()
     return (value for value in values if type(value) is str and value)
 

@@ -14,6 +14,7 @@ from memoradb.core.columns import Column, ListColumn
 from memoradb.core.errors import TypeMismatch
 from memoradb.core.limits import PROPERTY_KEY_MAX
 from memoradb.core.semantics import check_storable, is_property_key
+from memoradb.core.text_column import TextColumn
 from memoradb.core.values import Value
 
 from .rows import NodeRows, R, without
@@ -38,7 +39,8 @@ def storable(rows: R) -> R:
             wrong |= dict.fromkeys(range(rows.count) if nulls is None else np.flatnonzero(~nulls).tolist(), fault)
             continue
         columns[key] = column
-        if isinstance(column, ListColumn):  # other column classes hold only scalars and vectors
+        # Other column classes hold only scalars and vectors.
+        if isinstance(column, ListColumn) and not isinstance(column, TextColumn):
             wrong |= {row: f"`{key}`: {reason}" for row, reason in _no_properties(column.items)}
     if isinstance(rows, NodeRows):
         codes = rows.labels.codes

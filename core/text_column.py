@@ -1,0 +1,23 @@
+"""A column of imported strings, which a commit need not check or encode again."""
+
+from __future__ import annotations
+
+import numpy as np
+from numpy.typing import NDArray
+
+from .columns import BoolArray, ListColumn
+from .values import Value
+
+
+class TextColumn(ListColumn):
+    """Strings, at least one, and nulls. ``text`` is their joined UTF-8; ``lengths`` counts bytes, with -1 for null."""
+
+    __slots__ = ("lengths", "text")
+
+    def __init__(self, items: list[Value], lengths: NDArray[np.int32], text: memoryview) -> None:
+        super().__init__(items)
+        self.lengths, self.text = lengths, text
+
+    def nulls(self) -> BoolArray | None:
+        mask = self.lengths < 0
+        return mask if mask.any() else None
