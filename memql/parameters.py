@@ -8,6 +8,7 @@ from __future__ import annotations
 import datetime
 from collections.abc import Collection, Mapping, Sequence, Set
 from itertools import chain, filterfalse, islice, repeat
+from operator import itemgetter
 from typing import Any, Final
 
 from memoradb.core import limits
@@ -92,10 +93,15 @@ _LONG_LIST: Final = 64
 _SMALL_MAP: Final = 8
 """The entries of a map up to which a loop is faster than grouping its values by type."""
 
+_TABLE_ROWS_MIN: Final = 16
+"""The number of maps from which a step for each key pays off."""
+
 _UNLOCATED: Final = "A value"
 """Stands for the path of a value until the conversion has failed. Building paths takes longer than converting."""
 
 _UNCHANGED: Final = frozenset((float, bool, bytes, type(None), Date, DateTime, LocalDateTime))
+_KEPT: Final = _UNCHANGED | {int, str}
+"""Values of these types are at most checked, and never replaced."""
 _PANDAS_NULLS = frozenset(("NaTType", "NAType"))
 """The types of ``pandas.NaT`` and ``pandas.NA``, by name, since pandas is optional and slow to import."""
 
@@ -172,12 +178,28 @@ def _lists(lists: Sequence[Any], depth: int) -> list[Value]:
 
 
 def _maps(maps: Sequence[Any], depth: int) -> list[Value]:
-    _check_keys(set(chain.from_iterable(maps)), _UNLOCATED)
+    keys = set(chain.from_iterable(maps))
+    _check_keys(keys, _UNLOCATED)
+    has_replacements = len(maps) >= _TABLE_ROWS_MIN and not _KEPT.issuperset(map(type, maps[0].values()))
+    if has_replacements and min(map(len, maps)) == len(keys):
+        return _table(maps, depth)
     items = list(chain.from_iterable(map(dict.values, maps)))
     converted = _level(items, depth + 1)
     if converted is items:
         return list(map(dict.copy, maps))
     return list(map(dict, map(zip, maps, repeat(iter(converted)))))  # each map takes a value for each of its keys
+
+
+def _table(maps: Sequence[Any], depth: int) -> list[Value]:
+    """Convert maps with the same keys. Replacing some values in a copy is cheaper than building a map again."""
+    copies = list(map(dict.copy, maps))
+    for key in maps[0]:
+        column = list(map(itemgetter(key), maps))
+        converted = _level(column, depth + 1)
+        if converted is not column:
+            for copy, value in zip(copies, converted, strict=True):
+                copy[key] = value
+    return copies
 
 
 def _check_texts(texts: Sequence[str]) -> None:

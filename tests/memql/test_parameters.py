@@ -102,7 +102,7 @@ def test_levels_give_copies_with_the_values_and_the_first_error_of_a_walk(rows: 
     before, outcomes = repr(rows), []
     for convert in (normalise, leaf_by_leaf):
         try:
-            with patch.multiple(parameters, STEP_VALUES=step, JOINED_ITEMS_MAX=2 * step):
+            with patch.multiple(parameters, STEP_VALUES=step, JOINED_ITEMS_MAX=2 * step, _TABLE_ROWS_MIN=2):
                 taken = convert(rows * 2, "$rows")
             outcomes.append(repr(taken))
             empty_all(taken)
@@ -135,7 +135,8 @@ def test_nested_rows_take_no_python_call_each() -> None:
     before = sys.getprofile()
     sys.setprofile(lambda frame, event, argument: events.append(event))
     try:
-        normalise(rows)
+        taken = normalise(rows)
     finally:
         sys.setprofile(before)
     assert events.count("call") < 200
+    assert taken == leaf_by_leaf(rows, "") and rows[0]["props"]["tags"] == ("a", "b")
