@@ -17,7 +17,7 @@ from memoradb.core.arrays import run_starts
 from memoradb.core.footprint import ENTRY_BYTES, array_bytes
 from memoradb.core.growth import grown
 
-from .csr import DENSE_ROWS_MAX, NO_SLOTS, Int32Array
+from .csr import DENSE_ROWS_MAX, NO_SLOTS, Int32Array, sorted_keys
 
 LOOKUPS_MAX: Final = 1_024
 """The dictionary lookups that take as long as the fixed cost of a table in ``is_in``."""
@@ -51,8 +51,7 @@ class Chains:
         """Prepend edges ``first``, ``first + 1``, ... to the lists of the nodes in ``keys``."""
         count = len(keys)
         self._reserve(int(keys.max()) + 1, first + count, first)
-        order = np.argsort(keys, kind="stable")
-        ordered = keys.take(order)
+        ordered, order = sorted_keys(keys)
         edges = (order + first).astype(np.int32)
         starts = run_starts(ordered)
         stops = np.append(starts[1:], count)

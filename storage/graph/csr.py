@@ -195,7 +195,7 @@ def fold_csr(base: Csr, keys: Int32Array, nodes: Int32Array, relationships: Int3
     The new slots must be higher than all slots in ``base``. The merge is stable, and works on one range of rows at a
     time to keep steps short.
     """
-    keys, order = _sorted(keys)
+    keys, order = sorted_keys(keys)
     yield None
     total = len(base.node) + len(keys)
     offsets = np.empty(rows + 1, np.int32 if total + FOLD_EDGES < 1 << 31 else np.int64)
@@ -251,12 +251,12 @@ def without(base: Csr, deleted: BitMap) -> Building:
     return Csr(offsets, node[:count], relationship[:count])
 
 
-def _sorted(keys: Int32Array) -> tuple[Int32Array, IntArray]:
+def sorted_keys(keys: Int32Array) -> tuple[Int32Array, IntArray]:
     """Sort keys stably, and return them with their former positions.
 
     Sorting each key with its position in one integer is several times faster than a stable ``argsort``.
 
-    >>> [part.tolist() for part in _sorted(np.array([5, 2, 5, 0], np.int32))]
+    >>> [part.tolist() for part in sorted_keys(np.array([5, 2, 5, 0], np.int32))]
     [[0, 2, 5, 5], [3, 1, 0, 2]]
     """
     if (keys[1:] >= keys[:-1]).all():
