@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import operator
 from typing import Final
 
 import numpy as np
@@ -86,6 +87,23 @@ def sorted_positions(strings: EncodedStrings) -> Offsets:
         decoded += strings.take(unsorted[start : start + ITEMS]).decoded()
     positions[tied] = unsorted[paced_sorted(list(range(len(decoded))), decoded.__getitem__, ITEMS)]
     return positions
+
+
+def not_after(strings: EncodedStrings, bound: bytes, descending: bool) -> Offsets:
+    """Return the positions of the strings that do not sort after ``bound``, and of others that start like it."""
+    passes = operator.ge if descending else operator.le
+    if not bound or not len(strings.text):
+        return np.arange(len(strings), dtype=np.int64)
+    firsts = strings.text.take(strings.starts, mode="clip")
+    rows = np.flatnonzero(passes(firsts, bound[0]) | (strings.starts == strings.stops))
+    if not len(rows):
+        return rows
+    keys, rest = _next_keys(strings if len(rows) == len(strings) else strings.take(rows))
+    prefix = strings.text[strings.starts[rows[0]] : rest.starts[0] - _STEP_BYTES].tobytes()
+    if not bound.startswith(prefix):
+        return rows if passes(prefix, bound) else rows[:0]
+    step = bound[len(prefix) : len(prefix) + _STEP_BYTES]
+    return rows.compress(passes(keys, np.uint64(int.from_bytes(step.ljust(8, b"\0")) | len(step))))
 
 
 def leading(strings: EncodedStrings, count: int, descending: bool) -> NDArray[np.bool_]:

@@ -118,6 +118,7 @@ TINY = {
     "memql.kernels.compare.TRANSLATED_SHARE": 0,
     "memql.kernels.compile.CHECKED_ROWS": 2,
     "memql.kernels.group_numbers._UPGRADE_GROUPS_MAX": 2,
+    "memql.kernels.grouping.ENCODED_SORT_MIN": 1,
     "memql.kernels.grouping.RANGES_MIN": 2,
     "memql.kernels.grouping.RANGES_PER_ROW": 1,
     "memql.kernels.grouping.RANGE_ROWS_MIN": 1,

@@ -21,8 +21,10 @@ def required_texts(tree: Any) -> list[list[str]]:
         for opcode, argument in items:
             if opcode.name == "SUBPATTERN" or (opcode.name.endswith("_REPEAT") and argument[0] > 0):
                 found += required_texts(argument[-1])
-            elif opcode.name == "BRANCH" and all(branches := list(map(required_texts, argument[1]))):
-                found.append([text for branch in branches for text in branch[0]])
+            elif opcode.name == "BRANCH":
+                branches = list(map(required_texts, argument[1]))
+                if all(branches):
+                    found.append([text for branch in branches for text in branch[0]])
     kept: list[list[str]] = []
     for texts in sorted(found, key=lambda texts: -min(map(len, texts))):
         if sum(map(len, kept)) + len(texts) <= _SEARCHES_MAX:

@@ -29,6 +29,9 @@ PART_MAX: Final = 256
 CANDIDATE_BYTES: Final = 256
 """Number of bytes that one pass compares in the time that verifying one possible match takes."""
 
+MATCHING_COST: Final = 8
+"""Number of strings that are searched in the time that a regular expression takes for one."""
+
 _SAMPLE_BYTES: Final = 1_024
 _ASCII: Final = re.compile(r"[\0-\x7f]*")
 
@@ -160,10 +163,13 @@ def searching(search: Search, part: str) -> Screen | None:
 
 def requiring(required: Callable[[], list[list[str]]]) -> Screen:
     """Make a screen that rejects a string unless it has one text of each list, after lowering its ASCII letters."""
+    skipped = 0
 
     def screen(strings: EncodedStrings, convert: Convert | None) -> tuple[BoolArray, BoolArray]:
+        nonlocal skipped
         found, possible = np.zeros(len(strings), np.bool_), np.ones(len(strings), np.bool_)
-        if not (lists := required()):
+        if skipped or not (lists := required()):
+            skipped = max(0, skipped - 1)
             return found, possible
         sought = "".join(map("".join, lists))
         strings, inexact = recased(strings, convert, sought + sought.upper())
@@ -173,6 +179,9 @@ def requiring(required: Callable[[], list[list[str]]]) -> Screen:
             possible &= np.logical_or.reduce([contains(strings, part) for part in parts])
             if not possible.any():
                 break
-        return found, possible | inexact
+        possible |= inexact
+        if np.count_nonzero(~possible) * MATCHING_COST < len(strings):  # try again once that has cost little
+            skipped = MATCHING_COST
+        return found, possible
 
     return screen

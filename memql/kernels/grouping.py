@@ -29,7 +29,6 @@ from memoradb.core.columns import (
     StringColumn,
     TypedColumn,
 )
-from memoradb.core.encoded_order import DECODED_MAX
 from memoradb.core.footprint import step_size, weighed
 from memoradb.core.garbage import GradualList
 from memoradb.core.lazy_columns import CodedLists, ElementIds
@@ -331,6 +330,9 @@ def keyed_groups(
 SORTED_PLAINLY: Final = 256
 """The number of rows below which ``np.lexsort`` is faster than packing the keys or selecting the least first."""
 
+ENCODED_SORT_MIN: Final = 2_048
+"""The number of rows from which unranked strings are sorted as bytes. Python sorts 600 in half the time."""
+
 RANGES_MIN: Final = 128
 """The minimum number of ranges that the top-k prefilter splits its input into."""
 
@@ -366,7 +368,7 @@ def ranks(column: Column) -> IntArray:
         return _ranked(column.data, column.mask)
     if isinstance(column, TemporalColumn):
         return _temporal_ranks(column)
-    if isinstance(column, StringColumn) and len(column) > DECODED_MAX:
+    if isinstance(column, StringColumn) and len(column) >= ENCODED_SORT_MIN:
         return string_ranks(column)
     values = column.values()
     if set(map(type, values)) == {str}:

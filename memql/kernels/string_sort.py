@@ -12,8 +12,9 @@ import numpy as np
 
 from memoradb.core.arrays import all_true, distinct_places
 from memoradb.core.columns import BoolArray, Column, Dictionary, IntArray, StringColumn
-from memoradb.core.encoded_order import leading, sorted_positions
+from memoradb.core.encoded_order import leading, not_after, sorted_positions
 from memoradb.core.encoded_strings import EncodedStrings
+from memoradb.core.pieces import utf8
 
 from .byte_search import Convert, recased
 from .per_string import SPARSE_SHARE, StringFunction, of_batch, unconverted
@@ -22,7 +23,7 @@ WANTED_SHARE: Final = 16
 """The minimum rows of a batch for each wanted row. With fewer, selecting saves less than it costs."""
 
 SORTING_COST: Final = 4
-"""Number of rows that are selected from in the time that sorting one string takes."""
+"""Number of rows that are selected from, in the least favourable order, in the time that sorting one string takes."""
 
 
 def rank_if_due(dictionary: Dictionary, cost: int, rows: int) -> bool:
@@ -49,11 +50,13 @@ def string_ranks(column: StringColumn) -> IntArray:
 
 
 class LeadingStrings:
-    """Filters the batches of one top-k. A string is ruled out by ``count`` others in its piece of a batch."""
+    """Filters the batches of one top-k. A string is ruled out once ``count`` others precede it."""
 
     def __init__(self, count: int, descending: bool) -> None:
         self._count, self._descending = count, descending
         self._rows = 0
+        self._first: list[str] = []
+        """The first ``count`` of the strings that were read as bytes."""
         self._source: tuple[Dictionary, int, Convert | None] | None = None
         self._ruled_out = np.zeros(0, np.bool_)
         """By code of ``_source``, so that a repeated string is read once. The last entry is for null."""
@@ -86,6 +89,14 @@ class LeadingStrings:
 
     def _of_bytes(self, strings: EncodedStrings, convert: Convert | None) -> tuple[BoolArray, BoolArray]:
         strings, inexact = recased(strings, convert, None)
-        found, exact = np.zeros(len(strings), np.bool_), np.flatnonzero(~inexact) if inexact.any() else slice(None)
-        found[exact] = leading(strings.take(exact), self._count, self._descending)
+        found = np.zeros(len(strings), np.bool_)
+        if len(self._first) < self._count:
+            rows = np.flatnonzero(~inexact)
+        else:
+            rows = not_after(strings, utf8(self._first[-1]), self._descending)
+            rows = rows.compress(~inexact.take(rows))
+        if len(rows):
+            rows = rows.compress(leading(strings.take(rows), self._count, self._descending))
+            self._first = sorted(self._first + strings.take(rows).decoded(), reverse=self._descending)[: self._count]
+            found[rows] = True
         return found, inexact

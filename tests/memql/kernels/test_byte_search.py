@@ -10,8 +10,10 @@ from hypothesis import strategies as st
 
 import memoradb
 from memoradb.core.columns import ConstantColumn, ListColumn, StringColumn
+from memoradb.core.encoded_order import not_after
 from memoradb.core.encoded_strings import EncodedStrings
 from memoradb.core.errors import TypeMismatch
+from memoradb.core.pieces import utf8
 from memoradb.core.semantics import order_key
 from memoradb.fuzz.thresholds import tiny
 from memoradb.memql.kernels import compare, strings
@@ -106,6 +108,14 @@ class TestOnFewStrings:
             assert kept.count(value) == values.count(value)
 
 
+@given(texts, st.lists(texts, min_size=1), texts, st.booleans())
+def test_a_bound_rules_out_only_later_strings(prefix, ends, end, descending):
+    values = [prefix + text for text in ends]
+    for bound in (end, prefix + end, prefix[:-1], values[0]):
+        kept = not_after(EncodedStrings.at(*EncodedStrings.of(values).packed()), utf8(bound), descending).tolist()
+        assert all(row in kept or (text < bound if descending else text > bound) for row, text in enumerate(values))
+
+
 @pytest.mark.parametrize("convert", [str.lower, str.upper])
 def test_all_characters_that_become_ascii_are_known(convert):
     others = np.arange(0x80, sys.maxunicode + 1, dtype="<u4").tobytes().decode("utf-32-le", "surrogatepass")
@@ -130,7 +140,7 @@ def test_a_search_and_a_first_top_k_decode_few_strings_and_sort_none(db, monkeyp
     for condition in ("toLower(p.name) ENDS WITH 'son 123'", "toUpper(p.name) = 'JOSÉ 125'", "p.name =~ '.*n 123'"):
         assert db.execute(f"MATCH (p:P) WHERE {condition} RETURN count(*)").value() == 1
     assert db.execute("MATCH (p:P) WITH p ORDER BY p.name LIMIT 1 RETURN size(p.name)").value() == len(min(NAMES))
-    assert sum(sizes) <= DECODED_AT_ONCE  # one step, for the few strings that are read singly
+    assert sum(sizes) < DECODED_AT_ONCE + 100  # single reads also decode one step of a small dictionary
 
 
 def test_a_repeated_top_k_comes_to_use_the_order_and_sees_a_change(db, monkeypatch):
