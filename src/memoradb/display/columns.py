@@ -77,7 +77,7 @@ def filled(column: TemporalColumn) -> TemporalColumn:
 def ticks(column: TemporalColumn, unit_ns: int, lowest: int) -> IntArray | None:
     """Count units since 1970 for dates or datetimes without nulls. Return None unless all counts are exact and fit."""
     if column.kind == TemporalKind.DATE:
-        seconds, nanoseconds = column.arrays[0] * DAY_SECONDS, np.zeros(len(column), np.int32)
+        seconds, nanoseconds = column.arrays[0] * DAY_SECONDS, np.zeros(len(column), np.int64)
     else:
         seconds, nanoseconds = column.arrays[:2]
     fractions, per_second = nanoseconds // unit_ns, SECOND_NS // unit_ns
