@@ -167,7 +167,8 @@ class Top(Operator):
         leading = LeadingStrings(wanted, descending)
         for batch in batches:
             kept = leading.rows(batch.columns[name])
-            yield batch if kept is None else batch.take(kept)
+            if kept is None or len(kept):
+                yield batch if kept is None else batch.take(kept)
 
     def _first(self, batches: Iterator[Batch], wanted: int, frame: Frame, context: Context) -> Iterator[Batch]:
         """Yield the first ``wanted`` rows of each argument row, in sort order."""
