@@ -28,6 +28,9 @@ if TYPE_CHECKING:
 
 Execute = TypeVar("Execute", bound=Callable[..., "Result"])
 
+SEPARATE_COLUMNS_MAX: Final = 16
+"""The most columns of a frame that are not copied into shared blocks. pandas warns once a frame has 100 blocks."""
+
 PREVIEW_ROWS: Final = 40
 """Rows that ``print`` and notebooks show."""
 
@@ -242,7 +245,8 @@ class Result(Sequence[Record]):
         pandas = import_extra("pandas", "arrow", "A data frame")
         from .display.frames import series
 
-        frame = pandas.DataFrame(dict(enumerate(map(series, self._by_column()))))
+        columns = dict(enumerate(map(series, self._by_column())))
+        frame = pandas.DataFrame(columns, copy=len(columns) > SEPARATE_COLUMNS_MAX)
         frame.columns = pandas.Index(list(self.columns))
         return frame
 
