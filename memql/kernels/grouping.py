@@ -116,7 +116,7 @@ def sequence_words(column: Column) -> tuple[object, list[IntArray]] | None:
         lengths[column.mask] = -1
     if not len(lengths) or lengths.max() > SHARED_ITEMS_MIN:
         return None
-    items = float_codes(items) if form is Kind.FLOAT else items.astype(np.int64, copy=False)
+    items = float_codes(items.view(np.float64)) if form is Kind.FLOAT else items.astype(np.int64, copy=False)
     words = [lengths]
     if isinstance(column, PathColumn):  # its first node and its relationships decide the other nodes
         words.append(np.where(lengths < 0, 0, column.nodes.take(starts + np.arange(len(starts)))))

@@ -124,7 +124,7 @@ def test_a_deadline_ends_a_statement_as_a_cancellation_does(database: memoradb.D
         f"{_ROWS} RETURN max([x])",
         f"{_ROWS} RETURN x % 2, percentileDisc(x, 0.5)",
         f"{_ROWS} RETURN stDev(x)",
-        f"{_ROWS} RETURN sum(DISTINCT x)",
+        f"{_ROWS} RETURN sum(DISTINCT CASE x % 2 WHEN 0 THEN x ELSE x + 0.5 END)",
         "MATCH (a:Fan) RETURN collect(a)",
         "MATCH (a:Fan)-->(h) SET h += {x: h.x + a.x}",
         "MATCH (a:Fan)-->(h) SET h.x = h.x + a.x",
