@@ -139,13 +139,18 @@ def items_bytes(items: Sequence[Value]) -> int:
 
 
 def _maps_bytes(maps: Collection[dict[str, Value]]) -> int:
-    """Return the size of maps. Small ones of numbers and elements are measured together, without a call for each."""
-    if max(map(len, maps)) <= _SMALL_MAP:
-        kinds = list(map(type, chain.from_iterable(map(dict.values, maps))))
-        if set(kinds) <= _NUMBERS | _REFERENCES:
+    """Return the size of maps. Flat ones, such as the rows of a load, are measured without a call for each."""
+    if (entries_max := max(map(len, maps))) <= _SAMPLE:
+        values = list(chain.from_iterable(map(dict.values, maps)))
+        kinds = list(map(type, values))
+        size = sum(map(getsizeof, maps)) + sum(map(str.__sizeof__, chain.from_iterable(maps)))
+        if entries_max <= _SMALL_MAP and set(kinds) <= _NUMBERS | _REFERENCES:
             references = sum(map(kinds.count, _REFERENCES))
-            values = _REFERENCE_BYTES * references + NUMBER_BYTES * (len(kinds) - references)
-            return sum(map(getsizeof, maps)) + sum(map(str.__sizeof__, chain.from_iterable(maps))) + values
+            return size + _REFERENCE_BYTES * references + NUMBER_BYTES * (len(kinds) - references)
+        ledger = LEDGER.get()
+        if set(kinds) <= _FLAT and (ledger is None or not ledger.bytes):  # or it must learn who holds its strings
+            spend(len(values))
+            return size + sum(map(getsizeof, values))
     return sum(map(value_bytes, maps))
 
 
