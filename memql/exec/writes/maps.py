@@ -12,6 +12,7 @@ import numpy as np
 
 from memoradb.core.columns import Column, IntArray, ListColumn, take_or_null
 from memoradb.core.footprint import weighed
+from memoradb.core.spaces import SPACE
 from memoradb.core.values import Value
 from memoradb.storage.view import Element
 
@@ -30,7 +31,7 @@ def as_maps(values: list[Value], context: Context) -> Maps:
 
 def add_properties(element: Element, slots: IntArray, maps: Maps, context: Context) -> None:
     """Apply ``SET n += map`` to each slot."""
-    for key, rows, values in _by_key(maps, context):
+    for key, rows, values in by_key(maps, context):
         context.writer.set_property(element, slots if rows is None else slots.take(rows), key, values)
 
 
@@ -40,6 +41,8 @@ def replace_properties(element: Element, slots: IntArray, maps: Maps, context: C
     if count == 1:
         writer.replace_properties(element, slots.item(0), maps[0])
         return
+    if element is Element.NODE and writer.spaces is not None:
+        maps = _in_their_spaces(slots, maps, context)
     held = dict(writer.all_properties(element, slots))
     order = np.argsort(slots, kind="stable")
     repeats = np.flatnonzero(np.diff(slots.take(order)) == 0)
@@ -61,11 +64,22 @@ def replace_properties(element: Element, slots: IntArray, maps: Maps, context: C
         if len(written):
             writer.set_property(element, slots.take(written), key, take_or_null(values, positions.take(written)))
 
-    for part in _by_key(maps, context):
+    for part in by_key(maps, context):
         write(*part)
     for key in list(held):
         context.check()
         write(key, order[:0], ListColumn([]))
+
+
+def _in_their_spaces(slots: IntArray, maps: Maps, context: Context) -> Maps:
+    """Add its node's space to each map that names none, as ``GuardedOverlay.replace_properties`` does for one."""
+    spaces = dict(zip(slots.tolist(), context.view.property(Element.NODE, slots, SPACE).values(), strict=True))
+    placed: Maps = []
+    for slot, properties in zip(slots.tolist(), weighed(maps), strict=True):
+        if properties.get(SPACE) is not None:
+            spaces[slot] = properties[SPACE]
+        placed.append({**properties, SPACE: spaces[slot]})
+    return placed
 
 
 def _present(column: Column) -> IntArray:
@@ -73,7 +87,7 @@ def _present(column: Column) -> IntArray:
     return np.arange(len(column)) if nulls is None else np.flatnonzero(~nulls)
 
 
-def _by_key(maps: Maps, context: Context) -> Iterator[tuple[str, IntArray | None, Column]]:
+def by_key(maps: Maps, context: Context) -> Iterator[tuple[str, IntArray | None, Column]]:
     """Yield each key with the rows that have it (None for all rows) and their values."""
     common: set[str] = set()
     for key in maps[0] if maps else ():

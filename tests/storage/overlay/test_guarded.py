@@ -35,6 +35,13 @@ def test_replacing_all_properties_moves_a_node_only_if_they_name_a_space(db):
     assert writer.execute("MATCH (n:Own) SET n = {space: 'bo'} RETURN n.space").value() == "bo"
 
 
+def test_replacing_all_properties_in_a_batch_keeps_the_space_too(db):
+    writer = db.restricted(["bo", "ada"], "team")
+    text = "MATCH (n:Own) UNWIND $maps AS map SET n = map RETURN DISTINCT n.space"
+    assert writer.execute(text, {"maps": [{"x": 1}, {"x": 2}]}).value() == "ada"
+    assert writer.execute(text, {"maps": [{"space": "bo"}, {"x": 2}]}).value() == "bo"
+
+
 @pytest.mark.parametrize(
     ("write", "refusal"),
     [
