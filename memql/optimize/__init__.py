@@ -12,7 +12,8 @@ Start with ``planner.plan``, then read ``physical``, which has one method per lo
 - ``list_lengths`` estimates the rows of UNWIND.
 - ``physical_search`` chooses the partition of a SEARCH and costs the ways to filter it.
 - ``eager`` places barriers between conflicting reads and writes; ``merging`` and ``update_bodies`` batch MERGE,
-  FOREACH and updating CALL, the last two from the ``accesses`` of their clauses.
+  FOREACH and updating CALL, the last two from the ``accesses`` of their clauses and the ``conflicts`` among these.
+  ``deferring`` plans their SET items to run last.
 - ``search_start`` chooses the end from which a path selector searches.
 - ``value_joins`` joins UNWIND and CALL by value, and finds the hash tables that survive a statement's writes.
 - ``join_errors`` keeps a join from hiding the errors of earlier predicates.

@@ -7,7 +7,7 @@ relationship cannot change ``n.seen`` of a node, and rows with different ``d`` u
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from typing import Final
+from typing import Final, TypeGuard
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -19,7 +19,15 @@ from ..plan import expr as e
 from ..plan import nodes
 from ..plan.nodes import LogicalNode
 from ..plan.pattern import PatternGraph
-from ..plan.properties import ANY, expression_effects, expressions_of, own_effects, update_expressions, update_writes
+from ..plan.properties import (
+    ANY,
+    expression_effects,
+    expressions_of,
+    own_effects,
+    update_expressions,
+    update_writes,
+    writes,
+)
 from .eager import navigates
 
 
@@ -35,6 +43,8 @@ class Place(Struct, frozen=True):
     """If known, the value holds only elements that these arguments hold."""
     is_new: bool = False
     """The same row has created the element."""
+    labels: frozenset[str] = frozenset()
+    """A pattern has required these labels of the node."""
 
     def is_apart_from(self, other: Place) -> bool:
         """Return whether no element can be in both places."""
@@ -51,6 +61,20 @@ class Access(Struct, frozen=True):
     name: str
     place: Place
     writes: bool = False
+    new_labels: frozenset[str] | None = None
+    """All labels of the node that this access creates, if they are known."""
+
+    @property
+    def is_private(self) -> bool:
+        """Whether this uses a property of a new element, which another row can reach only by a further conflict."""
+        return self.place.is_new and self.name.startswith("key:")
+
+    def may_conflict_with(self, other: Access) -> bool:
+        """Return whether the order of two accesses with overlapping names can matter."""
+        for creation, use in ((self, other), (other, self)):
+            if creation.new_labels is not None and not use.place.labels <= creation.new_labels:
+                return False
+        return (self.writes or other.writes) and not self.place.is_apart_from(other.place)
 
 
 Places = dict[str, Place]
@@ -74,19 +98,40 @@ def chain_of(plan: LogicalNode) -> tuple[LogicalNode, list[LogicalNode]]:
     return plan, clauses[::-1]
 
 
-def by_clause(plan: LogicalNode, places: Places) -> Iterator[tuple[LogicalNode, set[Access]]]:
+def inner_places(clause: nodes.Apply | nodes.Foreach, places: Places) -> Places:
+    """Return the places of the variables with which the subquery of ``clause`` starts."""
+    if isinstance(clause, nodes.Foreach):
+        return places | {clause.variable: _held(clause.source, places)}
+    return dict(places)
+
+
+def has_updating_body(clause: LogicalNode) -> TypeGuard[nodes.Apply | nodes.Foreach]:
+    """Return whether ``clause`` is a FOREACH or an updating CALL."""
+    return isinstance(clause, nodes.Foreach) or (isinstance(clause, nodes.Apply) and writes(clause.inner))
+
+
+def without_items(clause: LogicalNode) -> LogicalNode:
+    """Remove the SET and REMOVE items of a clause, or its whole subquery if that writes."""
+    if has_updating_body(clause):
+        return replace(clause, inner=nodes.Argument(()))
+    if isinstance(clause, nodes.Merge):
+        return replace(clause, on_create=(), on_match=())
+    return replace(clause, items=()) if isinstance(clause, nodes.Update) else clause
+
+
+def by_clause(plan: LogicalNode, places: Places, with_items: bool = True) -> Iterator[tuple[LogicalNode, set[Access]]]:
     """Yield each clause with its accesses. Meanwhile, ``places`` describes the variables after that clause."""
     leaf, clauses = chain_of(plan)
     if isinstance(leaf, nodes.Union):
         before = dict(places)
         for arm in leaf.inputs:
-            yield from by_clause(arm, places)
+            yield from by_clause(arm, places, with_items)
             places.clear()
             places.update(before)
         places.update(dict.fromkeys(leaf.columns, ANYWHERE))
     for clause in clauses:
         check_cancelled()
-        yield clause, {a for a in _accesses(clause, places) if not (a.place.is_new and a.name.startswith("key:"))}
+        yield clause, set(_accesses(clause if with_items else without_items(clause), places))
 
 
 def _accesses(clause: LogicalNode, places: Places) -> Iterator[Access]:
@@ -101,18 +146,16 @@ def _accesses(clause: LogicalNode, places: Places) -> Iterator[Access]:
             yield from _created(clause, places)
             for _, found in by_clause(clause.match, dict(places)):
                 yield from found
-            yield from _updated(clause.on_create + clause.on_match, places)
+            yield from update_accesses(clause.on_create + clause.on_match, places)
         case nodes.Update(_, items):
-            yield from _updated(items, places)
+            yield from update_accesses(items, places)
         case nodes.Delete(_, targets):
             for target in targets:
                 place = _place(target, places)
                 names = ("type:*", "key:*") if place.element is Element.RELATIONSHIP else (ANY,)
                 yield from (Access(name, place if name != ANY else ANYWHERE, True) for name in names)
         case nodes.Apply(_, inner) | nodes.Foreach(_, _, _, inner):
-            inside = dict(places)
-            if isinstance(clause, nodes.Foreach):
-                inside[clause.variable] = _held(clause.source, places)
+            inside = inner_places(clause, places)
             for _, found in by_clause(inner, inside):
                 yield from found
             if isinstance(clause, nodes.Apply):
@@ -143,7 +186,7 @@ def _matched(graph: PatternGraph, places: Places) -> Iterator[Access]:
     reached = {end for r in graph.relationships if r.length is None for end in (r.source, r.target)}
     for node in graph.nodes:
         known = places.get(node.variable, ANYWHERE) if node.variable in graph.arguments else ANYWHERE
-        place = places[node.variable] = replace(known, element=Element.NODE)
+        place = places[node.variable] = replace(known, element=Element.NODE, labels=frozenset(node.labels))
         yield from (Access(f"label:{label}", place) for label in node.labels)
         if not node.labels and node.variable not in graph.arguments and node.variable not in reached:
             yield Access("node", place)
@@ -158,9 +201,11 @@ def _matched(graph: PatternGraph, places: Places) -> Iterator[Access]:
 
 def _created(clause: nodes.Create | nodes.Merge, places: Places) -> Iterator[Access]:
     is_new = isinstance(clause, nodes.Create)
-    places.update((node.variable, replace(_NODE, is_new=is_new)) for node in clause.nodes)
-    for name in own_effects(nodes.Create(clause.input, clause.nodes, ())).writes:
-        yield Access(name, replace(_NODE, is_new=True), True)
+    for node in clause.nodes:
+        labels = frozenset(node.labels)
+        places[node.variable] = replace(_NODE, is_new=True) if is_new else replace(_NODE, labels=labels)
+        for name in own_effects(nodes.Create(clause.input, (node,), ())).writes:
+            yield Access(name, replace(_NODE, is_new=True), True, None if node.dynamic else labels)
     for r in clause.relationships:
         places.update((end, replace(places.get(end, ANYWHERE), element=Element.NODE)) for end in (r.source, r.target))
         ends = ("", "") if isinstance(clause, nodes.Merge) and clause.undirected else (r.source, r.target)
@@ -175,7 +220,8 @@ def _relationship(types: Iterable[str], source: str, target: str, places: Places
     return Place(Element.RELATIONSHIP, frozenset(types), frozenset(owners))
 
 
-def _updated(items: tuple[nodes.UpdateItem, ...], places: Places) -> Iterator[Access]:
+def update_accesses(items: tuple[nodes.UpdateItem, ...], places: Places) -> Iterator[Access]:
+    """Yield the accesses of SET and REMOVE items."""
     for item in items:
         place = _place(item.target, places)
         is_label = isinstance(item, nodes.SetLabelsItem)
@@ -191,6 +237,9 @@ def _reads(expressions: Iterable[e.Expr], places: Places) -> Iterator[Access]:
         match expr:
             case e.Property(e.Variable() as of) | e.AllProperties(e.Variable() as of) | e.HasLabels(e.Variable() as of):
                 yield from (Access(name, _place(of, places)) for name in expression_effects(expr).reads)
+            case e.Call("has labels", (e.Variable() as of, *names)):
+                yield Access(f"label:{ANY}", _place(of, places))
+                yield from _reads(names, places)
             case e.MapOf() | e.ListOf() | e.And() | e.Or() | e.Coalesce() | e.IsNull() | e.Case() | e.Call() if (
                 not expression_effects(e.map_children(expr, lambda _: e.NULL)).reads
             ):

@@ -3,13 +3,14 @@
 By definition, the body finishes for one row before it starts for the next. Every clause already behaves as if it ran
 row by row, so a batch gives the same result if rows stay in order and no clause of one row conflicts with another
 clause of another row. The arms of a UNION count as consecutive clauses. Some conflicts depend on the rows, and are left
-to an ``Independence``.
+to an ``Independence``. If SET items cause the others, they are deferred until the rest has run for all rows.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 
+from msgspec import Struct
 from msgspec.structs import replace
 
 from ..exec.paths.expand import Expand, ExpandInto
@@ -26,15 +27,19 @@ from ..exec.scans.index_search import NodeIndexSearch
 from ..exec.scans.node_scan import ArgumentScan, NodeScan
 from ..exec.subqueries.apply import Apply, Foreach
 from ..exec.subqueries.independence import Independence
+from ..exec.subqueries.speculation import Speculation, Step
 from ..exec.writes.merge import Merge
 from ..exec.writes.update import Create, Delete, Update
+from ..kernels.compile import compile_expression
 from ..plan import nodes
-from ..plan.expr import Expr, MapOf, free_variables
+from ..plan.expr import free_variables
 from ..plan.nodes import LogicalNode
-from ..plan.properties import ANY, argument_variables, is_volatile, own_effects
-from .accesses import ANYWHERE, Access, Places, argument_places, by_clause, chain_of
+from ..plan.properties import argument_variables, own_effects
+from .accesses import Places, argument_places, by_clause, chain_of, has_updating_body, inner_places, without_items
 from .catalog import PlanningCatalog
-from .eager import navigates, place_barriers
+from .conflicts import Conflicts, OrderDependent
+from .deferring import Deferral, items_of
+from .eager import place_barriers
 
 _ROW_STEPS = (Project, Filter, BoundNodes, Unwind, Eager, Apply, ValueJoin)
 _SEARCHES = (NodeIndexSeek, NodeIndexSearch, NodeById, NodeScan, Expand, ExpandInto)
@@ -45,83 +50,66 @@ def batched_body(body: LogicalNode, catalog: PlanningCatalog) -> tuple[LogicalNo
     """Return the plan for a batch of rows and what must hold of them, or None if each row must run alone."""
     if not catalog.enabled("batch_updates"):
         return None
+    if (in_place := _in_place(body)) is not None:
+        return place_barriers(in_place[0]), in_place[1]
+    try:
+        return body, _independence(body, defers=True)
+    except OrderDependent:
+        return None
+
+
+def _in_place(body: LogicalNode) -> tuple[LogicalNode, Independence] | None:
+    """Return the simplified body and its checks, if rows can run together without deferring any SET item."""
     body = _simplified(body)
-    places = argument_places(argument_variables(body))
-    conflicts = _Conflicts(places)
-    for clause, accesses in by_clause(body, places):
-        # These two do not behave as if they ran row by row.
-        if isinstance(clause, nodes.ProcedureCall) or (isinstance(clause, nodes.Delete) and own_effects(clause).reads):
+    try:
+        return body, _independence(body, defers=False)
+    except OrderDependent:
+        return None
+
+
+class _Clause(Struct, frozen=True):
+    """A SET or MERGE, or a FOREACH or updating CALL with the ``nested`` clauses of its body."""
+
+    node: LogicalNode
+    places: Places
+    nested: list[_Clause]
+
+
+def _independence(body: LogicalNode, defers: bool) -> Independence:
+    """Return the checks under which rows can run together. With ``defers``, all SET items run last."""
+    conflicts = Conflicts()
+    items: list[nodes.UpdateItem] = []
+
+    def analysed(plan: LogicalNode, places: Places) -> Iterator[_Clause]:
+        for node, accesses in by_clause(plan, places, with_items=not defers):
+            # These two do not behave as if they ran row by row.
+            if isinstance(node, nodes.ProcedureCall) or (isinstance(node, nodes.Delete) and own_effects(node).reads):
+                raise OrderDependent
+            conflicts.add(without_items(node) if defers else node, accesses)
+            if defers and isinstance(node, (nodes.Update, nodes.Merge)):
+                items.extend(items_of(node))
+                yield _Clause(node, dict(places), [])
+            elif defers and has_updating_body(node):
+                inner, _ = _in_place(node.inner) or (node.inner, None)  # the form in which it will be planned
+                yield _Clause(node, {}, list(analysed(inner, inner_places(node, places))))
+            elif isinstance(node, (nodes.Update, nodes.Merge)) or has_updating_body(node):
+                yield _Clause(node, {}, [])
+
+    def step(clause: _Clause) -> Step | None:
+        repeated = conflicts.repeated_keys(without_items(clause.node) if defers else clause.node)
+        if not defers and not repeated:
             return None
-        if not conflicts.add(clause, accesses):
-            return None
-    return place_barriers(body), conflicts.independence()
+        if not isinstance(clause.node, (nodes.Update, nodes.Merge)):
+            return Step(nested=tuple(map(step, clause.nested)))
+        keys = tuple((key, compile_expression(value)) for key, value in repeated)
+        merged = clause.node.nodes if keys and isinstance(clause.node, nodes.Merge) else ()
+        labels = tuple(compile_expression(node.dynamic) for node in merged if node.dynamic is not None)
+        return replace(deferral.step(clause.node, clause.places), keys=keys, labels=labels)
 
-
-class _Conflicts:
-    """Compares the accesses of each clause with those of the clauses before it."""
-
-    def __init__(self, places: Places) -> None:
-        self._places = places
-        self._seen: dict[str, dict[Access, set[object]]] = {}
-        """By name and access, the pattern of each plain MERGE that makes it, and None for any other clause."""
-        self._subjects: set[str] = set()
-        self._owners: set[tuple[str, ...]] = set()
-        self._keys: dict[object, list[Expr]] = {}
-        self._repeated: set[object] = set()
-
-    def independence(self) -> Independence:
-        keys = tuple(key for pattern, keys in self._keys.items() if pattern in self._repeated for key in keys)
-        return Independence(tuple(sorted(self._subjects)), tuple(sorted(self._owners)), keys)
-
-    def add(self, clause: LogicalNode, accesses: set[Access]) -> bool:
-        """Record a clause; return False if no check of the rows can rule out its conflicts."""
-        pattern = self._plain_merge(clause)
-        for access in accesses:
-            for other, patterns in self._meeting(access.name):
-                if pattern is not None and patterns == {pattern}:
-                    self._repeated.add(pattern)  # whichever MERGE comes first creates the same node
-                elif not self._is_settled(access, other):
-                    return False
-        for access in accesses:
-            self._seen.setdefault(access.name, {}).setdefault(access, set()).add(pattern)
-        return True
-
-    def _meeting(self, name: str) -> Iterator[tuple[Access, set[object]]]:
-        if name.endswith(ANY):
-            names = [x for x in self._seen if x == ANY or x.startswith(name[:-1])]
-        else:
-            names = [name, ANY, f"{name.partition(':')[0]}:{ANY}"]
-        return (item for x in names for item in self._seen.get(x, {}).items())
-
-    def _is_settled(self, one: Access, other: Access) -> bool:
-        here, there = one.place, other.place
-        if not (one.writes or other.writes) or here.is_apart_from(there):
-            return True
-        if ANY in (one.name, other.name):
-            return False
-        if one.writes and other.writes and here.is_new and there.is_new:
-            return True
-        if owners := here.owners & there.owners:
-            self._owners.add(tuple(sorted({name for _, name in owners})))
-            return True
-        for access in (one, other):
-            if not access.writes and access.place.element is None and access.place.roots is not None:
-                self._subjects |= access.place.roots
-                return True
-        return False
-
-    def _plain_merge(self, clause: LogicalNode) -> object:
-        """Return the labels and keys of a MERGE of one node that sets nothing and reads only arguments, or None."""
-        match clause:
-            case nodes.Merge(_, _, (nodes.NewNode(_, labels, MapOf(entries) as values, None),), (), (), ()):
-                is_given = all(("itself", x) in self._places.get(x, ANYWHERE).owners for x in free_variables(values))
-                if not is_given or is_volatile(values) or navigates(values):
-                    return None
-                pattern = frozenset(labels), frozenset(key for key, _ in entries)
-                self._keys.setdefault(pattern, []).extend(value for _, value in entries)
-                return pattern
-            case _:
-                return None
+    clauses = list(analysed(body, argument_places(argument_variables(body))))
+    deferral = Deferral(items, conflicts)
+    steps = tuple(map(step, clauses))
+    return replace(conflicts.independence(), speculation=Speculation(steps, deferral.groups()) if any(steps) else None)
 
 
 def _simplified(body: LogicalNode) -> LogicalNode:
@@ -138,7 +126,10 @@ def _fused(clauses: list[LogicalNode]) -> list[LogicalNode]:
     """Turn a SET after a leading MERGE into ON CREATE and ON MATCH, which is the same for a single input row."""
     first = next((i for i, clause in enumerate(clauses) if not isinstance(clause, nodes.Projection)), 0)
     match clauses[first:]:
-        case [nodes.Merge(on_match=()) as merge, nodes.Update(_, items), *rest]:
+        case [nodes.Merge(on_match=()) as merge, nodes.Update(_, items), *rest] if all(
+            free_variables(item.target).issubset(merge.variables)
+            for item in items  # or the MERGE would take single rows
+        ):
             return [*clauses[:first], replace(merge, on_create=merge.on_create + items, on_match=items), *rest]
         case _:
             return clauses

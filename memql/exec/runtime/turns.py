@@ -41,11 +41,28 @@ def turns(batch: Batch, written: Set[str], read: Set[str]) -> Iterable[Batch]:
             parts.append(codes)
     if np.diff(np.sort(np.concatenate(parts))).all():
         return (batch,)
-    numbers = _occurrences(parts[0]) if len(parts) == 1 else _turn_numbers(parts)
+    numbers = occurrences(parts[0]) if len(parts) == 1 else _turn_numbers(parts)
     return map(batch.take, np.split(np.argsort(numbers, kind="stable"), np.cumsum(np.bincount(numbers))[:-1]))
 
 
-def _occurrences(codes: IntArray) -> IntArray:
+def mixed_turns(parts: Sequence[IntArray], kinds: IntArray) -> list[IntArray]:
+    """Return the rows of each turn for updates of several ``kinds``, which touch the elements coded in ``parts``.
+
+    A turn has one kind. It may hold consecutive updates of one element, which the caller keeps in order.
+    """
+    if len(parts) == 1:
+        order = np.argsort(parts[0], kind="stable")
+        ordered, numbers = parts[0].take(order), np.empty(len(order), np.int64)
+        switches = np.cumsum(np.diff(kinds.take(order), prepend=0) != 0)
+        numbers[order] = switches - switches.take(ordered.searchsorted(ordered))
+    else:
+        numbers = _turn_numbers(parts)
+    numbers = numbers * (kinds.max() + 1) + kinds
+    order = np.argsort(numbers, kind="stable")
+    return np.split(order, np.flatnonzero(np.diff(numbers.take(order))) + 1)
+
+
+def occurrences(codes: IntArray) -> IntArray:
     """Count the earlier occurrences of each code."""
     order = np.argsort(codes, kind="stable")
     ordered, counts = codes.take(order), np.empty(len(codes), np.int64)

@@ -7,7 +7,7 @@ rows before the failing one are emitted first.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from itertools import chain, islice
 
 import numpy as np
@@ -27,6 +27,7 @@ from ..runtime.deferred_errors import prefixed
 from ..runtime.operator import ColumnUse, Frame, Operator, argument_frame
 from ..runtime.traversal import unweighted
 from ..runtime.turns import holds_elements, single_rows
+from ..writes.write_log import log_of
 from .independence import Independence
 from .output_slices import OutputSlices
 
@@ -59,32 +60,35 @@ class Apply(Operator):
         return None if self.updating else ColumnUse.of(self.arguments, self.variables)
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
+        def run_rows(rows: Batch) -> Iterator[Batch]:
+            return self._joined(rows, context, stream=rows.length == 1)
+
         slices = OutputSlices(self.inner, context)
         retried = (MemQLError,) if self.must_fit else (MemQLError, QueryMemoryExceeded)
         outer = context.batches(self.outer, frame.whole() if self.updating else frame)
         for batch in unweighted(outer, context) if self.updating else outer:
-            for piece in self._pieces(batch, slices, context):
-                if piece.length == 1:
-                    yield from self._joined(piece, context, stream=True)
-                    continue
+            for piece in self._pieces(batch, slices):
                 if self.updating:
-                    yield from self._joined(piece, context, stream=False)
+                    yield from _updated(self, piece, run_rows, context)
+                    continue
+                if piece.length == 1:
+                    yield from run_rows(piece)
                     continue
                 try:
-                    found = list(self._joined(piece, context, stream=False))
+                    found = list(run_rows(piece))
                 except retried:
-                    for i in range(piece.length):
-                        yield from self._joined(piece.slice(i, i + 1), context, stream=True)
+                    for row in single_rows(piece):
+                        yield from run_rows(row)
                     continue
                 slices.caused(piece.length, sum(b.length for b in found))
                 yield from found
 
-    def _pieces(self, batch: Batch, slices: OutputSlices, context: Context) -> Iterable[Batch]:
+    def _pieces(self, batch: Batch, slices: OutputSlices) -> Iterable[Batch]:
         if self.per_row:
             return single_rows(batch)
         if self.independence is None:
             return slices.of(batch)
-        return chain.from_iterable(map(slices.of, self.independence.pieces(batch, context)))
+        return chain.from_iterable(map(slices.of, self.independence.pieces(batch)))
 
     def _joined(self, piece: Batch, context: Context, stream: bool) -> Iterator[Batch]:
         start = argument_frame(piece, self.arguments)
@@ -195,6 +199,12 @@ class Foreach(Operator):
 
     def _run_body(self, batch: Batch, context: Context) -> None:
         """Run ``inner`` on the elements of the lists in the column ``variable``."""
+
+        def run_rows(rows: Batch) -> Iterable[Batch]:
+            for _ in context.batches(self.inner, argument_frame(rows, self.arguments)):
+                pass
+            return ()
+
         lists = batch.columns[self.variable].values()
         outer = batch.narrowed(frozenset(self.arguments) - {self.variable})
         ends, items, done = np.cumsum(list(map(len, lists))), chain.from_iterable(lists), 0
@@ -205,12 +215,23 @@ class Foreach(Operator):
                 owners = ends.searchsorted(np.arange(done, done + len(some)), "right")
                 rows = outer.take(owners).with_columns({self.variable: context.lifted(some)})
             done += len(some)
-            for piece in (rows,) if self.independence is None else self.independence.pieces(rows, context):
-                for _ in context.batches(self.inner, argument_frame(piece, self.arguments)):
+            for piece in (rows,) if self.independence is None else self.independence.pieces(rows):
+                for _ in _updated(self, piece, run_rows, context):
                     pass
 
     def describe(self) -> str:
         return f"{show_variable(self.variable)} IN {show(self.source)}" + ("  row by row" if self.per_row else "")
+
+
+def _updated(
+    clause: Apply | Foreach, rows: Batch, run_rows: Callable[[Batch], Iterable[Batch]], context: Context
+) -> Iterable[Batch]:
+    """Return the output of ``run_rows``, which runs the updating body of ``clause``, for independent ``rows``."""
+    if (log := log_of(clause, context)) is not None:  # an enclosing clause speculates, and validates this body too
+        log.record(rows.narrowed(frozenset()))
+    elif clause.independence is not None and clause.independence.speculation is not None:
+        return clause.independence.speculation.run(clause.inner, rows, run_rows, context)
+    return run_rows(rows)
 
 
 def _lists(column: Column) -> Column:

@@ -4,18 +4,18 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from itertools import pairwise
+from typing import TYPE_CHECKING
 
 import numpy as np
 from msgspec import Struct
 
 from memoradb.core.batch import Batch
-from memoradb.core.errors import MemQLError
 
-from ...kernels.compile import compile_expression
 from ...kernels.grouping import group_rows
-from ...plan.expr import Expr
-from ..runtime.context import Context
 from ..runtime.turns import holds_elements, single_rows
+
+if TYPE_CHECKING:
+    from .speculation import Speculation
 
 
 class Independence(Struct, frozen=True):
@@ -25,14 +25,14 @@ class Independence(Struct, frozen=True):
     """These columns hold no graph elements."""
     owners: tuple[tuple[str, ...], ...] = ()
     """No two rows agree on all columns of one of these groups."""
-    keys: tuple[Expr, ...] = ()
-    """These are integers or strings, whose equal values cannot be told apart, unlike 1 and 1.0."""
+    speculation: Speculation | None = None
+    """What can be checked only after the rows have run."""
 
-    def pieces(self, batch: Batch, context: Context) -> Iterable[Batch]:
+    def pieces(self, batch: Batch) -> Iterable[Batch]:
         """Cut ``batch`` into consecutive runs of rows that are independent."""
         if batch.length == 1:
             return (batch,)
-        if any(holds_elements(batch.columns[name]) for name in self.subjects) or not self._are_exact(batch, context):
+        if any(holds_elements(batch.columns[name]) for name in self.subjects):
             return single_rows(batch)
         repeats = np.full(batch.length, -1)
         for names in self.owners:
@@ -45,10 +45,3 @@ class Independence(Struct, frozen=True):
             if repeats[row] >= cuts[-1]:
                 cuts.append(row)
         return (batch.slice(start, stop) for start, stop in pairwise((*cuts, batch.length)))
-
-    def _are_exact(self, batch: Batch, context: Context) -> bool:
-        try:
-            columns = (compile_expression(key)(batch, context) for key in self.keys)
-            return all({int, str}.issuperset(map(type, column.values())) for column in columns)
-        except MemQLError:
-            return False  # the plan may never evaluate the key, or fail earlier

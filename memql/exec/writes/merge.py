@@ -31,6 +31,7 @@ from .merge_keys import KeyColumns, KeyWrites, Place, hashable, numbered, zipped
 from .merge_reads import Lookup, looking_up, lookups_of
 from .missing_values import warn_of_nan_keys
 from .update import Creation, Effect, apply_items, compile_items, end_slots, in_pieces, row_by_row, update_turns
+from .write_log import log_of
 
 SHARED_ROWS_MIN: Final = 8
 """From this many keys per combination of bound nodes, hashing the candidates beats filtering them for each key."""
@@ -91,9 +92,22 @@ class Merge(Operator):
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         for batch in in_pieces(context.batches(self.input, frame.whole()), context):
             out = self._row(batch, context) if batch.length == 1 else concat_batches(self._merged(batch, context))
+            if (log := log_of(self, context)) is not None:
+                log.record(out)
             size = context.rows_max
             for start in range(0, out.length, size):
                 yield out.slice(start, start + size)
+
+    def _created(self, batch: Batch, context: Context) -> Batch:
+        created = self._create(batch, context)
+        if (log := log_of(self, context)) is not None:
+            log.created.append(created.columns[self.variables[-1]])
+        else:
+            apply_items(created, self._on_create, context)
+        return created
+
+    def _updates_matches(self, context: Context) -> bool:
+        return bool(self.on_match) and log_of(self, context) is None
 
     # --- matching
 
@@ -141,12 +155,10 @@ class Merge(Operator):
             found = self._matches(row, context)
         if found:
             out = self._joined(row, concat_batches(found).expanded())
-            for i in range(out.length if self.on_match else 0):
+            for i in range(out.length if self._updates_matches(context) else 0):
                 apply_items(out.slice(i, i + 1), self._on_match, context)
             return out
-        created = self._create(row, context)
-        apply_items(created, self._on_create, context)
-        return created
+        return self._created(row, context)
 
     def _key_values(self, batch: Batch, context: Context) -> KeyColumns:
         """Evaluate the pattern's properties, and reject null."""
@@ -186,13 +198,15 @@ class Merge(Operator):
 
     def _keys_and_cuts(self, batch: Batch, context: Context) -> tuple[list[Hashable], list[int]] | None:
         """Return each row's key and the rows that must start a new batch, or None to run row by row."""
-        if any(self._may_be_matched(batch.columns[name]) for name in self.subjects):
+        is_logged = log_of(self, context) is not None
+        key_writes = () if is_logged else self.key_writes
+        if not is_logged and any(self._may_be_matched(batch.columns[name]) for name in self.subjects):
             return None
         try:
             values = self._key_values(batch, context)
             ends = self._ends(batch)
             names = [evaluate(batch, context).values() for evaluate in self._names]
-            changes = [found for writes in self.key_writes if (found := writes.changes(batch, values, context))]
+            changes = [found for writes in key_writes if (found := writes.changes(batch, values, context))]
         except MemQLError:
             return None  # an earlier row may fail first, or the failing item may never run
         # A node has several labels, so it can match rows with other names. One name per row keeps new nodes apart.
@@ -250,11 +264,10 @@ class Merge(Operator):
             parts.append((inner.rows(), {v: inner.columns[v] for v in self.variables}))
         missing = np.flatnonzero(~hit)
         if len(missing):
-            made = self._create(leaders.take(missing), context)
-            apply_items(made, self._on_create, context)
+            made = self._created(leaders.take(missing), context)
             parts.append((missing, {v: made.columns[v] for v in self.variables}))
         out, leader, is_first = self._spread(batch, groups, first, parts)
-        if self.on_match:
+        if self._updates_matches(context):
             # ON MATCH applies to every row except those that created an element.
             matched = np.flatnonzero(~is_first | hit.take(leader))
             for turn in update_turns(out.take(matched), self.on_match, self.match_subjects) if len(matched) else ():

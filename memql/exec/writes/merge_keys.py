@@ -40,6 +40,14 @@ def hashable(values: list[Value]) -> list[Any]:
     ]
 
 
+def has_one_spelling(values: list[Value]) -> bool:
+    """Return whether equal values among these are also identical, unlike 1 and 1.0."""
+    if _OWN_KEYS.issuperset(map(type, values)):
+        return True
+    keys = hashable(values)
+    return len(set(keys)) == len(set(zip(keys, map(repr, weighed(values)), strict=True)))
+
+
 def zipped(columns: Sequence[list[Any]], length: int) -> list[Hashable]:
     """Combine ``hashable`` columns into one key per row."""
     if len(columns) == 1:

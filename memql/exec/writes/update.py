@@ -7,6 +7,7 @@ Writes are applied a column at a time. If a clause reads what it writes, rows th
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
+from itertools import pairwise
 from typing import Final, TypeAlias
 
 import numpy as np
@@ -40,6 +41,7 @@ from ..runtime.turns import holds_elements, single_rows, turns
 from .dynamic import by_names
 from .maps import add_properties, as_maps, replace_properties
 from .missing_values import warn_of_null_maps
+from .write_log import log_of
 
 Effect: TypeAlias = Callable[[Batch, "Context"], None]
 """A compiled SET or REMOVE item, which updates every row of a batch."""
@@ -168,7 +170,7 @@ def row_by_row(always: bool, subjects: tuple[str, ...] = ()) -> str:
     return f"  row by row where elements are in {', '.join(map(show_variable, subjects))}" if subjects else ""
 
 
-def _split(column: Column) -> list[tuple[Element, IntArray, IntArray | None]]:
+def by_element(column: Column) -> list[tuple[Element, IntArray, IntArray | None]]:
     """Split the non-null elements by kind into (kind, slots, row positions or None for all rows)."""
     if isinstance(column, TypedColumn) and column.kind in (Kind.NODE, Kind.RELATIONSHIP):
         element = Element.NODE if column.kind == Kind.NODE else Element.RELATIONSHIP
@@ -189,18 +191,19 @@ def _split(column: Column) -> list[tuple[Element, IntArray, IntArray | None]]:
     return [(e, np.array(s, np.int64), np.array(p, np.int64)) for e, (s, p) in found.items()]
 
 
+def simultaneous_items(items: tuple[UpdateItem, ...]) -> list[tuple[UpdateItem, ...]]:
+    """Group the items that are all evaluated before the first of them is written."""
+    starts = [i for i, item in enumerate(items) if not (i and isinstance(item, SetPropertyItem) and item.simultaneous)]
+    return [items[start:stop] for start, stop in pairwise((*starts, len(items)))]
+
+
 def compile_items(items: tuple[UpdateItem, ...]) -> tuple[Effect, ...]:
     """Compile the items of a SET or REMOVE for ``apply_items``."""
     effects: list[Effect] = []
-    assignments: list[SetPropertyItem] = []
-    for item, following in zip(items, (*items[1:], None), strict=False):
-        if not isinstance(item, SetPropertyItem):
-            effects.append(_compile_item(item))
-            continue
-        assignments.append(item)
-        if not (isinstance(following, SetPropertyItem) and following.simultaneous):
+    for group in simultaneous_items(items):
+        effects += [_compile_item(item) for item in group if not isinstance(item, SetPropertyItem)]
+        if assignments := [item for item in group if isinstance(item, SetPropertyItem)]:
             effects.append(_set_properties(assignments))
-            assignments = []
     return tuple(effects)
 
 
@@ -242,7 +245,7 @@ def _set_properties(items: list[SetPropertyItem]) -> Effect:
         found = [
             (value(batch, context), key if isinstance(key, str) else key(batch, context)) for key, value in entries
         ]
-        parts = _split(column)
+        parts = by_element(column)
         for values, key in found:
             context.check()
             for element, slots, positions in parts:
@@ -261,7 +264,7 @@ def _compile_key(key: Expr) -> str | Evaluator:
 
 
 def _set_labels(column: Column, labels: tuple[str, ...], remove: bool, context: Context) -> None:
-    for element, slots, _ in _split(column):
+    for element, slots, _ in by_element(column):
         if element is not Element.NODE:
             raise TypeMismatch("A relationship has a type, not labels that can be set.")
         if remove:
@@ -283,7 +286,7 @@ def _set_dynamic(element: Element, slots: IntArray, keys: list[Value], values: l
 
 def _set_all(column: Column, values: Column, merge: bool, context: Context) -> None:
     write = add_properties if merge else replace_properties
-    for element, slots, positions in _split(column):
+    for element, slots, positions in by_element(column):
         given = _at(values, positions)
         maps = as_maps(given, context)
         if not merge:
@@ -294,7 +297,7 @@ def _set_all(column: Column, values: Column, merge: bool, context: Context) -> N
 def _add_entries(target: Evaluator, entries: _PropertyColumns) -> Effect:
     def effect(batch: Batch, context: Context) -> None:
         column, properties = target(batch, context), entries(batch, context)
-        for element, slots, positions in _split(column):
+        for element, slots, positions in by_element(column):
             for key, values in properties.items():
                 context.check()
                 context.writer.set_property(
@@ -331,8 +334,11 @@ class Update(Operator):
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         for batch in in_pieces(context.batches(self.input, frame.whole()), context):
-            for turn in single_rows(batch) if self.per_row else update_turns(batch, self.items, self.subjects):
-                apply_items(turn, self._effects, context)
+            if (log := log_of(self, context)) is not None:
+                log.record(batch)
+            else:
+                for turn in single_rows(batch) if self.per_row else update_turns(batch, self.items, self.subjects):
+                    apply_items(turn, self._effects, context)
             yield batch
 
     def describe(self) -> str:
