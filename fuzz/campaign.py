@@ -2,6 +2,7 @@
 
 ``tables`` is like ``stress``, with cases that are made for DuckDB or Spark to judge. ``imports`` compares a batch of
 rows with the same rows one by one. ``paths`` is ``stress`` with only repeated patterns, on forests and cyclic graphs.
+``loads`` checks that subqueries which write run in batches, with the effects of single rows.
 
 A seed determines the cases and, apart from timings, the report. Each finding is announced and saved as a script at
 once, and that script is replaced as the case shrinks.
@@ -26,6 +27,7 @@ from . import thresholds
 from .examine import MODES, Tally, examine
 from .oracles.agreement import Finding, Verdict
 from .oracles.engine import Bench
+from .oracles.loads import batched_load
 from .oracles.on_tables import RAN
 from .oracles.one_by_one import one_by_one
 from .oracles.round_trip import encoded
@@ -34,6 +36,7 @@ from .shrink import ATTEMPTS, Case, neighbours, shrink
 from .strategies.drawing import Draw, RandomDraw
 from .strategies.graphs import GraphSpec, generate_graph, generate_path_graph
 from .strategies.imports import generate_base, generate_import
+from .strategies.loads import generate_load, generate_load_base
 from .strategies.queries import MIX, Generator, Query, generate_path_query, generate_query
 from .strategies.values import VALUES, generate_value
 
@@ -394,6 +397,22 @@ def imports(settings: Settings) -> Report:
         query = generate_import(draw)
         report.tally.queries += 1
         if (finding := one_by_one(graph, schema, query)) is not None:
+            _record(settings, report, graph, query, finding)
+    return report.timed()
+
+
+def loads(settings: Settings) -> Report:
+    """Run loads that are wrapped in CALL or FOREACH, in batches and row by row."""
+    report = Report("loads", settings.seed)
+    for number in range(settings.iterations):
+        if _is_over(settings, report):
+            break
+        draw = RandomDraw(f"load {settings.seed + number}")
+        is_hostile = draw.chance(40)
+        graph, schema = generate_load_base(draw)
+        query = generate_load(draw, is_hostile)
+        report.tally.queries += 1
+        if (finding := batched_load(graph, schema, query, is_hostile)) is not None:
             _record(settings, report, graph, query, finding)
     return report.timed()
 

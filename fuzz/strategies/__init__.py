@@ -4,5 +4,6 @@ Start with ``drawing``, the source of all random decisions. ``values`` and ``gra
 assembles statements from ``expressions``, ``patterns``, ``projections`` and ``updates``. ``vocabulary`` holds the names
 that graphs and queries share, and ``given`` wraps the generators for Hypothesis. ``searched_paths`` adds GQL paths.
 ``repeated_patterns`` spells one variable-length pattern in many ways. ``imports`` makes statements that write for each
-of many rows. ``grouped_matches`` aggregates over chains and branches.
+of many rows, and ``loads`` wraps several such writes in a subquery.
+``grouped_matches`` aggregates over chains and branches.
 """
