@@ -1,4 +1,4 @@
-"""Plan the SET items of a subquery to run after all its other clauses (``exec.subqueries.speculation``)."""
+"""Plan the SET items of a subquery to run after all its other clauses (``exec.writes.speculation``)."""
 
 from __future__ import annotations
 
@@ -8,8 +8,8 @@ from msgspec.structs import replace
 
 from memoradb.core.cancellation import check_cancelled
 
-from ..exec.subqueries.speculation import Step
 from ..exec.writes.deferred import DeferredUpdate, Guard, Shape
+from ..exec.writes.speculation import Step
 from ..exec.writes.update import compile_items, simultaneous_items
 from ..kernels.compile import compile_expression
 from ..plan import expr as e

@@ -27,8 +27,8 @@ from ..exec.scans.index_search import NodeIndexSearch
 from ..exec.scans.node_scan import ArgumentScan, NodeScan
 from ..exec.subqueries.apply import Apply, Foreach
 from ..exec.subqueries.independence import Independence
-from ..exec.subqueries.speculation import Speculation, Step
 from ..exec.writes.merge import Merge
+from ..exec.writes.speculation import Speculation, Step
 from ..exec.writes.update import Create, Delete, Update
 from ..kernels.compile import compile_expression
 from ..plan import nodes
@@ -109,7 +109,8 @@ def _independence(body: LogicalNode, defers: bool) -> Independence:
     clauses = list(analysed(body, argument_places(argument_variables(body))))
     deferral = Deferral(items, conflicts)
     steps = tuple(map(step, clauses))
-    return replace(conflicts.independence(), speculation=Speculation(steps, deferral.groups()) if any(steps) else None)
+    speculate = Speculation(steps, deferral.groups()).run if any(steps) else None
+    return replace(conflicts.independence(), speculate=speculate)
 
 
 def _simplified(body: LogicalNode) -> LogicalNode:

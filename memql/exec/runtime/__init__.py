@@ -13,4 +13,5 @@
 - ``materialise``, ``path_values``: conversion of slots into result values.
 - ``profile``: per-operator measurements.
 - ``turns``: which rows of a batch can be updated together.
+- ``write_log``: the rows whose SET items a speculative run defers.
 """

@@ -2,7 +2,6 @@
 
 - ``apply``: batched correlated subqueries, and FOREACH.
 - ``independence``: which outer rows may run together through an inner plan that writes.
-- ``speculation``: runs such rows together, validates the result, and otherwise rolls back.
 - ``by_names``: patterns whose labels or types differ from row to row.
 - ``in_transactions``: subqueries that commit in batches.
 - ``expressions``: EXISTS, COUNT and COLLECT subqueries.

@@ -7,7 +7,7 @@ rows before the failing one are emitted first.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from itertools import chain, islice
 
 import numpy as np
@@ -27,8 +27,8 @@ from ..runtime.deferred_errors import prefixed
 from ..runtime.operator import ColumnUse, Frame, Operator, argument_frame
 from ..runtime.traversal import unweighted
 from ..runtime.turns import holds_elements, single_rows
-from ..writes.write_log import log_of
-from .independence import Independence
+from ..runtime.write_log import log_of
+from .independence import Independence, RunRows
 from .output_slices import OutputSlices
 
 
@@ -223,14 +223,12 @@ class Foreach(Operator):
         return f"{show_variable(self.variable)} IN {show(self.source)}" + ("  row by row" if self.per_row else "")
 
 
-def _updated(
-    clause: Apply | Foreach, rows: Batch, run_rows: Callable[[Batch], Iterable[Batch]], context: Context
-) -> Iterable[Batch]:
+def _updated(clause: Apply | Foreach, rows: Batch, run_rows: RunRows, context: Context) -> Iterable[Batch]:
     """Return the output of ``run_rows``, which runs the updating body of ``clause``, for independent ``rows``."""
     if (log := log_of(clause, context)) is not None:  # an enclosing clause speculates, and validates this body too
         log.record(rows.narrowed(frozenset()))
-    elif clause.independence is not None and clause.independence.speculation is not None:
-        return clause.independence.speculation.run(clause.inner, rows, run_rows, context)
+    elif clause.independence is not None and clause.independence.speculate is not None:
+        return clause.independence.speculate(clause.inner, rows, run_rows, context)
     return run_rows(rows)
 
 

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from itertools import pairwise
-from typing import TYPE_CHECKING
+from typing import TypeAlias
 
 import numpy as np
 from msgspec import Struct
@@ -12,10 +12,12 @@ from msgspec import Struct
 from memoradb.core.batch import Batch
 
 from ...kernels.grouping import group_rows
+from ..runtime.context import Context
+from ..runtime.operator import Operator
 from ..runtime.turns import holds_elements, single_rows
 
-if TYPE_CHECKING:
-    from .speculation import Speculation
+RunRows: TypeAlias = Callable[[Batch], Iterable[Batch]]
+"""Runs an inner plan once for some outer rows, and returns the output of its clause."""
 
 
 class Independence(Struct, frozen=True):
@@ -25,8 +27,8 @@ class Independence(Struct, frozen=True):
     """These columns hold no graph elements."""
     owners: tuple[tuple[str, ...], ...] = ()
     """No two rows agree on all columns of one of these groups."""
-    speculation: Speculation | None = None
-    """What can be checked only after the rows have run."""
+    speculate: Callable[[Operator, Batch, RunRows, Context], Iterable[Batch]] | None = None
+    """Runs the rows if their independence can be checked only afterwards; see ``writes.speculation``."""
 
     def pieces(self, batch: Batch) -> Iterable[Batch]:
         """Cut ``batch`` into consecutive runs of rows that are independent."""

@@ -3,6 +3,6 @@
 - ``update``: CREATE, SET, REMOVE and DELETE.
 - ``maps``: ``SET n = map`` and ``SET n += map``, a property at a time.
 - ``merge``: MERGE. ``merge_keys`` groups its rows and finds those that change a key.
-- ``write_log`` and ``deferred``: SET items of a subquery that are logged, and applied later in row order.
+- ``speculation``: runs a subquery for many rows and validates the result. ``deferred`` applies its SET items.
 - ``schema``: commands that create, drop and list indexes and constraints.
 """

@@ -27,11 +27,11 @@ from ..runtime.context import Context
 from ..runtime.operator import Frame, Operator, argument_frame
 from ..runtime.traversal import element_slots
 from ..runtime.turns import holds_elements, single_rows
+from ..runtime.write_log import log_of
 from .merge_keys import KeyColumns, KeyWrites, Place, hashable, numbered, zipped
 from .merge_reads import Lookup, looking_up, lookups_of
 from .missing_values import warn_of_nan_keys
 from .update import Creation, Effect, apply_items, compile_items, end_slots, in_pieces, row_by_row, update_turns
-from .write_log import log_of
 
 SHARED_ROWS_MIN: Final = 8
 """From this many keys per combination of bound nodes, hashing the candidates beats filtering them for each key."""

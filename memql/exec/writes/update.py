@@ -38,10 +38,10 @@ from ..runtime.context import Context
 from ..runtime.operator import Frame, Operator
 from ..runtime.traversal import element_slots, unweighted
 from ..runtime.turns import holds_elements, single_rows, turns
+from ..runtime.write_log import log_of
 from .dynamic import by_names
 from .maps import add_properties, as_maps, replace_properties
 from .missing_values import warn_of_null_maps
-from .write_log import log_of
 
 Effect: TypeAlias = Callable[[Batch, "Context"], None]
 """A compiled SET or REMOVE item, which updates every row of a batch."""

@@ -11,7 +11,7 @@ from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from functools import partial
 from itertools import pairwise
-from typing import Final, TypeAlias
+from typing import Final
 
 import numpy as np
 from msgspec import Struct
@@ -27,14 +27,13 @@ from ..rows.union import Union
 from ..runtime.context import Context, batch_bytes
 from ..runtime.operator import Operator
 from ..runtime.turns import holds_elements, occurrences, single_rows
-from ..writes.deferred import DeferredUpdate, PendingRows, Shape, apply_in_order, element_codes, padded_columns
-from ..writes.merge import Merge
-from ..writes.merge_keys import has_one_spelling
-from ..writes.update import Update
-from ..writes.write_log import WriteLog
-from .apply import Apply, Foreach
-
-RunRows: TypeAlias = Callable[[Batch], Iterable[Batch]]
+from ..runtime.write_log import WriteLog
+from ..subqueries.apply import Apply, Foreach
+from ..subqueries.independence import RunRows
+from .deferred import DeferredUpdate, PendingRows, Shape, apply_in_order, element_codes, padded_columns
+from .merge import Merge
+from .merge_keys import has_one_spelling
+from .update import Update
 
 _ROLLBACK_ROWS: Final = 1_000
 """After its second rollback, a transaction needs this many rows of successful attempts for each further one. A rollback

@@ -1,4 +1,4 @@
-"""The rows of the clauses that write while a subquery runs speculatively (``subqueries.speculation``)."""
+"""The rows of the clauses that write while a subquery runs speculatively (``writes.speculation``)."""
 
 from __future__ import annotations
 
@@ -7,8 +7,8 @@ from msgspec import Struct, field
 from memoradb.core.batch import Batch
 from memoradb.core.columns import Column
 
-from ..runtime.context import Context, Held, batch_bytes
-from ..runtime.operator import Operator
+from .context import Context, Held, batch_bytes
+from .operator import Operator
 
 
 class WriteLog(Struct, eq=False):
