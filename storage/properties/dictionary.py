@@ -15,6 +15,7 @@ from itertools import chain, compress, pairwise, repeat
 from typing import Any, Final, overload
 
 import numpy as np
+from msgspec import Struct
 from numpy.typing import NDArray
 
 from memoradb.core.arrays import as_index
@@ -93,16 +94,13 @@ def _file_bytes(*parts: Section) -> int:
     return sum(part.file.size for part in parts if part.file)
 
 
-class _Hot:
+class _Hot(Struct):
     """The most recently read part, with its decoded strings once it has been read repeatedly."""
 
-    __slots__ = ("asked", "first", "part", "strings")
-
-    def __init__(self, part: int, first: int = 0) -> None:
-        self.part = part
-        self.first = first
-        self.asked = 0
-        self.strings: list[str] | None = None
+    part: int
+    first: int = 0
+    asked: int = 0
+    strings: list[str] | None = None
 
 
 class PackedStrings(Sequence[str]):
@@ -134,7 +132,9 @@ class PackedStrings(Sequence[str]):
         if index < 0:
             index += len(self)
             return self[index]
-        part = bisect_right(self._starts, index) - 1
+        part = index // PART
+        if index >= self._starts[part + 1]:  # some parts are short
+            part = bisect_right(self._starts, index) - 1
         place = index - self._starts[part]
         hot = self._hot
         if hot.part == part:
@@ -148,7 +148,7 @@ class PackedStrings(Sequence[str]):
         else:
             self._hot = _Hot(part, place)
         offsets, text = self._views[part] or self._view(part)
-        return str(text[offsets[place] : offsets[place + 1]], "utf-8", "surrogatepass")
+        return text[offsets[place] : offsets[place + 1]].tobytes().decode("utf-8", "surrogatepass")
 
     def _view(self, part: int) -> tuple[memoryview, memoryview]:
         arrays = self._parts[part].arrays
