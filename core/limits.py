@@ -151,6 +151,9 @@ HISTORY_VIEW_BYTES: Final = 256 << 20
 DECODED_CACHE_BYTES: Final = 128 << 20
 """Maximum bytes of long strings, lists and maps that are cached after being decoded from checkpoint files."""
 
+HUB_CACHE_BYTES: Final = 128 << 20
+"""Maximum bytes of the bitmaps that a database caches for the neighbours of nodes with many relationships."""
+
 COLD_CACHE_BYTES: Final = 64 << 20
 """Maximum bytes of decompressed data cached from compressed checkpoint files."""
 

@@ -146,6 +146,7 @@ class Engine:
         self.cipher = None if path is None else find_cipher(vfs, path)
         """The data key, if the store is encrypted."""
         self.memory.decrypted_bytes = self.cipher and self.cipher.decrypted_bytes
+        store.hubs.count_in(self.memory)
         self.memory.measure(store)
         self.space = DiskSpace(vfs, path) if path is not None else None
         self.size_quota: SizeQuota | None = None
@@ -820,6 +821,8 @@ class Engine:
         with self._overtaking():
             store.succeed(old)
             store.lineage = old.lineage
+            old.hubs.count_in(None)
+            store.hubs.count_in(self.memory)
             if self.checkpointer is not None:
                 self.checkpointer.replace_store(store, checkpointed)
             if old.builder is not None:

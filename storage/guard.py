@@ -7,9 +7,11 @@ of rows, and EXPLAIN shows them. ``overlay.guarded`` checks the writes.
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
+import numpy as np
 from pyroaring import BitMap
 
 from memoradb.core.arrays import slots_of
@@ -21,12 +23,14 @@ from memoradb.core.spaces import Spaces, SpaceSet
 from memoradb.core.values import Value
 
 from .graph.bitmaps import bitmap_of, contained
+from .graph.neighbour_sets import NO_NEIGHBOURS, without_nodes
 from .index.condition import Condition
 from .store.hidden import Hidden, Lineage, hidden_in
+from .store.neighbour_reads import hub_of
 from .store.snapshot import Snapshot
 from .store.statistics import ViewStatistics
 from .store.visible import Visible, VisibleLabels
-from .view import Direction, Element, Fact, RangeBound, Statistics, VectorHits
+from .view import Direction, Element, Fact, NeighbourSet, RangeBound, Statistics, VectorHits
 
 if TYPE_CHECKING:
     from .text.reader import TextReader
@@ -130,6 +134,27 @@ class Guarded(Snapshot):
 
     def index_size(self, name: str) -> tuple[int, int]:
         return 0, 0
+
+    # --- neighbour sets
+
+    def neighbour_set(self, slot: int, types: Sequence[str] | None, direction: Direction) -> NeighbourSet:
+        if slot in self.hidden.nodes:
+            return NO_NEIGHBOURS
+        return without_nodes(self._plain.neighbour_set(slot, types, direction), self.hidden.nodes)
+
+    def neighbour_set_work(self, slot: int, types: Sequence[str] | None, direction: Direction, forgone: int = 0) -> int:
+        # Whether a set is cached depends on hidden relationships and on other callers. So the answer comes from the
+        # visible degree and from a credit of these spaces alone. The set counts as cached once that has paid for it.
+        assert self.spaces is not None
+        key = hub_of(slot, types, direction), self.spaces.read, self.spaces.hides_withheld
+        credit = self.store.hubs.credit(key, forgone)
+        if credit == math.inf:
+            return 0
+        degree = self.degrees(np.array([slot], np.int64), types, direction).item()
+        if credit < degree:
+            return int(degree - credit)
+        self.store.hubs.credit(key, math.inf)
+        return 0
 
     # --- names
 

@@ -9,6 +9,8 @@ commit never fails for lack of memory. Deletes reserve nothing, so a graph at it
 
 Sorts, aggregations and joins share what is left, and spill to disk beyond it. They never make a write fail. A
 statement whose values cannot spill is refused once they exceed what is left by more than its allowance.
+
+The cached bitmaps of hubs count as part of the graph. They are dropped before a write or a statement is refused.
 """
 
 from __future__ import annotations
@@ -17,6 +19,7 @@ import math
 import re
 import sys
 import threading
+import weakref
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Final
 
@@ -90,6 +93,14 @@ class MemoryTotal:
         self.statement_bytes = 0
         """What statements hold beyond their allowances; see ``StatementMemory``."""
         self.lock = threading.RLock()  # reentrant: MemoryShare.__del__ may run while the lock is held
+        self.pools: weakref.WeakKeyDictionary[MemoryPool, None] = weakref.WeakKeyDictionary()
+
+    def drop_caches(self) -> None:
+        """Empty the cache of every pool. The caller must not hold the lock, which a cache takes after its own."""
+        with self.lock:
+            pools = list(self.pools)
+        for pool in pools:
+            pool.drop_cache()
 
 
 class MemoryPool:
@@ -104,11 +115,15 @@ class MemoryPool:
         """Bytes reserved by open transactions."""
         self.decrypted_bytes: Callable[[], int] | None = None
         """Measures the arrays that an encrypted store has decrypted, which reads add to as well."""
+        self.drop_cache: Callable[[], None] = lambda: None
+        """Frees what ``resize_cache`` has reported."""
+        self._cached = 0
         self._decrypted = 0
         self._measured = 0
         self._grown = 0
         self._measure_due: float = MEASURE_BYTES_MIN
         self._total = MemoryTotal()
+        self._total.pools[self] = None
         self._lock = self._total.lock
 
     def join(self, total: MemoryTotal) -> None:
@@ -116,12 +131,14 @@ class MemoryPool:
         with self._lock, total.lock:
             self._total.bytes -= (own := self.graph_bytes + self.transaction_bytes)
             total.bytes += own
+            del self._total.pools[self]
+            total.pools[self] = None
             self._total, self._lock = total, total.lock
 
     @property
     def graph_bytes(self) -> int:
         """The last measured size of the graph plus its estimated growth since."""
-        return self._measured + self._grown + self._decrypted
+        return self._measured + self._grown + self._decrypted + self._cached
 
     @property
     def free_bytes(self) -> float:
@@ -143,6 +160,12 @@ class MemoryPool:
                 before, self._decrypted = self._decrypted, self.decrypted_bytes()
                 self._total.bytes += self._decrypted - before
 
+    def resize_cache(self, size: int) -> None:
+        """Record that the bitmaps of hubs take ``size`` bytes."""
+        with self._lock:
+            self._total.bytes += size - self._cached
+            self._cached = size
+
     def share(self) -> MemoryShare:
         """Create a transaction's reservation, which is released when it is garbage-collected."""
         return MemoryShare(self)
@@ -161,6 +184,7 @@ class MemoryPool:
         if self.decrypted_bytes is not None:
             self._count_decrypted()
         if limit is not None and self._total.bytes + size > limit:
+            self._total.drop_caches()
             self._measure_now()  # the estimate ignores memory freed by deletes and checkpoints
         with self._lock:
             if limit is not None and self._total.bytes + size > limit:
@@ -243,6 +267,8 @@ class StatementMemory:
             QueryMemoryExceeded: the other statements, the graphs and the transactions leave less.
         """
         limit = self._pool.limit
+        if self._total.statement_bytes + size - self._bytes > self._pool.free_bytes:
+            self._total.drop_caches()
         with self._total.lock:
             claimed = self._total.statement_bytes + size - self._bytes
             if limit is not None and claimed > self._pool.free_bytes:

@@ -184,6 +184,21 @@ class Neighbours(Struct, frozen=True):
     relationship: IntArray
 
 
+class NeighbourSet(Struct, frozen=True):
+    """The neighbours that ``expand`` yields for one node, as a multiset. Readers share it: do not modify its parts."""
+
+    nodes: BitMap
+    repeated: IntArray
+    """The neighbours that several relationships lead to, ascending."""
+    counts: IntArray
+    """The number of relationships to each of ``repeated``."""
+
+    @property
+    def degree(self) -> int:
+        """The number of relationships."""
+        return len(self.nodes) + int(self.counts.sum()) - len(self.counts)
+
+
 Hops: TypeAlias = tuple[list[int], list[int]]
 """The neighbours of one node, and the relationships that lead to them, in ``expand`` order."""
 
@@ -501,7 +516,19 @@ class GraphView(Protocol):
         ...
 
     def neighbours(self, slot: int, types: Sequence[str] | None, direction: Direction) -> BitMap:
-        """Return a node's distinct neighbours as a cached bitmap. Do not modify the result."""
+        """Return the ``nodes`` of ``neighbour_set``. Do not modify the result."""
+        ...
+
+    def neighbour_set(self, slot: int, types: Sequence[str] | None, direction: Direction) -> NeighbourSet:
+        """Return a node's neighbours. Those of a hub are cached, and updated at the cost of the changes since."""
+        ...
+
+    def neighbour_set_work(self, slot: int, types: Sequence[str] | None, direction: Direction, forgone: int = 0) -> int:
+        """Estimate how many relationships ``neighbour_set`` would read now. Use it only to pick an algorithm.
+
+        ``forgone`` reports that going without the set has cost the caller as much as reading that many. If the set can
+        be cached, these reports add up and are subtracted, so that a hub in frequent use gets its set.
+        """
         ...
 
     def neighbour_sums(

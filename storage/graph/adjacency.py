@@ -1,4 +1,4 @@
-"""The adjacency of one relationship type: an immutable CSR base, an append-only delta and cached neighbour sets.
+"""The adjacency of one relationship type: an immutable CSR base and an append-only delta.
 
 Each node's relationships are in slot order in the base. A snapshot sees a relationship if its slot is below the
 snapshot's slot count and it was not deleted by then. ``fold`` builds a new base with the delta's relationships and
@@ -35,9 +35,6 @@ FEW_SOURCES: Final = 16
 FEW_EDGES: Final = 192
 """Up to this many sources and relationships, merging base and delta is faster with lists than with arrays."""
 
-SET_BYTES: Final = 400
-"""Fixed overhead of a cached neighbour set."""
-
 EARLY_FOLD_MIN: Final = 1_024
 """The fewest deletions, or additions at one node, that bring a merge forward. Fewer slow no read down noticeably."""
 
@@ -62,13 +59,6 @@ def list_hops(sources: IntArray, follow: Callable[[int, int], tuple[list[int], l
     return positions, nodes, relationships
 
 
-class NeighbourSet(Struct, frozen=True):
-    """One node's neighbours in the base, and the relationships that lead to them."""
-
-    nodes: BitMap
-    relationships: BitMap
-
-
 class AdjacencyState(Struct):
     """A base and its delta. ``fold`` replaces both atomically."""
 
@@ -79,17 +69,13 @@ class AdjacencyState(Struct):
     """One above the highest relationship slot that was merged into the base."""
     size: int = 0
     """Number of relationships in the base."""
-    sets: dict[tuple[int, bool], NeighbourSet] = field(default_factory=dict)
-    """Cached neighbour sets of the base, keyed by (node, outgoing)."""
     facts: dict[object, Any] = field(default_factory=dict)
     """Results about the base cached by ``store.facts`` and ``store.statistics``."""
 
     @property
     def memory_bytes(self) -> int:
-        """Memory used by base, delta and neighbour sets, the last estimated from the mean degree."""
-        of_set = SET_BYTES + 8 * self.size // max(1, self.outgoing.rows if self.sets else 1)
-        csr = self.outgoing.memory_bytes + self.incoming.memory_bytes
-        return csr + self.delta.memory_bytes + of_set * len(self.sets)
+        """Memory used by base and delta."""
+        return self.outgoing.memory_bytes + self.incoming.memory_bytes + self.delta.memory_bytes
 
     @property
     def is_sparse(self) -> bool:
@@ -134,27 +120,11 @@ class AdjacencyState(Struct):
             relationships += map(delta.relationship.item, added)
         return nodes, relationships
 
-    def neighbours(self, node: int, outgoing: bool, top: int, dead: BitMap) -> BitMap | None:
-        """Return a node's distinct neighbours over relationships below ``top`` that are not in ``dead``.
-
-        The base's part is cached. Return None if the cache does not apply, because the snapshot is older than the base
-        or some of the node's base relationships are deleted.
-        """
-        if self.top > top:
-            return None
-        known = self.sets.get((node, outgoing))
-        if known is None:
-            csr = self.outgoing if outgoing else self.incoming
-            row = csr.row(node)
-            known = NeighbourSet(bitmap_of(csr.node[row]), bitmap_of(csr.relationship[row]))
-            self.sets[node, outgoing] = known
-        if known.relationships.intersect(dead):
-            return None
-        if not self.delta.count:
-            return known.nodes
-        _, nodes, relationships = self.delta.walk(np.array([node], np.int64), outgoing)
-        keep = [n for n, r in zip(nodes.tolist(), relationships.tolist(), strict=True) if r < top and r not in dead]
-        return known.nodes | BitMap(keep) if keep else known.nodes
+    def degree(self, node: int, outgoing: bool) -> int:
+        """Count a node's relationships, including deleted ones."""
+        csr, chains = (self.outgoing, self.delta.outgoing) if outgoing else (self.incoming, self.delta.incoming)
+        row, newest = csr.row(node), chains.newest_of(node)
+        return row.stop - row.start + (chains.length.item(newest) if newest >= 0 else 0)
 
 
 class Merge(Struct, frozen=True):

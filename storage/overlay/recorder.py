@@ -40,6 +40,7 @@ from ..view import (
     LinkReader,
     LinkShape,
     Neighbours,
+    NeighbourSet,
     Number,
     RangeBound,
     Statistics,
@@ -249,6 +250,13 @@ class Recorder(TextSearches, VectorSearches):
     def neighbours(self, slot: int, types: Sequence[str] | None, direction: Direction) -> BitMap:
         self._reads.expansion(np.array([slot], np.int64), types, direction)
         return self._overlay.neighbours(slot, types, direction)
+
+    def neighbour_set(self, slot: int, types: Sequence[str] | None, direction: Direction) -> NeighbourSet:
+        self._reads.expansion(np.array([slot], np.int64), types, direction)
+        return self._overlay.neighbour_set(slot, types, direction)
+
+    def neighbour_set_work(self, slot: int, types: Sequence[str] | None, direction: Direction, forgone: int = 0) -> int:
+        return self._overlay.neighbour_set_work(slot, types, direction, forgone)  # does not affect results
 
     def neighbour_sums(
         self, sources: IntArray, values: NDArray[Number], types: Sequence[str] | None, direction: Direction

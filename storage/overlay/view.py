@@ -28,12 +28,15 @@ from memoradb.core.pieces import checked, paced
 from memoradb.core.spaces import Spaces
 from memoradb.core.values import Value
 
+from ..graph.adjacency import FEW_EDGES
 from ..graph.bitmaps import bitmap_of, contained
 from ..graph.links import link_reader
+from ..graph.neighbour_sets import changed, incident, set_of, set_of_few
 from ..index.condition import Condition
 from ..index.interval import Interval
 from ..properties.overwrites import replaced
 from ..store.names import Names
+from ..store.neighbour_reads import CACHED_DEGREE_MIN
 from ..store.search_indexes import TextSearches, VectorSearches, links
 from ..store.snapshot import Snapshot
 from ..store.statistics import ViewStatistics
@@ -49,6 +52,7 @@ from ..view import (
     IndexState,
     LinkReader,
     Neighbours,
+    NeighbourSet,
     Number,
     RangeBound,
     Statistics,
@@ -349,12 +353,17 @@ class OverlayView(TextSearches, VectorSearches):
         found = self.expand(nodes, types, direction)
         return np.bincount(found.source_position, minlength=len(nodes)).take(nodes.searchsorted(sources))
 
-    def _deleted_ends(self, types: Sequence[str] | None, direction: Direction) -> IntArray:
-        """Return a node for each time that an expansion from it would find a relationship that was deleted here."""
+    def _deleted_endpoints(self, types: Sequence[str] | None) -> tuple[IntArray, IntArray]:
+        """Return the start and end nodes of the relationships of ``types`` that were deleted here."""
         slots = slots_of(self.changes.dead_relationships)
         if types is not None:
-            slots = slots.compress([name in types for name in self.relationship_type(slots)])
-        starts, ends = self.endpoints(slots)
+            codes, names = self.coded_types(slots)
+            slots = slots.compress(np.array([name in types for name in names], np.bool_).take(codes))
+        return self.endpoints(slots)
+
+    def _deleted_ends(self, types: Sequence[str] | None, direction: Direction) -> IntArray:
+        """Return a node for each time that an expansion from it would find a relationship that was deleted here."""
+        starts, ends = self._deleted_endpoints(types)
         if direction is Direction.BOTH:
             return np.concatenate([starts, ends.compress(starts != ends)])
         return starts if direction is Direction.OUT else ends
@@ -370,9 +379,26 @@ class OverlayView(TextSearches, VectorSearches):
         return self.base.degree_max(types, direction) if self._has_base_adjacency else None
 
     def neighbours(self, slot: int, types: Sequence[str] | None, direction: Direction) -> BitMap:
+        return self.neighbour_set(slot, types, direction).nodes
+
+    def neighbour_set(self, slot: int, types: Sequence[str] | None, direction: Direction) -> NeighbourSet:
         if self._has_base_adjacency:
-            return self.base.neighbours(slot, types, direction)
-        return bitmap_of(self.expand(np.array([slot], np.int64), types, direction).node)
+            return self.base.neighbour_set(slot, types, direction)
+        source = np.array([slot], np.int64)
+        degree = self.base.stored_degree(slot, types, direction)
+        if degree < max(CACHED_DEGREE_MIN, len(self.changes.dead_relationships)):  # read whichever are fewer
+            ends = self.expand(source, types and list(dict.fromkeys(types)), direction).node
+            return set_of_few(ends.tolist()) if len(ends) <= FEW_EDGES else set_of(ends)
+        _, added, _ = self._adjacency.follow(source, types, direction)
+        _, removed = incident(slot, direction, *self._deleted_endpoints(types))
+        return changed(self.base.neighbour_set(slot, types, direction), added, removed)
+
+    def neighbour_set_work(self, slot: int, types: Sequence[str] | None, direction: Direction, forgone: int = 0) -> int:
+        work = self.base.neighbour_set_work(slot, types, direction, forgone)
+        if self._has_base_adjacency:
+            return work
+        added = self._adjacency.degrees(np.array([slot], np.int64), types, direction).item()
+        return work + added + len(self.changes.dead_relationships)
 
     # --- properties
 

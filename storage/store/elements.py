@@ -17,11 +17,11 @@ from ..view import (
 )
 from .facts import holds
 from .label_reads import LabelReads
+from .neighbour_reads import NeighbourReads
 from .property_reads import PropertyReads
-from .relationship_reads import RelationshipReads
 
 
-class Elements(LabelReads, PropertyReads, RelationshipReads):
+class Elements(LabelReads, PropertyReads, NeighbourReads):
     """An immutable view of nodes and relationships. Several readers may share it."""
 
     _nodes: BitMap | None = None

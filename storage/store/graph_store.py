@@ -33,6 +33,7 @@ from memoradb.core.values import Value
 from ..graph.adjacency import Adjacency, AdjacencyState
 from ..graph.bitmaps import bitmap_of, mask_of
 from ..graph.combined import CombinedAdjacency
+from ..graph.deletions import RecentDeletions
 from ..graph.slots import ElementTable, RelationshipTable
 from ..index.composite_index import CompositeIndex
 from ..index.declared import Declared, Postponed, failed
@@ -48,6 +49,7 @@ from ..properties.key_index import KeyIndex
 from ..properties.pieced import decoded_cache
 from ..properties.undo import UndoLog
 from ..view import Element, IndexDefinition, IndexKind
+from .hub_cache import HubCache
 from .pinned_dict import LabelSets, PinnedDict
 from .requests import RequestTable
 from .search_indexes import fulltext, mixed, vector_index
@@ -98,6 +100,8 @@ class GraphStore:
         self.type_codes: dict[str, int] = {}
         self.adjacency: dict[str, Adjacency] = {}
         self.combined = CombinedAdjacency(self.relationships)
+        self.deletions = RecentDeletions()
+        self.hubs = HubCache()
         self.live_by_type: PinnedDict[int] = PinnedDict()
         self.undo = UndoLog()
         self.decoded = decoded_cache()
@@ -264,7 +268,8 @@ class GraphStore:
     @property
     def memory_bytes(self) -> int:
         """Estimated memory use of the graph, summed from per-structure totals without visiting elements."""
-        parts: list[Any] = [self.nodes, self.relationships, self.combined, *self.indexes.values()]
+        parts: list[Any] = [self.nodes, self.relationships, self.combined, self.deletions, self.hubs]
+        parts += self.indexes.values()
         parts += [adjacency.state for adjacency in self.adjacency.values()]
         parts += [column for columns in self.columns.values() for column in columns.values()]
         return sum(part.memory_bytes for part in parts) + sum(map(bitmap_bytes, self.labels.values())) + self.undo.bytes
@@ -306,6 +311,7 @@ class GraphStore:
 
     def unlink(self, slots: IntArray) -> None:
         """Tell the adjacency and the counts of relationships that have just been deleted."""
+        self.deletions.append(slots, len(self.relationships.dead))
         for code, of_type in self.relationships.by_type_code(slots):
             self.adjacency[self.types[code]].delete(of_type)
             self._linked(self.types[code], -len(of_type))

@@ -17,7 +17,7 @@ from memoradb.core.arrays import all_true, distinct, slots_of
 from memoradb.core.columns import BoolArray, IntArray
 
 from ..graph.adjacency import AdjacencyState, Listed, list_hops
-from ..graph.bitmaps import bitmap_of, contained
+from ..graph.bitmaps import contained
 from ..graph.sums import listed_sums, neighbour_sums
 from ..view import (
     Direction,
@@ -306,19 +306,6 @@ class RelationshipReads(Pinned):
         is_wanted = np.zeros(len(self._adjacency), np.bool_)
         is_wanted[[self.store.type_codes[t] for t in types if t in self._adjacency]] = True
         return slots.compress(is_wanted.take(self.type_codes(slots)))
-
-    def neighbours(self, slot: int, types: Sequence[str] | None, direction: Direction) -> BitMap:
-        found: list[BitMap] = []
-        for state in self._states(types):
-            for outgoing in (True, False):
-                if direction in (Direction.BOTH, Direction.OUT if outgoing else Direction.IN):
-                    known = state.neighbours(slot, outgoing, self.relationships_top, self._dead_relationships)
-                    if known is None:
-                        known = bitmap_of(self._follow(state, np.array([slot], np.int64), outgoing)[1])
-                    found.append(known)
-        if len(found) == 1:
-            return found[0]
-        return BitMap.union(*found) if found else BitMap()
 
 
 Followed = tuple[IntArray, IntArray, IntArray]

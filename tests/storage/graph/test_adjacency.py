@@ -1,10 +1,9 @@
-"""Base, chains and neighbour sets against a list of edges."""
+"""Base and chains against a list of edges."""
 
 import numpy as np
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from pyroaring import BitMap
 
 from memoradb.core.columns import IntArray
 from memoradb.storage.checkpoint.container import decode_section
@@ -58,34 +57,6 @@ def test_following_finds_every_edge_in_order(parts: list, asked: list[int], outg
     arrays = zip((base.keys(), base.node, base.relationship), adjacency.state.delta.edges(), strict=True)
     found = sorted(zip(*(np.concatenate(pair).tolist() for pair in arrays), strict=True))
     assert found == sorted((s, t, slot) for slot, (s, t) in enumerate(model))
-
-
-@given(batches, st.integers(0, NODES + 1), st.booleans(), st.sets(st.integers(0, 60)), st.integers(0, 60))
-def test_neighbour_sets_are_right_or_say_that_they_do_not_serve(
-    parts: list, node: int, outgoing: bool, gone: set[int], top: int
-) -> None:
-    adjacency, model = build(parts)
-    state = adjacency.state
-    live = {n for _, n, slot in expected(model, [node], outgoing) if slot < top and slot not in gone}
-    for _ in range(2):  # the second pass hits the cache
-        found = state.neighbours(node, outgoing, top, BitMap(gone))
-        if found is None:
-            base = {slot for _, _, slot in expected(model[: state.top], [node], outgoing)}
-            assert state.top > top or base & gone
-        else:
-            assert set(found) == live
-
-
-def test_a_neighbour_set_is_made_once_and_survives_new_edges_but_not_a_new_base() -> None:
-    adjacency, _ = build([([(0, n) for n in range(10)], True)])
-    first = adjacency.state.neighbours(0, True, 10, BitMap())
-    assert adjacency.state.neighbours(0, True, 10, BitMap()) is first
-    adjacency.append(np.array([0]), np.array([11]), np.array([10]))
-    assert set(adjacency.state.neighbours(0, True, 11, BitMap()) or ()) == {*range(10), 11}
-    assert adjacency.state.neighbours(0, True, 10, BitMap()) == first
-    assert (0, True) in adjacency.state.sets
-    adjacency.fold(12)
-    assert adjacency.state.sets == {}
 
 
 @given(batches)

@@ -30,6 +30,7 @@ FOR_PLANS = {
     "index_value_after",
     "nodes_top",
     "degree_max",
+    "neighbour_set_work",
 }
 """Members that affect only plans, not results."""
 

@@ -142,7 +142,7 @@ def test_the_first_relationships_of_a_changed_hub_are_read_without_the_others(st
 
 
 def test_a_set_of_neighbours_is_shared_and_not_copied():
-    with a_graph(10, A=star(9)) as db:
+    with a_graph(2_001, A=star(2_000)) as db:
         view = merged(db)
         assert view.neighbours(0, ["A"], OUT) is view.neighbours(0, ["A"], OUT)
 

@@ -10,7 +10,7 @@ import pytest
 
 import memoradb
 from bench.paths.table import ACYCLIC, lines, prepared, reported_lines
-from memoradb.storage.store.relationship_reads import RelationshipReads
+from memoradb.storage.store.neighbour_reads import NeighbourReads
 from tests.memql.work import calls, peak_bytes
 
 SIZES = {"nodes": 400, "unrelated": 200_000}
@@ -27,14 +27,14 @@ def reads(monkeypatch):
     counts = []
 
     def count(method, size):
-        original = getattr(RelationshipReads, method)
+        original = getattr(NeighbourReads, method)
 
         def counted(*arguments, **options):
             found = original(*arguments, **options)
             counts.append(size(found))
             return found
 
-        monkeypatch.setattr(RelationshipReads, method, counted)
+        monkeypatch.setattr(NeighbourReads, method, counted)
 
     for method in ("expand", "expand_part"):
         count(method, lambda found: len(found.node))
