@@ -70,7 +70,7 @@ def _unwind(source: Source, unwinding: Unwind, scope: Scope) -> Row:
     return row | {unwinding.variable: item}
 
 
-@piece("ExpandWeights", "MergeRows", "Memoize")
+@piece("ExpandWeights", "MergeRows", "Memoize", "SetChoice")
 def _pass_on(source: Source, operator: Operator, scope: Scope) -> Row:
     """These only save the batch engine work. Here no row has a weight, and a subquery runs again, at its price."""
     return produce(source, operator.children[0], scope)

@@ -21,7 +21,7 @@ from .source import Source, Unsupported
 
 _REFERENCES: Final = {Element.NODE: "NodeRef", Element.RELATIONSHIP: "RelationshipRef"}
 _KEEP_WEIGHTS: Final = frozenset(
-    ("Filter", "BoundNodes", "Project", "Limit", "Skip", "Sort", "Top", "Eager", "Once", "Memoize")
+    ("Filter", "BoundNodes", "Project", "Limit", "Skip", "Sort", "Top", "Eager", "Once", "Memoize", "SetChoice")
 )
 _END_WEIGHTS: Final = frozenset(
     ("Distinct", "Aggregation", "ExpandWeights", "ProcedureCall", "Create", "Update", "Merge")

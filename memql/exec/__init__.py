@@ -7,6 +7,7 @@ A new operator subclasses ``Operator``; the physical planner in ``memql.optimize
 - ``scans``: access by label, type, id, index or search.
 - ``paths``: expansion, reachability and shortest paths.
 - ``trees``: counts, aggregates and semijoins over tree patterns, without enumerating matches.
+- ``sets``: intersection, union and difference of neighbours, on bitmaps.
 - ``rows``: relational operators.
 - ``subqueries``: Apply and subquery expressions.
 - ``writes``: graph updates and schema commands.

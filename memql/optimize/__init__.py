@@ -5,6 +5,7 @@ Start with ``planner.plan``, then read ``physical``, which has one method per lo
 - ``match_order`` and ``patterns`` order the joins of a MATCH; ``physical_match`` builds its operators.
 - ``folding``, ``factorising`` and ``physical_subquery`` avoid enumerating matches. They share ``pattern_tree``, and
   ``uniqueness``, which finds the relationships that could coincide.
+- ``sets`` gives patterns around hubs a second plan, which combines bitmaps.
 - ``subtracting`` counts a pattern with a negated condition as the difference of two simpler ones.
 - ``eager_aggregation`` shrinks the rows below a grouping; ``group_keys`` finds what a plan implies for its keys.
 - ``outer_join`` plans OPTIONAL MATCH as a hash join; ``distinct_rows`` finds where duplicates do not matter.

@@ -112,8 +112,12 @@ def _time_ns(operator: Operator, profile: Profile) -> int:
 
 def _operators(root: Operator) -> Iterator[Operator]:
     yield root
-    # The first elements of an index are no fair sample, so only the fallback of an ordered scan counts.
-    for child in root.children[1:] if "ordered_index_scan" in root.switches else root.children:
+    children = root.children
+    if "ordered_index_scan" in root.switches:
+        children = children[1:]  # the first elements of an index are no fair sample, so only the fallback counts
+    elif "node_sets" in root.switches:
+        children = children[:1]  # sets are chosen by real degrees, not by estimates
+    for child in children:
         yield from _operators(child)
     for subquery in root.subqueries:
         if isinstance(subquery.plan, Operator):

@@ -33,6 +33,7 @@ if TYPE_CHECKING:
         value_joins,
     )
     from .eager_aggregation import step as eager_aggregation
+    from .sets import planning as set_planning
 else:
     intersect = LazyModule("memoradb.memql.exec.paths.intersect")
     distinct = LazyModule("memoradb.memql.exec.rows.distinct")
@@ -62,6 +63,7 @@ else:
     physical_search = LazyModule("memoradb.memql.optimize.physical_search")
     physical_subquery = LazyModule("memoradb.memql.optimize.physical_subquery")
     row_names = LazyModule("memoradb.memql.optimize.row_names")
+    set_planning = LazyModule("memoradb.memql.optimize.sets.planning")
     shared_hops = LazyModule("memoradb.memql.optimize.shared_hops")
     sharing = LazyModule("memoradb.memql.optimize.sharing")
     spellings = LazyModule("memoradb.memql.optimize.spellings")

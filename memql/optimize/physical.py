@@ -84,6 +84,7 @@ from .on_demand import (
     row_names,
     schema,
     search_start,
+    set_planning,
     shared_hops,
     sharing,
     sort,
@@ -94,12 +95,14 @@ from .on_demand import (
     value_joins,
 )
 from .physical_match import plan_match
+from .sets import sites
 
 if TYPE_CHECKING:
     from ..exec.runtime.context import Context
     from ..exec.subqueries.by_names import Names
     from ..exec.subqueries.independence import Independence
     from .row_names import NameTest
+    from .sets.planning import Leaf
     from .sharing import OuterRows
 
 GROUPS_GUESS = 0.1
@@ -157,25 +160,67 @@ class PlanContext(Struct, frozen=True):
 
 
 class PhysicalPlanner:
-    """Plans one statement against the statistics, indexes and facts of one view."""
+    """Plans one statement against the statistics, indexes and facts of one view.
 
-    def __init__(self, catalog: PlanningCatalog, root: LogicalNode) -> None:
+    The planners of mere candidates look for no sets. In a plan by sets, ``leaf`` supplies the first operator.
+    """
+
+    def __init__(
+        self, catalog: PlanningCatalog, root: LogicalNode, finds_sets: bool = False, leaf: Leaf | None = None
+    ) -> None:
         self._catalog = catalog
         self._costs = catalog.costs
         self._read_only = not writes(root)
         self._root = root
         self._stable: frozenset[int] | None = None
         self._subqueries: dict[str, Subquery] = {}
+        self._finds_sets = finds_sets and self._read_only
+        self._leaf = leaf
+        self._sites: dict[int, sites.MatchUse] = {}
+        """The sites that are being planned, by the ``id`` of their Match."""
 
     def plan(self, node: LogicalNode, required: frozenset[str], context: PlanContext) -> Operator:
         """Return the physical plan of ``node``; its output has at least the columns ``required``."""
         check_cancelled()
+        if self._leaf is not None and node is self._leaf[0]:
+            return self._leaf[1](required)
+        if self._finds_sets and (match := sites.match_of(node)) and self._is_new_site(match, context):
+            return self._site(node, match, required, context)
         operator = self.METHODS[type(node)](self, node, required, context)
+        if (use := self._sites.get(id(node))) is not None:
+            use.columns, use.rows = required, _rows(operator)
         if operator.estimate is not None:
             return operator
         inputs = operator.children
         rows = _rows(inputs[0]) if inputs else 1.0
         return operator.with_fields(estimate=Estimate(rows, sum(map(_cost, inputs)) + rows * self._costs.other_row_ns))
+
+    # --- sets of nodes
+
+    def _is_new_site(self, match: nodes.Match, context: PlanContext) -> bool:
+        """Return whether a Match belongs to no site yet, runs for a single argument row, and may involve hubs."""
+        runs = context.runs if context.outer_rows is None else context.outer_rows.count
+        if id(match) in self._sites or context.existential or runs >= 2:
+            return False
+        return sites.may_meet_hubs(match, self._catalog)
+
+    def _site(self, node: LogicalNode, match: nodes.Match, required: frozenset[str], context: PlanContext) -> Operator:
+        use = self._sites[id(match)] = sites.MatchUse(match)
+        self._finds_sets = not set_planning.covers_input(match)
+        ordinary = self.plan(node, required, context)
+        self._finds_sets = True
+        del self._sites[id(match)]
+        if context.limited and isinstance(node, nodes.Match | nodes.Distinct):
+            return ordinary  # it stops after a few rows
+        scope = replace(scope_of(match, context.outer), met_by={})  # anchors are looked up, not met by a hop
+
+        def plan(
+            node: LogicalNode, required: frozenset[str], catalog: PlanningCatalog, leaf: Leaf | None = None
+        ) -> Operator:
+            return PhysicalPlanner(catalog, self._root, leaf=leaf).plan(node, required, PlanContext(scope))
+
+        as_set = id(match) in matches_as_sets(self._root)
+        return set_planning.with_sets(node, required, ordinary, use, as_set, self._catalog, plan)
 
     # --- reading
 
@@ -741,7 +786,7 @@ class PhysicalPlanner:
 def plan_physical(root: LogicalNode, catalog: PlanningCatalog) -> Operator:
     """Return the physical plan of a whole statement."""
     stored = catalog.statistics
-    planned = PhysicalPlanner(catalog, root).plan(root, frozenset(), PlanContext())
+    planned = PhysicalPlanner(catalog, root, catalog.enabled(sites.SWITCH)).plan(root, frozenset(), PlanContext())
     catalog.statistics = stored  # probes compare with the stored graph, without the statement's writes
     return planned
 

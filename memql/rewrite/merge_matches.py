@@ -28,15 +28,15 @@ MERGED_MAX = 32
 def merge_matches(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
     """Merge consecutive MATCH clauses so that the planner can order all their joins."""
     match node:
-        case Match(Match(input, first), second) if _mergeable(first, second):
-            return Match(input, _merged(first, second))
+        case Match(Match(input, first), second) if mergeable(first, second):
+            return Match(input, merged_graph(first, second))
         case Match(Projection(Match(input, first) as below, items, False) as projection, second) if all(
             isinstance(e, Variable) and e.name == name for name, e in items
-        ) and _mergeable(first, second):
+        ) and mergeable(first, second):
             kept = frozenset(name for name, _ in items)
             if _variables(second) & (_variables(first) - kept):
                 return node
-            graph = _merged(first, second)
+            graph = merged_graph(first, second)
             shown = tuple(dict.fromkeys([*(n for n, _ in items), *sorted(_variables(second))]))
             merged = replace(below, graph=graph)
             return replace(projection, input=merged, items=tuple((n, Variable(n)) for n in shown))
@@ -44,7 +44,8 @@ def merge_matches(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
             return node
 
 
-def _mergeable(first: PatternGraph, second: PatternGraph) -> bool:
+def mergeable(first: PatternGraph, second: PatternGraph) -> bool:
+    """Return whether two consecutive patterns can be matched as one."""
     relationships = first.relationships + second.relationships
     if len(relationships) > MERGED_MAX or len({n.variable for n in first.nodes + second.nodes}) > MERGED_MAX:
         return False  # too large to plan as one pattern
@@ -60,7 +61,8 @@ def _variables(graph: PatternGraph) -> frozenset[str]:
     return frozenset(n.variable for n in graph.nodes) | frozenset(r.variable for r in graph.relationships)
 
 
-def _merged(first: PatternGraph, second: PatternGraph) -> PatternGraph:
+def merged_graph(first: PatternGraph, second: PatternGraph) -> PatternGraph:
+    """Combine two consecutive patterns."""
     nodes: dict[str, PatternNode] = {n.variable: n for n in first.nodes}
     for node in second.nodes:
         known = nodes.get(node.variable)

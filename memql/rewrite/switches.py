@@ -22,6 +22,7 @@ ALTERNATIVES: Final[dict[str, str]] = {
     "ordered_index_scan": "Read a range index in order, and stop once a Top, `min` or `max` has enough rows.",
     "type_scan": "Start a pattern from the relationships of a rare type instead of from its nodes.",
     "multiway_intersection": "Find a node by intersecting the adjacency lists of its bound neighbours.",
+    "node_sets": "Combine the neighbours of hubs as bitmaps, in the runs in which their degrees favour that.",
     "filter_adjacency": "Apply a condition on one relationship and its ends to the lists that are intersected.",
     "expand_into": "Close a cycle with ExpandInto even if an intersection could (off: only as a fallback).",
     "expand_halves": "Expand to a part of a pattern even if a hash join could reach it (off: only as a fallback).",

@@ -98,6 +98,15 @@ class Profile:
             counter.rows += batch.length if batch.weight is None else int(widened(batch.weight).sum())
             yield batch
 
+    def passed_whole(self, operators: Iterable[Operator], rows: int) -> None:
+        """Count a run of operators whose consumer took their result as one bitmap, instead of in batches."""
+        for operator in operators:
+            counter = self._counters.setdefault(id(operator), _Counter())
+            counter.rows += rows
+            counter.arguments += 1
+            counter.started += 1
+            counter.ended += 1
+
     def stopwatch(self) -> Callable[[str, int], None]:
         """Return a function that adds rows, and the time since its last call, to a stage of the running operator."""
         stages, last = {} if self.running is None else self.running.stages, self._clock_ns()

@@ -23,6 +23,7 @@ from ...plan.printer import show_search
 from ..runtime.context import Context, batch_bytes
 from ..runtime.operator import DEMAND_GROWTH, Frame, Operator
 from ..runtime.traversal import element_slots
+from ..sets.operators import NodeSet
 from .search_filter import Condition, SearchFilter
 from .search_request import EXPLAINED_ROWS, QUERIES_MAX, Hits, Ranker, best_of
 
@@ -140,6 +141,10 @@ class SearchAmong(Operator):
         ranker = self._ranker
         assert ranker is not None
         ranker.check_indexes(context.view)
+        source = self.input
+        if isinstance(source, NodeSet) and self.element == Variable(source.query.centre) and not self.keys:
+            yield from self._among_set(source, ranker, context)
+            return
         # Without a limit or fusion, elements do not compete, so one search serves all argument rows.
         per_row = frame.n > 1 and (self.ranking.limit is not None or self.ranking.fusion is not None)
         numbers = GroupNumbers(frame.n if per_row else None, context.grouping_rows_min, context.check)
@@ -160,9 +165,34 @@ class SearchAmong(Operator):
                 slots = np.concatenate([slots for _, slots in group])
                 operands = ranker.operands(batch.slice(0, 1), context)
                 (hits,) = ranker.hits(operands, range(1), partial(best_of, candidates=bitmap_of(slots)), context)
-                rows, ranks = _ranked_rows(slots, hits)
-                for piece in _pieces(len(rows), self.ranking, context):
-                    yield batch.take(rows[piece]).with_columns(ranker.columns(hits, ranks[piece]))
+                yield from self._ranked(batch, slots, hits, ranker, context)
+
+    def _among_set(self, source: NodeSet, ranker: Ranker, context: Context) -> Iterator[Batch]:
+        """Search within the bitmap of ``source``, and list only the matches of the hits."""
+        evaluation = source.evaluation(context)
+        members = evaluation.members()
+        if context.profile is not None:
+            context.profile.passed_whole((source,), len(members))
+        if not members:
+            return
+        operands = ranker.operands(Batch.unit(), context)
+        (hits,) = ranker.hits(operands, range(1), partial(best_of, candidates=members), context)
+        if not len(hits.slots):
+            return
+        with context.held() as memory:
+            matches: list[Batch] = []
+            for batch in evaluation.batches(is_counted=False, within=bitmap_of(hits.slots)):
+                memory.add(batch_bytes(batch))
+                matches.append(batch)
+            batch = concat_batches(matches, context.check)
+            slots, _ = element_slots(batch.columns[source.query.centre], Kind.NODE)
+            yield from self._ranked(batch, slots, hits, ranker, context)
+
+    def _ranked(self, batch: Batch, slots: IntArray, hits: Hits, ranker: Ranker, context: Context) -> Iterator[Batch]:
+        """Yield the rows of ``batch`` whose ``slots`` are hits, best first."""
+        rows, ranks = _ranked_rows(slots, hits)
+        for piece in _pieces(len(rows), self.ranking, context):
+            yield batch.take(rows[piece]).with_columns(ranker.columns(hits, ranks[piece]))
 
     def _elements(self, frame: Frame, context: Context) -> Iterator[tuple[Batch, IntArray]]:
         """Yield the input rows whose element is not null, with its slots."""

@@ -3,6 +3,7 @@
 *Checking hits* fetches more hits than are wanted and tests them, which suits a condition that is expensive or that
 many elements satisfy. Otherwise an ordinary plan finds all that satisfy it, and the index gets them as a *bitmap*. A
 cached plan meets other parameters than it was made for, so each run measures the share on a sample before it chooses.
+A condition that is a cheap set expression (``exec.sets``) needs neither sample nor rows: its bitmap serves both ways.
 
 Either way, a condition raises an error only for an element that ranks above the last hit.
 """
@@ -13,7 +14,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from functools import reduce
 from itertools import accumulate, pairwise
-from math import sqrt
+from math import inf, sqrt
 from operator import or_
 from typing import Final
 
@@ -27,12 +28,13 @@ from memoradb.core.columns import IntArray, Kind
 from memoradb.core.errors import MemQLError
 from memoradb.core.pieces import slices
 from memoradb.core.values import NodeRef, RelationshipRef, Value
-from memoradb.storage.graph.bitmaps import bitmap_of
+from memoradb.storage.graph.bitmaps import bitmap_of, contained
 from memoradb.storage.view import IndexKind, Scored
 
 from ..runtime.context import Context
 from ..runtime.operator import Frame, Operator
 from ..runtime.traversal import element_slots
+from ..sets.operators import SetChoice
 from .node_scan import cross
 from .search_request import Probe, best_of
 
@@ -41,6 +43,9 @@ MATCHING_GUESS: Final = 0.02
 
 _SAMPLE: Final = np.sort(np.arange(128) * (sqrt(5) - 1) / 2 % 1)
 """Where to sample, as fractions of the nodes. Multiples of the golden ratio do not resonate with periodic data."""
+
+PATTERN_CHECKS_NS: Final = 600_000
+"""The fixed cost of testing a condition with a pattern twice, on the sample and on the hits, in nanoseconds."""
 
 
 def hits_to_fetch(count: float, share: float) -> int:
@@ -129,7 +134,18 @@ class SearchFilter:
         self._candidates: Operator | None = candidates
         self._row = Batch({name: row.columns[name] for name in condition.reads}, 1)
         self._bitmap: BitMap | None = None
-        self._share = self._sampled_share()
+        self._costs = costs = condition.costs
+        self._set = self._as_set(PATTERN_CHECKS_NS)
+        if self._set is None:
+            self._share = self._sampled_share()
+        else:
+            self._share = min(1.0, max(len(self._set), 1) / max(costs.rows, 1.0))
+            self._costs = replace(costs, test_ns=costs.bitmap_row_ns, candidates_ns=0.0)
+
+    def _as_set(self, time_ns_max: float) -> BitMap | None:
+        """Return all elements that satisfy the condition, if set operations find them within that time."""
+        plan = self._candidates
+        return plan.members(self._row, self._context, time_ns_max) if isinstance(plan, SetChoice) else None
 
     def best(self, probes: Sequence[Probe], count: int | None) -> Sequence[Scored]:
         """Return ``best_of`` the elements that satisfy the condition."""
@@ -137,7 +153,7 @@ class SearchFilter:
 
     def _best(self, probes: Sequence[Probe], count: int | None, share: float, fetch_min: int) -> Sequence[Scored]:
         """Search on the assumption that a ``share`` of the hits passes, and again for the probes with too few."""
-        if self._condition.costs.for_each_of(probes).prefers_bitmap(probes[0].index.kind, count, share):
+        if self._costs.for_each_of(probes).prefers_bitmap(probes[0].index.kind, count, share):
             self._build_bitmap()
         if self._bitmap is not None or count == 0:
             return best_of(probes, count, self._bitmap)
@@ -180,8 +196,11 @@ class SearchFilter:
 
     def _build_bitmap(self) -> None:
         """Run the plan of the candidates, at most once."""
+        if self._candidates is None:
+            return
+        self._bitmap = self._as_set(inf) if self._set is None else self._set
         plan, self._candidates = self._candidates, None
-        if plan is None:
+        if self._bitmap is not None:
             return
         found = BitMap()
         try:
@@ -197,6 +216,8 @@ class SearchFilter:
         context.check()
         if not len(slots):
             return slots
+        if self._set is not None:
+            return contained(slots, self._set).nonzero()[0][:count]
         if len(slots) <= context.rows_max:
             (batch,) = cross(self._row, condition.variable, slots, len(slots), condition.kind)
             try:

@@ -18,6 +18,7 @@ from tests.memql.plan_cases import PlanCases
         "expansion_order",
         "factorised",
         "subtraction",
+        "node_sets",
         "folding",
         "index_searches",
         "joins",

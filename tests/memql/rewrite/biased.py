@@ -702,6 +702,22 @@ def ordered_index_scan(p: Pieces) -> str:
     return ordered_query(p.draw).replace("$p", "3")
 
 
+def node_sets(p: Pieces) -> str:
+    def keyed() -> str:
+        return f"(d){p.arrow()}({{{p.one(('id', 'id', 'x'))}: {p.draw.integer(0, 3)}}})"
+
+    def condition() -> str:
+        items = p.one(("[0, 1]", "[1, 2, null]", "[]", "null"))
+        listed = f"{p.one(('all', 'any', 'none'))}(i IN {items} WHERE (d){p.arrow()}({{id: i}}))"
+        both = f"EXISTS {{ {keyed()}, {keyed()} }}"
+        return p.one(("", "NOT ")) + p.one((keyed(), listed, both, f"({keyed()} OR d:A)"))
+
+    start = f"MATCH (d{p.label()}){p.arrow()}(a) WHERE a.id IN [0, 1, 2]"
+    test = p.one((f"AND {condition()}", f"MATCH {keyed()}", f"WITH DISTINCT d MATCH {keyed()} WHERE {condition()}"))
+    further = p.one(("", "", f"MATCH {p.hop('d', 'e')}", f"WITH d WHERE {p.either('d')}"))
+    return f"{start} {test} {further} RETURN {p.one(('count(*)', 'count(DISTINCT d)', 'd.id', 'DISTINCT d.x'))} AS v"
+
+
 def first_nodes(p: Pieces) -> str:
     number = p.one(("count(*)", "sum(b.x)", "count(b.f)"))
     order = p.one(("n, k.id", "n DESC, k.id"))
@@ -883,6 +899,7 @@ BIASED: Final[dict[str, Biased]] = {
         count_by_subtraction,
         eager_aggregation,
         ordered_index_scan,
+        node_sets,
         first_nodes,
         score_bounds,
         bidirectional_selector,

@@ -23,12 +23,14 @@ from memoradb.fuzz.strategies.queries import Query, generate_parameters
 from memoradb.memql.cost.constants import Costs
 from memoradb.memql.exec.paths import common_neighbours, intersect
 from memoradb.memql.exec.runtime.context import KernelUse
+from memoradb.memql.exec.sets import algebra, evaluation
 from memoradb.memql.kernels import compile as compiler
 from memoradb.memql.kernels import numeric
 from memoradb.memql.kernels.operands import TYPING
 from memoradb.memql.kernels.repeated import REPEATED
 from memoradb.memql.optimize import outer_join, physical, search_start, shared_hops, sharing, subtracting
 from memoradb.memql.optimize.patterns import lookups, repetitions
+from memoradb.memql.optimize.sets import planning, sites
 from memoradb.memql.rewrite.switches import KERNEL, all_but
 from memoradb.memql.session import Options
 from memoradb.memql.syntax import parser
@@ -141,6 +143,11 @@ def check_switch(name: str, seeds: range, monkeypatch: pytest.MonkeyPatch) -> No
     if name == "filter_adjacency":  # by turns on the lists and on the matches
         monkeypatch.setattr(intersect, "pays_to_filter", lambda listed, _: listed % 4 != 0)
         monkeypatch.setattr(common_neighbours, "SCANNED_MIN", 0)
+    if name == "node_sets":
+        monkeypatch.setattr(sites, "HUB_DEGREE_MIN", 0)
+        monkeypatch.setattr(algebra, "KEPT_DEGREE_MIN", 2)
+        monkeypatch.setattr(evaluation, "SAVED_NS_MIN", -math.inf)
+        monkeypatch.setattr(planning, "FURTHER_HOPS_NS_MIN", 0)
     if name == "type_scan":
         monkeypatch.setattr(lookups, "RARE_NODES_MIN", 0)
         monkeypatch.setattr(lookups, "RARE_RATIO", 0)

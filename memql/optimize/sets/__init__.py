@@ -1,0 +1,6 @@
+"""Plan a pattern a second time, as operations on sets of nodes (``exec.sets``).
+
+- ``sites`` finds where that is worth trying. It is the only module that a graph without hubs loads.
+- ``stars`` splits a pattern at its centre, and translates its conditions into set expressions.
+- ``planning`` chooses the centre, and builds the plan.
+"""
