@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping, Sequence
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from memoradb.core.values import Value
 from memoradb.storage.view import (
@@ -22,8 +22,11 @@ from ..cost.constants import DEFAULT_COSTS, Costs
 from ..cost.corrections import Applied
 from ..cost.scope import EMPTY, Scope
 from ..cost.selectivity import Conditions, Selectivity
-from ..plan.pattern import PatternGraph
+from ..plan.pattern import PatternGraph, PatternNode
 from ..rewrite.switches import ALTERNATIVES
+
+if TYPE_CHECKING:
+    from .patterns.access_path import AccessPath
 
 PINNED_MAX: Final = 256
 """The maximum length of a name, and of a list of names, for which a plan is specialised."""
@@ -77,6 +80,8 @@ class PlanningCatalog:
         self.conditions: Conditions = {}
         self.patterns: list[PatternGraph] = []
         """The conditions and patterns that were estimated, for rejected plans too; see ``probes``."""
+        self.lookups: dict[PatternNode, list[AccessPath]] = {}
+        """The latest lookups that were costed for each node; see ``sets.anchors``."""
         self._online: Sequence[IndexDefinition] | None = None
 
     def indexes(self) -> Sequence[IndexDefinition]:
@@ -97,7 +102,7 @@ class PlanningCatalog:
         )
         other.scope, other._online = self.scope, self._online
         other.statistics = self.statistics
-        other.conditions, other.patterns = self.conditions, self.patterns
+        other.conditions, other.patterns, other.lookups = self.conditions, self.patterns, self.lookups
         return other
 
     def scoped(self, scope: Scope) -> PlanningCatalog:

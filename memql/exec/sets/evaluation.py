@@ -20,7 +20,7 @@ import numpy as np
 from msgspec import Struct
 from pyroaring import BitMap
 
-from memoradb.core.arrays import distinct, slots_of
+from memoradb.core.arrays import slots_of
 from memoradb.core.batch import Batch, concat_batches
 from memoradb.core.columns import IntArray, node_column
 from memoradb.core.errors import MemQLError
@@ -70,6 +70,8 @@ class SetQuery(Struct, frozen=True):
     is_distinct: bool
     """Whether the result has each node once, instead of once for each match."""
     costs: SetCosts
+    walked: tuple[int, ...]
+    """The hops of the star by which the ordinary plan may reach the centre."""
     lists: tuple[str, ...]
     """The parameters that must be lists, or else the ordinary plan may have to raise an error."""
 
@@ -124,8 +126,10 @@ class SetEvaluation:
         nodes = max(1, min(sizes) if sizes else statistics.nodes())
         self._candidates = nodes * anchors.rows.length
         if star.hops:
-            self._candidates = min(self._candidates, int(reduce(np.minimum, anchors.degrees).sum()))
+            smallest = reduce(np.minimum, (anchors.degrees[hop] for hop in query.walked))
+            self._candidates = min(self._candidates, int(smallest.sum()))
         self._ordinary_ns = self._candidates * self._costs.row_ns
+        self._spend(self._costs.term_ns)
         self._terms = self._of_star(star, anchors, argument) if query.is_distinct else self._of_rows(star, anchors)
         self._rows = Batch.unit() if query.is_distinct else anchors.rows.only(query.columns)
         if self._costs.member_ns:
@@ -178,11 +182,13 @@ class SetEvaluation:
             return None
         if any((slots[first] == slots[second]).any() for first, second in star.rivals):
             raise _Declined
-        degrees = [
-            self._view.degrees(sources, hop.follows.types or None, hop.follows.direction)
-            for hop, sources in zip(star.hops, slots, strict=True)
-        ]
-        return _Anchors(found, slots, degrees)
+        degrees: dict[int, IntArray] = {}
+        for follows in dict.fromkeys(hop.follows for hop in star.hops):  # a call costs more than a few more nodes
+            alike = [number for number, hop in enumerate(star.hops) if hop.follows == follows]
+            sources = np.concatenate([slots[number] for number in alike])
+            counted = self._view.degrees(sources, follows.types or None, follows.direction)
+            degrees.update(zip(alike, counted.reshape(len(alike), -1), strict=True))
+        return _Anchors(found, slots, [degrees[number] for number in range(len(slots))])
 
     def _of(self, expression: SetExpression, rows: Batch) -> list[Term]:
         """Return the term of ``expression`` for each row."""
@@ -226,8 +232,8 @@ class SetEvaluation:
             for owner, term in zip(owners.tolist(), self._of_rows(star, anchors), strict=True):
                 unions[owner].append(term)
             return [terms[0] if len(terms) == 1 else Union(terms) for terms in unions]
-        for own in rows_by_code(owners)[0]:
-            unions[owners[own[0]]] = self._of_any(anchors.slots[0][own], star.hops[0].follows)
+        for own in rows_by_code(owners)[0] if rows.length > 1 else [np.arange(len(owners))]:
+            unions[owners[own[0]]] = self._of_any(anchors.slots[0][own], star.hops[0].follows, anchors.degrees[0][own])
         conditions = [self._of(condition, rows) for condition in star.conditions]
         return [Intersection([Union(terms), *others]) for terms, *others in zip(unions, *conditions, strict=True)]
 
@@ -247,10 +253,8 @@ class SetEvaluation:
             for slot, degree in zip(slots.tolist(), degrees.tolist(), strict=True)
         ]
 
-    def _of_any(self, slots: IntArray, follows: Follows) -> list[Term]:
+    def _of_any(self, slots: IntArray, follows: Follows, degrees: IntArray) -> list[Term]:
         """Return terms whose union is the neighbours of ``slots``."""
-        slots = distinct(slots)
-        degrees = self._view.degrees(slots, follows.types or None, follows.direction)
         is_hub = degrees >= algebra.KEPT_DEGREE_MIN
         terms: list[Term] = []
         if not is_hub.all():

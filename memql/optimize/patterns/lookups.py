@@ -65,7 +65,10 @@ def access_paths(
 ) -> list[AccessPath]:
     """Return all access paths for ``node``, the label scan first."""
     finder = _Finder(node.variable, Element.NODE, node.labels, catalog, selectivity)
-    return [finder.scan(), *finder.paths(predicates)] if predicates else [finder.scan()]
+    if not predicates:
+        return [finder.scan()]
+    lookups = catalog.lookups[node] = finder.paths(predicates)
+    return [finder.scan(), *lookups]
 
 
 def relationship_paths(

@@ -28,6 +28,7 @@ from ...plan.transform import children
 from ...rewrite.merge_matches import MERGED_MAX, mergeable, merged_graph
 from ...syntax.ast_expr import SubqueryKind
 from ..catalog import PlanningCatalog
+from .anchors import plan_anchors
 from .sites import SWITCH, MatchUse, has_hubs
 from .stars import Split, Translator, reads_of, split_at
 
@@ -67,7 +68,8 @@ def with_sets(
     """
     read = use.columns
     whole, lists = _as_one_pattern(use.match)
-    split = _best_split(whole, read, ordinary)
+    starts = dict(_starts(ordinary))
+    split = _best_split(whole, read, starts)
     if split is None or not _is_repeatable(whole.input) or plan_is_volatile(site):
         return ordinary
     known, centre = _estimate(ordinary), split.centre.variable
@@ -78,7 +80,7 @@ def with_sets(
         return ordinary  # message passing lists no rows either, and a Top above may bound it
     trial = catalog.trial()
     trial.conditions, trial.patterns = {}, []  # these estimates need no probes
-    translator = Translator(centre, partial(plan, catalog=trial))
+    translator = Translator(centre, partial(plan_anchors, trial, partial(plan, catalog=trial)))
     conditions, others = _conditions(split, translator)
     before = output_columns(whole.input) | graph_variables(split.anchored)
     columns = tuple(sorted((read | reads_of(others)) & before))
@@ -91,7 +93,7 @@ def with_sets(
     star = translator.star(split, whole.input, conditions, read | reads_of(split.rest.predicates), is_distinct)
     if not _has_cheap_anchors(star, known, catalog):
         return ordinary
-    query = SetQuery(star, centre, columns, is_distinct, _costs(split, others, trial), lists)
+    query = SetQuery(star, centre, columns, is_distinct, _costs(split, others, trial), _walked(split, starts), lists)
 
     def node_set(needed: frozenset[str]) -> Operator:
         estimate = Estimate(use.rows, sum(_estimate(part.anchors).cost for part in stars_in(star)))
@@ -149,12 +151,11 @@ def _unprojected(node: LogicalNode) -> LogicalNode:
     return node
 
 
-def _best_split(match: Match, read: frozenset[str], ordinary: Operator) -> Split | None:
+def _best_split(match: Match, read: frozenset[str], starts: dict[str | None, bool]) -> Split | None:
     """Split a pattern at the node that has the most operands."""
     graph = match.graph
     if len(graph.nodes) > MERGED_MAX:
         return None
-    starts = dict(_starts(ordinary))
     tested = [e.free_variables(term) for term in graph.predicates if e.subqueries_in(term)]
     best, best_rank = None, (0, True)
     for node in graph.nodes:
@@ -177,6 +178,13 @@ def _starts(operator: Operator) -> Iterator[tuple[str | None, bool]]:
             yield getattr(operator, field, None), not isinstance(operator, NodeScan)
     for child in operator.children:
         yield from _starts(child)
+
+
+def _walked(split: Split, starts: dict[str | None, bool]) -> tuple[int, ...]:
+    """Return the hops by which the ordinary plan may reach the centre. It finds the other anchors from there."""
+    anchors = [hop.other_end(split.centre.variable) for hop in split.hops]
+    first = [number for number, name in enumerate(anchors) if name in starts or name in split.anchored.arguments]
+    return tuple(first if first and not split.anchored.relationships else range(len(anchors)))
 
 
 def _is_repeatable(node: LogicalNode) -> bool:
@@ -209,12 +217,17 @@ def _has_cheap_anchors(star: Star, ordinary: Estimate, catalog: PlanningCatalog)
     if not any(has_hubs(hop.follows.types, hop.follows.direction, catalog) for part in parts for hop in part.hops):
         return False
     # A hub on the way to the anchors would defeat the estimate. The run only notices one in the last step.
-    for operator in star.anchors.walk():
-        if operator is not star.anchors and isinstance(operator, Expand):
-            most = catalog.view.degree_max(operator.types or None, operator.direction)
-            if most is not None and most * catalog.costs.expand_row_ns > ANCHORS_NS:
-                return False
+    if any(_may_walk_hub(step, catalog) for part in parts for step in part.anchors.children):
+        return False
     return _estimate(star.anchors).cost <= ANCHORS_NS + WASTED_SHARE * ordinary.cost
+
+
+def _may_walk_hub(operator: Operator, catalog: PlanningCatalog) -> bool:
+    if isinstance(operator, Expand):
+        most = catalog.view.degree_max(operator.types or None, operator.direction)
+        if most is not None and most * catalog.costs.expand_row_ns > ANCHORS_NS:
+            return True
+    return any(_may_walk_hub(child, catalog) for child in operator.children)
 
 
 def _costs(split: Split, others: tuple[e.Expr, ...], catalog: PlanningCatalog) -> SetCosts:

@@ -93,9 +93,9 @@ def _anchored_nodes(graph: PatternGraph, centre: str) -> set[str]:
 
 
 class Translator:
-    """Builds the set expressions for one centre. ``plan`` plans anchors, given the columns that are needed."""
+    """Builds the set expressions for one centre. ``plan`` is ``plan_anchors`` for its planner."""
 
-    def __init__(self, centre: str, plan: Callable[[LogicalNode, frozenset[str]], Operator]) -> None:
+    def __init__(self, centre: str, plan: Callable[[Match, frozenset[str], frozenset[str]], Operator]) -> None:
         self._centre, self._plan = centre, plan
 
     def star(
@@ -113,9 +113,9 @@ class Translator:
             hops.append(Hop(anchor, Follows(relationship.types, relationship.direction_from(anchor))))
         pairs = combinations(range(len(hops)), 2)
         rivals = tuple((a, b) for a, b in pairs if split.whole.compete(split.hops[a], split.hops[b]))
-        rows = Match(input, split.anchored) if split.anchored.nodes or split.anchored.predicates else input
+        rows = Match(input, split.anchored)
         kept = output_columns(rows).intersection(columns)
-        anchors = self._plan(rows, kept.union(hop.anchor for hop in hops))
+        anchors = self._plan(rows, kept, frozenset(hop.anchor for hop in hops))
         labels = tuple(map(Label, split.centre.labels))
         return Star(anchors, tuple(hops), (*labels, *conditions), rivals, is_distinct and len(hops) == 1 and not kept)
 
