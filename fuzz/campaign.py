@@ -2,6 +2,7 @@
 
 ``tables`` is like ``stress``, with cases that are made for DuckDB or Spark to judge. ``imports`` compares a batch of
 rows with the same rows one by one. ``paths`` is ``stress`` with only repeated patterns, on forests and cyclic graphs.
+``sets`` is ``stress`` with only sets of neighbours, on graphs with hubs.
 ``loads`` checks that subqueries which write run in batches, with the effects of single rows.
 
 A seed determines the cases and, apart from timings, the report. Each finding is announced and saved as a script at
@@ -18,7 +19,7 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from hashlib import sha256
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from memoradb.core.errors import ConfigurationError
 from memoradb.core.extras import import_extra
@@ -37,12 +38,16 @@ from .strategies.drawing import Draw, RandomDraw
 from .strategies.graphs import GraphSpec, generate_graph, generate_path_graph
 from .strategies.imports import generate_base, generate_import
 from .strategies.loads import generate_load, generate_load_base
-from .strategies.queries import MIX, Generator, Query, generate_path_query, generate_query
+from .strategies.neighbour_sets import generate_hub_graph
+from .strategies.queries import MIX, Generator, Query, generate_path_query, generate_query, generate_set_query
 from .strategies.values import VALUES, generate_value
 
 QUERIES_PER_GRAPH: Final = 20
 REOPEN_EVERY: Final = 200
 """Number of cases between two runs of the ``reopen`` oracle, which costs as much as many queries."""
+
+SETS_EVERY: Final = 9
+"""In ``stress``, one graph of this many is for sets of neighbours. It is odd, so their other thresholds vary too."""
 
 QUERIES_PER_EXPORT: Final = 60
 ORDINARY_EVERY: Final = 8
@@ -57,7 +62,7 @@ FINDINGS_MAX: Final = 20
 NEVER_RAN_QUERIES_MIN: Final = 20
 """A brief summary of fewer queries does not list what never ran, which is nearly everything."""
 
-_RARE: Final = frozenset({"reopen", "tables"})
+_RARE: Final = frozenset({"reopen", "tables", "writes"})
 
 REGRESSIONS: Final = Path(__file__).parent / "regressions"
 """The folder with scripts that reproduce past bugs."""
@@ -72,7 +77,7 @@ class Settings:
     ``engine`` is the address of a Spark Connect server, which the ``tables`` campaign then uses instead of DuckDB.
     ``interrupts`` gets the report so far before each case, and ends the campaign by returning True.
     ``announce`` gets a line when a finding is made, and another when it is shrunk.
-    With ``varies_thresholds``, every second graph of ``stress`` and ``paths`` has some tiny thresholds.
+    With ``varies_thresholds``, every second graph of ``stress``, ``paths`` and ``sets`` has some tiny thresholds.
     """
 
     iterations: int = 200
@@ -276,32 +281,51 @@ def _is_same_fault(first: Finding, now: Finding) -> bool:
 # --- stress ------------------------------------------------------------------
 
 
+class _Family(NamedTuple):
+    """A kind of graph, the generators of its queries, and the thresholds that are always tiny for it."""
+
+    new_graph: Callable[[Draw, int, int], GraphSpec]
+    generators: Sequence[Generator]
+    tiny: Sequence[str] = ()
+
+
+_GENERAL: Final = _Family(generate_graph, MIX)
+_PATHS: Final = _Family(generate_path_graph, (generate_path_query,))
+_SETS: Final = _Family(generate_hub_graph, (generate_set_query,), thresholds.FOR_SETS)
+
+
 def stress(settings: Settings) -> Report:
     """Run cases from a seeded generator, which is much faster than Hypothesis."""
-    return _seeded("stress", settings, generate_graph, MIX)
+    return _seeded("stress", settings, [_GENERAL] * (SETS_EVERY - 1) + [_SETS])
 
 
 def paths(settings: Settings) -> Report:
     """Run the spellings of repeated patterns on forests and on graphs with cycles."""
-    return _seeded("paths", settings, generate_path_graph, (generate_path_query,))
+    return _seeded("paths", settings, [_PATHS])
 
 
-def _seeded(
-    name: str, settings: Settings, new_graph: Callable[[Draw, int, int], GraphSpec], generators: Sequence[Generator]
-) -> Report:
+def sets(settings: Settings) -> Report:
+    """Run the spellings of sets of neighbours on graphs with hubs, by the operators over bitmaps."""
+    return _seeded("sets", settings, [_SETS])
+
+
+def _seeded(name: str, settings: Settings, families: Sequence[_Family]) -> Report:
+    """Run a campaign in which the families take turns, with one graph each."""
     settings.check()
     report = Report(name, settings.seed)
     for number, first in enumerate(range(0, settings.iterations, QUERIES_PER_GRAPH)):
         if _is_over(settings, report):
             break
         draw = RandomDraw(f"graph {settings.seed} {number}")
-        graph = new_graph(draw, settings.smallest, settings.largest)
+        family = families[number % len(families)]
+        graph = family.new_graph(draw, settings.smallest, settings.largest)
         for kind in VALUES:
             if (finding := encoded(generate_value(draw, kind))) is not None:
                 _record(settings, report, "", Query("RETURN 1"), finding)
-        tiny = thresholds.subset(settings.seed + number) if settings.varies_thresholds else []
+        varied = thresholds.subset(settings.seed + number) if settings.varies_thresholds else []
+        tiny = sorted({*varied, *family.tiny})
         waiting = iter(range(first, min(first + QUERIES_PER_GRAPH, settings.iterations)))
-        while failure := _next_failure(settings, report, graph, tiny, generators, waiting):
+        while failure := _next_failure(settings, report, graph, tiny, family.generators, waiting):
             _record_and_shrink(settings, report, *failure)
     return report.timed()
 
@@ -333,8 +357,8 @@ def _modes(wanted: Collection[str], i: int, query: Query) -> list[str]:
     modes = [m for m in wanted if m not in turn and m not in _RARE]
     if turn[i % len(turn)] in wanted:
         modes.append(turn[i % len(turn)])
-    elif list(wanted) == ["compiled"]:
-        modes.append("compiled")
+    elif list(wanted) in (["compiled"], ["writes"]):
+        modes += wanted
     for mode, clause in (("spill", "ORDER BY"), ("rename", "GROUP BY"), ("rename", "WITH DISTINCT")):
         if mode in wanted and mode not in modes and clause in query.text:
             modes.append(mode)
@@ -421,7 +445,7 @@ def loads(settings: Settings) -> Report:
 
 
 def quick(settings: Settings) -> Report:
-    """Run cases from Hypothesis up to the first finding. All oracles but ``reopen`` and ``tables`` check every case.
+    """Run cases from Hypothesis up to the first finding. All oracles but those of ``_RARE`` check every case.
 
     Raises:
         MissingExtra: Hypothesis is not installed.

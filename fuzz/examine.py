@@ -10,6 +10,7 @@ from typing import Final
 
 from .coverage import Coverage
 from .oracles.agreement import Comparison, Finding, Verdict
+from .oracles.between_writes import between_writes
 from .oracles.commit import before_and_after_commit
 from .oracles.compiled import compiled_and_in_batches
 from .oracles.engine import Bench, Prepared
@@ -36,6 +37,7 @@ MODES: Final = (
     "rename",
     "spill",
     "commit",
+    "writes",
     "compiled",
     "tables",
 )
@@ -118,6 +120,8 @@ def _examine(bench: Bench, query: Query, modes: Collection[str], tally: Tally) -
     if "partition" in modes and (finding := partitioning(bench, prepared)) is not None:
         return finding
     if "commit" in modes and (finding := before_and_after_commit(bench, query)) is not None:
+        return finding
+    if "writes" in modes and (finding := between_writes(bench, prepared)) is not None:
         return finding
     if "compiled" in modes and (finding := compiled_and_in_batches(bench, query, tally.compiled_runs)) is not None:
         return finding

@@ -106,6 +106,9 @@ TINY = {
     "memql.exec.scans.index_search.FIRST_KEYS": 1,
     "memql.exec.scans.index_search.FIRST_ROWS": 1,
     "memql.exec.scans.search_request.QUERIES_MAX": 2,
+    "memql.exec.sets.algebra.KEPT_DEGREE_MIN": 3,
+    "memql.exec.sets.evaluation.ANCHORS_MAX": 8,
+    "memql.exec.sets.evaluation.SAVED_NS_MIN": -(10**18),
     "memql.exec.subqueries.memoize.NEW_SHARE_MAX": 1.0,
     "memql.exec.subqueries.output_slices.SLICE_ROWS": 2,
     "memql.exec.trees.factorised.RANGES": 2,
@@ -145,6 +148,8 @@ TINY = {
     "memql.optimize.physical.CARRIED_NS_MIN": 0.0,
     "memql.optimize.physical.EAGER_NS_MIN": 0.0,
     "memql.optimize.search_start.SMALLER_RATIO": 1,
+    "memql.optimize.sets.planning.FURTHER_HOPS_NS_MIN": 0.0,
+    "memql.optimize.sets.sites.HUB_DEGREE_MIN": 0,
     "memql.optimize.shared_hops.ROWS_PER_VALUE_MIN": 0.0,
     "memql.optimize.shared_hops.WORK_RATIO_MIN": 0.0,
     "memql.optimize.sharing.MARGIN": 0.0,
@@ -233,6 +238,15 @@ TINY = {
 A copy that is made on import, such as a default argument, keeps its value. ``KERNEL_ROWS_MIN`` has only such a copy,
 which the option ``kernels="always"`` overrides.
 """
+
+FOR_SETS = (
+    "memql.exec.sets.algebra.KEPT_DEGREE_MIN",
+    "memql.exec.sets.evaluation.SAVED_NS_MIN",
+    "memql.optimize.sets.planning.FURTHER_HOPS_NS_MIN",
+    "memql.optimize.sets.sites.HUB_DEGREE_MIN",
+    "storage.store.neighbour_reads.CACHED_DEGREE_MIN",
+)
+"""With all of these tiny, a small graph has hubs whose bitmaps are cached, and plans that use them always win."""
 
 SECTION = "tiny thresholds"
 """The title of their section in a script."""

@@ -9,6 +9,7 @@ from typing import Any, Final
 from .drawing import Draw
 from .expressions import SCALARS, Expressions
 from .grouped_matches import grouped_match
+from .neighbour_sets import SetQuery
 from .ordered import ordered_query
 from .patterns import Patterns
 from .projections import Projections
@@ -77,6 +78,12 @@ def generate_path_query(draw: Draw) -> Query:
     """Generate a query with a repeated pattern, with values for its parameters."""
     generate = draw.weighted(((3, repeated_pattern_query), (1, many_starts_query)))
     return _with_parameters(draw, Query(generate(draw)))
+
+
+def generate_set_query(draw: Draw) -> Query:
+    """Generate a query that intersects, unites or subtracts the neighbours of some nodes."""
+    query = SetQuery(draw)
+    return Query(query.text(), query.parameters, made_for="writes" if draw.chance(30) else "")
 
 
 def generate_sharing_query(draw: Draw) -> Query:

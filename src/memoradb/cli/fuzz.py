@@ -44,7 +44,7 @@ def _options(iterations: int | None, modes: bool = True) -> Any:
             "modes",
             multiple=True,
             help="Run only this oracle; may be repeated: reference, batch, rules, kernels, index, partition, print, "
-            "past, reopen, with, rename, spill, commit, compiled, tables.",
+            "past, reopen, with, rename, spill, commit, writes, compiled, tables.",
         ),
         click.option("--timeout", type=click.FloatRange(min=0), metavar="SECONDS", help="Time limit, with shrinking."),
         click.option(
@@ -132,6 +132,15 @@ def stress(**given: Any) -> None:
 def paths(**given: Any) -> None:
     """Run variable-length patterns in all their spellings, on forests and on graphs with cycles."""
     from memoradb.fuzz.campaign import paths as campaign
+
+    _run(campaign, **given)
+
+
+@fuzz.command()
+@_options(2_000)
+def sets(**given: Any) -> None:
+    """Run intersections, unions and differences of neighbours in all their spellings, on graphs with hubs."""
+    from memoradb.fuzz.campaign import sets as campaign
 
     _run(campaign, **given)
 
