@@ -267,6 +267,7 @@ options.public = --ldbc '$(LDBC)' --lsqb '$(LSQB)' --only '$(ONLY)' --scale $(SC
 options.real = --packages '$(PACKAGES)' --only '$(ONLY)'
 options.retrieval = --only '$(ONLY)' --scale $(SCALE) --memories $(MEMORIES) --stores '$(STORES)'
 options.served = --only '$(ONLY)'
+options.sets = $(options.real)
 options.small = --only '$(ONLY)' --scale $(SCALE)
 options.social = --persons $(PERSONS) --engines $(ENGINES)
 options.storage = --only '$(ONLY)'

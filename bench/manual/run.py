@@ -39,6 +39,7 @@ from bench.real import twins
 from bench.report import ROUNDS
 from bench.retrieval import beside, fusion, libraries, ranking
 from bench.saved import RESULTS, load, save
+from bench.sets import run as sets
 from bench.small.run import MEASURES, cell_name
 from bench.small.table import STATEMENTS, TIMED_CONDITIONS
 from bench.tabular import run as tabular
@@ -86,6 +87,7 @@ PEERS: Final = {
     "public": (*PEER_PACKAGES, "lance_graph"),
     "ldbc": PEER_PACKAGES,
     "real": PEER_PACKAGES,
+    "sets": PEER_PACKAGES,
     "tabular": tabular.PACKAGES,
     "others": PEER_PACKAGES,
     "libraries": ("usearch", "hnswlib"),
@@ -267,6 +269,7 @@ def main() -> None:
         "ldbc": ldbc.table,
         "real": lambda: real_graphs.table(options.packages),
         "twins": twins.table,
+        "sets": lambda: sets.table(options.packages),
         "paths": paths.table,
         "mixed": lambda: mixed.table("mixed", options.stores, options.servers, options.against),
         "counter": lambda: mixed.table("counter", options.stores, options.servers),

@@ -10,7 +10,8 @@ instead, and another commit takes the place of the peers.
 from __future__ import annotations
 
 import argparse
-from collections.abc import Callable, Generator, Sequence
+import re
+from collections.abc import Callable, Generator, Mapping
 from contextlib import contextmanager
 from functools import cache, partial
 from hashlib import sha256
@@ -27,7 +28,7 @@ from bench.public.files import import_files, save
 from bench.public.graph import Tables
 
 from . import graphs
-from .statements import STATEMENTS
+from .statements import STATEMENTS, Statement
 
 ENGINES: Final = {"memoradb": "MemoraDB", "ladybug": "Ladybug", "duckdb": "DuckDB"}
 ROUNDS: Final = 3
@@ -75,30 +76,31 @@ def workload(stores: Stores, packages: str) -> Workload:
     return Workload(statements)
 
 
-def measure(graph: str, packages: str, only: Sequence[str], rounds: int, limit_seconds: float) -> Figures:
-    """Measure the statements about a graph whose titles contain one of ``only``."""
-    titles: dict[str, str] = {}
-    texts: dict[str, dict[str, str]] = {engine: {} for engine in ENGINES}
-    for number, statement in enumerate(STATEMENTS[graph], 1):
-        query, title = f"{graph}{number}", f"{graph}: {statement.name}"
-        if any(part in title for part in only):
-            titles[query] = title
-            for engine in ENGINES:
-                texts[engine][query] = statement.text(engine)
-    if not titles:
-        return {}
+def measure(
+    home: Path, statements: Mapping[str, Statement], rounds: int = ROUNDS, limit_seconds: float = LIMIT_SECONDS
+) -> Figures:
+    """Measure statements, given by their titles, on the databases in ``home``."""
+    titles = {re.sub(r"\W+", "_", title): title for title in statements}  # DuckDB prepares each under this name
+    texts = {engine: {query: statements[title].text(engine) for query, title in titles.items()} for engine in ENGINES}
     limits = dict.fromkeys(ENGINES, limit_seconds)
-    figures = compare(databases(graph, packages), texts, list(titles), limits, rounds, Method("process_time"))
+    figures = compare(home, texts, list(titles), limits, rounds, Method("process_time"))
     return {titles[query]: row for query, row in figures.items()}
 
 
 def table(packages: str, only: str = "", rounds: int = ROUNDS, limit_seconds: float = LIMIT_SECONDS) -> Table:
-    """Measure the statements, and return their times with the ratios to the best peer."""
+    """Measure the statements whose titles contain a part of ``only``."""
     figures: Figures = {}
     for graph in STATEMENTS:
-        figures |= measure(graph, packages, only.split(","), rounds, limit_seconds)
+        titled = {f"{graph}: {statement.name}": statement for statement in STATEMENTS[graph]}
+        if chosen := {title: titled[title] for title in titled if any(part in title for part in only.split(","))}:
+            figures |= measure(databases(graph, packages), chosen, rounds, limit_seconds)
     if not figures:
         raise SystemExit(f"No statement's title contains {only}.")
+    return table_of(figures)
+
+
+def table_of(figures: Figures) -> Table:
+    """Return the times with their ratios to the best peer. Exit if the engines' answers differ."""
     rows: Table = [["", *(f"{name}, ms" for name in ENGINES.values()), "Ratio to the best peer"]]
     rows += rows_with_ratios(figures, MEAN_TITLES["real"])
     if any("differs" in row for row in rows):
