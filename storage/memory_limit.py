@@ -184,8 +184,9 @@ class MemoryPool:
         if self.decrypted_bytes is not None:
             self._count_decrypted()
         if limit is not None and self._total.bytes + size > limit:
-            self._total.drop_caches()
             self._measure_now()  # the estimate ignores memory freed by deletes and checkpoints
+            if self._total.bytes + size > limit:
+                self._total.drop_caches()
         with self._lock:
             if limit is not None and self._total.bytes + size > limit:
                 raise MemoryLimitExceeded(
