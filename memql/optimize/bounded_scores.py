@@ -39,6 +39,9 @@ def with_bounded_scores(top: Top, catalog: PlanningCatalog) -> Top:
 
 def _bounding(operator: Operator, is_grouped: bool) -> tuple[Operator, frozenset[str]]:
     """Return ``operator`` with bounded scores, and the columns that may have bounds."""
+    if "node_sets" in operator.switches:
+        (ordinary, names), (by_sets, others) = (_bounding(child, is_grouped) for child in operator.children)
+        return operator.with_fields(input=ordinary, by_sets=by_sets), names | others
     first = "outer" if hasattr(operator, "outer") else "input"
     is_row_by_row = hasattr(operator, first) and operator.column_use is not None
     if not is_row_by_row and not isinstance(operator, (Distinct, Aggregation)):

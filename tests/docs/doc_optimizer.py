@@ -314,6 +314,7 @@ it only if its estimated cost is lower.
 
 Not every child in a plan runs. The last child of `OrderedIndexScan` and of `FactorisedAggregation` is the ordinary
 plan, kept as a fallback. A third child of `Merge` finds the candidates for a whole batch, in place of the second.
+`SetChoice` runs one of its two children, depending on the degrees that it finds.
 Without an alternative, the planner takes the next cheapest plan, which may differ in other ways: without
 `expand_halves`, the example gets a `Fold` instead of a hash join.
 """

@@ -182,6 +182,9 @@ class SetEvaluation:
             return None
         if any((slots[first] == slots[second]).any() for first, second in star.rivals):
             raise _Declined
+        if star is not self._query.star and found.length == 1 and not self._costs.member_ns:
+            # The degree of a condition's only anchor would merely size its reservation, for which a bound suffices.
+            return _Anchors(found, slots, [np.array([self._view.nodes_top])] * len(slots))
         degrees: dict[int, IntArray] = {}
         for follows in dict.fromkeys(hop.follows for hop in star.hops):  # a call costs more than a few more nodes
             alike = [number for number, hop in enumerate(star.hops) if hop.follows == follows]

@@ -78,6 +78,8 @@ def with_sets(
         return ordinary
     if "factorised_aggregation" in ordinary.switches and (goes_on or getattr(site, "keys", ())):
         return ordinary  # message passing lists no rows either, and a Top above may bound it
+    if any("ordered_index_scan" in child.switches for child in ordinary.children):
+        return ordinary  # min and max read only a few rows
     trial = catalog.trial()
     trial.conditions, trial.patterns = {}, []  # these estimates need no probes
     translator = Translator(centre, partial(plan_anchors, trial, partial(plan, catalog=trial)))
@@ -93,7 +95,8 @@ def with_sets(
     star = translator.star(split, whole.input, conditions, read | reads_of(split.rest.predicates), is_distinct)
     if not _has_cheap_anchors(star, known, catalog):
         return ordinary
-    query = SetQuery(star, centre, columns, is_distinct, _costs(split, others, trial), _walked(split, starts), lists)
+    costs = _costs(split, is_combined, others, trial)
+    query = SetQuery(star, centre, columns, is_distinct, costs, _walked(split, starts), lists)
 
     def node_set(needed: frozenset[str]) -> Operator:
         estimate = Estimate(use.rows, sum(_estimate(part.anchors).cost for part in stars_in(star)))
@@ -119,8 +122,7 @@ def covers_input(match: Match) -> bool:
 def _as_one_pattern(match: Match) -> tuple[Match, tuple[str, ...]]:
     """Merge the clauses that ``merge_matches`` must leave apart. Also return the parameters that must be lists."""
     below = _unprojected(match.input)
-    is_distinct = isinstance(below, nodes.Distinct)
-    first = _unprojected(below.input) if is_distinct else below
+    first = _unprojected(below.input) if isinstance(below, nodes.Distinct) else below
     if not isinstance(first, Match):
         return match, ()
     first, lists = _as_one_pattern(first)
@@ -131,7 +133,7 @@ def _as_one_pattern(match: Match) -> tuple[Match, tuple[str, ...]]:
             case _ if not cannot_fail(term):
                 return match, ()
     graph = first.graph
-    if is_distinct:
+    if isinstance(below, nodes.Distinct):
         # The distinct nodes of a pattern are those for which it exists.
         kept = tuple(node for node in graph.nodes if (node.variable,) == below.columns)
         if not kept or first.input != nodes.Argument(()) or kept[0].variable not in match.graph.arguments:
@@ -230,9 +232,9 @@ def _may_walk_hub(operator: Operator, catalog: PlanningCatalog) -> bool:
     return any(_may_walk_hub(child, catalog) for child in operator.children)
 
 
-def _costs(split: Split, others: tuple[e.Expr, ...], catalog: PlanningCatalog) -> SetCosts:
+def _costs(split: Split, is_combined: bool, others: tuple[e.Expr, ...], catalog: PlanningCatalog) -> SetCosts:
     costs = catalog.costs
-    row_ns = costs.expand_row_ns + (costs.into_row_ns if len(split.hops) > 1 else costs.filter_row_ns)
+    row_ns = costs.expand_row_ns + (costs.into_row_ns if is_combined else costs.filter_row_ns)
     if others:  # the ordinary plan can apply these predicates first, and then tests fewer candidates
         share = catalog.selectivity(split.whole).of(e.conjunction(others))
         row_ns = (costs.expand_row_ns if split.hops else costs.scan_row_ns) + share * row_ns

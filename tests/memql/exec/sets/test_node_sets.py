@@ -16,7 +16,7 @@ GRAPH = (
     "CREATE INDEX FOR (t:Tag) ON (t.id)",
     "CREATE FULLTEXT INDEX words FOR (d:Doc) ON EACH [d.text]",
     "UNWIND range(1, 500) + [5] AS i CREATE (:Tag {id: i})",
-    "UNWIND range(1, 12000) AS i CREATE (:Doc {id: i, text: 'w' + toString(i % 701)})",
+    "UNWIND range(1, 12000) AS i CREATE (:Doc {id: i, text: 'w' + toString(i % 701), v: [1.0, i]})",
     "MATCH (t:Tag), (d:Doc) WHERE t.id IN [2, 3, 5, 500] AND d.id % t.id = 0 CREATE (d)-[:HAS]->(t)",
     "MATCH (d:Doc)-[:HAS]->(t) WHERE d.id % 11 = 0 CREATE (d)-[:HAS]->(t)",
     "CREATE (u:User {id: 1}) WITH u MATCH (t:Tag) WHERE t.id IN [2, 3, 500] CREATE (u)-[:IN]->(t)",
@@ -96,6 +96,15 @@ def test_odd_tags_give_the_rows_of_the_ordinary_plan(database, monkeypatch, text
         assert outcome(database, text, parameters) == outcome(database, text, parameters, WITHOUT), parameters
 
 
+def test_a_top_still_bounds_the_scores_of_a_grouping(database, results) -> None:
+    score = "max(vector.similarity.euclidean(d.v, [1.0, 100.0]))"
+    text = f"MATCH {A}, {B} RETURN d.text, {score} AS score ORDER BY score DESC LIMIT 3"
+    assert "score_bounds" in database.query_engine.prepare(text, database.snapshot()).plan.rules
+    for _ in range(5):
+        assert outcome(database, text, HUBS) == outcome(database, text, HUBS, WITHOUT)
+    assert results
+
+
 def test_a_list_may_have_ten_thousand_tags(database) -> None:
     text, parameters = f"{ANY_OF} RETURN count(DISTINCT d)", {"tags": list(range(10_000))}
     assert database.execute(text, parameters).value() == 8_800
@@ -122,6 +131,7 @@ def test_a_transaction_counts_its_own_writes(database, results) -> None:
     with database.transaction() as transaction:
         transaction.execute("MATCH (a:Tag {id: 2}), (b:Tag {id: 3}) CREATE (a)<-[:HAS]-(:Doc)-[:HAS]->(b)")
         results.clear()
-        assert transaction.execute(BOTH, HUBS).value() == before + 1
+        for _ in range(5):
+            assert transaction.execute(BOTH, HUBS).value() == before + 1
         assert results
         transaction.rollback()
