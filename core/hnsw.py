@@ -8,8 +8,11 @@ from __future__ import annotations
 
 import io
 import os
+import sys
 import time
 from collections.abc import Sequence
+from contextlib import suppress
+from functools import cache
 from importlib import import_module
 from importlib.util import find_spec
 from typing import Any, ClassVar, Final, Protocol
@@ -82,7 +85,7 @@ class Usearch:
     copy_bytes: ClassVar[int] = 0
 
     def __init__(self, settings: Settings, image: Image | None = None, room: int = 0) -> None:
-        usearch = import_module("usearch.compiled")
+        usearch = _usearch()
         self._index = usearch.Index(
             ndim=settings.dimensions,
             dtype=usearch.ScalarKind.I8 if settings.dtype == np.int8 else usearch.ScalarKind.F32,
@@ -159,3 +162,18 @@ def chosen() -> type[Graph]:
     """Return the library for new graphs: the one in ``MEMORADB_VECTOR_LIBRARY`` if it is installed, else usearch."""
     name = os.environ.get("MEMORADB_VECTOR_LIBRARY", "")
     return LIBRARIES[name] if name in LIBRARIES and find_spec(name) else Usearch
+
+
+@cache
+def _usearch() -> Any:
+    """Import usearch so that it shares the system's C++ runtime.
+
+    Its Linux wheel exports the locale ids of a runtime of its own. Libraries that are loaded later would mix the two,
+    and pyarrow then crashes on its first time zone.
+    """
+    if sys.platform == "linux":
+        import ctypes
+
+        with suppress(OSError):  # without that runtime there is nothing to mix
+            ctypes.CDLL("libstdc++.so.6", ctypes.RTLD_GLOBAL)
+    return import_module("usearch.compiled")
