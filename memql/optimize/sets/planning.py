@@ -72,6 +72,8 @@ def with_sets(
     split = _best_split(whole, read, starts)
     if split is None or not _is_repeatable(whole.input) or plan_is_volatile(site):
         return ordinary
+    if _has_choice(ordinary):
+        return ordinary  # finding the anchors would repeat an earlier question about hubs, without its sets
     known, centre = _estimate(ordinary), split.centre.variable
     goes_on = bool(split.rest.relationships) or len(split.rest.nodes) > 1
     if goes_on and known.cost < FURTHER_HOPS_NS_MIN:
@@ -180,6 +182,10 @@ def _starts(operator: Operator) -> Iterator[tuple[str | None, bool]]:
             yield getattr(operator, field, None), not isinstance(operator, NodeScan)
     for child in operator.children:
         yield from _starts(child)
+
+
+def _has_choice(operator: Operator) -> bool:
+    return isinstance(operator, SetChoice) or any(map(_has_choice, operator.children))
 
 
 def _walked(split: Split, starts: dict[str | None, bool]) -> tuple[int, ...]:

@@ -16,12 +16,16 @@ from ...cost.assumed import AssumedStatistics
 from ...plan import nodes
 from ...plan.expr import subqueries_in
 from ...plan.nodes import LogicalNode
+from ...plan.transform import children
 from ..catalog import PlanningCatalog
 
 SWITCH: Final = "node_sets"
 
 HUB_DEGREE_MIN: Final = 1_024
 """The least degree of a hub. Walking fewer relationships takes less time than a statement's fixed cost."""
+
+INPUT_NODES_MAX: Final = 12
+"""The most logical nodes below a site's Match. Each site plans them again: 60 sites in a row took 20 times as long."""
 
 
 class MatchUse(Struct):
@@ -38,7 +42,16 @@ def match_of(site: LogicalNode) -> nodes.Match | None:
         site = site.input
         while isinstance(site, nodes.Projection | nodes.Distinct | nodes.Selection):
             site = site.input
-    return site if isinstance(site, nodes.Match) else None
+    return site if isinstance(site, nodes.Match) and _is_short(site.input) else None
+
+
+def _is_short(plan: LogicalNode) -> bool:
+    waiting = [plan]
+    for _ in range(INPUT_NODES_MAX):
+        waiting += children(waiting.pop())
+        if not waiting:
+            return True
+    return False
 
 
 def may_meet_hubs(match: nodes.Match, catalog: PlanningCatalog) -> bool:

@@ -105,6 +105,13 @@ def test_a_top_still_bounds_the_scores_of_a_grouping(database, results) -> None:
     assert results
 
 
+def test_the_plan_of_many_questions_in_a_row_grows_linearly(database) -> None:
+    text = f"MATCH {A}, {B} WITH count(*) AS n " * 10 + "RETURN n"
+    plans = [database.query_engine.prepare(text, database.snapshot(), off).plan for off in ((), ("node_sets",))]
+    with_sets, without = (len(list(plan.root.walk())) for plan in plans)
+    assert without < with_sets < 1.5 * without
+
+
 def test_a_list_may_have_ten_thousand_tags(database) -> None:
     text, parameters = f"{ANY_OF} RETURN count(DISTINCT d)", {"tags": list(range(10_000))}
     assert database.execute(text, parameters).value() == 8_800
