@@ -45,6 +45,16 @@ class Cancellation:
         return self._deadline_ns and max(0, (self._deadline_ns - self._clock.monotonic_ns()) // 1_000_000 + 1)
 
     @property
+    def least_left_ms(self) -> int | None:
+        """The time until the earliest deadline of this token and its ``others``, if there is one."""
+        least = self.left_ms
+        for other in self._others:
+            left = other.least_left_ms
+            if left is not None and (least is None or left < least):
+                least = left
+        return least
+
+    @property
     def is_contended(self) -> bool:
         """Whether other clients are waiting for this statement's checks, so that it should take smaller steps."""
         return bool(self._others) and any(other.is_contended for other in self._others)

@@ -501,13 +501,22 @@ class PeerNotFound(ConsensusError):
 
 
 class OutcomeUnknown(ConsensusError):
-    """The leader was lost before it reported a write's outcome. The write may have committed, or still may.
+    """A disk, a leader or an object store did not confirm a write. The write may have committed, or still may.
 
     The error is not retryable, and drivers do not retry its code, because the write could be applied twice.
     """
 
     code = "Neo.DatabaseError.Transaction.TransactionCommitFailed"
     gqlstatus = "51N03"
+
+
+class CommitInterrupted(OutcomeUnknown, ReadOnlyDatabase):
+    """The writer stopped, as after a failed sync, with this write in the log. It may be there after reopening."""
+
+    detail = "CommitInterrupted"
+
+    def to_dict(self) -> dict[str, object]:
+        return super().to_dict() | {"type": OutcomeUnknown.__name__}  # the name that clients of all releases know
 
 
 class MembershipRefused(ConsensusError):

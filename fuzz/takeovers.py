@@ -30,7 +30,7 @@ from memoradb.core.rng import SeededRandom
 from memoradb.memql.options import Options
 from memoradb.memql.session import QueryEngine
 
-from .histories import Log, Operation, check_linearizable
+from .histories import Log, Operation, check_linearizable, outcome_of
 
 T = TypeVar("T")
 
@@ -203,7 +203,8 @@ class _Simulation:
 
     def _write(self, server: _Server, key: int) -> None:
         engine = server.open().engine
-        if self._undecided and self.random.random() < 0.5:
+        is_retry = bool(self._undecided) and self.random.random() < 0.5
+        if is_retry:
             write = self._undecided.pop()
             self.report.counts["retries"] += 1
         else:
@@ -216,8 +217,11 @@ class _Simulation:
             except DuplicateRequest as duplicate:
                 engine.outcome(str(value))
                 position = duplicate.first
-        except _EXPECTED:
-            self._undecided.append(write)
+        except _EXPECTED as error:
+            if is_retry or outcome_of(error) == "unknown":
+                self._undecided.append(write)
+            else:
+                self._history.append(replace(write, returned=next(self._times), outcome="failed"))
             raise
         if self._positions.setdefault(position, value) != value:
             self.report.faults.append(f"two owners have committed position {position}")

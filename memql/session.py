@@ -31,9 +31,11 @@ from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import (
     Cancelled,
     DeadlineExceeded,
+    OutcomeUnknown,
     TransactionLost,
 )
 from memoradb.core.origin import Origin
+from memoradb.core.outcomes import DATA_ERRORS
 from memoradb.core.rng import Random, SystemRandom
 from memoradb.core.spaces import NONE, Spaces
 from memoradb.core.values import Value
@@ -302,6 +304,8 @@ class QueryEngine:
                 result = self._auto_commit(execution)
             if execution.statement is not None:
                 execution.statement.undos = ()
+        except OutcomeUnknown:  # even if a lack of memory has caused it
+            raise
         except MemoryError:
             raise out_of_memory() from None
         except (Cancelled, DeadlineExceeded):
@@ -447,6 +451,10 @@ class QueryEngine:
             if context.own is not None:
                 result.summary.counters = attempts.commit(context.own, result, options).counters
             return result
+        except DATA_ERRORS:
+            if context.own is not None:
+                context.own.fail()
+            raise
         finally:
             context.close()
 

@@ -19,11 +19,9 @@ from msgspec import structs
 
 from memoradb.core import errors
 from memoradb.core.errors import MemoraDBError
+from memoradb.core.outcomes import COMMITTED, in_doubt, is_in_doubt
 
 from .options import RequestOptions
-
-COMMITTED: Final = "CommittedWithoutAnswer"
-"""The ``detail`` of an error about a write that has committed, at least in part. Another attempt learns no more."""
 
 OUTDATED: Final = "OutdatedRequest"
 """The ``detail`` of the refusal of a request whose ``after`` is older than the table of requests."""
@@ -74,17 +72,6 @@ class Attempts:
         if last is not error:
             raise last from None
         return False
-
-
-def is_in_doubt(error: MemoraDBError) -> bool:
-    """Return whether an attempt that has failed with this error may have had an effect that a retry can find."""
-    return isinstance(error, (errors.OutcomeUnknown, errors.ConnectionLost)) and error.detail != COMMITTED
-
-
-def in_doubt(why: str) -> errors.OutcomeUnknown:
-    """Return the error for a write whose outcome is unknown."""
-    hint = "Check with a linearizable read before you send it again, or send it with the same idempotency key."
-    return errors.OutcomeUnknown(f"The write may or may not have happened. {why}", hint=hint)
 
 
 def lost_transaction() -> errors.TransactionLost:

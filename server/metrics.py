@@ -41,8 +41,11 @@ def health(endpoint: Endpoint) -> dict[str, object]:
     endpoint.core.scheduler.note_activity()
     storage, cluster = endpoint.core.database.storage, endpoint.route.health()
     counts = {"nodes": storage.statistics.nodes(), "relationships": storage.statistics.relationships()}
+    stalls = [database.storage.sync_watch.review() for database in _covered(endpoint)]
+    is_healthy = storage.failure is None and cluster.get("state", "ok") == "ok" and not any(stalls)
     return {
-        "status": "healthy" if storage.failure is None and cluster.get("state", "ok") == "ok" else "unhealthy",
+        "status": "healthy" if is_healthy else "unhealthy",
+        **({"unsynced_seconds": _unsynced_seconds(endpoint)} if any(stalls) else {}),
         "version": __version__,
         "cluster": cluster,
         "position": storage.position,
@@ -50,6 +53,10 @@ def health(endpoint: Endpoint) -> dict[str, object]:
         **({} if endpoint.authority.has_limits else counts),
         **({"backup": _backup_health(endpoint.backup_status())} if endpoint.backup_status else {}),
     }
+
+
+def _unsynced_seconds(endpoint: Endpoint) -> float:
+    return round(max(database.storage.sync_watch.age() for database in _covered(endpoint)), 3)
 
 
 def _background_health(endpoint: Endpoint) -> dict[str, object]:
@@ -107,6 +114,7 @@ def _from_memory(endpoint: Endpoint) -> Metrics:
         **(_backup_metrics(endpoint.backup_status()) if endpoint.backup_status else {}),
         **(endpoint.certificate.metrics() if endpoint.certificate else {}),
         "healthy": int(health(endpoint)["status"] == "healthy"),
+        "log_unsynced_seconds": _unsynced_seconds(endpoint),
         "background_failing": sum(len(database.storage.background.current()) for database in _covered(endpoint)),
         "model_failing": int(endpoint.models is not None and endpoint.models.are_failing(_covered(endpoint))),
         "statements": served.statements,

@@ -65,6 +65,7 @@ HELP: Final = {
     "durable_position": "Log position of the latest commit on disk",
     "log_bytes": "Bytes written to the write-ahead log",
     "log_syncs": "Syncs of the write-ahead log",
+    "log_unsynced_seconds": "Age of the oldest commit that waits for the disk, in all open databases",
     "log_segments": "Files of the write-ahead log",
     "log_archived_bytes": "Bytes of compressed log files",
     "checkpoints": "Checkpoints written",

@@ -17,6 +17,7 @@ from msgspec import structs
 
 from memoradb.core.cancellation import CURRENT, Cancellation
 from memoradb.core.errors import DeadlineExceeded
+from memoradb.core.outcomes import DATA_ERRORS
 from memoradb.memql.options import Options
 from memoradb.memql.result import StatementResult
 from memoradb.storage.overlay.overlay import Overlay
@@ -150,13 +151,21 @@ class OnLoop:
         self, transaction: Transaction, task: Task, commit: Callable[[bool], Committed], waits: bool
     ) -> Committed:
         """Call ``commit``, which takes the ``wait`` of ``Transaction.commit``."""
-        if not (self._is_short_commit(transaction) and self._try_lock()):
-            return await self.workers.run(task, partial(commit, waits))
         store = self._storage.store
+        if transaction.deadline_ns is not None:
+            task.end_by(transaction.deadline_ns)
+        is_on_loop = self._is_short_commit(transaction) and self._try_lock()
         try:
-            committed = commit(False)
-        finally:
-            self._storage.writer_lock.release()
+            if not is_on_loop:
+                return await self.workers.run(task, partial(commit, waits))
+            try:
+                committed = commit(False)
+            finally:
+                self._storage.writer_lock.release()
+        except DATA_ERRORS:
+            if is_on_loop or not waits:
+                await self.workers.run(task, partial(self._storage.await_state, store, store.position))
+            raise
         outcome = self._when_published(store, committed.position, task, lambda: committed) if waits else committed
         return await outcome if isinstance(outcome, Pending) else outcome
 
@@ -165,7 +174,7 @@ class OnLoop:
         if not transaction.is_open or not self.core.short.is_small(transaction) or not store.is_settled:
             return False
         behind = store.position - transaction.overlay.base.position
-        return behind <= VALIDATED_COMMITS_MAX and transaction.try_commit_turn()
+        return behind <= VALIDATED_COMMITS_MAX and transaction.fits_segment() and transaction.try_commit_turn()
 
     def _try_lock(self) -> bool:
         self.workers.give_way()  # one of them may hold the lock

@@ -587,8 +587,8 @@ class Session:
 
     async def commit(self, request: Request) -> Committed:
         """Commit the request's transaction, with its origin. The transaction ends even if this fails."""
-        request, task = self._admitted(request, continues=True), self.task(is_capped=False)
-        task.is_shielded = True
+        request, task = self._admitted(request, continues=True), self.task()
+        task.is_shielded = True  # its time limit ends only a wait for the disk
         return await self._awaited(task, self._route.commit(self.caller, request, task))
 
     @property

@@ -1,7 +1,7 @@
 """Wait for the disk on behalf of an event loop, which must never sync.
 
 The loop applies a small commit itself, and hands its position to one thread. The commits that arrive during a sync
-share the next one, and one wake-up of the loop.
+share the next one, and one wake-up of the loop. If the disk hangs, the loop answers each write at its time limit.
 """
 
 from __future__ import annotations
@@ -14,14 +14,20 @@ from collections.abc import Callable, Generator
 from concurrent.futures import Executor
 from contextlib import suppress
 from queue import Empty, SimpleQueue
+from time import monotonic
 from typing import Any, Final, Generic, TypeVar
 
+from memoradb.core import outcomes
+from memoradb.core.cancellation import Cancellation
 from memoradb.storage.log.group_commit import COMPANY_SECONDS
 
 T = TypeVar("T")
 
 IDLE_SECONDS: Final = 1.0
 """Time without a commit after which the thread returns to its pool, since a server may have many databases."""
+
+REVIEW_SECONDS: Final = 0.1
+"""Interval at which the time limits of waiting writes are checked. One timer for all costs a write nothing."""
 
 _log = logging.getLogger("memoradb.server")
 
@@ -56,10 +62,10 @@ class Pending(Generic[T]):
         except Exception as error:
             self._error = error
 
-    def settle(self) -> None:
-        """Call back, on the loop."""
+    def settle(self, failure: Exception | None = None) -> None:
+        """Call back, on the loop. A ``failure`` takes the place of an outcome that is not known yet."""
         try:
-            outcome = self._error or self._answer()
+            outcome = failure or self._error or self._answer()
         except Exception as error:
             outcome = error
         for callback in self._callbacks:
@@ -81,9 +87,15 @@ class Syncer:
         """The writes that wait for ``settle``."""
         self._waking = threading.Lock()
         """Held from asking the loop to wake up until it does, which a busy loop takes long for."""
+        self._unanswered: dict[Pending[Any], tuple[Cancellation, float]] = {}
+        """The time limit of each write, and when its wait began. Only the loop uses this."""
+        self._timer: asyncio.TimerHandle | None = None
 
-    def add(self, pending: Pending[Any]) -> None:
+    def add(self, pending: Pending[Any], limit: Cancellation) -> None:
         """Wait for a write, and then settle it on the running loop."""
+        self._unanswered[pending] = limit, monotonic()
+        if self._timer is None:
+            self._review_later()
         with self._lock:
             self._queue.put(pending)
             was_running, self._is_running = self._is_running, True
@@ -94,7 +106,24 @@ class Syncer:
     def settle(self) -> None:
         """Answer the finished writes, on the loop. A busy loop calls this between two statements."""
         while self.finished:
-            self.finished.popleft().settle()
+            self._answer(self.finished.popleft())
+
+    def _answer(self, pending: Pending[Any], failure: Exception | None = None) -> None:
+        if self._unanswered.pop(pending, None) is not None:
+            pending.settle(failure)
+
+    def _review_later(self) -> None:
+        self._timer = asyncio.get_running_loop().call_later(REVIEW_SECONDS, self._review)
+
+    def _review(self) -> None:
+        """Answer the writes whose time is over. The thread still publishes them if their sync returns."""
+        self.settle()
+        for pending, (limit, since) in list(self._unanswered.items()):
+            if limit.left_ms == 0 and monotonic() - since >= outcomes.PATIENCE_SECONDS_MIN:
+                self._answer(pending, outcomes.after_append(outcomes.overdue()))
+        self._timer = None
+        if self._unanswered:
+            self._review_later()
 
     def close(self) -> None:
         """Release the thread once the writes so far are durable."""

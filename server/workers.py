@@ -93,7 +93,7 @@ class Workers:
         """Wait for the disk in the thread that all commits share. Until then, the task counts as running."""
         self.tasks.add(task)
         pending.then(lambda _: self.tasks.discard(task))
-        self._syncer.add(pending)
+        self._syncer.add(pending, task)
         return pending
 
     def give_way(self) -> None:

@@ -12,7 +12,7 @@ from typing import Any, TypeVar, cast
 from msgspec import structs
 
 from memoradb.core.caller import Caller
-from memoradb.core.errors import ArgumentError, DuplicateRequest, MemoraDBError, ProposalDropped
+from memoradb.core.errors import ArgumentError, DeadlineExceeded, DuplicateRequest, MemoraDBError, ProposalDropped
 from memoradb.core.origin import FINGERPRINT, Origin
 from memoradb.memql.options import CommitMode, Options
 from memoradb.memql.result import StatementResult
@@ -120,12 +120,16 @@ class Write:
         """Run a statement, or return the result of an earlier attempt."""
         if not self._is_repeated and self._is_outdated():
             raise ProposalDropped("The request is too old to be told from a repetition.", detail=OUTDATED)
-        options = self._recording(options)
+        options, was_applied = self._recording(options), self._is_applied()
         try:
             try:
                 result = await self._on_loop.write(request, self._task, options)
             except REFUSALS as error:
                 if self._is_applied():  # earlier batches of IN TRANSACTIONS
+                    raise in_doubt(error.message) from error
+                raise
+            except DeadlineExceeded as error:
+                if was_applied:  # it ended before it could find its first attempt
                     raise in_doubt(error.message) from error
                 raise
             except VERDICTS as error:

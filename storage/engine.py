@@ -7,7 +7,8 @@
 A commit passes four stages: *appended* to the log, *durable* on disk, *committed* by the sequencer (locally, as soon as
 it is durable) and *published* to readers. Only the writer sees uncommitted state. The next statement can therefore run
 during the previous one's disk write and share its sync (group commit). If a sync fails, the commits waiting for it are
-never published and the database becomes read-only. Signals such as Ctrl-C wait for the end of a commit.
+never published and the database becomes read-only. Their outcome is unknown, like that of a commit that is not durable
+by its time limit; see ``core.outcomes``. Signals such as Ctrl-C wait for the end of a commit.
 
 Without a path the database lives in memory, with no log and no files.
 """
@@ -24,16 +25,18 @@ from typing import TYPE_CHECKING, Final, TypeVar
 from weakref import ref
 
 from memoradb.core import signals
-from memoradb.core.cancellation import CURRENT, before_wait, check_cancelled, uninterrupted
+from memoradb.core.cancellation import CURRENT, Cancellation, before_wait, check_cancelled, uninterrupted
 from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import (
     ConsensusError,
     DatabaseClosed,
+    DeadlineExceeded,
     DiskFull,
     DuplicateRequest,
     MemoraDBError,
     OutcomeUnknown,
     ReadOnlyDatabase,
+    StorageError,
 )
 from memoradb.core.forks import reset_in_children
 from memoradb.core.garbage import collect_all
@@ -41,6 +44,7 @@ from memoradb.core.limits import CHECKPOINT_LOG_BYTES, HISTORY_MEMORY_BYTES, HIS
 from memoradb.core.lock_file import DirectoryLock
 from memoradb.core.mappings import is_blocked
 from memoradb.core.origin import PROGRAM, Origin
+from memoradb.core.outcomes import DATA_ERRORS, PATIENCE_SECONDS_MIN, after_append, overdue, patience_seconds
 from memoradb.core.rng import Random, SystemRandom
 from memoradb.core.spaces import Spaces
 
@@ -55,7 +59,9 @@ from .history import Answered, History
 from .history.joined_records import JoinedRecords
 from .history.memory_records import MemoryRecords
 from .log.durability import check_durability
+from .log.io_thread import IoThread
 from .log.maintenance import IdleWatch
+from .log.sync_watch import SyncWatch
 from .log.writer import LogWriter
 from .memory_limit import MemoryPool
 from .opening.directory import find_cipher, open_directory, share_directory, unlock, upgrade_directory
@@ -142,6 +148,9 @@ class Engine:
         """Called to drop what refers to the store's values or files, when it is purged, replaced or unmapped."""
         self.path = path
         self.background = BackgroundFailures(path)
+        self.sync_watch = SyncWatch(path)
+        self._late_commits = IoThread()
+        """Publishes the commits whose writers have stopped waiting."""
         self.memory = MemoryPool(memory_limit, self._measure_memory)
         self.cipher = None if path is None else find_cipher(vfs, path)
         """The data key, if the store is encrypted."""
@@ -228,6 +237,7 @@ class Engine:
         self._making_purger = threading.RLock()
         self._set_up_purger: Callable[[Purger], None] = lambda _: None
         if self._log is not None:
+            self.sync_watch.age = self._log.unsynced_seconds
             self._log.expect(self.writer_lock.present)
             self._idle = IdleWatch(self._log, self._clock, self.background)
             if isinstance(lock, DirectoryLock):
@@ -380,6 +390,7 @@ class Engine:
         self._start_builder(self.store)
         if self.checkpointer is not None:
             self.checkpointer.start()
+            self.sync_watch.runs_in_background = True
 
     def _start_builder(self, store: GraphStore) -> None:
         store.builder = IndexBuilder(store, self.writer_lock)
@@ -451,6 +462,7 @@ class Engine:
             "commits": self.commits,
             "transactions": self._sequencer.transaction,
             "log_position": self.position,
+            "log_unsynced_seconds": self.sync_watch.age(),
             "undo_bytes": self.store.undo.bytes,
             **self.history.metrics(),
             **self.background.metrics(),
@@ -564,6 +576,11 @@ class Engine:
             if first := table.find(origin.request, origin.after):
                 raise DuplicateRequest(f"The request is already in the log, at position {first}.", first=first)
 
+    def limit_until(self, deadline_ns: int) -> Cancellation:
+        """Return the calling thread's token with a further deadline."""
+        outer = CURRENT.get()
+        return Cancellation(self._clock, deadline_ns, () if outer is None else (outer,))
+
     def monotonic_ns(self) -> int:
         """Read the monotonic clock used for deadlines."""
         return self._clock.monotonic_ns()
@@ -581,27 +598,33 @@ class Engine:
         """Validate, log and apply a transaction, wait for its commit, and publish it. Ends the transaction."""
         store = transaction.overlay.base.store
         with signals.held():
-            committed = self.submit(transaction)
             try:
-                # It may have committed before it was applied.
-                if wait or self._sequencer.committed >= committed.position:
-                    self.await_commit(store, committed.position)
-            except OutcomeUnknown:
-                if committed.transaction is None:
-                    raise store_replaced() from None
+                committed = self.submit(transaction)
+            except DATA_ERRORS:
+                if wait:
+                    self.await_state(store, store.position)  # it was validated against the latest state
                 raise
+            # It may have committed before it was applied.
+            if wait or self._sequencer.committed >= committed.position:
+                if committed.transaction is None:
+                    self.await_state(store, committed.position)
+                else:
+                    self.await_commit(store, committed.position)
         if self._timed:
             self.expire(self._clock.monotonic_ns())
         if committed.transaction is not None:
             if self._gil_handoff is not None:
                 self._gil_handoff.end()
-            if self._idle is not None:
-                self._idle.touch()
-            if self.checkpointer is not None:
-                self.checkpointer.touch()
-                if wait:
-                    self.checkpointer.throttle()
+            self._schedule_maintenance()
+            if wait and self.checkpointer is not None:
+                self.checkpointer.throttle()
         return committed
+
+    def _schedule_maintenance(self) -> None:
+        if self._idle is not None:
+            self._idle.touch()
+        if self.checkpointer is not None:
+            self.checkpointer.touch()
 
     def submit(self, transaction: Transaction) -> Committed:
         """Run the first half of ``commit``: validate, log and apply.
@@ -632,15 +655,16 @@ class Engine:
                     for index in preparing:
                         index.prepare(ready)
                 prepared_ns = self._clock.monotonic_ns() - began
-                token = CURRENT.get() if len(payload) >= PACED_BYTES_MIN else None
+                token = CURRENT.get()
+                paced = token if len(payload) >= PACED_BYTES_MIN else None
                 must_lock = not transaction.keep_lock()
                 if must_lock:
-                    self.writer_lock.acquire(transaction.check_waiting)
-                previous = CURRENT.set(token and token.for_commit())  # a commit must not stop half-way
+                    self.writer_lock.acquire(partial(self._check_waiting, transaction))
+                previous = CURRENT.set(paced and paced.for_commit())  # a commit must not stop half-way
                 try:
                     if must_lock:
                         transaction.check_committable()
-                    position, number = self._write(transaction, changeset, ready, payload, indexes, prepared_ns)
+                    position, number = self._write(transaction, changeset, ready, payload, indexes, prepared_ns, token)
                 finally:
                     CURRENT.reset(previous)
                     if must_lock:
@@ -652,6 +676,17 @@ class Engine:
             if transaction.turn is not None:
                 transaction.turn.release()
         return Committed(position, number, overlay.counters)
+
+    def _check_waiting(self, transaction: Transaction) -> None:
+        transaction.check_waiting()
+        # A server's COMMIT outwaits other writers whatever its time limit, but not one that hangs on the disk.
+        token = CURRENT.get()
+        if token is not None and token.least_left_ms == 0 and self.sync_watch.age() >= PATIENCE_SECONDS_MIN:
+            raise overdue()
+
+    def would_sync(self, payload_bytes: int) -> bool:
+        """Return whether a commit of this size would wait for the disk even before it is appended."""
+        return self._log is not None and self._log.would_sync(payload_bytes)
 
     def _payload(self, changeset: Changeset) -> bytes:
         payload = encode(changeset)
@@ -665,10 +700,11 @@ class Engine:
         payload: bytes,
         indexes: NewIndexes | None,
         prepared_ns: int,
+        token: Cancellation | None,
     ) -> tuple[int, int]:
         """Validate, log and apply under the writer lock. Return (log position, transaction number).
 
-        ``ready`` is ``changeset`` itself, or its ``prepared`` equivalent.
+        ``ready`` is ``changeset`` itself, or its ``prepared`` equivalent. ``token`` limits a wait before the append.
         """
         self._check_writable()
         if transaction.overlay.base.store is not self.store:
@@ -686,6 +722,11 @@ class Engine:
         quota = self.size_quota
         growth = None if quota is None else quota.admit(self.store, transaction, changeset)
         logged = payload if self.cipher is None else self.cipher.seal(payload)
+        self.sync_watch.touch()
+        if token is not None and self._log is not None and self._log.would_sync(len(logged)):
+            token.before_wait()
+            if (seconds := patience_seconds(token)) is not None:
+                self._log.make_room(len(logged), seconds)
         position = None
         try:
             with self._timing:
@@ -705,6 +746,8 @@ class Engine:
             # Unless the log refused the entry, log and store may now disagree. Only reopening repairs that.
             if position is not None or not isinstance(error, MemoraDBError):
                 self._failed = error
+                if isinstance(error, Exception):
+                    raise after_append(error) from error
             raise
         if self.checkpointer is not None:
             self.checkpointer.add_replay(prepared_ns + self._clock.monotonic_ns() - began)
@@ -727,7 +770,7 @@ class Engine:
             self._passed_us = max(self._passed_us, min(time_us, self._clock.now_ns() // 1_000 - 1))
             store, position = self.store, self._appended
         with suppress(ReadOnlyDatabase, ConsensusError):  # the pending commits will never become visible
-            self.await_commit(store, position)
+            self._await_published(store, position)
             while self.position < position and self.store is store and self._failed is None and not self._closed:
                 self.history.wait_beyond(position - 1, 1.0)  # a writer is about to apply this position
 
@@ -758,7 +801,36 @@ class Engine:
             )
 
     def await_commit(self, store: GraphStore, position: int) -> None:
-        """Wait until ``position`` of ``store`` is committed, then publish it."""
+        """Wait for the commit of a write that was appended at ``position`` of ``store``.
+
+        Raises:
+            OutcomeUnknown: the log has stopped, the time limit is over, or leadership was lost.
+            ProposalDropped: a cluster has committed another entry in its place.
+        """
+        try:
+            self._await_published(store, position)
+        except DeadlineExceeded as error:
+            self._late_commits.submit(partial(self._publish_late, store, position))
+            raise after_append(error) from None
+        except StorageError as error:
+            raise after_append(error) from error
+
+    def _publish_late(self, store: GraphStore, position: int) -> None:
+        with suppress(MemoraDBError):  # the next write reports it
+            self._await_published(store, position)
+            self._schedule_maintenance()
+
+    def await_state(self, store: GraphStore, position: int) -> None:
+        """Wait for the commit of a state that a write without effect has read. Any error means "not done"."""
+        if self._sequencer.committed < position:
+            before_wait()
+        try:
+            self._await_published(store, position)
+        except OutcomeUnknown:
+            raise store_replaced() from None
+
+    def _await_published(self, store: GraphStore, position: int) -> None:
+        """Wait until ``position`` of ``store`` is committed, then publish it. Raises like ``Sequencer.wait``."""
         if store.snapshot().position >= position:
             return
         if store is self.store:
@@ -769,7 +841,7 @@ class Engine:
     def _publish_whole(self, store: GraphStore, position: int) -> None:
         """Publish a state for a checkpoint, which must not contain half a commit or skip one in the log."""
         self._check_writable()
-        self.await_commit(store, position)
+        self._await_published(store, position)
 
     def publish(self, position: int) -> None:
         """Make the changes up to ``position``, which must be committed, visible to readers."""
@@ -1033,6 +1105,7 @@ class Engine:
                         if self._lock is not None:
                             afterwards.callback(self._lock.release)
                         afterwards.callback(self._unmap)
+                        afterwards.callback(self.sync_watch.stop)
                         self._sequencer.close()
 
     def _unmap(self) -> None:
@@ -1043,7 +1116,7 @@ class Engine:
         if not is_blocked(self.path) and not (self.space is not None and self.space.has_been_low):
             return
         with suppress(MemoraDBError):  # a commit that waits for its sync must not find the store replaced
-            self.await_commit(self.store, self.store.position)
+            self._await_published(self.store, self.store.position)
         for transaction in self.open_transactions():
             transaction.abort(self._closed_error)
         self.store = self.store.without_graph()

@@ -23,6 +23,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: The disk is nearly full.
+      - alert: MemoraDBDiskStalled
+        expr: memoradb_log_unsynced_seconds > 5
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Commits wait for a disk that hangs.
       - alert: MemoraDBBackgroundFailing
         expr: memoradb_background_failing > 0
         for: 5m

@@ -22,7 +22,7 @@ Here the first read shows that the unacknowledged write took effect, so the seco
 
 from .linearizability import check_linearizable
 from .models import Counter, GrowingSet, Log, Register
-from .operations import Append, Operation, Read, Transaction
+from .operations import Append, Operation, Read, Transaction, outcome_of, outcomes_of_batches
 from .sessions import check_monotonic_reads, check_read_your_writes
 from .text import read_history, write_history
 from .transactions import check_transactions
@@ -43,6 +43,8 @@ __all__ = [
     "check_monotonic_reads",
     "check_read_your_writes",
     "check_transactions",
+    "outcome_of",
+    "outcomes_of_batches",
     "read_history",
     "write_history",
 ]

@@ -7,9 +7,13 @@ two concurrent requests counts as two processes.
 
 from __future__ import annotations
 
+import re
 from typing import Literal, TypeVar
 
 import msgspec
+
+from memoradb.core.errors import MemoraDBError
+from memoradb.core.outcomes import may_have_written
 
 Scalar = int | str | None
 """A key, or a value of a register, counter, set or log."""
@@ -21,6 +25,25 @@ Outcome = Literal["ok", "failed", "unknown"]
 arrived, so its writes may take effect at any time after ``invoked``, even after the client gave up, or never, and its
 reads are ignored.
 """
+
+
+def outcome_of(error: MemoraDBError) -> Outcome:
+    """Return the outcome of a write that has raised an error. Most errors promise that nothing was written."""
+    return "unknown" if may_have_written(error) else "failed"
+
+
+def outcomes_of_batches(error: MemoraDBError, batches: int) -> list[Outcome]:
+    """Return the outcome of each batch of an IN TRANSACTIONS statement that has raised an error.
+
+    The message counts the committed batches. The error is about the next one, and the later ones never began.
+    """
+    counted = re.search(r"\(Transactions committed: (\d+)\)", error.message)
+    if counted is None:
+        return [outcome_of(error)] * batches
+    outcomes: list[Outcome] = ["ok"] * int(counted[1])
+    outcomes.append(outcome_of(error))
+    outcomes += ["failed"] * batches
+    return outcomes[:batches]
 
 
 class Operation(msgspec.Struct, frozen=True, gc=False, forbid_unknown_fields=True):

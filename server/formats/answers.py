@@ -58,6 +58,8 @@ def remote_error(fields: Mapping[str, Any], query: str | None = None) -> MemoraD
     message = str(fields.get("message") or "The server failed.")
     if not (isinstance(kind, type) and issubclass(kind, MemoraDBError)):
         kind = MemoraDBError
+    if fields.get("detail") == errors.CommitInterrupted.detail:
+        kind = errors.CommitInterrupted
     if issubclass(kind, errors.LimitError):
         error: MemoraDBError = kind(message, limit=str(fields.get("limit")), value=int(fields.get("value") or 0))
     elif issubclass(kind, errors.HistoryUnavailable):

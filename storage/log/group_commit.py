@@ -8,13 +8,20 @@ If a sync is as fast as a commit, no other committer arrives in time to share it
 group is as large as the number of writers that have yet to append, so that half of the writers use the disk while the
 other half use the CPU. It waits for at most ``COMPANY_MAX`` commits or ``COMPANY_SECONDS``; a single client never
 waits.
+
+A leader with a time limit has another thread sync, so that it can give up while the disk hangs.
 """
 
 from __future__ import annotations
 
 import threading
 from collections.abc import Callable
+from time import monotonic
 from typing import Final
+
+from memoradb.core.outcomes import overdue
+
+from .io_thread import IoThread, as_timeout
 
 COMPANY_MAX: Final = 24
 """Group size at which a leader stops waiting. The CPU cost of a sync per commit is negligible by then."""
@@ -57,6 +64,7 @@ class GroupCommit:
         self._gathering = False
         """Whether the leader is waiting. The thread that completes the group clears it and releases ``_enough``."""
         self._enough = _locked()
+        self._io = IoThread()
 
     def advance(self, sequence: int) -> None:
         """Record that a sync outside group commit made everything up to ``sequence`` durable."""
@@ -79,12 +87,14 @@ class GroupCommit:
         # An event loop is the only writer too, but leaves its syncs to another thread.
         return not self._led and self._last_leader in (None, threading.get_ident()) and self.coming() == 1
 
-    def wait(self, sequence: int) -> None:
+    def wait(self, sequence: int, seconds: float | None = None) -> None:
         """Block until ``sequence`` is durable.
 
         Raises:
             StorageError: the sync failed; raised in every waiting thread.
+            DeadlineExceeded: ``seconds`` have passed. The record may still become durable.
         """
+        end = None if seconds is None else monotonic() + seconds
         while self.durable < sequence:
             waiter: _Waiter | None = None
             with self._lock:
@@ -98,16 +108,24 @@ class GroupCommit:
                         self._enough.release()
                 else:
                     self._led = True
-            if waiter is None:
+            if waiter is not None:
+                self._sleep(waiter, end)
+                if not waiter.leads:
+                    continue
+            if end is None:
                 self._lead()
             else:
-                try:
-                    waiter.lock.acquire()
-                except BaseException:
-                    self._give_up(waiter)
-                    raise
-                if waiter.leads:
-                    self._lead()
+                self._io.call(self._lead, end - monotonic())
+
+    def _sleep(self, waiter: _Waiter, end: float | None) -> None:
+        try:
+            if end is None:
+                waiter.lock.acquire()
+            elif not waiter.lock.acquire(timeout=as_timeout(end - monotonic())):
+                raise overdue()
+        except BaseException:
+            self._give_up(waiter)
+            raise
 
     def _give_up(self, waiter: _Waiter) -> None:
         """Remove an interrupted waiter, passing on leadership if it had just become the leader."""

@@ -9,12 +9,13 @@ from __future__ import annotations
 
 import threading
 import time
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Callable, Generator
+from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, Final
 
 from memoradb.core.errors import ConfigurationError, DiskFull, ReadOnlyDatabase, StorageError
 from memoradb.core.limits import RECORD_BYTES_MAX, SEGMENT_BYTES_FIRST
+from memoradb.core.outcomes import overdue
 
 from ..disk.vfs import File, Vfs
 from .archive import Archive
@@ -22,10 +23,11 @@ from .durability import GROUP_WAIT_SECONDS, check_durability
 from .entries import LogEntries
 from .group_commit import GroupCommit
 from .groups import AUDIT_BYTES, GROUP_MAX, HARD_STATE_BYTES_MAX, GroupLog, GroupState, states_of
+from .io_thread import IoThread, as_timeout
 from .open_segment import OpenSegment
 from .place import LogPlace, segments
 from .reader import LogReader
-from .record import ALIGNMENT, ENTRIES, HEADER_BYTES, RecordKind, encode, payload_digest
+from .record import ALIGNMENT, ENTRIES, HEADER_BYTES, RecordKind, encode, padded, payload_digest
 from .superblock import NAMES, Superblock, replace_damaged, write_superblock
 
 if TYPE_CHECKING:
@@ -103,6 +105,12 @@ class LogWriter:
         self.gathers = False
         """Whether records reach the file only with the next sync, all in one write."""
         self._gathered: list[bytes] = []
+        self._unsynced_since: float | None = None
+        """The monotonic time of the oldest record that no sync has begun for."""
+        self._syncing_since: float | None = None
+        """That of the oldest record of the running sync."""
+        self._rolling_since: float | None = None
+        """The start of a change of segments, which waits for the disk while it holds the lock."""
         self.syncs = 0
         self.bytes = 0
         self._groups = reader.groups
@@ -124,17 +132,52 @@ class LogWriter:
 
     def _roll(self, needed: int, size: int = 0) -> None:
         """Sync the current segment completely, then start the next one, by default of twice the size."""
-        if self._gathered:
-            self._write_gathered()
-        self._sync_file(self._segment.file)
-        self.check_in_place()
-        for log in self._groups.values():
-            log.durable = log.index
-        self._commit_group.advance(self._sequence)
-        size = size or 2 * self._segment.header.bytes
-        self._segment.follow(size, needed, self._sequence, self._crc, states_of(self._groups))
+        with self._rolling():
+            if self._gathered:
+                self._write_gathered()
+            self._sync_file(self._segment.file)
+            self.check_in_place()
+            for log in self._groups.values():
+                log.durable = log.index
+            self._commit_group.advance(self._sequence)
+            self._unsynced_since = None
+            size = size or 2 * self._segment.header.bytes
+            self._segment.follow(size, needed, self._sequence, self._crc, states_of(self._groups))
         if self.on_due is not None:
             self.on_due()
+
+    @contextmanager
+    def _rolling(self) -> Generator[None]:
+        """Hold the lock for a block that syncs."""
+        with self._lock:
+            outer = self._rolling_since
+            self._rolling_since = outer or time.monotonic()
+            try:
+                yield
+            finally:
+                self._rolling_since = outer
+
+    def would_sync(self, payload_bytes: int) -> bool:
+        """Return whether appending a payload would have to wait for a new segment, and so for the disk."""
+        segment = self._segment
+        return self._rolling_since is not None or segment.offset + padded(HEADER_BYTES + payload_bytes) > segment.end
+
+    def make_room(self, payload_bytes: int, seconds: float) -> None:
+        """Start the segment that a payload needs. Raises like ``append``, or DeadlineExceeded after ``seconds``."""
+        if self._failed is not None or payload_bytes > RECORD_BYTES_MAX:
+            return  # the append will be refused
+
+        def roll() -> None:
+            with self._lock:
+                self._check()
+                if self.would_sync(payload_bytes):
+                    self._roll(padded(HEADER_BYTES + payload_bytes))
+
+        end = time.monotonic() + seconds
+        if not self._lock.acquire(timeout=as_timeout(seconds)):  # here, so that no threads pile up behind a hung one
+            raise overdue()
+        self._lock.release()
+        IoThread().call(roll, end - time.monotonic())
 
     def tend(self, waiting_max: int = 0) -> None:
         """Do background work: preallocate the next segment and compress full ones.
@@ -156,7 +199,7 @@ class LogWriter:
         Raises:
             StorageError: the disk is full or failed; the log remains intact.
         """
-        with self._lock:
+        with self._rolling():
             self._check()
             segment, header = self._segment, self._segment.header
             records = self._sequence - header.sequence
@@ -281,6 +324,8 @@ class LogWriter:
         except StorageError:
             self._take_back(offset, size)
             raise
+        if self._unsynced_since is None:
+            self._unsynced_since = time.monotonic()
         self._sequence += 1
         log.lead = self._sequence - index
         self._crc = crc
@@ -352,16 +397,23 @@ class LogWriter:
 
     # --- durability
 
-    def wait(self, index: int, group: int = 0) -> None:
+    def unsynced_seconds(self) -> float:
+        """Return the age of the oldest record or new segment that waits for the disk, or 0. It takes no lock."""
+        times = (self._unsynced_since, self._syncing_since, self._rolling_since)
+        oldest = min(filter(None, times), default=None)
+        return 0.0 if oldest is None or self._failed is not None else time.monotonic() - oldest
+
+    def wait(self, index: int, group: int = 0, seconds: float | None = None) -> None:
         """Block until the group's entry ``index`` is durable. With relaxed durability, return immediately.
 
         Raises:
             ReadOnlyDatabase: the sync failed.
+            DeadlineExceeded: ``seconds`` have passed.
         """
         if self._durability == "relaxed":
             self._check()
         else:
-            self._commit_group.wait(index + self.group(group).lead)
+            self._commit_group.wait(index + self.group(group).lead, seconds)
 
     def sync(self) -> None:
         """Make all appended records durable."""
@@ -377,9 +429,11 @@ class LogWriter:
             target, file = self._sequence, self._segment.file
             dirty = [(log, log.index, log.cuts) for log in self._groups.values() if log.durable < log.index]
             retired = self._segment.retired()
+            self._syncing_since, self._unsynced_since = self._unsynced_since, None
         for full in retired:
             full.close()
         self._sync_file(file)
+        self._syncing_since = None
         self.check_in_place()
         with self._lock:
             for log, index, cuts in dirty:
@@ -520,7 +574,7 @@ class LogWriter:
             ReadOnlyDatabase: the writer has stopped.
             DiskFull: there is no space; nothing has changed.
         """
-        with self._lock:
+        with self._rolling():
             self._check()
             header = self._segment.header
             if header.number == 1 or header.sequence < self._sequence:  # otherwise an earlier attempt has begun one

@@ -9,6 +9,7 @@ from __future__ import annotations
 from typing import Protocol
 
 from memoradb.core.errors import ReadOnlyDatabase
+from memoradb.core.outcomes import patience_seconds
 
 from ..log.writer import LogWriter
 
@@ -36,7 +37,13 @@ class Sequencer(Protocol):
         ...
 
     def wait(self, position: int) -> int:
-        """Block until ``position`` is committed, and return the highest committed position."""
+        """Block until ``position`` is committed, and return the highest committed position.
+
+        Raises:
+            DeadlineExceeded: ``patience_seconds`` have passed.
+            ConsensusError: the entry was dropped, or its outcome is unknown.
+            StorageError: the log has stopped.
+        """
         ...
 
     def close(self) -> None:
@@ -65,7 +72,7 @@ class LocalSequencer:
 
     def wait(self, position: int) -> int:
         writer = self.writer
-        writer.wait(position)
+        writer.wait(position, seconds=patience_seconds())
         return writer.committed
 
     def close(self) -> None:

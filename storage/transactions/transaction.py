@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Final, Literal, TypeAlias, cast
 
 import msgspec
 
-from memoradb.core.cancellation import check_cancelled
+from memoradb.core.cancellation import CURRENT, check_cancelled
 from memoradb.core.errors import (
     Cancelled,
     ConfigurationError,
@@ -27,6 +27,7 @@ from memoradb.core.errors import (
     WriteConflict,
 )
 from memoradb.core.origin import Origin
+from memoradb.core.outcomes import DATA_ERRORS
 
 from ..overlay import Overlay
 from ..overlay.read_set import ReadSet
@@ -43,6 +44,9 @@ Isolation: TypeAlias = Literal["serializable", "snapshot"]
 """The isolation level. ``serializable`` validates reads and writes; ``snapshot`` validates only writes."""
 
 ISOLATIONS: Final = ("serializable", "snapshot")
+
+SMALL_COMMIT_BYTES: Final = 32 << 10
+"""Log bytes that a commit of a few hundred changes may need besides its values."""
 
 
 def check_begin(isolation: str, timeout_ms: int | None) -> None:
@@ -136,6 +140,11 @@ class Transaction:
         """Return whether the transaction holds the writer lock. If so, it keeps the lock until it ends."""
         return True
 
+    def fits_segment(self) -> bool:
+        """Estimate whether a small commit fits into the log's segment. Starting the next one waits for the disk."""
+        memory = self.overlay.memory
+        return not self._engine.would_sync(SMALL_COMMIT_BYTES + (0 if memory is None else 2 * memory.written))
+
     def try_commit_turn(self) -> bool:
         """Take the turn that the commit needs, if any. Return False if the commit would have to wait for it."""
         return self.contender is None or self.contender.take_commit_turn(self.overlay, waits=False)
@@ -145,8 +154,8 @@ class Transaction:
 
     def check_waiting(self) -> None:
         """Raise if the commit should stop waiting for the writer lock."""
-        check_cancelled()
         self.check_committable()
+        check_cancelled()
 
     @property
     def is_ended(self) -> bool:
@@ -168,6 +177,7 @@ class Transaction:
             UniqueViolation: the changes violate a uniqueness constraint.
             DeadlineExceeded: the transaction timed out.
             ReadOnlyDatabase, DiskFull: the log does not accept writes.
+            OutcomeUnknown: the changes are in the log, but its sync failed or outlasted the time limit.
         """
         self.check_open()
         return self._engine.commit(self, wait)
@@ -197,6 +207,12 @@ class Transaction:
         """Discard the changes. Idempotent."""
         self.end()
 
+    def fail(self) -> None:
+        """Roll back after one of the ``DATA_ERRORS``, and wait until the state that caused it is committed."""
+        self.rollback()
+        base = self.overlay.base
+        self._engine.await_state(base.store, base.position)
+
     def end(self) -> None:
         """Close the transaction and release the writer lock. Idempotent."""
         if self.is_open:
@@ -217,8 +233,10 @@ class Transaction:
     def __enter__(self) -> Transaction:
         return self
 
-    def __exit__(self, *_: object) -> None:
-        if self.is_open:
+    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        if error is not None and isinstance(error, DATA_ERRORS):
+            self.fail()
+        elif self.is_open:
             self.rollback()
 
 
@@ -354,12 +372,20 @@ class ExplicitTransaction(Transaction):
 
     def commit(self, wait: bool = True) -> Committed:
         self.begin_statement()
+        outer = None
         try:
             self._contender.take_commit_turn(self.overlay, waits=not self._engine.writer_lock.is_mine())
+            if self._deadline_ns is not None:
+                outer = CURRENT.set(self._engine.limit_until(self._deadline_ns))
             return self._engine.commit(self, wait)
         finally:
+            if outer is not None:
+                CURRENT.reset(outer)
             self._is_running = False
             self.end()
+
+    def fail(self) -> None:
+        self.rollback()  # its snapshot is committed
 
     def end(self) -> None:
         with self._guard:

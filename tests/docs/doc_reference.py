@@ -175,7 +175,7 @@ def _error_classes(root: type[errors.MemoraDBError]) -> Iterator[tuple[int, type
     def walk(kind: type[errors.MemoraDBError], depth: int) -> Iterator[tuple[int, type[errors.MemoraDBError]]]:
         yield depth, kind
         for below in sorted(kind.__subclasses__(), key=lambda c: inspect.getsourcelines(c)[1]):
-            if below.__module__ == errors.__name__:
+            if below.__module__ == errors.__name__ and below.__bases__[0] is kind:
                 yield from walk(below, depth + 1)
 
     yield from walk(root, 0)

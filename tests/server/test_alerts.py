@@ -21,6 +21,7 @@ CAUSES = {
     "Down": {"up": ZERO},
     "Unhealthy": {"healthy": ZERO},
     "DiskLow": {"disk_free_bytes": ONE, "disk_reserve_bytes": ONE},
+    "DiskStalled": {"log_unsynced_seconds": "0+60x70"},
     "BackgroundFailing": {"background_failing": ONE},
     "CertificateExpiring": {
         "certificate_remaining_seconds": f"{DAY}+0x70",

@@ -15,7 +15,8 @@ from typing import Final
 from memoradb.backup.repository import Overtaken
 from memoradb.backup.sender import Sender
 from memoradb.core.cancellation import uninterrupted
-from memoradb.core.errors import BackupError, ConsensusError, MemoraDBError, OutcomeUnknown, ProposalDropped
+from memoradb.core.errors import BackupError, ConsensusError, MemoraDBError, ProposalDropped
+from memoradb.core.outcomes import in_doubt, patience_seconds
 from memoradb.storage.checkpoint.checkpointer import Checkpointer
 from memoradb.storage.checkpoint.manifest import Manifest
 from memoradb.storage.checkpoint.shipping import Shipping
@@ -60,17 +61,16 @@ class Owner:
 
     def wait(self, position: int) -> int:
         try:
-            self._commits.wait(position)
+            self._commits.wait(position, patience_seconds())
         except ProposalDropped:
             if self.committed < position:
-                hint = "Send it again with the same idempotency key, or check with a linearizable read."
-                raise OutcomeUnknown(f"The write may or may not have happened. {self.reason}", hint=hint) from None
+                raise in_doubt(self.reason) from None
         return self.committed
 
     def confirm(self) -> None:
         """Commit what is appended, and raise ``ProposalDropped`` if another server has claimed before this call."""
-        self._commits.wait(self._writer.committed)
-        self._confirmations.wait(next(self._tickets))
+        self._commits.wait(self._writer.committed, patience_seconds())
+        self._confirmations.wait(next(self._tickets), patience_seconds())
 
     def check(self) -> None:
         """Raise ``ProposalDropped`` if the ownership is known to have ended."""
