@@ -9,6 +9,7 @@ from typing import Final, cast
 
 from memoradb.core.caller import Action, Caller, Need
 from memoradb.core.errors import ConfigurationError, OutcomeUnknown
+from memoradb.core.outcomes import COMMITTED
 from memoradb.core.temporal import from_python
 from memoradb.memql.administration.statements import ALIAS, databases_table, on_empty_graph, table
 from memoradb.memql.options import Options
@@ -16,7 +17,6 @@ from memoradb.memql.result import StatementResult
 from memoradb.memql.syntax.administration import Command
 from memoradb.memql.syntax.parser import parse
 
-from .attempts import COMMITTED
 from .databases import Databases, not_found
 from .endpoint import Endpoint
 from .grace import Dropped, Grace, not_kept

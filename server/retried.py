@@ -9,9 +9,9 @@ import msgspec
 from memoradb.core.errors import ConnectionLost, MemoraDBError, OutcomeUnknown
 from memoradb.core.limits import ANSWER_BYTES_MAX
 from memoradb.core.origin import PARTIAL_ANSWER
+from memoradb.core.outcomes import COMMITTED
 from memoradb.memql.result import StatementResult
 
-from .attempts import COMMITTED
 from .formats.answers import decode_result, remote_error
 from .formats.http_values import json_bytes, msgpack_pieces
 

@@ -18,11 +18,11 @@ from memoradb.core import limits
 from memoradb.core.cancellation import CURRENT, Cancellation, check_cancelled
 from memoradb.core.errors import Cancelled, LimitError, MemoraDBError, QueryMemoryExceeded, TransactionLost
 from memoradb.core.heap import give_back_freed_memory
+from memoradb.core.outcomes import COMMITTED
 from memoradb.core.values import Value
 from memoradb.memql.result import Shown, StatementResult, values_of
 from memoradb.storage.erasure.receipts import latest
 
-from .attempts import COMMITTED
 from .transport.runs import estimated_bytes, runs
 
 if TYPE_CHECKING:

@@ -14,6 +14,7 @@ from msgspec import structs
 from memoradb.core.caller import Caller
 from memoradb.core.errors import ArgumentError, DeadlineExceeded, DuplicateRequest, MemoraDBError, ProposalDropped
 from memoradb.core.origin import FINGERPRINT, Origin
+from memoradb.core.outcomes import in_doubt
 from memoradb.memql.options import CommitMode, Options
 from memoradb.memql.result import StatementResult
 from memoradb.storage.history import Answered
@@ -21,7 +22,7 @@ from memoradb.storage.store.requests import RequestTable
 from memoradb.storage.transactions.transaction import Committed, Transaction
 from memoradb.storage.view import Counters
 
-from .attempts import OUTDATED, REFUSALS, VERDICTS, in_doubt, lost_transaction
+from .attempts import OUTDATED, REFUSALS, VERDICTS, lost_transaction
 from .formats.messages import encode_value, to_wire
 from .on_loop import OnLoop
 from .options import RequestOptions

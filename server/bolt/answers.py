@@ -24,13 +24,13 @@ from memoradb.core.errors import (
     SchemaError,
     UnsupportedFeature,
 )
+from memoradb.core.outcomes import COMMITTED
 from memoradb.core.printable import printable
 from memoradb.core.spans import Position
 from memoradb.memql.administration.statements import ALIAS
 from memoradb.memql.notifications import Notification, NotificationKind
 from memoradb.memql.result import StatementResult
 
-from ..attempts import COMMITTED
 from .framing import Version, chunked
 from .packing import Packer
 

@@ -17,12 +17,13 @@ from memoradb.core.errors import (
     NotLeader,
     ProposalDropped,
 )
+from memoradb.core.outcomes import is_in_doubt
 from memoradb.memql.plan.logical import LogicalPlan
 from memoradb.memql.result import StatementResult
 from memoradb.storage.history import Answered
 from memoradb.storage.transactions.transaction import Committed, Transaction
 
-from ..attempts import REFUSALS, Attempts, is_in_doubt, lost_transaction
+from ..attempts import REFUSALS, Attempts, lost_transaction
 from ..core import SessionCore
 from ..formats.messages import Client, Run
 from ..forwarding.link import Link

@@ -12,11 +12,11 @@ from memoradb.core.errors import (
     NotLeader,
 )
 from memoradb.core.origin import Origin
+from memoradb.core.outcomes import in_doubt
 from memoradb.memql.options import Options
 from memoradb.memql.result import StatementResult
 from memoradb.storage.transactions.transaction import Committed, Transaction
 
-from ..attempts import in_doubt
 from ..forwarding.waits import CANCEL_SECONDS, Hold
 from ..on_loop import OnLoop
 from ..options import RequestOptions

@@ -14,8 +14,8 @@ from typing import Final
 from msgspec import structs
 
 from memoradb.core.errors import MemoraDBError
+from memoradb.core.outcomes import in_doubt
 
-from ..attempts import in_doubt
 from ..databases import SYSTEM, Databases, check_name
 from ..endpoint import Endpoint
 from ..options import RequestOptions, ServerStatus

@@ -16,11 +16,12 @@ from msgspec import structs
 
 from memoradb.core.caller import Caller
 from memoradb.core.errors import ConnectionLost, DatabaseClosed, MemoraDBError
+from memoradb.core.outcomes import is_in_doubt
 from memoradb.memql.result import StatementResult
 from memoradb.storage.history import Answered
 from memoradb.storage.transactions.transaction import Committed
 
-from ..attempts import REFUSALS, Attempts, is_in_doubt, lost_transaction
+from ..attempts import REFUSALS, Attempts, lost_transaction
 from ..endpoint import Endpoint
 from ..formats.frames import encode_frame
 from ..formats.messages import Call, Client, Run, to_frame, to_wire

@@ -17,11 +17,12 @@ from memoradb.core.errors import (
     TransactionClosed,
 )
 from memoradb.core.origin import Origin
+from memoradb.core.outcomes import is_in_doubt
 from memoradb.memql.result import StatementResult
 from memoradb.storage.transactions.transaction import Committed, Transaction
 from memoradb.storage.view import Counters
 
-from ..attempts import REFUSALS, is_in_doubt, lost_transaction
+from ..attempts import REFUSALS, lost_transaction
 from ..core import SessionCore
 from ..formats.answers import Answer, check_text, collect, sendable
 from ..formats.frames import Frame, encode_frame

@@ -13,8 +13,9 @@ from tornado.httputil import HTTPServerRequest
 from tornado.web import Application, HTTPError
 
 from memoradb.core.errors import ArgumentError, MemoraDBError, RemoteProtocolError
+from memoradb.core.outcomes import is_in_doubt
 
-from ..attempts import REFUSALS, is_in_doubt
+from ..attempts import REFUSALS
 from ..authority import Secret, credential
 from ..endpoint import Endpoint
 from ..formats.http_values import JSON
