@@ -15,9 +15,6 @@ from .errors import MemoraDBError
 COMMITTED: Final = "CommittedWithoutAnswer"
 """The ``detail`` of an error about a write that has committed, at least in part. Another attempt learns no more."""
 
-DATA_ERRORS: Final = (errors.MemQLError, errors.ConstraintError, errors.LimitError)
-"""The errors that can depend on data. They are reported only once the state that the write has read is committed."""
-
 PATIENCE_SECONDS_MIN: Final = 1.0
 """Minimum wait for a commit, so that a write that reaches a sound disk at its time limit still learns its outcome."""
 
@@ -34,6 +31,13 @@ def may_have_written(error: MemoraDBError) -> bool:
 def is_in_doubt(error: MemoraDBError) -> bool:
     """Return whether an attempt that has failed with this error may have had an effect that a retry can find."""
     return isinstance(error, (errors.OutcomeUnknown, errors.ConnectionLost)) and error.detail != COMMITTED
+
+
+def depends_on_data(error: BaseException) -> bool:
+    """Return whether an error can tell of stored data, so that it must wait until that data is committed."""
+    if isinstance(error, errors.WriteConflict):  # most only ask for another run, but one quotes "already exists"
+        return isinstance(error.__cause__, errors.ConstraintError)
+    return isinstance(error, (errors.MemQLError, errors.ConstraintError, errors.LimitError))
 
 
 def in_doubt(why: str) -> errors.OutcomeUnknown:

@@ -31,11 +31,12 @@ from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import (
     Cancelled,
     DeadlineExceeded,
+    MemoraDBError,
     OutcomeUnknown,
     TransactionLost,
 )
 from memoradb.core.origin import Origin
-from memoradb.core.outcomes import DATA_ERRORS
+from memoradb.core.outcomes import depends_on_data
 from memoradb.core.rng import Random, SystemRandom
 from memoradb.core.spaces import NONE, Spaces
 from memoradb.core.values import Value
@@ -451,8 +452,8 @@ class QueryEngine:
             if context.own is not None:
                 result.summary.counters = attempts.commit(context.own, result, options).counters
             return result
-        except DATA_ERRORS:
-            if context.own is not None:
+        except MemoraDBError as error:
+            if context.own is not None and depends_on_data(error):
                 context.own.fail()
             raise
         finally:

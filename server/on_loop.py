@@ -16,8 +16,8 @@ from typing import Final, TypeVar
 from msgspec import structs
 
 from memoradb.core.cancellation import CURRENT, Cancellation
-from memoradb.core.errors import DeadlineExceeded
-from memoradb.core.outcomes import DATA_ERRORS
+from memoradb.core.errors import DeadlineExceeded, MemoraDBError
+from memoradb.core.outcomes import depends_on_data
 from memoradb.memql.options import Options
 from memoradb.memql.result import StatementResult
 from memoradb.storage.overlay.overlay import Overlay
@@ -162,8 +162,8 @@ class OnLoop:
                 committed = commit(False)
             finally:
                 self._storage.writer_lock.release()
-        except DATA_ERRORS:
-            if is_on_loop or not waits:
+        except MemoraDBError as error:
+            if (is_on_loop or not waits) and depends_on_data(error):
                 await self.workers.run(task, partial(self._storage.await_state, store, store.position))
             raise
         outcome = self._when_published(store, committed.position, task, lambda: committed) if waits else committed

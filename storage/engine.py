@@ -44,7 +44,7 @@ from memoradb.core.limits import CHECKPOINT_LOG_BYTES, HISTORY_MEMORY_BYTES, HIS
 from memoradb.core.lock_file import DirectoryLock
 from memoradb.core.mappings import is_blocked
 from memoradb.core.origin import PROGRAM, Origin
-from memoradb.core.outcomes import DATA_ERRORS, PATIENCE_SECONDS_MIN, after_append, overdue, patience_seconds
+from memoradb.core.outcomes import PATIENCE_SECONDS_MIN, after_append, depends_on_data, overdue, patience_seconds
 from memoradb.core.rng import Random, SystemRandom
 from memoradb.core.spaces import Spaces
 
@@ -600,8 +600,8 @@ class Engine:
         with signals.held():
             try:
                 committed = self.submit(transaction)
-            except DATA_ERRORS:
-                if wait:
+            except MemoraDBError as error:
+                if wait and depends_on_data(error):
                     self.await_state(store, store.position)  # it was validated against the latest state
                 raise
             # It may have committed before it was applied.

@@ -27,7 +27,7 @@ from memoradb.core.errors import (
     WriteConflict,
 )
 from memoradb.core.origin import Origin
-from memoradb.core.outcomes import DATA_ERRORS
+from memoradb.core.outcomes import depends_on_data
 
 from ..overlay import Overlay
 from ..overlay.read_set import ReadSet
@@ -208,7 +208,7 @@ class Transaction:
         self.end()
 
     def fail(self) -> None:
-        """Roll back after one of the ``DATA_ERRORS``, and wait until the state that caused it is committed."""
+        """Roll back after an error that ``depends_on_data``, and wait until the state that caused it is committed."""
         self.rollback()
         base = self.overlay.base
         self._engine.await_state(base.store, base.position)
@@ -234,7 +234,7 @@ class Transaction:
         return self
 
     def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
-        if error is not None and isinstance(error, DATA_ERRORS):
+        if error is not None and depends_on_data(error):
             self.fail()
         elif self.is_open:
             self.rollback()
