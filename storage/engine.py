@@ -746,7 +746,7 @@ class Engine:
             # Unless the log refused the entry, log and store may now disagree. Only reopening repairs that.
             if position is not None or not isinstance(error, MemoraDBError):
                 self._failed = error
-                if isinstance(error, Exception):
+                if isinstance(error, MemoryError) or (position is not None and isinstance(error, Exception)):
                     raise after_append(error) from error
             raise
         if self.checkpointer is not None:
