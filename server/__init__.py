@@ -28,6 +28,7 @@ with them.
 - ``peers/`` has the addresses and certificates by which servers know each other.
 - ``fleet/`` lets several servers share the databases of one object store.
 - ``settings``, ``tokens``, ``backup``, ``statement_log`` and ``metrics`` are what an operator configures and watches.
+  ``log_queue`` writes all logs without blocking.
 """
 
 if __name__ != "memoradb.server":

@@ -19,6 +19,7 @@ from memoradb.storage.erasure.register import AWAITED
 
 from .core import BUCKETS_MS
 from .endpoint import Endpoint
+from .log_queue import STDERR, STDOUT
 from .metrics_help import HELP, Metrics
 
 if TYPE_CHECKING:
@@ -30,7 +31,7 @@ BEHIND_SECONDS: Final = 5.0
 _COUNTER: Final = re.compile(
     r"statements(?!_running).*|statement_.*|.*_(hits|misses|failures|replayed|replaced|corrected)"
     r"|store_(requests.*|time_ms|takeovers)|fleet_(forwarded|retries)|databases_(fenced|handed_over)"
-    r"|plans_compiled|compiled_runs.*"
+    r"|log_lines_dropped|plans_compiled|compiled_runs.*"
     r"|commits|checkpoints|log_bytes|log_syncs|backup_sent_bytes|databases_opened|databases_dropped|quota_refusals"
 )
 """The names of the metrics that only grow. All others are gauges."""
@@ -128,6 +129,7 @@ def _from_memory(endpoint: Endpoint) -> Metrics:
         "statements_slow": endpoint.log.slow,
         "statement_errors": served.errors,
         "statement_log_dropped": endpoint.log.dropped,
+        "log_lines_dropped": STDERR.dropped + STDOUT.dropped,
         "statement_time_ms": served.time_ns / 1e6,
         "transactions_open": len(core.transactions),
         "statements_by_protocol": dict(served.by_protocol),

@@ -26,6 +26,7 @@ HELP: Final = {
     "statements_in_readers": "Long reads answered by a reader process",
     "statements_slow": "Statements that took slow_statement_ms or longer",
     "statements_running": "Requests running or waiting for a worker",
+    "log_lines_dropped": "Other log lines that this process could not write in time",
     "statement_log_dropped": "Entries that the statement log lost",
     "quota_refusals": "Requests that a quota refused, in all databases",
     "quota_used_bytes": "Size that counts towards a quota; 0 until the first write under one",

@@ -30,7 +30,7 @@ from .bolt.listener import bolt_refusal
 from .config import ServerConfig
 from .formats.messages import Cancel, Progress
 from .http.errors import refusal
-from .statement_log import append
+from .log_queue import STDERR
 from .transport.tls import certificate_of, listen
 from .wire.calls import Calling, Running, encoded
 from .wire.listener import wire_refusal
@@ -124,10 +124,13 @@ async def forward(
     """
     certificate = certificate_of(config)
     reader, writer = await asyncio.open_connection(sock=connection)
-    started, logged = asyncio.get_running_loop().create_future(), list[bytes]()
+    started = asyncio.get_running_loop().create_future()
 
     def on_progress(upstream: object = None, log: bytes = b"") -> None:
-        return started.set_result(upstream) if upstream else logged.append(log)
+        if upstream:
+            started.set_result(upstream)
+        for line in log.decode().splitlines():
+            STDERR.put(line)
 
     def backup() -> dict[str, Any]:
         return msgspec.to_builtins(backup_status()) if backup_status else {}
@@ -136,9 +139,6 @@ async def forward(
         with closing(writer), suppress(ConnectionError):
             while call.result is None and (piece := await reader.read(PIECE_BYTES)):
                 call.receive(piece)
-                while logged:
-                    with suppress(OSError):
-                        await asyncio.to_thread(append, None, logged.pop(0))
         return (call.result or {}).get("failure")
 
     call = Calling("serve", {"config": msgspec.to_builtins(config), "backup": backup()}, on_progress)

@@ -9,8 +9,6 @@ from __future__ import annotations
 import json
 import os
 import re
-import threading
-from collections import deque
 from collections.abc import Callable
 from datetime import UTC, datetime
 from typing import Any, Final
@@ -22,21 +20,16 @@ from memoradb.memql.as_of import is_timed
 from memoradb.memql.syntax.administration import without_passwords
 
 from .config import ServerConfig
+from .log_queue import LogQueue
 
 TEXT_MAX: Final = 10_000
 """Characters kept of a statement, plan or error message."""
-
-WAITING_MAX: Final = 2_000
-"""Maximum entries waiting to be written. Further ones are dropped and counted."""
 
 WHOLE_MAX: Final = 16
 """Maximum waiting entries that keep a long statement whole, which is needed to find its plan."""
 
 PLAN_NS: Final = 250_000_000
 """Nanoseconds allowed for compiling a slow statement whose plan is not cached."""
-
-CLOSE_SECONDS: Final = 2.0
-"""How long ``close`` waits for a destination that blocks."""
 
 _ERASING: Final = re.compile(r"(?i)\bmemory[`\s]*\.[`\s]*erase\b")
 _ERASED: Final = "CALL memory.erase(...)"
@@ -61,21 +54,18 @@ def without_credentials(statement: str) -> str:
     return _PASSWORD_CLAUSE.sub(r"\1 ******", without_passwords(statement))
 
 
-class StatementLog:
+class StatementLog(LogQueue[dict[str, Any]]):
     """The statement log of one server; thread-safe."""
 
     def __init__(self, database: Database, config: ServerConfig) -> None:
+        super().__init__()
         self.write: Callable[[bytes], object] = lambda lines: append(config.log_file, lines)
         """Receives whole lines, in the background thread."""
         self.slow = 0
-        self.dropped = 0
         self._engine = database.query_engine
         self._slow_ns = float("inf") if config.slow_statement_ms < 0 else config.slow_statement_ms * 1_000_000
         self.logged_from_ns = 0 if config.log_statements else self._slow_ns
         """The shortest duration of a statement that gets an entry."""
-        self._waiting: deque[dict[str, Any]] = deque()
-        self._lock = threading.Lock()
-        self._writer: threading.Thread | None = None
 
     def record(
         self,
@@ -112,35 +102,14 @@ class StatementLog:
         }
         with self._lock:
             self.slow += is_slow
-            if len(self._waiting) >= WAITING_MAX:
-                self.dropped += 1
-                return
-            self._waiting.append(entry)
-            if self._writer is None or not self._writer.is_alive():
-                self._writer = threading.Thread(target=self._drain, name="memoradb-statement-log", daemon=True)
-                self._writer.start()
+        self.put(entry)
 
-    def close(self, seconds: float | None = CLOSE_SECONDS) -> None:
-        """Wait up to ``seconds`` for the remaining entries to be written."""
-        if (writer := self._writer) is not None:
-            writer.join(seconds)
-
-    def _drain(self) -> None:
-        while True:
-            with self._lock:
-                if not self._waiting:
-                    self._writer = None
-                    return
-                entries, self._waiting = self._waiting, deque()
-            for entry in entries:
-                if entry["slow"]:
-                    entry["plan"] = self._plan(entry["statement"])
-                    entry["statement"] = _shortened(entry["statement"])
-            try:
-                self.write("".join(f"{json.dumps(entry)}\n" for entry in entries).encode())
-            except OSError:
-                with self._lock:
-                    self.dropped += len(entries)
+    def _write(self, entries: list[dict[str, Any]]) -> None:
+        for entry in entries:
+            if entry["slow"]:
+                entry["plan"] = self._plan(entry["statement"])
+                entry["statement"] = _shortened(entry["statement"])
+        self.write("".join(f"{json.dumps(entry)}\n" for entry in entries).encode())
 
     def _plan(self, statement: str) -> str | None:
         """Render the statement's plan, normally from the plan cache. Return None if it has none."""

@@ -10,7 +10,8 @@ import pytest
 import memoradb
 from memoradb.core.errors import DeadlineExceeded
 from memoradb.server.config import ServerConfig
-from memoradb.server.statement_log import WAITING_MAX, StatementLog
+from memoradb.server.log_queue import WAITING_MAX
+from memoradb.server.statement_log import StatementLog
 
 
 def logged(file: Path, statements: dict[str, int], error: Exception | None = None, **config: Any) -> list[Any]:

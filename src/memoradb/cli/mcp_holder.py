@@ -84,8 +84,10 @@ class McpHolder:
 
     def _open(self) -> Endpoint:
         from memoradb.server.endpoint import Endpoint
+        from memoradb.server.log_queue import log_in_background
         from memoradb.sharing.open import hold
 
+        log_in_background()
         return Endpoint(hold(self._directory, self._claim))
 
     def close(self) -> None:

@@ -25,6 +25,7 @@ from memoradb.core.printable import printable
 from memoradb.core.signals import ready_to_hold
 from memoradb.server.app import Server, listening_socket
 from memoradb.server.config import ServerConfig
+from memoradb.server.log_queue import STDOUT
 from memoradb.server.proxy import contents_of
 from memoradb.server.settings import Settings
 from memoradb.storage.opening.directory import write_identity
@@ -114,6 +115,6 @@ async def _serve(
         while not must_stop():
             with suppress(TimeoutError):
                 await asyncio.wait_for(stopped.wait(), WATCH_SECONDS)
-    click.echo("Stopping.")
+    STDOUT.put("Stopping.")
     await asyncio.to_thread(member.resign)  # first, so that writes go on while this server drains
     await server.stop()

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import logging
 import os
 import shutil
 import signal
@@ -30,6 +29,7 @@ from memoradb.server.app import Server, listening_socket, listening_sockets
 from memoradb.server.backup import following
 from memoradb.server.config import ServerConfig, is_loopback
 from memoradb.server.databases import SYSTEM, DatabaseStore, Subfolders
+from memoradb.server.log_queue import STDOUT, log_in_background
 from memoradb.server.models import Models
 from memoradb.server.proxy import Contents, contents_of, forward
 from memoradb.server.settings import SETTINGS, Settings
@@ -60,13 +60,6 @@ KEEPING_SECONDS: Final = 60.0
 _OF_MEMBERS: Final = ("join", "expect", "join_token_file", "listen", "advertise")
 
 
-class LogFormatter(logging.Formatter):
-    """Escapes control characters and indents continuation lines, so that quoted text cannot forge a record."""
-
-    def format(self, record: logging.LogRecord) -> str:
-        return printable(super().format(record)).replace("\n", "\n  ")
-
-
 def run_server(settings: Settings) -> None:
     """Serve until interrupted. Raise ``StorageError`` at the end if the database has stopped accepting writes."""
     folder, location = settings.values["databases"], settings.values["store"]
@@ -87,9 +80,7 @@ def run_server(settings: Settings) -> None:
             append(config.log_file, b"")
         except OSError as error:
             raise ConfigurationError(f"The log file {config.log_file} cannot be written: {error.strerror}.") from error
-    handler = logging.StreamHandler()
-    handler.setFormatter(LogFormatter("%(asctime)s %(levelname)s %(name)s: %(message)s"))
-    logging.basicConfig(level=logging.WARNING, handlers=[handler])
+    log_in_background()
     _allow_more_files()
     if folder is None and (any(map(settings.values.get, _OF_MEMBERS)) or read_seat(RealVfs(), data)):
         from .member import run_member
@@ -180,7 +171,7 @@ async def _serve_several(
         await server.start()
         click.echo("\n".join([title, *lines]))
         await _until(stopped)
-        click.echo("Stopping.")
+        STDOUT.put("Stopping.")
         if members is not None:
             members.set_draining(True)  # the others take over while this server finishes its requests
         await server.stop()
@@ -270,7 +261,7 @@ async def serve_until_stopped(
             if storage:
                 click.echo(f"Until then, that process decides {', '.join(storage)}.")
         elif told:
-            click.echo(f"This process has {data} open now.")
+            STDOUT.put(f"This process has {data} open now.")
         if not told:
             announce(contents)
         told = True
@@ -284,7 +275,7 @@ async def serve_until_stopped(
                 await server.start()
                 tell(contents_of(database))
                 await _until(stopped)
-                click.echo("Stopping.")
+                STDOUT.put("Stopping.")
                 await server.stop()
             failure = database.storage.failure
         else:

@@ -24,6 +24,7 @@ from memoradb.core.garbage import short_collections
 from memoradb.server.app import listening_socket
 from memoradb.server.client.assistant import Remote
 from memoradb.server.config import ServerConfig
+from memoradb.server.log_queue import log_in_background
 from memoradb.server.proxy import LOOPBACK, Contents
 from memoradb.server.window_key import ensure_key
 
@@ -38,6 +39,7 @@ BROWSER_SECONDS: Final = 15
 
 def run_window(data: str, port: int | None, opens_browser: bool) -> None:
     """Serve until interrupted. Every route needs the window's key, since other users can reach the port too."""
+    log_in_background()
     with _listen(port) as listener, tempfile.TemporaryDirectory(prefix="memoradb-") as private:
         number = listener.getsockname()[1]
 
