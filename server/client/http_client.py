@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import http.client
+import time
 from base64 import b64encode
 from collections.abc import Mapping, Sequence
 from datetime import datetime
@@ -13,20 +14,21 @@ from urllib.parse import quote
 
 import msgspec
 
-from memoradb.core.errors import ConfigurationError, ConnectionLost, MemoraDBError, ProtocolError, RemoteProtocolError
+from memoradb.core.errors import ConfigurationError, ConnectionLost, MemoraDBError, ProtocolError
 from memoradb.core.origin import PROGRAM, Origin
 from memoradb.database import Database
 from memoradb.memql.options import Options
 from memoradb.memql.parameters import normalise
 from memoradb.memql.result import StatementResult
 
-from ..formats.answers import check_text, decode_result, remote_error, sendable
+from ..formats.answers import check_text, decode_result, sendable
 from ..formats.http_values import MSGPACK
 from ..formats.messages import encode_value, to_wire
 from ..options import RequestOptions, ServerStatus, from_headers, to_headers
 from .connections import is_dropped
+from .http_errors import BAD_GATEWAY, answer_error
 from .remote import FeedPage
-from .routing import Credential, Dial, RoutingBackend
+from .routing import PAUSE_SECONDS, Credential, Dial, RoutingBackend
 
 _TRANSACTIONS: Final = "/api/v1/transactions"
 
@@ -67,6 +69,7 @@ class HttpBackend(RoutingBackend):
         """Each of the ``dials`` is ``connections.dial`` with a host and port. See ``connect`` for the rest."""
         super().__init__(dials, token, timeout, read, retry_seconds, database)
         self._connection = http.client.HTTPConnection("")
+        self._must_greet = len(dials) == 1 and self._retry_seconds > 0
         self._headers = {"Content-Type": MSGPACK, "Accept": MSGPACK, "User-Agent": PROGRAM.get() or "memoradb-python"}
         if isinstance(token, tuple):
             self._headers["Authorization"] = f"Basic {b64encode(':'.join(token).encode()).decode()}"
@@ -90,7 +93,7 @@ class HttpBackend(RoutingBackend):
             self._connect()
         status, media_type, answer = self._request("POST", "/query", encode_value(body), self._headers, terms)
         if status >= 400 or media_type != MSGPACK:
-            raise _http_error(status, answer, query)
+            raise answer_error(status, answer, query)
         result = decode_result(answer, query)
         if as_of is not None and result.summary.as_of is None and result.summary.plan is None:
             raise ConfigurationError("This server ignores `as_of`.", hint="Write AS OF in the text, or upgrade it.")
@@ -119,9 +122,10 @@ class HttpBackend(RoutingBackend):
         status, _, answer = self._request(
             method, path, b"" if body is None else msgspec.json.encode(body), headers, terms
         )
-        if status >= 400:
-            raise _http_error(status, answer, "")
-        return msgspec.json.decode(answer)
+        if status < 300:
+            with contextlib.suppress(ValueError):
+                return msgspec.json.decode(answer)
+        raise answer_error(status, answer)
 
     def _request(
         self, method: str, path: str, body: bytes, headers: dict[str, str], terms: RequestOptions | None = None
@@ -143,8 +147,28 @@ class HttpBackend(RoutingBackend):
 
     def _greet(self, dial: Dial, seconds: float) -> ServerStatus | None:
         with contextlib.closing(HttpBackend([partial(dial, timeout=seconds)], None, seconds)) as probe:
-            probe._routed(partial(probe._request, "GET", "/api/v1/health", b"", {}))
+            probe._routed(probe._ask_standing)
             return probe._standing
+
+    def _ask_standing(self, terms: RequestOptions | None) -> None:
+        status, _, answer = self._request("GET", "/api/v1/health", b"", {}, terms)
+        if self._standing is None and (error := answer_error(status, answer)).detail == BAD_GATEWAY:
+            raise error
+
+    def _run(
+        self, query: str, parameters: Mapping[str, Any] | None, options: Options, read: str | None
+    ) -> StatementResult:
+        # A lone address may be a cluster's load balancer. Find out first, or the first write could not be repeated.
+        end = time.monotonic() + self._retry_seconds
+        while self._must_greet and self._standing is None:
+            try:
+                self._routed(self._ask_standing)
+                self._must_greet = False
+            except ConnectionLost as error:
+                if error.detail != BAD_GATEWAY or time.monotonic() >= end:
+                    raise
+                time.sleep(PAUSE_SECONDS)
+        return super()._run(query, parameters, options, read)
 
     def _connect(self) -> None:
         if self._connection.sock is None or is_dropped(self._connection.sock):
@@ -178,12 +202,3 @@ class HttpBackend(RoutingBackend):
 
 def _shown(origin: Origin | None) -> dict[str, Any]:
     return {"origin": {"principal": origin.principal, "tool": origin.tool, "reason": origin.reason}} if origin else {}
-
-
-def _http_error(status: int, answer: bytes, query: str) -> MemoraDBError:
-    try:
-        fields = msgspec.json.decode(answer)
-        fields = {**fields, "message": fields["detail"], "detail": fields["reason"]}
-    except (ValueError, KeyError, TypeError):
-        return RemoteProtocolError(f"What answers there (status {status}) is no MemoraDB server.")
-    return remote_error(fields, query)

@@ -71,7 +71,7 @@ def send_page(handler: Handler, *, held: Contents | None = None, form: Form | No
     """Answer with the server's page, which shows either what the database holds or the sign-in form."""
     page = _template().generate(
         version=__version__,
-        url=f"{handler.request.protocol}://{handler.request.host}{handler.prefix}",
+        url=handler.base_url + handler.prefix,
         contents=held,
         shown=NAMES_MAX,
         form=form,

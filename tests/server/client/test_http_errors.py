@@ -1,0 +1,49 @@
+"""What the HTTP client makes of a proxy's own answers."""
+
+import threading
+from http.server import BaseHTTPRequestHandler, HTTPServer
+
+import pytest
+
+import memoradb
+from memoradb.core.errors import ConnectionLost, RemoteProtocolError
+
+
+class Proxy(BaseHTTPRequestHandler):
+    def do_POST(self):
+        self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        self.send_error(self.server.status, explain="its own page")
+
+    do_GET = do_POST
+
+    def log_message(self, *arguments):
+        pass
+
+
+@pytest.fixture(scope="module")
+def proxy():
+    with HTTPServer(("127.0.0.1", 0), Proxy) as server:
+        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+        yield server
+        server.shutdown()
+
+
+@pytest.mark.parametrize("request_of", [lambda db: db.execute("CREATE ()"), lambda db: list(db.changes(0))])
+@pytest.mark.parametrize(
+    ("status", "error", "cause"),
+    [
+        *((status, ConnectionLost, "no answer from") for status in (500, 502, 503, 522)),
+        (504, ConnectionLost, "stopped waiting"),
+        (301, RemoteProtocolError, "https://"),
+        (401, RemoteProtocolError, "credentials"),
+        (413, RemoteProtocolError, "too large"),
+        (429, RemoteProtocolError, "rate"),
+        *((status, RemoteProtocolError, "no MemoraDB server") for status in (200, 404)),
+    ],
+)
+def test_a_status_names_its_likely_cause(proxy, request_of, status, error, cause):
+    proxy.status = status
+    url = f"http://127.0.0.1:{proxy.server_port}"
+    with memoradb.connect(url, retry_seconds=0.001) as db, pytest.raises(error, match=cause) as raised:
+        request_of(db)
+    assert "its own page" not in str(raised.value)
