@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 import time
-from typing import Protocol
+from typing import Final, Protocol
+
+SKEW_US_MAX: Final = 5_000_000
+"""Microseconds by which working clocks may differ or step back. It allows for a leap second and for slow messages."""
 
 
 class Clock(Protocol):

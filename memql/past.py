@@ -71,6 +71,7 @@ class History(Protocol):
     def at(self, position: int, spaces: Spaces | None = None) -> GraphView: ...
     def position_of_transaction(self, transaction: int) -> int: ...
     def position_at(self, time_us: int) -> int: ...
+    def setbacks(self) -> Sequence[object]: ...
     def commit_at(self, position: int) -> Commit | None: ...
     def transaction_at(self, position: int) -> int: ...
     def changes(self, after: int, upto: int | None = None, *, values: bool = True) -> Iterator[Commit]: ...
@@ -161,6 +162,8 @@ class Moments:
         self._clock = clock
         self._settled: dict[tuple[bool, int], int] = {}
         """Cached positions, keyed by (True, transaction number) or (False, time in microseconds)."""
+        self._setbacks: Sequence[object] = []
+        """The clock's setbacks when those positions were found. A new one may put them in doubt."""
         self._newest = (0, 0)
         """The latest position seen and its commit time in microseconds."""
 
@@ -169,7 +172,8 @@ class Moments:
 
         Raises:
             TypeMismatch: ``moment`` is not a time or, with ``transaction``, not an integer.
-            HistoryUnavailable: it precedes the first commit, is no longer retained, or is in the future.
+            HistoryUnavailable: it precedes the first commit, is no longer retained, is in the future, or a wrong
+                clock has obscured it.
         """
         try:
             return self._of_transaction(moment) if transaction else self._at_time(utc_ns(moment, "AS OF"))
@@ -192,6 +196,9 @@ class Moments:
 
     def _at_time(self, time_ns: int) -> int:
         time_us = time_ns // 1_000
+        setbacks = self._past.history.setbacks()
+        if setbacks != self._setbacks:
+            self._settled, self._setbacks = {}, setbacks
         found = self._settled.get((False, time_us))
         if found is not None:
             return found
@@ -204,7 +211,7 @@ class Moments:
             self._past.pass_time(time_us)
             newest = self._past.position
             newest_us = self._time_of(newest)
-        if newest and time_us >= newest_us > 0:
+        if newest and time_us >= newest_us > 0 and not setbacks:
             return newest
         position = history.position_at(time_us)
         if position == 0 and newest:

@@ -15,7 +15,7 @@ from msgspec import Struct
 
 from memoradb.core.errors import MemoraDBError
 
-Task: TypeAlias = Literal["checkpoint", "merge", "retention", "log", "index", "vector_graph", "purge"]
+Task: TypeAlias = Literal["checkpoint", "merge", "retention", "log", "index", "vector_graph", "purge", "clock"]
 
 _PROBLEMS: Final[dict[Task, str]] = {
     "checkpoint": "Writing a checkpoint failed",
@@ -25,6 +25,7 @@ _PROBLEMS: Final[dict[Task, str]] = {
     "index": "Building index `{}` failed",
     "vector_graph": "Building the graph of index `{}` failed, so searches scan until it is built again",
     "purge": "Erased data is still on the disk",
+    "clock": "The clock is behind the log",
 }
 
 

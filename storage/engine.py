@@ -24,6 +24,8 @@ from itertools import count
 from typing import TYPE_CHECKING, Final, TypeVar
 from weakref import ref
 
+from msgspec.structs import replace
+
 from memoradb.core import signals
 from memoradb.core.cancellation import CURRENT, Cancellation, before_wait, check_cancelled, uninterrupted
 from memoradb.core.clock import Clock, SystemClock
@@ -56,6 +58,7 @@ from .checkpoint.retention import Retention
 from .disk.reserve import spare_bytes
 from .disk.vfs import Lock, RealVfs, Vfs
 from .history import Answered, History
+from .history.commit_clock import CommitClock
 from .history.joined_records import JoinedRecords
 from .history.memory_records import MemoryRecords
 from .log.durability import check_durability
@@ -180,8 +183,7 @@ class Engine:
         """Open transactions with a timeout, tracked so that abandoned ones release their snapshots."""
         self._timing = threading.Lock()
         """Held while a commit is assigned its timestamp and log position."""
-        self._passed_us = -1
-        """Closed timestamp: every future commit gets a later one."""
+        self._commit_clock = CommitClock(self._clock, self.background)
         self._appended = store.position
         """Log position of the latest appended commit."""
         self._failed: BaseException | None = None
@@ -206,6 +208,7 @@ class Engine:
             vfs=vfs if path else None,
             directory=f"{path}/metadata",
             forgets=forgets,
+            clock=self._clock,
         )
         """Access to past states and changes."""
         self._long_values = LongValues()
@@ -238,6 +241,7 @@ class Engine:
         self._set_up_purger: Callable[[Purger], None] = lambda _: None
         if self._log is not None:
             self.sync_watch.age = self._log.unsynced_seconds
+            self.not_before(self._log.group().time_us)
             self._log.expect(self.writer_lock.present)
             self._idle = IdleWatch(self._log, self._clock, self.background)
             if isinstance(lock, DirectoryLock):
@@ -692,6 +696,9 @@ class Engine:
         payload = encode(changeset)
         return salted(payload, self.random.bytes(SALT_BYTES)) if self.is_finalized() else payload
 
+    def _sealed(self, payload: bytes) -> bytes:
+        return payload if self.cipher is None else self.cipher.seal(payload)
+
     def _write(
         self,
         transaction: Transaction,
@@ -721,7 +728,7 @@ class Engine:
             self.space.admit(changeset, len(payload))
         quota = self.size_quota
         growth = None if quota is None else quota.admit(self.store, transaction, changeset)
-        logged = payload if self.cipher is None else self.cipher.seal(payload)
+        logged = self._sealed(payload)
         self.sync_watch.touch()
         if token is not None and self._log is not None and self._log.would_sync(len(logged)):
             token.before_wait()
@@ -730,8 +737,14 @@ class Engine:
         position = None
         try:
             with self._timing:
-                time_us = max(self._clock.now_ns() // 1_000, self._passed_us + 1)
+                time_us, reading = self._commit_clock.stamp(self.store.notes)
+                if reading:
+                    notes = (*changeset.notes, *reading.items())
+                    changeset, ready = replace(changeset, notes=notes), replace(ready, notes=notes)
+                    payload = payload and self._payload(changeset)  # empty in memory
+                    logged = self._sealed(payload)
                 position = self._appended = sequencer.append(logged, time_us)
+                self._commit_clock.log_us = time_us
             number = sequencer.transaction
             # History comes first, because another committer may publish the changeset as soon as it is applied.
             if past is not None:
@@ -766,8 +779,7 @@ class Engine:
         are not closed.
         """
         with self._timing:
-            # Leave the current microsecond open: a caller may read, write and read again within one clock tick.
-            self._passed_us = max(self._passed_us, min(time_us, self._clock.now_ns() // 1_000 - 1))
+            self._commit_clock.close(time_us)
             store, position = self.store, self._appended
         with suppress(ReadOnlyDatabase, ConsensusError):  # the pending commits will never become visible
             self._await_published(store, position)
@@ -775,9 +787,9 @@ class Engine:
                 self.history.wait_beyond(position - 1, 1.0)  # a writer is about to apply this position
 
     def not_before(self, time_us: int) -> None:
-        """Give later commits at least this time, which another member's clock has put into the log."""
+        """Give later commits at least this time, at which an earlier process or another member left the log."""
         with self._timing:
-            self._passed_us = max(self._passed_us, time_us - 1)
+            self._commit_clock.resume(time_us)
 
     def _after_fork(self) -> None:
         self._closed = True  # the parent owns the files, and this copy of the graph would fall behind

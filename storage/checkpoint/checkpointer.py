@@ -44,7 +44,7 @@ from ..properties.budget import Budget
 from ..properties.pieces import FILE_BYTES
 from ..properties.reclaim import reclaim
 from .contents import Pin, dump, installing
-from .expiry import SWEEPS, Expiry
+from .expiry import SWEEPS, Expiry, OpeningJump
 from .files import Written, write_checkpoint
 from .inventory import Inventory
 from .manifest import (
@@ -207,6 +207,7 @@ class Checkpointer:
         self._failures = failures
         self._inventory = Inventory(vfs, path)
         self._time = SteadyTime(clock)
+        self._jump = OpeningJump(path, clock.now_ns() // 1_000)
         self._sweep_at_ns = clock.monotonic_ns() + FIRST_SWEEP_NS
         self._usable = checkpointed
         """Position of the latest checkpoint that this process has opened or written."""
@@ -667,7 +668,7 @@ class Checkpointer:
             self._inventory.collect(checkpoints)
             return
         first = min(segment_numbers(self._vfs.list(f"{self._path}/log")), default=1)
-        horizon = self._horizon([checkpoint for checkpoint in checkpoints if checkpoint.segment >= first])
+        expired, horizon = self._horizons([checkpoint for checkpoint in checkpoints if checkpoint.segment >= first])
         kept = thinned(checkpoints, horizon, self.retention, _distance)
         if self._shipping is not None:
             kept |= {c.number for c in checkpoints if horizon <= c.position == self._shipping.opened_at}
@@ -678,7 +679,7 @@ class Checkpointer:
         if sizes[0] - sizes[-1] > min(sizes[-1], FILE_BYTES) or self._crowding_bytes(checkpoints[-KEPT:])[0]:
             self._checkpointed = None  # the next checkpoint replaces this fallback, even without a commit
         if expiry := self._expiry():
-            self.on_expired(horizon, expiry.overdue_us)
+            self.on_expired(expired, expiry.overdue_us)
         if horizon and expiry:
             needed = min(c.segment for c in checkpoints if c.number in kept and c.position >= horizon)
             self._writer.forget(horizon, before_segment=needed)
@@ -708,7 +709,19 @@ class Checkpointer:
             sizes.append(size if size > spare else 0)
         return sizes
 
-    def _horizon(self, checkpoints: list[Summary]) -> int:
+    def _horizons(self, checkpoints: list[Summary]) -> tuple[int, int]:
+        """Return the oldest position to keep readable, and the oldest to keep on the disk."""
+        duration_us = self.retention.duration_us or 0
+        now_us = self._time.now_us(duration_us)
+        expired = self._horizon(checkpoints, now_us)
+        if self._expiry() is None or spare_bytes(self._vfs, self._path) < limits.SEGMENT_BYTES:
+            return expired, expired
+        kept = self._horizon(checkpoints, self._jump.trusted_us(checkpoints, duration_us, now_us))
+        if kept < expired:
+            self._jump.warn(duration_us)
+        return expired, kept
+
+    def _horizon(self, checkpoints: list[Summary], now_us: int) -> int:
         """Return the oldest position to keep readable: 0 for the whole log, otherwise a checkpoint's position."""
         end = self._log_bytes + self._writer.bytes - self._bytes_counted
         crowding = zip(checkpoints, self._crowding_bytes(checkpoints), strict=True)
@@ -716,7 +729,7 @@ class Checkpointer:
         is_whole = self._writer.is_whole and not any(c.is_foreign for c in checkpoints)
         if is_whole:
             points.insert(0, HistoryPoint(0, 0, end))
-        found = self.retention.horizon(points, self._time.now_us(self.retention.duration_us or 0))
+        found = self.retention.horizon(points, now_us)
         return found if found or is_whole or not checkpoints else checkpoints[0].position
 
 

@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Sequence
+from itertools import pairwise
 from typing import Final
 
 from ..disk.vfs import Vfs
@@ -21,6 +22,8 @@ from .thinning import HISTORY_STEPS, Summary
 
 SWEEPS: Final = 2 * HISTORY_STEPS
 """The least number of sweeps in a duration, which keeps the delay within a quarter of it."""
+GRACE_US_MAX: Final = 86_400_000_000
+"""The longest that an operator gets to correct a clock before files are removed by it: a day."""
 
 
 class Expiry:
@@ -47,3 +50,42 @@ class Expiry:
         """Return whether the checkpoint before the newest has expired. It goes only when another is written."""
         places = {(checkpoint.position, checkpoint.segment) for checkpoint in checkpoints[-KEPT:]}
         return len(places) > 1 and checkpoints[-1].time_us <= self._expired_us
+
+
+class OpeningJump:
+    """Delays the removal of files if a whole duration seems to have passed while the database was closed.
+
+    That is either a long pause or a wrong clock. The history is hidden on time in both cases, which can be undone.
+    """
+
+    def __init__(self, path: str, opened_us: int) -> None:
+        self._path, self._opened_us = path, opened_us
+        self._has_warned = False
+
+    def trusted_us(self, checkpoints: Sequence[Summary], duration_us: int, now_us: int) -> int:
+        """Return the time before a recent jump, or else ``now_us``.
+
+        A gap between checkpoints counts too, so that a commit and a restart under the wrong clock do not end the wait.
+        """
+        times = [c.time_us for c in checkpoints if c.position and c.time_us < self._opened_us]
+        for before_us, after_us in pairwise([*times, self._opened_us]):
+            if after_us - before_us > duration_us and now_us < after_us + _grace_us(duration_us):
+                return min(before_us, now_us)
+        return now_us
+
+    def warn(self, duration_us: int) -> None:
+        """Log once that files are kept. It is no failure, since the clock may well be right."""
+        if not self._has_warned:
+            import logging  # slow to load
+
+            self._has_warned = True
+            logging.getLogger("memoradb.storage").warning(
+                "%s: By the clock, the whole history expired while the database was closed. Its files stay for up to "
+                "%.3g hours. If the clock is wrong, correct it, and the history is readable again.",
+                self._path,
+                _grace_us(duration_us) / 3.6e9,
+            )
+
+
+def _grace_us(duration_us: int) -> int:
+    return min(duration_us // HISTORY_STEPS, GRACE_US_MAX)

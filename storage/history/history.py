@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+import sys
 import threading
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
-from itertools import count
+from itertools import count, takewhile
 from typing import Final
 
 from memoradb.core.cache import Cache, LruPolicy
 from memoradb.core.cancellation import check_cancelled, uninterrupted
+from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import ArgumentError, CorruptionError, HistoryUnavailable
 from memoradb.core.limits import HISTORY_VIEW_BYTES
 from memoradb.core.spaces import Spaces
@@ -25,6 +27,7 @@ from .last_changes import LastChanges
 from .log_records import forgotten
 from .records import Answered, Commit, Entry, Mark, Records
 from .replay_cursor import ReplayCursor
+from .setbacks import Setback, is_far_behind, last_by_readings, obscuring, recorded, recorded_by
 from .versions import Version, version_at, versions
 
 WAIT_SECONDS: Final = 0.02
@@ -48,6 +51,7 @@ class History:
         vfs: Vfs | None = None,
         directory: str = "",
         forgets: bool = False,
+        clock: Clock | None = None,
     ) -> None:
         """Set up the history without reading anything.
 
@@ -58,7 +62,10 @@ class History:
             vfs: the file system for the change index, or None to keep it in memory.
             directory: where to store the change index.
             forgets: whether the horizon can advance. States before it are then refused even if cached.
+            clock: shows whether commits have times in the future.
         """
+        self._clock = clock or SystemClock()
+        self._overdue_us = -sys.maxsize
         self._records = records
         self._present = present
         self._forgets = forgets
@@ -92,18 +99,27 @@ class History:
         The log may stay, as for a backup, for another member, or because the next checkpoint is much later.
         """
         mark = self._records.mark_at(checkpointed)
-        if mark.position > self._expired.position:
+        was_clock_ahead = is_far_behind(overdue_us, self._overdue_us)
+        if mark.position > self._expired.position or was_clock_ahead:
             self._expired = mark
+        self._overdue_us = overdue_us
         with suppress(HistoryUnavailable):  # the checkpoint was late enough
-            position = self.position_at(overdue_us)
-            if position > self.horizon:
-                self._expired = self._mark_at(position)
+            self._hide_before(self._around(overdue_us)[0].position)
+        for setback in self.setbacks():
+            # These commits would otherwise stay until a duration after their time in the future.
+            is_trusted = overdue_us <= setback.latest_us or self._now_us() < setback.log_us
+            if is_trusted and setback.earliest_us <= overdue_us < setback.log_us:
+                self._hide_before(self._position_by_readings(setback, overdue_us))
+
+    def _hide_before(self, position: int) -> None:
+        if position > self.horizon:
+            self._expired = self._mark_at(position)
 
     def with_expired(self) -> History:
         """Return this history with what ``expire`` hides. An erasure must find all that is still on the disk."""
         if self._expired.position <= self._records.horizon:
             return self
-        whole = History(self._records, self._present, forgets=True)
+        whole = History(self._records, self._present, forgets=True, clock=self._clock)
         whole._change_index = self._change_index
         return whole
 
@@ -235,24 +251,64 @@ class History:
         """Return the position of the last commit at or before ``time_us`` (epoch microseconds), or 0.
 
         Raises:
-            HistoryUnavailable: the time is before the retained history.
+            HistoryUnavailable: the time is before the retained history, or a wrong clock has obscured it.
         """
+        before, after_us = self._around(time_us)
+        setback = obscuring(self.setbacks(), time_us, before.time_us, after_us, self._now_us())
+        if setback is not None:
+            raise self._obscured(setback, time_us, before)
+        return before.position
+
+    def setbacks(self) -> list[Setback]:
+        """Return the periods in which the clock was far behind the log. Usually there are none."""
+        return recorded(self._present().notes)
+
+    def _now_us(self) -> int:
+        return self._clock.now_ns() // 1_000
+
+    def _obscured(self, setback: Setback, time_us: int, logged: Mark | None) -> HistoryUnavailable:
+        hints: list[str] = []
+        if time_us < setback.log_us and (position := self._position_by_readings(setback, time_us)):
+            hints.append(f"If the clock had been ahead, use `AS OF TRANSACTION {self.transaction_at(position)}`.")
+        if logged is not None and logged.transaction:
+            hints.append(f"If the logged times are right, use `AS OF TRANSACTION {logged.transaction}`.")
+        hints.append("`CALL db.changes()` shows what each transaction changed, to choose one for `AS OF TRANSACTION`.")
+        return setback.refusal(time_us, self.horizon, " ".join(hints))
+
+    def _position_by_readings(self, setback: Setback, time_us: int) -> int:
+        """Return the last position of a setback at which the clock had not passed a time, or 0."""
+        # The commit at the start of the visible history may have the reading that covers those after it.
+        start = max(self._records.mark_of_time(setback.log_us - 1).position, self._expired.position - 1)
+        entries = self._records.entries(start, self._present().position)
+        commits = (
+            (entry.position, recorded_by(entry.changeset(values=False)))
+            for entry in takewhile(lambda entry: entry.time_us <= setback.log_us, entries)
+            if entry.time_us == setback.log_us
+        )
+        return last_by_readings(commits, time_us)
+
+    def _around(self, time_us: int) -> tuple[Mark, int]:
+        """Return the last commit that is logged at or before a time, and the time of the next one or 0."""
         mark = self._records.mark_of_time(time_us)
         if mark.position < self._expired.position:
             mark = self._expired
         if mark.time_us > time_us and self.horizon:
+            for setback in self.setbacks():
+                if setback.earliest_us <= time_us and setback.log_us == mark.time_us:
+                    raise self._obscured(setback, time_us, None)
             raise HistoryUnavailable(
                 f"The state at {time_us} microseconds since 1970 is no longer kept; the oldest is that at position "
                 f"{mark.position}.",
                 horizon=self.horizon,
                 hint="The setting `history` says how much of the past is kept.",
             )
-        found = min(mark.position, self._present().position)
-        for entry in self._records.entries(mark.position, self._present().position):
+        found, after_us, newest = mark, 0, self._present().position
+        for entry in self._records.entries(mark.position, newest):
             if entry.time_us > time_us:
+                after_us = entry.time_us
                 break
-            found = entry.position
-        return found
+            found = entry
+        return Mark(min(found.position, newest), found.transaction, found.time_us), after_us
 
     def commit_at(self, position: int) -> Commit | None:
         """Return the commit at a log position, or None if none is retained there."""
@@ -275,7 +331,7 @@ class History:
         """Build a request table from the log's latest commits, or an empty one if these cannot be read."""
         newest = self._present().position
         with suppress(HistoryUnavailable, CorruptionError):
-            table = RequestTable(self.position_at(time_us))
+            table = RequestTable(self._around(time_us)[0].position)
             for entry in self._records.entries(table.floor, newest):
                 if (origin := entry.origin()) and origin.request is not None:
                     table.add(origin.request, entry.position)
@@ -347,6 +403,8 @@ class History:
         if position > self._present().position or not self._comparing.acquire(blocking=False):
             return False  # never wait, since the other statement may be paused
         try:
+            if self.setbacks():
+                self.position_at(time_us)  # raises if the time is obscured
             return self._last_changes.is_unchanged(watched, time_us, position)
         except HistoryUnavailable:
             return False

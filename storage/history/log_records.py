@@ -272,6 +272,7 @@ class LogRecords:
 
 
 def forgotten(after: int, horizon: int) -> HistoryUnavailable:
+    """Return the error for changes that are no longer kept."""
     return HistoryUnavailable(
         f"Changes after position {after} are no longer kept; the oldest are those after {horizon}.",
         horizon=horizon,

@@ -45,7 +45,6 @@ class MemoryRecords:
         self._lock = threading.Lock()
         self._start = Mark(start, start, 0)
         """The last transaction before the retained entries."""
-        self._last_us = 0
 
     @property
     def horizon(self) -> int:
@@ -61,15 +60,14 @@ class MemoryRecords:
         if changeset.size <= ENCODED_ELEMENTS_MAX:
             payload = encode(changeset)
             size = ENTRY_BYTES + len(payload)
-            entry = Entry.of(position, transaction, max(time_us, self._last_us), payload)
+            entry = Entry.of(position, transaction, time_us, payload)
         else:
             size = ENTRY_BYTES + _bytes_of(changeset)
             origin = encode_origin(changeset.origin)
             size += len(origin)
-            entry = Entry(position, transaction, max(time_us, self._last_us), replace(changeset, origin=None), origin)
+            entry = Entry(position, transaction, time_us, replace(changeset, origin=None), origin)
         with self._lock:
             self._entries.append((entry, size))
-            self._last_us = entry.time_us
             self._bytes += size
             while self._bytes > self._bytes_max:
                 gone, size = self._entries.popleft()
