@@ -80,6 +80,9 @@ QUERY_MEMORY_BYTES: Final = 4 << 30
 EMBEDDED_TEXTS_MAX: Final = 8_000  # less than a write takes in one step, so it fails before the model works in vain
 """Maximum distinct texts for ``ai.embedding`` in one statement, or in one batch of IN TRANSACTIONS."""
 
+EMBEDDED_KEPT_BYTES: Final = 64 << 20
+"""Vectors of ``ai.embedding`` that a database keeps, so that a repeated statement does not pay for them again."""
+
 PROJECTIONS_BYTES: Final = 4 << 30
 """Maximum bytes that the projections of the graph algorithms keep in one database."""
 

@@ -55,3 +55,12 @@ def run_retried(
             turn = error.turn if isinstance(error, WriteConflict) else None
         clock.sleep(int(random.random() * min(PAUSE_FIRST_NS << (attempt - 1), PAUSE_MAX_NS)))
     raise ConfigurationError("attempts must be at least 1.")
+
+
+def service_pause_seconds(failures: int, asked_seconds: float, first_seconds: float, seconds_max: float) -> float:
+    """Return the pause after ``failures`` requests in a row: it doubles, and is at least what the service asked for.
+
+    >>> [service_pause_seconds(failures, 3, 1, 10) for failures in range(1, 6)]
+    [3, 3, 4, 8, 10]
+    """
+    return max(asked_seconds, min(first_seconds * 2 ** min(failures - 1, 32), seconds_max))

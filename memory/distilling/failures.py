@@ -8,6 +8,9 @@ from memoradb.core.errors import ConfigurationError
 class NoAnswer(ConfigurationError):
     """The model has failed, perhaps because of the prompt."""
 
+    retry_seconds: float = 0
+    """The wait that its server has asked for."""
+
 
 class TooLong(NoAnswer):
     """The prompt does not fit into the model's context."""

@@ -20,7 +20,7 @@ import msgspec
 
 from memoradb.core import model_marks
 
-from ..model_server import ModelServer
+from ..model_server import ModelServer, Response
 from .assistants import ask_without_tools
 from .commands import Runner
 from .failures import NoAnswer, TooLong, Unavailable
@@ -108,18 +108,14 @@ class Chat:
         self._takes_schema = True
 
     def __call__(self, prompt: Prompt) -> Answer:
-        status, body = self._post(prompt, self._takes_schema)
-        if self._takes_schema and status in (400, 422) and not _TOO_LONG.search(body):
-            status, body = self._post(prompt, with_schema=False)
-            self._takes_schema = status != 200
-        if status != 200 or body.lstrip().startswith("<"):
-            kind = Unavailable if status in (401, 402, 403, 404, 429, 503) else NoAnswer
-            is_long = kind is NoAnswer and status != 200 and (status == 413 or _TOO_LONG.search(body))
-            raise (TooLong if is_long else kind)(
-                f"The model at {self._server.url} {self._server.refusal(status, body)}"
-            )
+        response = self._post(prompt, self._takes_schema)
+        if self._takes_schema and response.status in (400, 422) and not _TOO_LONG.search(response.start):
+            response = self._post(prompt, with_schema=False)
+            self._takes_schema = response.status != 200
+        if response.status != 200 or response.is_page:
+            raise self._refusal(response)
         try:
-            found = msgspec.json.decode(body, type=_Completion)
+            found = msgspec.json.decode(response.body.decode(errors="replace"), type=_Completion)
         except (msgspec.DecodeError, RecursionError) as error:
             raise self._error(NoAnswer, f"did not answer with a chat completion: {error}") from None
         text = "".join(choice.message.text for choice in found.choices[:1])[:ANSWER_BYTES_MAX]
@@ -127,19 +123,28 @@ class Chat:
             return Answer(text, used.prompt_tokens, used.completion_tokens)
         return _estimated(prompt, text)
 
-    def _post(self, prompt: Prompt, with_schema: bool) -> tuple[int, str]:
+    def _post(self, prompt: Prompt, with_schema: bool) -> Response:
         messages = [{"role": "system", "content": prompt.instructions}, {"role": "user", "content": prompt.data}]
         request: dict[str, Any] = {"model": self._model, "messages": messages}
         if with_schema:
             form = {"name": "answer", "schema": prompt.schema}
             request["response_format"] = {"type": "json_schema", "json_schema": form}
         try:
-            status, body, _ = self._server.post("chat/completions", request, TIMEOUT_SECONDS)
+            return self._server.post("chat/completions", request, TIMEOUT_SECONDS)
         except URLError as error:  # raised only until the request is sent
             raise self._error(Unavailable, f"cannot be reached: {error.reason}") from None
         except (OSError, HTTPException) as error:
             raise self._error(NoAnswer, f"did not answer: {error}") from None
-        return status, body.decode(errors="replace")
+
+    def _refusal(self, response: Response) -> NoAnswer:
+        kind, status = NoAnswer, response.status
+        if response.is_busy or response.is_out_of_credit or status in (401, 403, 404):
+            kind = Unavailable
+        elif status == 413 or (status != 200 and _TOO_LONG.search(response.start)):
+            kind = TooLong
+        error = kind(f"The model at {self._server.url} {self._server.refusal(response)}")
+        error.retry_seconds = response.retry_seconds
+        return error
 
     def _error(self, kind: type[NoAnswer], what: str) -> NoAnswer:
         return kind(f"The model at {self._server.url} {self._server.quoted(what)}")

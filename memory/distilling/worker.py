@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 from memoradb.core.caller import Caller
 from memoradb.core.errors import ArgumentError, ConsensusError, ConstraintError, DatabaseClosed, MemoraDBError
 from memoradb.core.origin import Origin
+from memoradb.core.retry import service_pause_seconds
 from memoradb.memql.options import Options
 from memoradb.memql.procedures.registry import make_procedure
 
@@ -219,7 +220,8 @@ class Distiller:
             self._write(show)
         self._outages += 1
         self._has_failed = isinstance(error, NoAnswer)
-        return min(LOOK_SECONDS / 4 * 2 ** min(self._outages, 16), PAUSE_SECONDS_MAX)
+        asked = min(error.retry_seconds, PAUSE_SECONDS_MAX) if isinstance(error, NoAnswer) else 0
+        return service_pause_seconds(self._outages, asked, LOOK_SECONDS / 2, PAUSE_SECONDS_MAX)
 
     def _read(self, work: Callable[..., T], *arguments: Any) -> T:
         with self._engine.context_of(_PROCEDURE, _OPTIONS) as context:

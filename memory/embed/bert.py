@@ -10,7 +10,8 @@ import atexit
 import json
 import math
 import threading
-from collections.abc import Sequence
+from bisect import bisect_left
+from collections.abc import Iterator, Sequence
 from itertools import accumulate, pairwise
 from pathlib import Path
 from typing import Any, Final, TypeAlias
@@ -18,6 +19,9 @@ from typing import Any, Final, TypeAlias
 import numpy as np
 from numpy.typing import NDArray
 from tokenizers import Tokenizer, Truncation
+
+from .embedder import Embedded
+from .patience import Patience
 
 Matrix: TypeAlias = NDArray[np.float32]
 
@@ -67,12 +71,26 @@ class Bert:
 
     def __call__(self, texts: Sequence[str]) -> list[Matrix]:
         """Return a vector for each text, not normalised."""
-        ids = [self._tokenizer.encode(text.lower() if self._lowers else text).ids for text in texts]
+        ids = list(map(self._ids, texts))
         vectors: list[Matrix] = []
         for start in range(0, len(ids), _TEXTS):
             with _passes:
                 vectors += self._forward(ids[start : start + _TEXTS])
         return vectors
+
+    def read(self, texts: list[str], patience: Patience) -> Iterator[Embedded]:
+        """Yield the vectors, with the characters that fit into the model's tokens."""
+        yield Embedded(self(texts), list(map(self._characters_read, texts)))
+
+    def _characters_read(self, text: str) -> int:
+        ids = self._ids(text)
+        if ids == self._ids(text, truncation=None):
+            return len(text)
+        # The tokenizer gives no offsets, so find the start of the text that has the same tokens.
+        return bisect_left(range(len(text) - 1), True, key=lambda length: self._ids(text[:length]) == ids)
+
+    def _ids(self, text: str, **options: Any) -> list[int]:
+        return self._tokenizer.encode(text.lower() if self._lowers else text, **options).ids
 
     def _forward(self, ids: Sequence[Any]) -> list[Matrix]:
         texts = [slice(*ends) for ends in pairwise(accumulate(map(len, ids), initial=0))]

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Sequence
 from contextlib import suppress
 from inspect import iscoroutinefunction
-from typing import Any, Final, Protocol, TypeAlias, runtime_checkable
+from typing import Any, Final, NamedTuple, Protocol, TypeAlias, runtime_checkable
 
 import numpy as np
 from numpy.typing import NDArray
@@ -18,7 +18,26 @@ TEXT_MAX: Final = 4_000
 
 
 class Outage(ConfigurationError):
-    """An embedder fails for a reason that is known not to be the text, such as a rate limit."""
+    """An embedder fails for a reason that is known not to be the text, such as a rate limit.
+
+    Attributes:
+        is_passing: the same request may succeed later.
+        is_busy: the service itself says so, which is worth a long wait.
+        retry_seconds: the wait that it asks for.
+    """
+
+    def __init__(
+        self, message: str, *, is_passing: bool = False, is_busy: bool = False, retry_seconds: float = 0
+    ) -> None:
+        super().__init__(message)
+        self.is_passing, self.is_busy, self.retry_seconds = is_passing, is_busy, retry_seconds
+
+
+class Embedded(NamedTuple):
+    """The vectors of some consecutive texts, and how many characters of each the model has read."""
+
+    vectors: Any
+    characters: list[int]
 
 
 @runtime_checkable
@@ -64,7 +83,12 @@ class FunctionEmbedder:
         """
         found = checked_vectors(self._function, texts, self.name)
         self._dimensions = found.shape[1]
-        return found / np.maximum(np.linalg.norm(found, axis=1, keepdims=True), np.finfo(np.float32).tiny)
+        return normalised(found)
+
+
+def normalised(found: NDArray[np.float32]) -> NDArray[np.float32]:
+    """Scale each row to unit length; zeros stay."""
+    return found / np.maximum(np.linalg.norm(found, axis=1, keepdims=True), np.finfo(np.float32).tiny)
 
 
 def vectors_of(embed: EmbeddingFunction, texts: Iterable[str]) -> NDArray[np.float32]:
@@ -74,8 +98,12 @@ def vectors_of(embed: EmbeddingFunction, texts: Iterable[str]) -> NDArray[np.flo
 
 def checked_vectors(embed: EmbeddingFunction, texts: Collection[str], name: str) -> NDArray[np.float32]:
     """Call an embedder, and return a matrix with a storable vector for each text, or raise ``ArgumentError``."""
-    found = vectors_of(embed, texts)
-    if found.ndim != 2 or len(found) != len(texts) or not found.shape[1] or not np.isfinite(found).all():
+    return checked(vectors_of(embed, texts), len(texts), name)
+
+
+def checked(found: NDArray[np.float32], count: int, name: str) -> NDArray[np.float32]:
+    """Return an embedder's answer, or raise ``ArgumentError`` unless it has a storable vector for each text."""
+    if found.ndim != 2 or len(found) != count or not found.shape[1] or not np.isfinite(found).all():
         raise ArgumentError(f"The embedder `{name}` has to return a vector of numbers for each text.")
     if found.shape[1] > VECTOR_DIMENSIONS_MAX:
         raise ArgumentError(f"A vector has 1 to {VECTOR_DIMENSIONS_MAX} dimensions, not {found.shape[1]}.")

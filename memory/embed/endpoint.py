@@ -6,6 +6,8 @@ followed. So a downloaded store cannot send the key elsewhere.
 
 from __future__ import annotations
 
+import re
+from collections.abc import Iterator
 from http.client import HTTPException
 from time import sleep
 from typing import Final
@@ -15,12 +17,13 @@ import msgspec
 from memoradb.core.errors import ConfigurationError
 
 from ..model_server import ModelServer, Response
-from .embedder import Outage
+from .embedder import Embedded, Outage
+from .patience import ATTEMPTS, BriefPatience, Patience
 
 TIMEOUT_SECONDS: Final = 60.0
-ATTEMPTS: Final = 3
 _SHORT_TEXT: Final = 256
 """Characters that fit into any model."""
+_TOO_LARGE: Final = re.compile(r"context.{0,12}(?:length|size|window)|too (?:large|many tokens)", re.IGNORECASE)
 
 
 class _Item(msgspec.Struct):
@@ -41,50 +44,89 @@ class Endpoint:
         """Whether the server has failed on some texts only, as llama.cpp does with status 500 on long ones."""
 
     def __call__(self, texts: list[str]) -> list[list[float]]:
-        """Return a vector for each text. A batch or text that is refused, perhaps for its size, is halved."""
-        status, body = self._retried(texts)
-        is_refused = status in (400, 413, 422)
-        if status >= 500 and self._is_up():
-            is_refused = self._fails_on_texts = True
-        if is_refused:
-            if half := len(texts) // 2:
-                return self(texts[:half]) + self(texts[half:])
-            if len(texts[0]) > _SHORT_TEXT:
-                return self([texts[0][: len(texts[0]) // 2]])
-        if status != 200:
-            raise self._error(self._server.refusal(status, body.decode(errors="replace")), is_outage=not is_refused)
+        """Return a vector for each text."""
+        return [vector for part in self.read(texts, BriefPatience(sleep)) for vector in part.vectors]
+
+    def read(self, texts: list[str], patience: Patience) -> Iterator[Embedded]:
+        """Yield the vectors as they arrive. A batch or text that is refused, perhaps for its size, is halved."""
+        response = self._retried(texts, patience)
+        if response.status == 200:
+            yield Embedded(self._vectors(response, texts), list(map(len, texts)))
+        elif half := len(texts) // 2:
+            yield from self.read(texts[:half], patience)
+            yield from self.read(texts[half:], patience)
+        elif len(texts[0]) > _SHORT_TEXT:
+            yield from self.read([texts[0][: len(texts[0]) // 2]], patience)
+        else:
+            raise ConfigurationError(self._about(self._server.refusal(response)))
+
+    def _vectors(self, response: Response, texts: list[str]) -> list[list[float]]:
         try:
-            items = msgspec.json.decode(body, type=_Answer).data
+            items = msgspec.json.decode(response.body, type=_Answer).data
         except msgspec.DecodeError as error:
             raise self._error(f"did not answer with embeddings: {error}") from None
         if len(items) != len(texts) or len({len(item.embedding) for item in items}) != 1:
             raise self._error("did not answer with a vector of the same length for each text.")
         return [item.embedding for item in sorted(items, key=lambda item: item.index)]
 
-    def _retried(self, texts: list[str], attempt: int = 1) -> tuple[int, bytes]:
-        after = None
-        try:
-            status, body, after = self._post(texts)
-            if attempt == ATTEMPTS or (status < 500 and status not in (408, 429)):
-                return status, body
-            if status >= 500 and self._fails_on_texts and self._is_up():
-                return self._retried(texts, attempt + 1)  # a pause for each half would add up to minutes
-        except (OSError, HTTPException) as error:
-            if attempt == ATTEMPTS:
-                raise self._error(f"did not answer: {getattr(error, 'reason', error)}") from None
-        sleep(0.5 * attempt if after is None else min(after, TIMEOUT_SECONDS))
-        return self._retried(texts, attempt + 1)
+    def _retried(self, texts: list[str], patience: Patience) -> Response:
+        """Return the answer, or a refusal that the texts have caused. Raise ``Outage`` for any other failure."""
+        failures = 0
+        while True:
+            try:
+                return self._attempt(texts, failures)
+            except Outage as outage:
+                if not outage.is_passing:
+                    raise
+                failures += 1
+                patience.wait(outage, failures)
 
-    def _is_up(self) -> bool:
-        """Return whether the server embeds a short text."""
-        try:
-            return self._post(["text"])[0] == 200
-        except (OSError, HTTPException):
-            return False
+    def _attempt(self, texts: list[str], failures: int) -> Response:
+        """Send the texts, and find out whether a failure is theirs.
+
+        Unless the server names their size, they must fail again right after a short text has succeeded. A single text
+        must do so several times, because it would be cut.
+        """
+        response = self._post(texts)
+        for _ in range(ATTEMPTS if len(texts) == 1 else 1):
+            if response.status == 200 or _names_size(response):
+                return response
+            if response.is_passing and failures + 1 < ATTEMPTS and not self._fails_on_texts:
+                raise self._outage(response)
+            if (probe := self._post(["text"])).status != 200:
+                raise self._outage(probe)
+            response = self._post(texts)
+        self._fails_on_texts |= response.is_passing  # a pause for each half would add up to minutes
+        return response
 
     def _post(self, texts: list[str]) -> Response:
-        return self._server.post("embeddings", {"model": self._model, "input": texts}, TIMEOUT_SECONDS)
+        """Send one request. Raise ``Outage`` for a failure that the texts cannot have caused."""
+        try:
+            response = self._server.post("embeddings", {"model": self._model, "input": texts}, TIMEOUT_SECONDS)
+        except (OSError, HTTPException) as error:
+            reason = self._server.quoted(str(getattr(error, "reason", error)))
+            raise Outage(self._about(f"did not answer: {reason}"), is_passing=True) from None
+        status = response.status
+        if status == 200 and not response.is_page:
+            return response
+        if status in (400, 413, 422) or (status >= 500 and not response.is_busy):
+            return response
+        if status == 429 and len(texts) > 1 and "too large" in response.start:  # it exceeds a whole period's allowance
+            return response
+        raise self._outage(response)
 
-    def _error(self, what: str, is_outage: bool = False) -> ConfigurationError:
-        kind = Outage if is_outage else ConfigurationError
-        return kind(f"The embedder at {self._server.url} {self._server.quoted(what)}")
+    def _outage(self, response: Response) -> Outage:
+        # A proxy's page with status 503 means that the service behind it is down, rather than busy.
+        is_busy = response.is_busy and (response.status == 429 or not response.is_page)
+        message = self._about(self._server.refusal(response))
+        return Outage(message, is_passing=response.is_passing, is_busy=is_busy, retry_seconds=response.retry_seconds)
+
+    def _error(self, what: str) -> ConfigurationError:
+        return ConfigurationError(self._about(self._server.quoted(what)))
+
+    def _about(self, what: str) -> str:
+        return f"The embedder at {self._server.url} {what}"
+
+
+def _names_size(response: Response) -> bool:
+    return response.status == 413 or bool(_TOO_LARGE.search(response.start))

@@ -9,10 +9,10 @@ from __future__ import annotations
 import hashlib
 import os
 import threading
-from collections.abc import Generator, Sequence
+from collections.abc import Generator, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, Protocol, runtime_checkable
 from weakref import WeakValueDictionary
 
 import numpy as np
@@ -23,13 +23,21 @@ from memoradb.core.errors import ConfigurationError
 from memoradb.core.extras import extra_hint
 
 from .choice import Choice
-from .embedder import EmbeddingFunction, FunctionEmbedder, checked_vectors
+from .embedder import Embedded, EmbeddingFunction, FunctionEmbedder, checked, checked_vectors, normalised
+from .patience import Patience
 from .scale import SAMPLES
 
 CACHED_TEXTS: Final = 512
 """Number of recent texts whose vectors are kept."""
 BACKGROUND_MAX: Final = 2
 """Databases that embed memories with one local model at once, so that questions need not queue behind all of them."""
+
+
+@runtime_checkable
+class _Reader(Protocol):
+    """An embedding function that may cut texts, and reports how much it has read."""
+
+    def read(self, texts: list[str], patience: Patience) -> Iterator[Embedded]: ...
 
 
 class _Runner:
@@ -45,9 +53,19 @@ class _Runner:
             for prefix in (choice.question_prefix, choice.memory_prefix):
                 self._samples |= dict.fromkeys(prefix + text for text in SAMPLES)
 
-    def __call__(self, texts: list[str]) -> Any:
+    def _model(self) -> EmbeddingFunction:
         with self._loading:
-            model = self.loaded = self.loaded or _load(self._choice)
+            self.loaded = self.loaded or _load(self._choice)
+            return self.loaded
+
+    def read(self, texts: list[str], patience: Patience) -> Iterator[Embedded]:
+        if isinstance(model := self._model(), _Reader):
+            yield from model.read(texts, patience)
+        else:
+            yield Embedded(model(texts), list(map(len, texts)))
+
+    def __call__(self, texts: list[str]) -> Any:
+        model = self._model()
         if not all(text in self._samples for text in texts):
             return model(texts)
         if new := [text for text in texts if self._samples[text] is None]:
@@ -76,6 +94,7 @@ class Model(FunctionEmbedder):
         """Whether the last call of the model has failed."""
         self._runner: _Runner | None = None
         self._recent: dict[str, Any] = {}
+        self._erasures = 0
 
     @property
     def is_loaded(self) -> bool:
@@ -93,6 +112,20 @@ class Model(FunctionEmbedder):
         """Return unit vectors for questions, which some models treat differently."""
         return super().embed_many([self._choice.question_prefix + text for text in texts])
 
+    def read(self, texts: list[str], are_questions: bool, patience: Patience) -> Iterator[Embedded]:
+        """Yield the unit vectors of the texts as they arrive, in order, and keep none."""
+        prefix = self._choice.question_prefix if are_questions else self._choice.memory_prefix
+        with self._watched():
+            for part in self._held_runner().read([_without_surrogates(prefix + text) for text in texts], patience):
+                vectors = checked(np.asarray(part.vectors, np.float32), len(part.characters), self.name)
+                self._dimensions = vectors.shape[1]
+                yield Embedded(normalised(vectors), [max(0, count - len(prefix)) for count in part.characters])
+
+    def forget(self) -> None:
+        """Drop the recent texts and their vectors, after an erasure."""
+        self._erasures += 1
+        self._recent = {}
+
     def unload(self) -> None:
         """Free the model's memory until its next use, unless others use it."""
         self._runner, self._recent, self.is_failing = None, {}, False
@@ -101,22 +134,32 @@ class Model(FunctionEmbedder):
         runner = self._runner = self._runner or _runner_of(self._choice)
         return runner
 
+    @contextmanager
+    def _watched(self) -> Generator[None]:
+        try:
+            yield
+        except Exception:
+            self.is_failing = True
+            raise
+        self.is_failing = False
+
     def _cached(self, texts: list[str]) -> list[Any]:
-        known = self._recent
+        erasures, known = self._erasures, self._recent
         if new := [text for text in dict.fromkeys(texts) if text not in known]:
-            without_surrogates = [text.encode(errors="replace").decode() for text in new]
-            try:
-                vectors = checked_vectors(self._held_runner(), without_surrogates, self.name)
-            except Exception:
-                self.is_failing = True
-                raise
-            self.is_failing = False
+            with self._watched():
+                vectors = checked_vectors(self._held_runner(), list(map(_without_surrogates, new)), self.name)
             if known and len(next(iter(known.values()))) != vectors.shape[1]:  # another model has taken the name
                 self._recent = {}
                 return self._cached(texts)
             known = known | dict(zip(new, vectors, strict=True))
             self._recent = dict(list(known.items())[-CACHED_TEXTS:])
+            if erasures != self._erasures:  # one came while the model worked
+                self._recent = {}
         return [known[text] for text in texts]
+
+
+def _without_surrogates(text: str) -> str:
+    return text.encode(errors="replace").decode()
 
 
 def pinned(choice: Choice) -> Choice:

@@ -2,21 +2,24 @@
 
 The model runs in another thread, so that a statement can be stopped while it waits. A statement keeps its vectors until
 it ends or commits a batch. If a conflict makes it run again, it asks the model only for the texts that have changed.
+The database also keeps the latest vectors until the next erasure, so that repeating a failed statement makes progress.
 """
 
 from __future__ import annotations
 
+import hashlib
 import threading
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Hashable, Iterator, Sequence
 from concurrent.futures import Future, wait
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
 
 import numpy as np
 from numpy.typing import NDArray
 
 from memoradb.core import limits
 from memoradb.core.allocation import counted, require
+from memoradb.core.cache import Cache, LruPolicy
 from memoradb.core.columns import Column, ConstantColumn, ListColumn, take_or_null
 from memoradb.core.errors import ArgumentError, ConfigurationError, LimitError, MemoraDBError, TypeMismatch
 from memoradb.core.semantics import type_name
@@ -25,8 +28,9 @@ from memoradb.core.vector_columns import float_lists
 from memoradb.memql.notifications import NotificationKind
 
 from .choice import WANTED, Chosen
-from .embedder import TEXT_MAX, Embedder, checked_vectors
+from .embedder import TEXT_MAX, Embedded, Embedder, Outage, checked_vectors
 from .models import Model
+from .patience import Patience, StatementPatience
 from .questions import RUNNING_MAX
 from .upkeep import BATCH
 
@@ -36,17 +40,39 @@ if TYPE_CHECKING:
 PURPOSES: Final = ("document", "question")
 CHECK_SECONDS: Final = 0.01
 """Interval between the cancellation checks of a statement that waits for the model."""
+TRANSIENT_CODE: Final = "Neo.TransientError.General.EmbedderUnavailable"
 
 _Request: TypeAlias = tuple[str, str]
 """A text and its purpose."""
 
 
+class _Vector(NamedTuple):
+    numbers: NDArray[np.float32]
+    characters: int
+    """How much of its text the model has read."""
+
+
 @dataclass(slots=True)
-class _Embedded:
+class _Progress:
     """The model that a statement began with, and the vectors that it has got."""
 
     embedder: Embedder
-    vectors: dict[_Request, NDArray[np.float32]] = field(default_factory=dict)
+    spaces: Hashable
+    """The caller's rights. A quick answer must not reveal what callers with other rights have embedded."""
+    kept: Cache[Hashable, _Vector]
+    """The database's cache. An erasure replaces that, so a statement that began earlier cannot refill it."""
+    vectors: dict[_Request, _Vector] = field(default_factory=dict)
+
+    def key(self, text: str, purpose: str) -> Hashable:
+        return id(self.embedder), self.spaces, purpose, hashlib.sha256(text.encode(errors="replace")).digest()
+
+    def keep(self, text: str, purpose: str, vector: _Vector) -> None:
+        # A short vector counts as more, since a repeat cannot use more vectors than a statement may embed.
+        size_bytes = max(vector.numbers.nbytes, limits.EMBEDDED_KEPT_BYTES // limits.EMBEDDED_TEXTS_MAX)
+        self.kept.put(self.key(text, purpose), vector, size_bytes)
+
+    def add(self, vectors: dict[_Request, _Vector]) -> None:
+        counted(self.vectors, sum(vector.numbers.nbytes for vector in vectors.values())).update(vectors)
 
 
 class StatementEmbedder:
@@ -58,6 +84,7 @@ class StatementEmbedder:
         """The length of each model's first vectors, by its name."""
         self._running = threading.Semaphore(RUNNING_MAX)
         """Bounds the threads that stopped statements leave behind with a hanging model."""
+        self._kept: Cache[Hashable, _Vector] = Cache(LruPolicy(limits.EMBEDDED_KEPT_BYTES))
 
     def column(self, context: Context, texts: Column, purposes: Column | None = None) -> Column:
         """Return the vector of each text as a list, or null if the text is null or blank."""
@@ -69,33 +96,45 @@ class StatementEmbedder:
         return self._lists(context, texts.values(), purposes.values())
 
     def _lists(self, context: Context, texts: Sequence[Value], purposes: Sequence[Value]) -> Column:
-        requests = [_request(context, text, purpose) for text, purpose in zip(texts, purposes, strict=True)]
+        requests = [_request(text, purpose) for text, purpose in zip(texts, purposes, strict=True)]
         distinct = [request for request in dict.fromkeys(requests) if request is not None]
         if not distinct:
             return ConstantColumn(None, len(requests))
         vectors = self._vectors(context, distinct)
-        require(2 * len(vectors) * vectors[0].nbytes)  # the matrix, and the column's copy
-        matrix = np.stack(vectors)
+        _notify_of_cut(context, texts, requests, vectors)
+        require(2 * len(distinct) * vectors[distinct[0]].numbers.nbytes)  # the matrix, and the column's copy
+        matrix = np.stack([vectors[request].numbers for request in distinct])
         rows = {request: row for row, request in enumerate(distinct)}
         positions = np.array([-1 if request is None else rows[request] for request in requests], np.int64)
         return context.plain(take_or_null(float_lists(matrix) or ListColumn(matrix.tolist()), positions))
 
-    def _vectors(self, context: Context, requests: list[_Request]) -> list[NDArray[np.float32]]:
+    def _vectors(self, context: Context, requests: list[_Request]) -> dict[_Request, _Vector]:
+        """Return all the statement's vectors, which now include those of ``requests``."""
         assert context.engine is not None, "the statement was run by a query engine"
-        embedded = context.engine.kept_for_restart(self, lambda: _Embedded(self._embedder(context)))
-        known = embedded.vectors
+        progress = context.engine.kept_for_restart(self, lambda: self._begin(context))
+        known = progress.vectors
         new = [request for request in requests if request not in known]
         _check_count(len(known) + len(new))
+        # All are looked up first, because new vectors evict kept ones.
+        kept = {request: progress.kept.get(progress.key(*request)) for request in new}
+        progress.add({request: vector for request, vector in kept.items() if vector is not None})
         for purpose in PURPOSES:
-            texts = [text for text, its_purpose in new if its_purpose == purpose]
+            texts = [text for text, its_purpose in new if its_purpose == purpose and (text, purpose) not in known]
             for start in range(0, len(texts), BATCH):
-                batch = texts[start : start + BATCH]
                 context.engine.before_outside_call()
-                matrix = self._ask(context, embedded.embedder, batch, purpose)
-                self._check_length(embedded.embedder.name, matrix.shape[1])
-                for text, vector in zip(batch, counted(matrix, matrix.nbytes), strict=True):
-                    known[text, purpose] = vector
-        return [known[request] for request in requests]
+                progress.add(self._ask(context, progress, texts[start : start + BATCH], purpose))
+        return known
+
+    def _begin(self, context: Context) -> _Progress:
+        embedder = self._embedder(context)
+        assert context.past is not None, "the statement was run by a query engine"
+        if self._forget not in (listeners := context.past.purger.listeners):
+            listeners.append(self._forget)
+        return _Progress(embedder, context.view.spaces, self._kept)
+
+    def _forget(self) -> None:
+        kept, self._kept = self._kept, Cache(LruPolicy(limits.EMBEDDED_KEPT_BYTES))
+        kept.clear()
 
     def _embedder(self, context: Context) -> Embedder:
         """Return the model that was chosen last. Unlike recall, it does not wait until all memories are embedded."""
@@ -109,23 +148,21 @@ class StatementEmbedder:
         elif imposed.has_worked:  # a new database may not have committed that choice yet
             upkeep = None if imposed.record is None else source.start(imposed.record)
         else:
-            raise _failure(context, imposed.error or "The server is still loading it.")
+            raise _failure(context, ConfigurationError(imposed.error or "The server is still loading it."))
         if upkeep is None:
             raise _no_model()
         if dimensions := upkeep.recorded_dimensions:
             self._dimensions[upkeep.model.name] = dimensions
         return upkeep.model
 
-    def _ask(self, context: Context, embedder: Embedder, texts: list[str], purpose: str) -> NDArray[np.float32]:
+    def _ask(self, context: Context, progress: _Progress, texts: list[str], purpose: str) -> dict[_Request, _Vector]:
         """Call the model in a daemon thread, and wait until it answers or the statement is stopped."""
-        embed = embedder.embed_many
-        if purpose == "question" and isinstance(embedder, Model):
-            embed = embedder.embed_questions
-        answer: Future[NDArray[np.float32]] = Future()
+        patience = StatementPatience(context.clock, context.cancellation and context.cancellation.least_left_ms)
+        answer: Future[dict[_Request, _Vector]] = Future()
 
         def call() -> None:
             try:
-                answer.set_result(checked_vectors(embed, texts, embedder.name))
+                answer.set_result(self._embed(progress, texts, purpose, patience))
             except BaseException as error:  # third-party code may raise anything
                 answer.set_exception(error)
             finally:
@@ -133,10 +170,28 @@ class StatementEmbedder:
 
         _wait_until(context, lambda: self._running.acquire(timeout=CHECK_SECONDS))
         threading.Thread(target=call, name="memoradb-embedding", daemon=True).start()
-        _wait_until(context, lambda: bool(wait([answer], CHECK_SECONDS).done))
+        try:
+            _wait_until(context, lambda: bool(wait([answer], CHECK_SECONDS).done))
+        finally:
+            patience.is_abandoned = True
         if (error := answer.exception()) is not None:
-            raise _failure(context, error.message if isinstance(error, MemoraDBError) else repr(error)) from error
+            raise _failure(context, error) from error
         return answer.result()
+
+    def _embed(
+        self, progress: _Progress, texts: list[str], purpose: str, patience: StatementPatience
+    ) -> dict[_Request, _Vector]:
+        """Embed distinct texts. Each vector is kept on arrival, even if the statement has been stopped."""
+        found: dict[_Request, _Vector] = {}
+        for part in _read(progress.embedder, texts, purpose, patience):
+            self._check_length(progress.embedder.name, part.vectors.shape[1])
+            for text, numbers, characters in zip(texts[len(found) :], part.vectors, part.characters, strict=False):
+                found[text, purpose] = vector = _Vector(numbers.copy(), characters)  # a view would hold the matrix
+                progress.keep(text, purpose, vector)
+            if patience.is_abandoned:
+                break
+            patience.note_progress()
+        return found
 
     def _check_length(self, name: str, dimensions: int) -> None:
         """Refuse vectors that could not be compared with the stored ones, which an index would silently leave out."""
@@ -149,7 +204,24 @@ class StatementEmbedder:
             )
 
 
-def _request(context: Context, text: Value, purpose: Value) -> _Request | None:
+def _read(embedder: Embedder, texts: list[str], purpose: str, patience: Patience) -> Iterator[Embedded]:
+    if isinstance(embedder, Model):
+        yield from embedder.read(texts, purpose == "question", patience)
+    else:
+        yield Embedded(checked_vectors(embedder.embed_many, texts, embedder.name), list(map(len, texts)))
+
+
+def _notify_of_cut(
+    context: Context, texts: Sequence[Value], requests: list[_Request | None], vectors: dict[_Request, _Vector]
+) -> None:
+    for text, request in zip(texts, requests, strict=True):
+        if request is not None and (read := vectors[request].characters) < len(str(text).strip()):
+            description = f"ai.embedding() read only the first {read:,} characters of a text. Split it into chunks."
+            context.notify(NotificationKind.TEXT_TRUNCATED, description, is_likely_mistake=True)
+            return
+
+
+def _request(text: Value, purpose: Value) -> _Request | None:
     if text is None or purpose is None:
         return None
     if not isinstance(text, str):
@@ -157,9 +229,6 @@ def _request(context: Context, text: Value, purpose: Value) -> _Request | None:
     if purpose not in PURPOSES:
         raise ArgumentError("The second argument of ai.embedding() is 'document' or 'question'.")
     text = text.strip()
-    if len(text) > TEXT_MAX:
-        description = f"ai.embedding() read only the first {TEXT_MAX:,} characters of a text. Split it into chunks."
-        context.notify(NotificationKind.TEXT_TRUNCATED, description, is_likely_mistake=True)
     return (text[:TEXT_MAX], purpose) if text else None  # services refuse an empty text
 
 
@@ -189,7 +258,12 @@ def _no_model() -> ConfigurationError:
     )
 
 
-def _failure(context: Context, reason: str) -> ConfigurationError:
+def _failure(context: Context, error: BaseException) -> ConfigurationError:
+    reason, hint = (error.message, error.hint) if isinstance(error, MemoraDBError) else (repr(error), None)
     if context.caller.is_restricted:  # as in `memory.embedder`; the reason has the server's addresses and paths
-        reason = "The owner of the database can see why."
-    return ConfigurationError(f"The embedding model gave no vectors. {reason}")
+        reason, hint = "The owner of the database can see why.", None
+    message = f"The embedding model gave no vectors. {reason}"
+    if isinstance(error, Outage) and error.is_passing:  # the class is the one that released programs catch
+        hint = "Run the statement again later. While the database stays open, it reuses the vectors that have arrived."
+        return ConfigurationError(message, hint=hint, code=TRANSIENT_CODE)
+    return ConfigurationError(message, hint=hint)

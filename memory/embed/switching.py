@@ -32,6 +32,7 @@ class ChosenUpkeep(VectorUpkeep):
         choice = msgspec.json.decode(record, type=Choice)
         self._record, self.model = record, Model(choice)
         super().__init__(database, self.model)
+        database.storage.purger.listeners.append(self.model.forget)
         self._may_load, is_slow = may_load, not self.model.is_loaded
         self.questions = Questions(self.model, self.model.embed_questions, is_slow=is_slow, may_load=may_load)
         self._tidied: object = None

@@ -22,6 +22,7 @@ from pyroaring import BitMap64
 from memoradb.core.columns import BoolArray, ConstantColumn, IntArray
 from memoradb.core.errors import ConsensusError, DatabaseClosed, HistoryUnavailable, MemoraDBError, WriteConflict
 from memoradb.core.packed_vectors import VECTOR, Layout, Packed
+from memoradb.core.retry import service_pause_seconds
 from memoradb.core.vector_columns import VectorColumn, matrix_of, vector_column
 from memoradb.storage.view import Element, GraphView
 
@@ -163,7 +164,8 @@ class VectorUpkeep:
             logging.getLogger(__name__).warning("The embedder failed and will be retried: %r", error)
         self._failures += 1
         self._requeue(ids)
-        return min(2.0 ** min(self._failures - 1, 32), PAUSE_SECONDS_MAX)
+        asked = min(error.retry_seconds, PAUSE_SECONDS_MAX) if isinstance(error, Outage) else 0
+        return service_pause_seconds(self._failures, asked, 1.0, PAUSE_SECONDS_MAX)
 
     def _embed(self, texts: dict[int, str]) -> dict[int, Packed]:
         matrix = checked_vectors(self._embedder.embed_many, texts.values(), self._embedder.name)
