@@ -17,6 +17,10 @@ class Eager(Operator):
 
     input: Operator
 
+    @property
+    def row_expressions(self) -> tuple[()]:
+        return ()
+
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         held: list[Batch] = GradualList()
         rest: list[Place] = []

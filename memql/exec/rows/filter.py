@@ -94,6 +94,10 @@ class Filter(Operator):
     def column_use(self) -> ColumnUse:
         return ColumnUse.of(free_variables(self.predicate))
 
+    @property
+    def row_expressions(self) -> tuple[Expr, ...]:
+        return (self.predicate,)
+
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         untried = self.untried
         if self.attempt is not None:

@@ -21,6 +21,7 @@ from ...plan.expr import Expr
 from ...plan.printer import show
 from ..runtime.calls import Callee, Table
 from ..runtime.context import Context, batch_bytes
+from ..runtime.lookahead import Lookahead, LooksAhead, Step
 from ..runtime.operator import Frame, Operator
 from ..runtime.traversal import unweighted
 from ..runtime.turns import holds_elements, single_rows
@@ -43,7 +44,7 @@ def _latest(context: Context) -> Context:
     return latest
 
 
-class ProcedureCall(Operator):
+class ProcedureCall(LooksAhead):
     """Call a procedure for each input row and join its results to the row. Void procedures pass rows through.
 
     A procedure that ``writes`` may change what the arguments of later rows read. Each row's arguments are then
@@ -61,6 +62,7 @@ class ProcedureCall(Operator):
 
     def __post_init__(self) -> None:
         self._arguments = tuple(map(compile_expression, self.arguments))
+        self._lookahead = Lookahead.of(map(Step, self.arguments))
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         procedure = context.procedures.lookup(self.procedure)
@@ -121,6 +123,7 @@ class ProcedureCall(Operator):
         """Yield the input in pieces whose arguments can be evaluated together."""
         for batch in unweighted(context.batches(self.input, frame.whole()), context):
             if self.per_row or any(holds_elements(batch.columns[name]) for name in self.subjects):
+                self._lookahead.run(batch, context)
                 yield from single_rows(batch)
             else:
                 yield batch

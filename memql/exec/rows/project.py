@@ -38,6 +38,10 @@ class Project(Operator):
         reads = frozenset().union(*(free_variables(expr) for _, expr in self.items))
         return ColumnUse.of(reads, (name for name, expr in self.items if expr != Variable(name)))
 
+    @property
+    def row_expressions(self) -> tuple[Expr, ...]:
+        return tuple(expr for _, expr in self.items)
+
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         compiled, keep = self._compiled, self.keep
 

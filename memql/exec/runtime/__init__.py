@@ -13,5 +13,6 @@
 - ``materialise``, ``path_values``: conversion of slots into result values.
 - ``profile``: per-operator measurements.
 - ``turns``: which rows of a batch can be updated together.
+- ``lookahead``: external calls for a whole batch, before its rows are written one at a time.
 - ``write_log``: the rows whose SET items a speculative run defers.
 """

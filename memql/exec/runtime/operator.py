@@ -27,7 +27,7 @@ from msgspec.structs import force_setattr
 from memoradb.core.batch import Batch
 from memoradb.core.columns import BoolArray, IntArray
 
-from ...plan.expr import Subquery, subqueries_in
+from ...plan.expr import Expr, Subquery, subqueries_in
 
 if TYPE_CHECKING:
     from .context import Context
@@ -172,6 +172,11 @@ class Operator(Struct, eq=False, kw_only=True):
 
         Eager aggregation merges rows that differ only in other columns, so none may be missing.
         """
+        return None
+
+    @property
+    def row_expressions(self) -> tuple[Expr, ...] | None:
+        """Its expressions, if it only projects, filters or passes on rows, so that ``lookahead`` may run it twice."""
         return None
 
     @property

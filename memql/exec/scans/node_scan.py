@@ -28,6 +28,10 @@ class ArgumentScan(Operator):
     def makes_rows(self) -> bool:
         return False
 
+    @property
+    def row_expressions(self) -> tuple[()]:
+        return ()
+
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         if frame.n == 1:
             yield frame.argument

@@ -24,6 +24,7 @@ from ...plan.nodes import ApplyKind
 from ...plan.printer import show, show_variable
 from ..runtime.context import Context, batch_bytes
 from ..runtime.deferred_errors import prefixed
+from ..runtime.lookahead import Lookahead, inner_lookahead
 from ..runtime.operator import ColumnUse, Frame, Operator, argument_frame
 from ..runtime.traversal import unweighted
 from ..runtime.turns import holds_elements, single_rows
@@ -50,6 +51,11 @@ class Apply(Operator):
     independence: Independence | None = None
     must_fit: bool = True
     """Whether it is an error if the inner rows of a slice exceed the memory limit. Otherwise they are streamed."""
+    _lookahead: Lookahead = Lookahead()
+
+    def __post_init__(self) -> None:
+        if self.per_row or self.independence is not None:
+            self._lookahead = inner_lookahead(self.inner)
 
     @property
     def name(self) -> str:
@@ -67,6 +73,7 @@ class Apply(Operator):
         retried = (MemQLError,) if self.must_fit else (MemQLError, QueryMemoryExceeded)
         outer = context.batches(self.outer, frame.whole() if self.updating else frame)
         for batch in unweighted(outer, context) if self.updating else outer:
+            self._lookahead.run_inside(self.inner, batch, self.arguments, context)
             for piece in self._pieces(batch, slices):
                 if self.updating:
                     yield from _updated(self, piece, run_rows, context)
@@ -186,6 +193,10 @@ class Foreach(Operator):
     per_row: bool = True
     independence: Independence | None = None
     subjects: tuple[str, ...] = ()
+    _lookahead: Lookahead = Lookahead()
+
+    def __post_init__(self) -> None:
+        self._lookahead = inner_lookahead(self.inner)
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         source = compile_expression(self.source)
@@ -208,16 +219,23 @@ class Foreach(Operator):
         lists = batch.columns[self.variable].values()
         outer = batch.narrowed(frozenset(self.arguments) - {self.variable})
         ends, items, done = np.cumsum(list(map(len, lists))), chain.from_iterable(lists), 0
-        while some := list(islice(items, 1 if self.per_row else context.rows_max)):
+        count = 1 if self.per_row and not self._lookahead.is_needed(context) else context.rows_max
+        while some := list(islice(items, count)):
             if len(some) == batch.length == 1:
                 rows = outer.with_columns({self.variable: ListColumn(some)})
             else:
                 owners = ends.searchsorted(np.arange(done, done + len(some)), "right")
                 rows = outer.take(owners).with_columns({self.variable: context.lifted(some)})
             done += len(some)
-            for piece in (rows,) if self.independence is None else self.independence.pieces(rows):
+            self._lookahead.run_inside(self.inner, rows, self.arguments, context)
+            for piece in self._pieces(rows):
                 for _ in _updated(self, piece, run_rows, context):
                     pass
+
+    def _pieces(self, rows: Batch) -> Iterable[Batch]:
+        if self.per_row and rows.length > 1:
+            return single_rows(rows)
+        return (rows,) if self.independence is None else self.independence.pieces(rows)
 
     def describe(self) -> str:
         return f"{show_variable(self.variable)} IN {show(self.source)}" + ("  row by row" if self.per_row else "")

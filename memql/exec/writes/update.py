@@ -35,6 +35,7 @@ from ...plan.expr import Expr, Literal, MapOf, Variable
 from ...plan.nodes import NewNode, NewRelationship, SetLabelsItem, SetPropertiesItem, SetPropertyItem, UpdateItem
 from ...plan.printer import show, show_labels, show_variable
 from ..runtime.context import Context
+from ..runtime.lookahead import Lookahead, LooksAhead, Step, step_of
 from ..runtime.operator import Frame, Operator
 from ..runtime.traversal import element_slots, unweighted
 from ..runtime.turns import holds_elements, single_rows, turns
@@ -122,7 +123,7 @@ def end_slots(columns: Mapping[str, Column], name: str) -> IntArray:
     return slots
 
 
-class Create(Operator):
+class Create(LooksAhead):
     """Create nodes and relationships for each row. With ``per_row``, each row sees what earlier rows created."""
 
     input: Operator
@@ -133,11 +134,14 @@ class Create(Operator):
 
     def __post_init__(self) -> None:
         self._create = Creation(self.nodes, self.relationships)
+        elements = (*self.nodes, *self.relationships)
+        self._lookahead = Lookahead.of(Step(new.properties) for new in elements if new.properties is not None)
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         create = self._create
         for batch in in_pieces(context.batches(self.input, frame.whole()), context):
             if self.per_row and batch.length > 1:
+                self._lookahead.run(batch, context)
                 yield concat_batches([create(batch.slice(i, i + 1), context) for i in range(batch.length)])
             else:
                 yield create(batch, context)
@@ -316,7 +320,7 @@ def update_turns(batch: Batch, items: tuple[UpdateItem, ...], subjects: tuple[st
     return turns(batch, set(targets), read) if len(targets) == len(items) else single_rows(batch)
 
 
-class Update(Operator):
+class Update(LooksAhead):
     """Apply SET and REMOVE items.
 
     ``per_row`` forces row-by-row execution because a row may read or overwrite another row's writes. ``subjects`` names
@@ -331,12 +335,15 @@ class Update(Operator):
 
     def __post_init__(self) -> None:
         self._effects = compile_items(self.items)
+        self._lookahead = Lookahead.of(map(step_of, self.items))
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         for batch in in_pieces(context.batches(self.input, frame.whole()), context):
             if (log := log_of(self, context)) is not None:
                 log.record(batch)
             else:
+                if self.per_row or self.subjects:
+                    self._lookahead.run(batch, context)
                 for turn in single_rows(batch) if self.per_row else update_turns(batch, self.items, self.subjects):
                     apply_items(turn, self._effects, context)
             yield batch

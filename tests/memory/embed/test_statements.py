@@ -1,6 +1,7 @@
 """``ai.embedding``: any text through the database's model."""
 
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import numpy as np
@@ -75,6 +76,43 @@ def choose(folder, service, *options):
 def test_texts_go_to_the_model_in_batches(db, model, statement):
     db.execute(statement)
     assert embedded(db) == 70 and list(map(len, model.batches)) == [32, 32, 6]
+
+
+@pytest.mark.parametrize(
+    "write",
+    [
+        "CALL db.create.setNodeVectorProperty(c, 'e', ai.embedding(c.text))",
+        "WITH c, c.text AS t WHERE t <> '' CALL db.create.setNodeVectorProperty(c, 'e', ai.embedding(t))",
+        "SET c.e = coalesce(c.e, ai.embedding(c.text))",
+        "SET c.n = c.n + 1, c.e = CASE WHEN c.e IS NULL THEN ai.embedding(c.text) ELSE c.e END",
+        "SET c += {e: coalesce(c.e, ai.embedding(c.text))}",
+    ],
+)
+def test_a_write_that_runs_row_by_row_sends_batches_too(model, write):
+    forms = [write, f"CALL (c) {{ {write} }}", f"CALL (c) {{ {write} }} IN TRANSACTIONS"]
+    if write.startswith("SET"):
+        forms.append(f"WITH collect(c) AS chunks FOREACH (c IN chunks | {write})")
+    for form in forms:
+        model.batches.clear()
+        with memoradb.open(None, embedder=model) as db:
+            db.execute("UNWIND range(1, 70) AS n CREATE (:Chunk {n: n, text: toString(n)})")
+            db.execute(f"MATCH (c:Chunk) {form}")
+            assert (embedded(db), list(map(len, model.batches))) == (70, [32, 32, 6]), form
+
+
+@pytest.mark.parametrize(
+    ("items", "sent"),
+    [
+        ("c.e = coalesce(c.e, ai.embedding(c.text))", [["1", "2"]]),
+        ("c.text = '0', c:Seen, c.e = coalesce(c.e, ai.embedding(c.text))", [["0"]]),
+        ("c += {text: '0'}, c.e = coalesce(c.e, ai.embedding(c['text']))", [["0"]]),
+        ("c:Secret, c.e = CASE WHEN c:Secret THEN c.e ELSE ai.embedding(c.text) END", []),
+    ],
+)
+def test_no_text_is_sent_ahead_that_the_write_skips_or_replaces(db, model, items, sent):
+    db.execute("MATCH (c:Chunk) WHERE c.n > 2 SET c.e = [0.0]")
+    db.execute(f"MATCH (c:Chunk) SET {items}")
+    assert model.batches == sent
 
 
 @pytest.mark.parametrize("dimensions", [2, 8])
@@ -164,7 +202,7 @@ def test_a_database_without_memories_chooses_and_changes_its_model(tmp_path, ser
         db.execute("MATCH (c) SEARCH c IN (VECTOR INDEX meaning FOR AI.Embedding('drink') LIMIT 1) RETURN c")
         assert service.requests[-3:] == [["D tea"], ["Q milk"], ["Q drink"]]
     service.padding = 2
-    with memoradb.open(tmp_path) as db:
+    with memoradb.open(tmp_path, clock=ManualClock(time.time_ns())) as db:
         with pytest.raises(ConfigurationError, match="258 dimensions instead of 257"):
             db.execute(size)
         assert "index `meaning`" in choose(tmp_path, service, "--revision", "2")
