@@ -80,5 +80,5 @@ def test_kills_of_members_cause_no_duplicate_and_no_refusal(cluster, url, tmp_pa
     assert [writer.result() for writer in writers] == [None] * 6
     assert has_lost_requests
     with memoradb.connect(url, read="linearizable", retry_seconds=120) as client:
-        assert client.execute("MATCH (n:Balanced) RETURN n.key ORDER BY n.key").column(0) == sorted(written)
+        assert client.execute("MATCH (n:Balanced) RETURN n.key ORDER BY n.key").column("n.key") == sorted(written)
         assert client.execute("RETURN size($text)", {"text": "x" * 3_000_000}).value() == 3_000_000
