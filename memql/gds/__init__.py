@@ -4,6 +4,7 @@
 - ``projecting``: the three ways to make a projection.
 - ``catalogue``: where projections are kept, who sees them, and the procedures that read them.
 - ``options``: the configuration maps.
+- ``progress``: the list of running algorithms.
 - ``modes``: ``@algorithm``, which derives ``stream``, ``stats``, ``mutate``, ``write`` and their estimates.
 - ``centrality``, ``communities``, ``similarity``, ``paths``: the algorithms.
 - ``functions``: ``gds.util.*`` and ``gds.similarity.*``.

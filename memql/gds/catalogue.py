@@ -78,26 +78,26 @@ class Catalogue:
     def own(self, context: Context) -> dict[str, Projection]:
         """Return the caller's projections by name."""
         with self._lock:
-            return {name: one for (owner, name), one in self._entries.items() if owner == _owner(context)}
+            return {name: one for (owner, name), one in self._entries.items() if owner == owner_of(context)}
 
     def get(self, context: Context, name: str) -> Projection:
         """Return one of the caller's projections; raise ArgumentError if there is none of that name."""
         with self._lock:
-            if (found := self._entries.pop((_owner(context), name), None)) is None:
+            if (found := self._entries.pop((owner_of(context), name), None)) is None:
                 raise ArgumentError(
                     f"Graph with name `{name}` does not exist.",  # clients search for these words
                     hint="Make it with gds.graph.project; as an aggregate, that needs a row. "
                     "Only its maker sees a projection, on the server that made "
                     "it, until a restart or an erasure. In a cluster, connect to the leader if you will write.",
                 )
-            self._entries[_owner(context), name] = found
+            self._entries[owner_of(context), name] = found
             return found
 
     def check_unused(self, context: Context, name: Value) -> None:
         """Raise ArgumentError unless the caller may give a new projection this name."""
         if type(name) is not str or not name.strip():
             raise ArgumentError("The name of a projection is a string that is not blank.")
-        if (_owner(context), name) in self._entries:
+        if (owner_of(context), name) in self._entries:
             raise ArgumentError(f"A graph with name `{name}` already exists.", hint="gds.graph.drop removes it.")
 
     def add(self, context: Context, new: Projection) -> None:
@@ -118,7 +118,7 @@ class Catalogue:
 
     def put(self, context: Context, name: str, new: Projection | None) -> None:
         """Set or remove an entry. To make room, drop the least recently used projections of other owners."""
-        key, limit = (_owner(context), name), limits.PROJECTIONS_BYTES
+        key, limit = (owner_of(context), name), limits.PROJECTIONS_BYTES
         with self._lock:
             if new is not None:
                 sizes = {other: _ENTRY_BYTES + one.bytes for other, one in (self._entries | {key: new}).items()}
@@ -142,7 +142,8 @@ class Catalogue:
                     self._entries[key] = new
 
 
-def _owner(context: Context) -> _Owner:
+def owner_of(context: Context) -> _Owner:
+    """Return what tells the callers apart who may not see each other's projections."""
     caller = context.caller  # of a forwarded one, the leader learns only the name
     return (caller.user, caller.token, caller.name if caller.is_forwarded else None), context.view.spaces
 
@@ -413,7 +414,7 @@ def _stream_weights(context: Context, name: str, key: str, types: Value = None, 
     fields("graphName:STRING relationshipType:STRING relationshipProperty:STRING? configuration:MAP?"),
     fields(
         "writeMillis graphName:STRING relationshipType:STRING relationshipsWritten relationshipProperty:STRING? "
-        "propertiesWritten"
+        "propertiesWritten configuration:MAP"
     ),
     optional=2,
     mode="WRITE",
@@ -421,7 +422,7 @@ def _stream_weights(context: Context, name: str, key: str, types: Value = None, 
 def _store_relationships(context: Context, name: str, type: str, key: str | None = None, given: Value = None) -> Rows:
     """Create the relationships of one type of a projection in the database."""
     started, count = context.clock.monotonic_ns(), 0
-    for part in _relationships(context, name, type, key, given):
+    for part in _relationships(context, name, type, key or None, given):
         values = {key: TypedColumn(Kind.FLOAT, part["propertyValue"], np.isnan(part["propertyValue"]))} if key else {}
         write_relationships(context, part["relationshipType"], part["sourceNodeId"], part["targetNodeId"], values)
         count += len(part["sourceNodeId"])
@@ -432,4 +433,5 @@ def _store_relationships(context: Context, name: str, type: str, key: str | None
         "relationshipsWritten": count,
         "relationshipProperty": key,
         "propertiesWritten": count if key else 0,
+        "configuration": checked(given, {}),
     }

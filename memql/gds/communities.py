@@ -183,6 +183,8 @@ _COMMUNITIES: Final = "communityCount communityDistribution:MAP"
 _LEVELS: Final = f"{_COMMUNITIES} ranLevels modularity:FLOAT modularities:LIST"
 _NESTED: Final = "nodeId communityId intermediateCommunityIds:LIST?"
 _SHARED: Final = {"seedProperty": None, "minCommunitySize": 0, "consecutiveIds": False, **WEIGHTED}
+_THETA: Final = 0.01
+"""The randomness of Leiden's refinement that clients send by default, which is next to none."""
 _BY_LEVELS: Final = {"maxLevels": 10, "tolerance": 1e-4, "includeIntermediateCommunities": False, **_SHARED}
 
 
@@ -193,10 +195,15 @@ def louvain(run: Run) -> Results:
 
 
 @algorithm(
-    "leiden", _NESTED, f"{_LEVELS} nodeCount didConverge:BOOLEAN", {"gamma": 1.0, "randomSeed": None, **_BY_LEVELS}
+    "leiden",
+    _NESTED,
+    f"{_LEVELS} nodeCount didConverge:BOOLEAN",
+    {"gamma": 1.0, "theta": _THETA, "randomSeed": None, **_BY_LEVELS},
 )
 def leiden(run: Run) -> Results:
     """Find communities as Louvain does, each of them connected. A higher `gamma` makes them smaller."""
+    if run.options["theta"] != _THETA:
+        raise ArgumentError("Another `theta` is not supported here.", hint="Leave it out: refinement is not random.")
     run.require_undirected()
     return _by_modularity(run, refines=True)
 

@@ -80,16 +80,25 @@ def _as_nodes(context: Context, ids: Value) -> Value:
     return [node for id in ids if (node := _as_node(context, id)) is not None]
 
 
-@function("gds.util.nodeProperty", (Type.STRING, _NODE, Type.STRING), needs_context=True, volatile=True)
-def _node_property(context: Context, name: Value, id: Value, key: Value) -> Value:
-    """A node's property in a projection, given the projection's name, the node or its id, and the key."""
+@function(
+    "gds.util.nodeProperty",
+    (Type.STRING, _NODE, Type.STRING, Type.STRING),
+    required=3,
+    needs_context=True,
+    volatile=True,
+)
+def _node_property(context: Context, name: Value, id: Value, key: Value, label: Value = "*") -> Value:
+    """A node's property in a projection, given that one's name, the node or its id, the key and optionally a label."""
     projection, node = catalogue_of(context).get(context, str(name)), _as_node(context, id)
     column = projection.column(str(key))
+    labels = projection.chosen("node label", label, projection.labels)
     if node is None or not context.view.node_is_live(node.slot):
         return None
     id = context.view.ids(Element.NODE, np.array([node.slot]))[0]
     position = int(np.searchsorted(projection.ids, id))
-    return column.item(position) if id in projection.ids[position : position + 1] else None
+    if id not in projection.ids[position : position + 1]:
+        return None
+    return column.item(position) if label == "*" or projection.labels[labels[0]][position] else None
 
 
 @function("gds.util.isFinite", (Type.NUMBER,), Type.BOOLEAN, null_propagates=False)

@@ -24,6 +24,7 @@ from ..procedures.registry import Rows, Table, procedure
 from .catalogue import catalogue_of, fields, millis_since, opened, size_text, write_nodes, write_relationships
 from .matrices import STEP_CELLS, Array, steps
 from .options import REQUIRED, Options, checked, listed
+from .progress import running
 from .projection import Edges, Graph, Projection, column_of, positions_in, spread
 
 if TYPE_CHECKING:
@@ -85,6 +86,7 @@ class Run:
 class Algorithm(Struct, frozen=True):
     """The declaration of an algorithm; see ``algorithm``."""
 
+    name: str
     compute: Callable[[Run], Results]
     rows: list[tuple[str, str]]
     summary: list[tuple[str, str]]
@@ -130,7 +132,7 @@ def _call(declared: Algorithm, mode: str, context: Context, name: str, given: Va
     started, options = context.clock.monotonic_ns(), declared.options(mode, given)
     projection, graph = _graph(context, name, options)
     row: dict[str, Value] = {"preProcessingMillis": millis_since(context, started), "configuration": options}
-    with context.held() as memory:
+    with context.held() as memory, running(context, declared.name, given):
         memory.add(declared.reserved(graph, options))
         started, run = context.clock.monotonic_ns(), Run(context, projection, graph, options, memory)
         if graph.size:
@@ -222,7 +224,7 @@ def algorithm(
     def declare(compute: Callable[[Run], Results]) -> Callable[[Run], Results]:
         first, *others = (key for key, _ in fields(rows) if key != "index")
         ends, value = (None, others[0]) if first == "nodeId" else ((first, others[0]), others[1])
-        declared = Algorithm(compute, fields(rows), fields(summary), defaults, hints, node_bytes, ends, value)
+        declared = Algorithm(name, compute, fields(rows), fields(summary), defaults, hints, node_bytes, ends, value)
         inputs, see = fields("graphName:STRING configuration:MAP?"), f"See `gds.{name}.stream`."
         shown = (f"`{key}`" + ("" if v is None or v is REQUIRED else f" ({v})".lower()) for key, v in defaults.items())
         described = f"{compute.__doc__} Options: {', '.join(shown) or 'none'}."

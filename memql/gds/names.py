@@ -32,7 +32,7 @@ _INSTEAD: Final = {
     r"\.triangles": "Use gds.triangleCount, or MATCH (a)--(b)--(c)--(a).",
     r"scaleproperties|onehot": "Compute the values in the statement that projects them.",
     r"pipeline|model|\.ml\.|linkprediction": "Stream gds.fastRP or gds.nodeSimilarity, and train in your program.",
-    r"listprogress|monitor": "SHOW TRANSACTIONS lists what is running.",
+    r"monitor": "SHOW TRANSACTIONS lists what is running.",
     r"^gds\.(pagerank|wcc|scc|louvain|leiden|degree|betweenness|knn|nodesimilarity|fastrp)(\.estimate)?$": (
         "Add a mode after the algorithm's name: .stream, .stats, .mutate or .write."
     ),

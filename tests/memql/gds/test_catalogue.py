@@ -282,6 +282,8 @@ BAD = {
     "CALL gds.graph.relationshipProperty.stream('g', 'no')": "no relationship property",
     "RETURN gds.util.nodeProperty('g', 0, '*')": "no node property",
     "CALL gds.pageRank.write('g')": "`writeProperty` is missing",
+    "CALL gds.listProgress('j')": "No task with job id `j` was found",
+    "RETURN gds.util.nodeProperty('g', 0, 'v', 'Absent')": "no node label",
     "CALL gds.leiden.stream('g', {theta: 0.1})": "`theta` is not supported",
     "CALL gds.wcc.stream('g', {threshold: 1})": "needs `relationshipWeightProperty`",
     "CALL gds.louvain.stream('g', {seedProperty: 'v'})": "must hold integers",
