@@ -42,7 +42,7 @@ def outcomes_of_batches(error: MemoraDBError, batches: int) -> list[Outcome]:
         return [outcome_of(error)] * batches
     outcomes: list[Outcome] = ["ok"] * int(counted[1])
     outcomes.append(outcome_of(error))
-    outcomes += ["failed"] * batches
+    outcomes.extend("failed" for _ in range(batches))
     return outcomes[:batches]
 
 
