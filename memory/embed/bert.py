@@ -22,6 +22,7 @@ from tokenizers import Tokenizer, Truncation
 
 from .embedder import Embedded
 from .patience import Patience
+from .saved_settings import SavedSettings
 
 Matrix: TypeAlias = NDArray[np.float32]
 
@@ -51,7 +52,8 @@ def _finish_passes() -> None:
 class Bert:
     """A loaded model, which threads may share. Raises ``ValueError`` for models of other types."""
 
-    def __init__(self, folder: Path) -> None:
+    def __init__(self, folder: Path, saved: SavedSettings | None = None) -> None:
+        self._saved = saved = saved or SavedSettings()
         config, modules, sentence, pooling = (json.loads((folder / name).read_bytes()) for name in FILES[:4])
         modes = [mode for mode, is_on in pooling.items() if mode.startswith("pooling_mode_") and is_on]
         mode = pooling.get("pooling_mode") or "+".join(mode.removeprefix("pooling_mode_") for mode in modes)
@@ -63,7 +65,8 @@ class Bert:
         self._config, self._is_mean, self._lowers = config, mode.startswith("mean"), sentence.get("do_lower_case")
         tokenizer = Tokenizer.from_file(folder / "tokenizer.json")
         tokenizer.padding = None
-        tokenizer.truncation = Truncation(sentence.get("max_seq_length") or config["max_position_embeddings"])
+        tokens_max = saved.tokens_max or sentence.get("max_seq_length") or config["max_position_embeddings"]
+        tokenizer.truncation = Truncation(tokens_max)
         self._tokenizer = tokenizer.compile()
         tensors = _tensors(folder / "model.safetensors")
         self._words = tensors.pop(_WORDS)
@@ -71,11 +74,11 @@ class Bert:
 
     def __call__(self, texts: Sequence[str]) -> list[Matrix]:
         """Return a vector for each text, not normalised."""
-        ids = list(map(self._ids, texts))
         vectors: list[Matrix] = []
-        for start in range(0, len(ids), _TEXTS):
+        for start in range(0, len(texts), _TEXTS):
+            batch = texts[start : start + _TEXTS]
             with _passes:
-                vectors += self._forward(ids[start : start + _TEXTS])
+                vectors += map(self._pooled, batch, self._forward(list(map(self._ids, batch))))
         return vectors
 
     def read(self, texts: list[str], patience: Patience) -> Iterator[Embedded]:
@@ -92,7 +95,16 @@ class Bert:
     def _ids(self, text: str, **options: Any) -> list[int]:
         return self._tokenizer.encode(text.lower() if self._lowers else text, **options).ids
 
+    def _pooled(self, text: str, tokens: Matrix) -> Matrix:
+        saved = self._saved
+        if not saved.pools_prefix:
+            prefixes = filter(text.startswith, (saved.question_prefix, saved.memory_prefix))
+            if prefix := max(prefixes, key=len, default=""):
+                tokens = tokens[len(self._ids(prefix)) - 1 :]  # the last id marks the end
+        return (tokens.mean(axis=0) if self._is_mean else tokens[0])[: saved.dimensions]
+
     def _forward(self, ids: Sequence[Any]) -> list[Matrix]:
+        """Return the vectors of each text's tokens."""
         texts = [slice(*ends) for ends in pairwise(accumulate(map(len, ids), initial=0))]
         positions = np.concatenate([np.arange(len(tokens)) for tokens in ids])
         x = self._words[np.concatenate(ids)] + self._weights["embeddings.position_embeddings.weight"][positions]
@@ -103,7 +115,7 @@ class Bert:
             x = self._add_and_norm(attended, x, f"{layer}.attention.output")
             inner = _gelu(self._dense(x, f"{layer}.intermediate.dense"))
             x = self._add_and_norm(self._dense(inner, f"{layer}.output.dense"), x, f"{layer}.output")
-        return [x[text].mean(axis=0) if self._is_mean else x[text.start] for text in texts]
+        return [x[text] for text in texts]
 
     def _attend(self, x: Matrix, texts: list[slice], layer: str) -> Matrix:
         shape = len(x), self._config["num_attention_heads"], -1

@@ -42,9 +42,19 @@ class Choice(msgspec.Struct, frozen=True):
     memory_prefix: str = ""
 
     @property
+    def files_revision(self) -> str:
+        """The commit or digest in a local model's revision."""
+        return self.revision.partition("+")[0]
+
+    @property
+    def settings_mark(self) -> str:
+        """The rest of that revision; see ``saved_settings``."""
+        return self.revision.removeprefix(self.files_revision)
+
+    @property
     def name(self) -> str:
         """What is stored with each vector. Vectors of the same name and length are comparable."""
-        revision = self.revision if self.endpoint else self.revision[:12]
+        revision = self.revision if self.endpoint else self.files_revision[:12] + self.settings_mark
         return self.model + (revision and f"@{revision}") + (self.memory_prefix and f" {self.memory_prefix!r}")
 
 

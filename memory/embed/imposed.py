@@ -12,6 +12,7 @@ from contextlib import suppress
 from typing import Final
 
 import msgspec
+from msgspec.structs import replace
 
 from memoradb.core.errors import DatabaseClosed, MemoraDBError
 
@@ -35,6 +36,8 @@ class ImposedEmbedder:
         """Why the model has not worked yet."""
         self.record: str | None = None
         """Once the model has worked, the value for the note ``WANTED``."""
+        self._earlier_record: str | None = None
+        """The same choice without the model's saved settings, as releases up to 0.6.0 recorded it."""
         self._model: Model | None = None
         """Keeps the shared copy loaded while no database is open."""
         self._tried, self._works, self._closed = threading.Event(), threading.Event(), threading.Event()
@@ -55,7 +58,13 @@ class ImposedEmbedder:
 
     def is_chosen_in(self, chosen: Chosen) -> bool:
         """Return whether the model has worked, and a database wants it."""
-        return self.has_worked and chosen.storage.store.notes.get(WANTED) == self.record
+        return self.has_worked and chosen.storage.store.notes.get(WANTED) == self.record_for(chosen)
+
+    def record_for(self, chosen: Chosen) -> str | None:
+        """Return ``record``, or its earlier form if a database has that: an upgrade must not change its vectors."""
+        if self._earlier_record and chosen.storage.store.notes.get(WANTED) == self._earlier_record:
+            return self._earlier_record
+        return self.record
 
     def impose_on(self, chosen: Chosen) -> None:
         """Choose the model in a database, in the background."""
@@ -87,6 +96,8 @@ class ImposedEmbedder:
             model = Model(choice)
             scale_of(model.embed_questions, model.embed_many)
             self._model, self.record = model, msgspec.json.encode(choice).decode()
+            earlier = replace(self.choice, model=choice.model, revision=choice.files_revision)
+            self._earlier_record = msgspec.json.encode(earlier).decode()
 
     def _keep_choosing(self, chosen: Chosen) -> None:
         pause = RETRY_SECONDS

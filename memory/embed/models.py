@@ -10,7 +10,7 @@ import hashlib
 import os
 import threading
 from collections.abc import Generator, Iterator, Sequence
-from contextlib import AbstractContextManager, contextmanager, nullcontext
+from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from pathlib import Path
 from typing import Any, Final, Protocol, runtime_checkable
 from weakref import WeakValueDictionary
@@ -22,9 +22,10 @@ from numpy.typing import NDArray
 from memoradb.core.errors import ConfigurationError
 from memoradb.core.extras import extra_hint
 
-from .choice import Choice
+from .choice import SHORT_NAMES, Choice
 from .embedder import Embedded, EmbeddingFunction, FunctionEmbedder, checked, checked_vectors, normalised
 from .patience import Patience
+from .saved_settings import OPTIONAL_FILES, SavedSettings, saved_settings
 from .scale import SAMPLES
 
 CACHED_TEXTS: Final = 512
@@ -101,6 +102,23 @@ class Model(FunctionEmbedder):
         """Whether the model can answer without being loaded first."""
         return bool(self._choice.endpoint) or self._held_runner().loaded is not None
 
+    @property
+    def is_outdated(self) -> bool:
+        """Whether its folder has settings that the choice ignores, so that choosing it again gives other vectors."""
+        choice = self._choice
+        if choice.endpoint or choice.settings_mark or not _is_folder(choice):
+            return False
+        try:
+            with _explained(choice):
+                saved = saved_settings(Path(choice.model))
+        except ConfigurationError:  # choosing it again would fail
+            return False
+        if choice.question_prefix:
+            saved = replace(saved, question_prefix="")
+        if choice.memory_prefix:
+            saved = replace(saved, memory_prefix="")
+        return bool(saved.mark)
+
     def background_turn(self) -> AbstractContextManager[object]:
         """Return the context in which to embed texts that no client waits for."""
         return self._held_runner().turns
@@ -163,13 +181,20 @@ def _without_surrogates(text: str) -> str:
 
 
 def pinned(choice: Choice) -> Choice:
-    """Add the exact revision to the choice of a folder or a hub model, downloading the latter if necessary."""
+    """Add the exact revision and the saved prompts to the choice of a local model, downloading it if necessary."""
     if choice.endpoint:
         return choice
     if (folder := Path(os.path.expanduser(choice.model))).is_dir():
         choice = replace(choice, model=str(folder.resolve()))
     with _explained(choice):
-        return replace(choice, revision=_files(choice)[1])
+        folder, revision = _files(choice)
+        saved = _saved(choice, folder)
+    return replace(
+        choice,
+        revision=revision + saved.mark,
+        question_prefix=choice.question_prefix or saved.question_prefix,
+        memory_prefix=choice.memory_prefix or saved.memory_prefix,
+    )
 
 
 def _load(choice: Choice) -> EmbeddingFunction:
@@ -181,16 +206,35 @@ def _load(choice: Choice) -> EmbeddingFunction:
         from .bert import Bert
 
         folder, revision = _files(choice)
-        if revision != choice.revision:
+        saved = _saved(choice, folder) if choice.settings_mark else SavedSettings()
+        if revision + saved.mark != choice.revision:
             raise ValueError("its files have changed; choose it again with `memoradb memory reembed`")
-        return Bert(folder)
+        return Bert(folder, replace(saved, question_prefix=choice.question_prefix, memory_prefix=choice.memory_prefix))
+
+
+def _is_folder(choice: Choice) -> bool:
+    return Path(choice.model).is_absolute() or choice.model.startswith(".")
+
+
+def _saved(choice: Choice, folder: Path) -> SavedSettings:
+    """Return a model's saved settings. The built-in models have none, so they need no further download."""
+    if folder.parent.name == "snapshots" and not _is_folder(choice) and choice.model not in SHORT_NAMES.values():
+        from huggingface_hub import hf_hub_download, try_to_load_from_cache
+        from huggingface_hub.errors import EntryNotFoundError
+
+        for name in OPTIONAL_FILES:
+            if try_to_load_from_cache(choice.model, name, revision=folder.name) is None:
+                with suppress(EntryNotFoundError):  # also without a network, where a cached model must keep working
+                    hf_hub_download(choice.model, name, revision=folder.name)
+    return saved_settings(folder)
 
 
 def _files(choice: Choice) -> tuple[Path, str]:
     """Return a model's folder and revision. The network is used only for files that are not in the hub's cache."""
     from .bert import FILES
 
-    if (folder := Path(choice.model)).is_absolute() or choice.model.startswith("."):
+    folder = Path(choice.model)
+    if _is_folder(choice):
         digest = hashlib.sha256()
         for name in FILES:
             with (folder / name).open("rb") as file:
@@ -198,7 +242,7 @@ def _files(choice: Choice) -> tuple[Path, str]:
         return folder, digest.hexdigest()
     from huggingface_hub import hf_hub_download, try_to_load_from_cache
 
-    revision = choice.revision or "main"
+    revision = choice.files_revision or "main"
     for name in FILES:
         path = try_to_load_from_cache(choice.model, name, revision=revision)
         path = path if isinstance(path, str) else hf_hub_download(choice.model, name, revision=revision)

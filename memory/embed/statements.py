@@ -146,7 +146,8 @@ class StatementEmbedder:
         if (imposed := source.imposed) is None:
             upkeep = source.upkeep(WANTED)
         elif imposed.has_worked:  # a new database may not have committed that choice yet
-            upkeep = None if imposed.record is None else source.start(imposed.record)
+            record = imposed.record_for(source)
+            upkeep = None if record is None else source.start(record)
         else:
             raise _failure(context, ConfigurationError(imposed.error or "The server is still loading it."))
         if upkeep is None:

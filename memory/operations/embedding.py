@@ -38,6 +38,7 @@ class Progress(Wanted):
     error: Annotated[str | None, "Why the wanted model fails."] = None
     skipped: Annotated[int, "Memories without a vector, because the wanted model fails on their texts."] = 0
     unread: Annotated[float, "The share of the latest memories whose script the active model cannot read."] = 0.0
+    outdated: Annotated[bool, "Whether the wanted model runs without the length or prompts in its folder."] = False
 
 
 @operation(writes=True, action=Action.CHOOSE_MODEL)
@@ -86,7 +87,8 @@ def embedder(call: Call) -> Progress:
         return Progress(wanted.questions.name, active, wanted.questions.name == active)
     error = str(failure) if (failure := wanted.error) else None
     unread = _unread(call, questions) if questions and wanted.is_ready else 0.0
-    return Progress(wanted.questions.name, active, wanted.is_ready, wanted.waiting, error, wanted.skipped, unread)
+    name, outdated = wanted.questions.name, wanted.model.is_outdated
+    return Progress(name, active, wanted.is_ready, wanted.waiting, error, wanted.skipped, unread, outdated)
 
 
 def _unread(call: Call, questions: Questions) -> float:

@@ -335,6 +335,10 @@ def _model_advice(opener: Callable[[], memoradb.Database], store: str | None) ->
 
     if not (progress.wanted or progress.active):
         return f"Recall compares words alone; a model would find by meaning too. {choose(proposed_model())}"
+    if progress.outdated:
+        folder = re.sub("@[0-9a-f]{12}.*", "", progress.wanted or "")
+        problem = "The model runs without the length or prompts that sentence-transformers saved in its folder."
+        return f"{problem} {choose(folder)} Repeat any prefixes that you gave."
     if progress.unread < UNREAD_MAX:
         return None
     problem = f"The model cannot read the script of {progress.unread:.0%} of the latest memories."
