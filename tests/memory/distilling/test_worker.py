@@ -176,6 +176,12 @@ def test_a_failing_server_is_reported_and_asked_again_after_longer_pauses(db, mo
     assert (distilled(db), db.memory.distilling().error) == ([LISBON["text"]], None)
 
 
+def test_a_rate_limit_gets_the_wait_that_it_asks_for_and_costs_nothing(db, model):
+    said(db, MOVED)
+    model.answers = [(429, "Try again in 100s."), (529, "Retry in 1s."), (429, "Try again in 24h.")]
+    assert ([work(db) for _ in range(3)], db.memory.distilling().today) == ([100, 60, 1_800], 0)
+
+
 def test_a_model_that_is_useless_for_every_session_does_not_use_up_the_budget(db, model):
     for number in range(30):
         said(db, f"Hello {number}", session=str(number))

@@ -20,8 +20,9 @@ SAME = scale._ANSWERS | {"Hund?": "a dog barks", GUIDE_QUESTION: GUIDE_PASSAGE}
 
 @contextmanager
 def stand_in():
-    """An endpoint whose unrelated texts have a cosine of 0.8. ``refuse`` may return a status."""
+    """An endpoint whose unrelated texts have a cosine of 0.8. ``refuse`` may return a status, to send with ``body``."""
     state = SimpleNamespace(requests=[], pauses=[], padding=1, refuse=lambda model, input: None)
+    state.headers, state.body = {"Retry-After": "7"}, None
 
     class Handler(BaseHTTPRequestHandler):
         def do_POST(self):
@@ -32,10 +33,12 @@ def stand_in():
             vectors = np.roll(vectors, len(asked["model"]), axis=1).tolist()
             data = [{"index": i, "embedding": v + [2] * state.padding} for i, v in enumerate(vectors)]
             self.send_response(status or 200)
-            self.send_header("Retry-After", "7")
+            for name, value in state.headers.items():
+                self.send_header(name, value)
             self.send_header("Location", "/elsewhere")
             self.end_headers()
-            self.wfile.write(json.dumps([self.headers["Authorization"]] if status else {"data": data[::-1]}).encode())
+            refusal = state.body or json.dumps([self.headers["Authorization"]])
+            self.wfile.write((refusal if status else json.dumps({"data": data[::-1]})).encode())
 
         def log_message(self, *_):
             pass
