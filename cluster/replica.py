@@ -13,6 +13,7 @@ needs the writer lock only for other leaders' entries, so a long statement does 
 
 from __future__ import annotations
 
+import math
 import threading
 from collections.abc import Callable, Iterable, Sequence
 from concurrent.futures import Future
@@ -39,6 +40,7 @@ from memoradb.core.errors import (
     StorageError,
 )
 from memoradb.core.limits import HISTORY_VIEW_BYTES, RECORD_BYTES_MAX
+from memoradb.core.outcomes import overdue, patience_seconds
 from memoradb.storage.checkpoint.beginning import PAST, UNPURGED
 from memoradb.storage.checkpoint.manifest import Manifest
 from memoradb.storage.checkpoint.opener import open_store
@@ -386,13 +388,19 @@ class Replica:
         Raises:
             ProposalDropped: the change will never commit.
             OutcomeUnknown: this member cannot find out.
+            MemoraDBError: the caller's time limit has passed; see ``overdue``.
         """
         future = self.outcome(position)
         patience = DOUBT_SECONDS if self._background else 0
+        seconds = patience_seconds()
+        seconds_left = math.inf if seconds is None else seconds
         while patience or future.done():
             turns = self._turns
             with suppress(TimeoutError):
-                return future.result(1)
+                return future.result(min(1, seconds_left))
+            seconds_left -= 1
+            if seconds_left <= 0:
+                raise overdue()
             is_sound = self.status.leader == self.id and not self.status.trouble and turns != self._turns
             patience = DOUBT_SECONDS if is_sound else patience - 1
         raise OutcomeUnknown(_UNKNOWN)

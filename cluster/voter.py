@@ -56,6 +56,7 @@ from .voting.feed import Feed
 from .voting.loan import Loan
 from .voting.old_entries import OldEntries, entry_of
 from .voting.queued_log import QueuedLog
+from .voting.stall import Stall
 from .words import Word
 
 REST_TICKS: Final = 100
@@ -84,7 +85,8 @@ class Voter:
     ) -> None:
         """Recover the log in ``path``, which the caller has locked. Without one, wait for a leader's checkpoint.
 
-        ``uuid`` is the graph's, and ``clock`` only numbers losses of data. See ``RaftCore`` for the other arguments.
+        ``uuid`` is the graph's, and ``clock`` numbers losses of data and is compared with the other members'. See
+        ``RaftCore`` for the other arguments.
 
         Raises:
             StorageError: the log cannot be opened or mended.
@@ -121,6 +123,7 @@ class Voter:
             id, config, log, members, vote, chance, observer, losses=self.log.losses, doubts=self.log.doubts
         )
         self._queue = QueuedLog(self.log, self._start)
+        self.stall = Stall()
         self.member = Member(self.core, self._queue, self)
         self._sender = Sender(vfs, path, self.member, self._start)
         self._receiver = Receiver(vfs, path, self.member, self._start)
@@ -129,7 +132,7 @@ class Voter:
         self._backfill = Backfill(self._past, self.member, self._start, self._is_near)
         self._loan = Loan(self.log, self._queue, self._past, self._backfill, self._source, self._start, self._say)
         self._comparison = Comparison(self.member, self._say)
-        self.management = Management(self)
+        self.management = Management(self, clock)
         self._notices = CommitNotices(self.core)
         self._doubts = self.log.doubts
         self._heard: dict[int, int] = {}
@@ -202,6 +205,8 @@ class Voter:
             return "Its engine is not running."
         if self._queue.is_full or feed.is_disk_low:
             return "Its disk is full."
+        if self.stall.is_stalled:
+            return "Its disk has stalled: a sync of the log does not return."
         if feed.is_silent:
             return "Its engine does not answer."
         return "It has no intact checkpoint to send." if self._sender.has_failed else ""
@@ -405,7 +410,10 @@ class Voter:
             self._tell(feed)
             if not (feed.is_disk_low or self._queue.is_lent):
                 self._backfill.work()
-        self._queue.work()
+        queue = self._queue
+        queue.work()
+        is_writing = queue.durable < queue.appended and not queue.is_full
+        self.stall.observe(core.clock, queue.durable, is_writing, core.log.committed > core.log.durable)
         self._notices.sift(
             member.outbox, self.outbox, may_delay=self._grant is not None and self._grant.index < core.log.last_index
         )
@@ -501,14 +509,22 @@ class Voter:
             self._change, self._successor = None, NOBODY
             requests.clear()
             return
-        if core.reluctance and core.clock >= self._leave_at and not (self._successor or core.transferee):
+        # If the other disks are as slow, a successor would do no better.
+        shares_stall = self.stall.is_stalled and not (
+            self.stall.is_left_behind or self.is_leaving or self._feed is None
+        )
+        should_leave = core.reluctance and not shares_stall
+        if should_leave and core.clock >= self._leave_at and not (self._successor or core.transferee):
             self._successor = self._fittest(or_reluctant=self._feed is None)
+        if shares_stall and self._is_replaceable and core.log.durable == core.log.last_index:
+            requests.append(b"")  # without an entry in flight, nothing would show how the other disks do
         if not (self._change or self._successor or requests or self._queue.is_full):
             return
         if self._successor and self._gives_grace():
             return
         self._pause()
-        if self._feed is not None and self._feed.is_silent:
+        # The engine may be waiting for the stalled disk, too.
+        if self.stall.is_stalled or (self._feed is not None and self._feed.is_silent):
             self._revoke()
         if self._grant is not None:
             return
@@ -554,7 +570,7 @@ class Voter:
     def _rest(self) -> None:
         if self._feed is not None:
             self._feed.ping()
-        self._queue.rest()
+        self._queue.rest(must_probe=self.leads and self._feed is not None and self._feed.is_behind)
         self._comparison.rest()
         held = self._sender.position or NEVER
         matches = [p.match_index for m, p in self.core.followers if self._is_near(m)]

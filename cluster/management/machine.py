@@ -1,4 +1,4 @@
-"""The voter's management state machine. It has no clock, network or disk.
+"""The voter's management state machine. It has no timer, network or disk.
 
 Members send each other reports, so each can tell the cluster's status without a leader. Any member accepts a command.
 It first waits for fresh reports, then repeats the command to the current leader until it gets an outcome. Notes may be
@@ -14,7 +14,9 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from memoradb.consensus.codec import Note
+from memoradb.core.clock import Clock
 
+from .clocks import Clocks
 from .leader import Leader, no_successor, removed
 from .messages import Command, Outcome
 from .status import Condition, Report, Status
@@ -57,7 +59,8 @@ _decode = msgspec.msgpack.Decoder(Report | _Order | _Reply).decode
 class Management:
     """One member's management. Its notes go to the voter's outbox."""
 
-    def __init__(self, voter: Voter) -> None:
+    def __init__(self, voter: Voter, wall_clock: Clock) -> None:
+        self._wall_clock, self._clocks = wall_clock, Clocks()
         self._voter, self._core = voter, voter.core
         self.condition = Condition()
         """What the engine last said about itself."""
@@ -77,7 +80,8 @@ class Management:
         )
         # A member that may not campaign never forgets a silent leader.
         leader = core.leader if core.election_elapsed <= 2 * core.config.election_ticks else 0
-        return Status(core.id, leader, voter.membership, {**reports, core.id: own})
+        offsets_us = {**self._clocks.offsets_us(reports), core.id: 0}
+        return Status(core.id, leader, voter.membership, {**reports, core.id: own}, offsets_us, voter.stall.waited)
 
     def news(self) -> tuple[Status, list[tuple[int, Outcome]]]:
         """Return the status, and the ids and outcomes of the commands that finished since the last call."""
@@ -105,6 +109,8 @@ class Management:
         if isinstance(message, Report):
             is_back = note.sender not in self._recent()
             self._heard[note.sender] = (self._clock, message)
+            if message.time_us is not None:
+                self._clocks.hear(note.sender, message.time_us - self._wall_clock.now_ns() // 1_000)
             for pending in self._pending.values():
                 pending.awaited.discard(note.sender)
             if message.asks or is_back:
@@ -127,6 +133,7 @@ class Management:
             self._advance()
         if self._clock >= self._report_at:
             self._report_at, self.has_news = self._clock + REPORT_TICKS, True
+            self._clocks.sample()
             self._report(*self._voter.roster.members)
             if leader := self._as_leader():
                 leader.tend()
@@ -188,7 +195,7 @@ class Management:
     # --- notes
 
     def _report(self, *numbers: int, asks: bool = False) -> None:
-        report = replace(self.status().reports[self._core.id], asks=asks)
+        report = replace(self.status().reports[self._core.id], asks=asks, time_us=self._wall_clock.now_ns() // 1_000)
         for number in numbers:
             if number != self._core.id:
                 self._send(number, report)

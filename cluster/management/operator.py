@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import secrets
 import threading
 import time
@@ -20,6 +21,7 @@ from memoradb.server.peers.authority import keep_salt
 from memoradb.storage.opening.key_slots import read_slot
 
 from .. import words
+from ..processes.pace import TICK_SECONDS
 from ..roster import Contact
 from .admission import Admission
 from .erasures import Followers
@@ -43,6 +45,8 @@ SALT_FORMAT: Final = 3
 VERIFY_SECONDS: Final = 600.0
 """Time to wait for the members' state hashes."""
 
+_log = logging.getLogger("memoradb.cluster")
+
 
 class Operator:
     """Gives a running member its procedures, its health report and its answer to joiners. Thread-safe."""
@@ -57,12 +61,17 @@ class Operator:
         self._followers = Followers(
             member.replica.engine.vfs, member.path, member.replica, member.database.query_engine.clock
         )
+        self._troubled: dict[int, str] = {}
+        """The members whose problem was logged, each with ``Report.problem`` at that time."""
+        member.replica.engine.sync_watch.age = lambda: self._status.unsynced_ticks * TICK_SECONDS
         member.replica.on_managed = self._hear
         member.on_join = self._admit
         member.database.query_engine.procedures.further["cluster"] = partial(procedures, self)
 
     def _hear(self, word: words.Managed) -> None:
         self._status, self._status_at = word.status, time.monotonic()
+        self._member.replica.engine.sync_watch.review()
+        self._log_problems(word.status)
         self._bolts = self._bolts | {number: report.condition.bolt for number, report in word.status.reports.items()}
         if (salt := word.status.membership.roster.salt) not in ("", self._salt):
             with self._keeping, suppress(MemoraDBError):  # with a full disk, the next status tries again
@@ -80,6 +89,18 @@ class Operator:
         )
         if condition != word.status.reports[member.number].condition:
             member.replica.manage(words.Describe(condition))
+
+    def _log_problems(self, status: Status) -> None:
+        """Log when any member's problem begins and ends, since a member with a stalled disk may be unable to."""
+        for number, report in status.reports.items():
+            if not report.applied:
+                continue  # it is starting or stopping
+            if problem := status.problem(number):
+                if self._troubled.get(number) != report.problem:
+                    self._troubled[number] = report.problem
+                    _log.warning("Member %d: %s", number, problem)
+            elif self._troubled.pop(number, None) is not None:
+                _log.info("Member %d has recovered.", number)
 
     def _latest(self) -> Status:
         is_fresh = time.monotonic() - self._status_at < STALE_SECONDS

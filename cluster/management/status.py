@@ -10,6 +10,7 @@ from msgspec import Struct
 from memoradb.storage.disk.backup_targets import KnownTarget
 
 from ..roster import Contact, Listing, Membership
+from .clocks import clock_problem
 
 LAG_MAX: Final = 10_000
 """Committed entries that a member may lack and still count as caught up."""
@@ -53,6 +54,8 @@ class Report(Struct, frozen=True, tag=True):
     condition: Condition
     asks: bool = False
     """Whether it wants a report in return."""
+    time_us: int | None = None
+    """Its wall clock when it sent the report. Earlier releases neither send nor read it."""
 
     @property
     def problem(self) -> str:
@@ -68,6 +71,14 @@ class Status(Struct, frozen=True):
     membership: Membership = Membership()
     reports: dict[int, Report] = {}
     """The recent reports, including its own. A member without one is unreachable."""
+    clock_offsets_us: dict[int, int] = {}
+    """How far each reachable member's clock is ahead of its own."""
+    unsynced_ticks: int = 0
+    """How long its own log has been waiting for the disk."""
+
+    def problem(self, number: int) -> str:
+        """Return what an operator should fix on a reachable member, or empty. A wrong clock does not stop it."""
+        return self.reports[number].problem or clock_problem(self.clock_offsets_us, number)
 
     def role(self, number: int) -> str:
         """Return ``leader``, ``follower`` or ``learner``."""
@@ -153,7 +164,7 @@ class Status(Struct, frozen=True):
             "sync_ms": condition and condition.sync_ms,
             "timer_late_ms": condition and condition.timer_late_ms,
             "election_timeout_ms": condition and condition.election_timeout_ms,
-            "problem": (report and report.problem) or None,
+            "problem": (report and self.problem(number)) or None,
         }
 
 

@@ -8,6 +8,7 @@ from typing import Final
 
 from ..peers.connection import Timing
 
+TICK_SECONDS: Final = 0.01
 HEARTBEAT_SECONDS: Final = 0.05
 ELECTION_SECONDS_MIN: Final = 0.15
 ELECTION_SECONDS_MAX: Final = 3.0

@@ -34,9 +34,8 @@ from ..voter import Voter
 from ..words import Word
 from .control import HANDOVER_SECONDS, Control, Failed, Launch, Logged, Vitals, encode, link_inbox
 from .locks import lock_log
-from .pace import HEARTBEAT_SECONDS, Pace
+from .pace import HEARTBEAT_SECONDS, TICK_SECONDS, Pace
 
-TICK_SECONDS: Final = 0.01
 STAGGER_TICKS: Final = 4
 """Ticks between the campaigns of successive members after the leader hung up, so that they do not split the vote."""
 

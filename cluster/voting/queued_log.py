@@ -73,14 +73,19 @@ class QueuedLog:
             self._horizon = horizon
             self._tend_soon()
 
-    def rest(self) -> None:
-        """Try a full disk again, or update the superblock if nothing was written since the previous call."""
+    def rest(self, must_probe: bool = False) -> None:
+        """Try a full disk again, or update the superblock if nothing was written since the previous call.
+
+        With ``must_probe``, write even to an idle log, to find out whether a slow engine is waiting for the disk.
+        """
         if self.is_full:
             self._begin_writing()
         elif self._seen == self.appended != self._rested:
             self.queue(self._mark)
             self._rested = self.appended
             self._tend_soon()
+        elif must_probe and self.durable == self.appended:
+            self.queue(self._mark)
         self._seen = self.appended
 
     # --- jobs
