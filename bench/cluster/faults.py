@@ -16,7 +16,7 @@ from collections import Counter
 from pathlib import Path
 
 from bench.report import Row, publish
-from memoradb.fuzz.processes.campaign import campaign, draw
+from memoradb.fuzz.processes.campaign import STALL_SECONDS_MAX, campaign, draw
 from memoradb.fuzz.processes.sandbox import obstacle
 
 FAULTS = 500
@@ -41,9 +41,12 @@ def main() -> None:
         Row(f"{name}: doubled", found.doubled, found.writes, "acknowledged", "writes"),
         Row(f"{name}: proven linearizable", found.reads * (found.verdict == "valid"), found.reads, "answered", "reads"),
         Row(f"{name}: distinct states at the end", found.states, 1, "all equal", "hashes"),
+        Row("a leader's disk hangs: writes resume after", found.stall_seconds, STALL_SECONDS_MAX, "limit", "s"),
     ]
-    title = f"Faults by packet filter, signals and full disks under load, in {seconds} s"
+    title = f"Faults by packet filter, signals, disks and clocks under load, in {seconds} s"
     publish("cluster-faults", title, rows, {"faults": Counter(sorted(kinds))}, write=len(kinds) == FAULTS)
     if not found.is_sound:
         raise SystemExit(f"FAILED. The history is {found.verdict}")
+    if found.stall_seconds > STALL_SECONDS_MAX:
+        raise SystemExit("FAILED. A stalled leader stopped writes for too long.")
     shutil.rmtree(root)

@@ -1,7 +1,8 @@
 """Injects rounds of faults into three real members under load, and judges the outcome.
 
 A round holds one to four faults at once and then heals them. Killed engines are started again, as a service manager
-would. The round ends when every member has answered a linearizable read and a write.
+would. The round ends when every member has answered a linearizable read and a write. If syncs are among the
+faults, a last round lets the leader's disk hang until the other members take writes.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ import msgspec
 from memoradb.cluster.local import LocalCluster, LocalMember, wait_for
 
 from ..histories import Log, Operation, check_linearizable
-from .faults import KINDS, host_of
+from .faults import KINDS, host_of, interpose, interposed
 from .sandbox import Sandbox, run_isolated
 from .workload import Workload
 
@@ -28,6 +29,8 @@ DISK_BYTES: Final = 48 << 20
 """The size of each member's disk."""
 HOLD_SECONDS: Final = (0.2, 0.5, 0.5, 0.7, 1.3)
 """How long a round's faults may last."""
+STALL_SECONDS_MAX: Final = 10
+"""How soon writes must resume when one member's disk hangs."""
 
 
 class Findings(msgspec.Struct, frozen=True):
@@ -49,6 +52,8 @@ class Findings(msgspec.Struct, frozen=True):
     """Reads with ``AS OF`` of a state from before a fault."""
     changed_pasts: int = 0
     """Those that answered otherwise than at the time."""
+    stall_seconds: float = 0.0
+    """How long writes paused when the leader's disk hung."""
 
     @property
     def is_sound(self) -> bool:
@@ -88,11 +93,11 @@ def judge(history: Sequence[Operation], final: Sequence[Operation], states: int)
 
 
 def _run(root: Path, choice: random.Random, kinds: list[str]) -> Findings:
-    sandbox = Sandbox()
+    sandbox, checks_stall = Sandbox(), "hanging sync" in kinds
     for number in (1, 2, 3):
         sandbox.mount_disk(root / str(number), DISK_BYTES)
     with (
-        LocalCluster(root, host=host_of) as cluster,
+        LocalCluster(root, host=host_of, environment=interpose(root)) as cluster,
         (root / "rounds.log").open("w", buffering=1, encoding="utf-8") as log,
     ):
         workload = Workload([member.wire for member in cluster.members])
@@ -109,9 +114,25 @@ def _run(root: Path, choice: random.Random, kinds: list[str]) -> Findings:
                         faults.enter_context(KINDS[kind](sandbox, members))
                     time.sleep(choice.choice(HOLD_SECONDS))
                 print(f"recovered in {recover(cluster.members, workload):.2f} s", file=log)
+            stall_seconds = _stall_leader(cluster, workload) if checks_stall else 0.0
         for member in cluster.members:
             assert "Traceback" not in member.output(), member.output()
-        return judge(workload.history, workload.read_all(), len({member.state_hash()[1] for member in cluster.members}))
+        states = len({member.state_hash()[1] for member in cluster.members})
+        findings = judge(workload.history, workload.read_all(), states)
+        return msgspec.structs.replace(findings, stall_seconds=stall_seconds)
+
+
+def _stall_leader(cluster: LocalCluster, workload: Workload) -> float:
+    """Hang the leader's disk until the others write and name it, and return the seconds without writes."""
+    leader = cluster.leader()
+    witness = next(member for member in cluster.members if member is not leader)
+    with interposed("hang", leader):
+        began = time.monotonic_ns()
+        wait_for(lambda: workload.has_written(began), "writes to resume beside a stalled leader")
+        seconds = (time.monotonic_ns() - began) / 1e9
+        wait_for(lambda: f"Member {leader.number}: Its disk has stalled" in witness.output(), "a warning")
+    recover(cluster.members, workload)
+    return seconds
 
 
 def recover(members: Sequence[LocalMember], *workloads: Workload) -> float:

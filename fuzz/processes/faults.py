@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import errno
 import os
+import shutil
 import signal
+import sys
 from collections.abc import Callable, Generator, Iterable, Sequence
 from contextlib import AbstractContextManager, contextmanager, suppress
 from functools import partial
@@ -14,6 +16,7 @@ from typing import Final, TypeAlias
 
 from memoradb.cluster.local import LocalMember
 
+from . import interposer
 from .sandbox import Sandbox
 
 Fault: TypeAlias = Callable[[Sandbox, Sequence[LocalMember]], AbstractContextManager[None]]
@@ -88,6 +91,22 @@ def _full_disk(_: Sandbox, members: Sequence[LocalMember]) -> Generator[None]:
     ballast.unlink(missing_ok=True)
 
 
+def interpose(root: Path) -> dict[str, str]:
+    """Return the environment in which the members of a cluster below ``root`` obey ``interposed``."""
+    (folder := root / "interposer").mkdir(exist_ok=True)
+    shutil.copy(interposer.__file__, folder / "sitecustomize.py")
+    return {"PYTHONPATH": os.pathsep.join([str(folder), *sys.path])}
+
+
+@contextmanager
+def interposed(fault: str, member: LocalMember) -> Generator[None]:
+    """Give both processes of a member a fault of ``interposer``: ``hang``, ``fast`` or ``slow``."""
+    switch = member.data.parent.parent / "interposer" / f"{fault}-{member.pid}"
+    switch.touch()
+    yield
+    switch.unlink(missing_ok=True)
+
+
 _ALL_LINKS: Final = tuple(permutations(range(3), 2))
 
 KINDS: Final[dict[str, Fault]] = {
@@ -108,4 +127,7 @@ KINDS: Final[dict[str, Fault]] = {
     "killed member": partial(_killed, _both),
     "killed cluster": partial(_killed, _both, count=3),
     "full disk": _full_disk,
+    "hanging sync": lambda _, members: interposed("hang", members[0]),
+    "fast clock": lambda _, members: interposed("fast", members[0]),
+    "slow clock": lambda _, members: interposed("slow", members[0]),
 }

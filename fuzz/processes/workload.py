@@ -12,11 +12,11 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from memoradb.core.errors import MemoraDBError, OutcomeUnknown
+from memoradb.core.errors import MemoraDBError
 from memoradb.database import Database
 from memoradb.server.client import connect
 
-from ..histories import Operation
+from ..histories import Operation, outcome_of
 
 LIST_LENGTH: Final = 50
 """Appends after which all clients move on to the next key, so that reads stay short."""
@@ -60,6 +60,10 @@ class Workload:
         """Return whether every client has completed a request that began after a time on the monotonic clock."""
         return min(self._served.values()) > since_ns
 
+    def has_written(self, since_ns: int) -> bool:
+        """Return whether any client has completed a write that began after a time on the monotonic clock."""
+        return any(op.invoked > since_ns and op.kind == "append" and op.outcome == "ok" for op in self.history)
+
     def _run(self, process: int, request: Callable[[int, Database], Operation], urls: list[str]) -> None:
         while not self._ending.wait(self._pause_seconds):
             with (
@@ -80,7 +84,7 @@ class Workload:
         try:
             client.execute(_APPEND, {"key": key, "value": value})
         except MemoraDBError as error:
-            return replace(operation, outcome="unknown" if isinstance(error, OutcomeUnknown) else "failed")
+            return replace(operation, outcome=outcome_of(error))
         return operation
 
     def _read(self, process: int, client: Database) -> Operation:

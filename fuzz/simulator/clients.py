@@ -7,8 +7,9 @@ from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
-from memoradb.core.errors import ConsensusError, NotLeader, OutcomeUnknown
+from memoradb.core.errors import ConsensusError, NotLeader
 
+from ..histories import outcome_of
 from ..histories.operations import Operation, Outcome
 from .host import Command
 from .schedule import MILLISECOND, chance
@@ -100,12 +101,13 @@ class Client:
         except NotLeader as error:
             self._node = error.leader
             self._cluster.schedule.after(20 * MILLISECOND, self._again, attempt)
-        except OutcomeUnknown:
+        except ConsensusError as error:
+            if outcome_of(error) == "failed":
+                self._cluster.schedule.after(20 * MILLISECOND, self._again, attempt)
+                return
             # The session expired, so the outcome is unknown. Continue in a new session.
             self._note("unknown")
             self.id, self._number, self._written = self.id + 1_000, 0, None
-        except ConsensusError:
-            self._cluster.schedule.after(20 * MILLISECOND, self._again, attempt)
 
     def _again(self, attempt: int) -> None:
         if attempt == self._attempt and self._current is not None:

@@ -55,6 +55,8 @@ class Node:
         self.tick_us = TICK
         """The length of a tick in microseconds, including clock drift."""
         self.sync_us = SYNC
+        self.clock_error_us = 0
+        """How far a fault has set the wall clock ahead."""
         self._troubles: list[Fault] = []
         self.fails_to_sync = False
         """Whether the next sync will fail."""
@@ -95,7 +97,7 @@ class Node:
     # --- as a Clock
 
     def now_ns(self) -> int:
-        return (self.schedule.now + self.id % 3 * SKEW) * 1_000
+        return (self.schedule.now + self.id % 3 * SKEW + self.clock_error_us) * 1_000
 
     def monotonic_ns(self) -> int:
         return self.schedule.now * 1_000
@@ -142,6 +144,7 @@ class Node:
         """Clear all clock and disk faults, and resume the process."""
         self._troubles.clear()
         self.tick_us, self.sync_us, self.fails_to_sync = TICK, SYNC, False
+        self.clock_error_us = 0
         self.host.heal()
         self.resume()
 

@@ -100,6 +100,22 @@ def full_disk(cluster: Cluster, host: StorageHost, level: float) -> _End:
 
 
 @_kind
+def hanging_sync(cluster: Cluster, host: StorageHost, level: float) -> _End:
+    """Let disk work neither finish nor fail, as on a detached volume."""
+    host.is_disk_hanging = True
+    _busy(cluster, host)
+    return lambda: setattr(host, "is_disk_hanging", False)
+
+
+@_kind
+def wrong_clock(cluster: Cluster, host: StorageHost, level: float) -> _End:
+    """Set the wall clock ahead by up to a year. Its correction is a jump back."""
+    host.node.clock_error_us = int(level * 365 * 86_400 * SECOND)
+    _busy(cluster, host)
+    return lambda: setattr(host.node, "clock_error_us", 0)
+
+
+@_kind
 def outage(cluster: Cluster, host: StorageHost, level: float) -> None:
     """Stop the node in the middle of coming disk work: a write, a checkpoint, its installation or a recovery."""
     host.vfs.faults.crash_at = host.vfs.operations + 1 + int(level * 100)

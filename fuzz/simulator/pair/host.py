@@ -41,6 +41,8 @@ PATH: Final = "/db"
 GRAPH: Final = "6d656d6f-7261-4000-8000-000000000001"
 LINK_US: Final = 400
 """The longest delay of a healthy link between voter and engine, in microseconds."""
+HANG: Final = 50 * MILLISECOND
+"""Time between checks whether a hanging disk is back."""
 REBOOT: Final = 50 * MILLISECOND
 """Time until a node is back after an outage."""
 
@@ -62,6 +64,8 @@ class StorageHost:
         self.link_us = LINK_US
         self.is_stalled = False
         """Whether the engine's process is suspended."""
+        self.is_disk_hanging = False
+        """Whether the voter's disk work waits."""
         self._to_engine = Pipe(cluster.schedule, self._engine_runs, self._engine_hears)
         self._to_voter = Pipe(cluster.schedule, self._voter_runs, lambda said: self.node.turn(self._voter_hears, said))
         if begins is not None:
@@ -127,7 +131,7 @@ class StorageHost:
         return True
 
     def heal(self) -> None:
-        self.link_us, self.is_stalled = LINK_US, False
+        self.link_us, self.is_stalled, self.is_disk_hanging = LINK_US, False, False
         self.vfs.faults = Faults()
         self.start_engine()
 
@@ -196,6 +200,9 @@ class StorageHost:
         self.node.later(self.node.sync_us, partial(self._run_job, lane))
 
     def _run_job(self, lane: deque[Job]) -> None:
+        if self.is_disk_hanging:
+            self.node.later(HANG, partial(self._run_job, lane))
+            return
         job, log, faults = lane.popleft(), self.voter.log, self.vfs.faults
         if lane:
             self._plan(lane)

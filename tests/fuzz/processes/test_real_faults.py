@@ -14,9 +14,11 @@ from memoradb.fuzz.processes.campaign import campaign, judge
 def test_real_members_lose_nothing_and_serve_no_stale_read(tmp_path: Path) -> None:
     if reason := sandbox.obstacle():
         pytest.skip(reason)
-    found = campaign(tmp_path, 1, ["isolation", "full disk", "paused engine", "killed voter"])
+    found = campaign(
+        tmp_path, 1, ["isolation", "full disk", "paused engine", "killed voter", "fast clock", "hanging sync"]
+    )
     assert found.is_sound, found
-    assert found.writes and found.reads
+    assert found.writes and found.reads and found.stall_seconds
 
 
 @pytest.mark.parametrize(
