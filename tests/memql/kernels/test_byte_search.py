@@ -22,7 +22,7 @@ from memoradb.memql.kernels.per_string import Memo
 from memoradb.memql.kernels.string_sort import LeadingStrings, string_ranks
 from memoradb.storage.disk.section import Section
 from memoradb.storage.properties.dictionary import DECODED_AT_ONCE, PackedStrings, StringDictionary, pack
-from tests.memql.kernels.test_per_string import law
+from tests.memql.kernels.scalar import law
 
 KERNELS = compare.KERNELS | strings.KERNELS
 LETTERS = [*"aabAkKsSiI@[`{ \0\nßİıΣσςéÉ\u212a\u0307\ufb01\ud800😀", "https://x.org/", "aaaaaaa"]  # noqa: RUF001

@@ -8,11 +8,10 @@ from hypothesis import strategies as st
 import memoradb
 from memoradb.core.columns import Column, ConstantColumn, ListColumn, StringColumn, lift
 from memoradb.core.errors import ArgumentError, MemQLError
-from memoradb.memql.functions.registry import lookup
 from memoradb.memql.kernels import compare, lists, per_string, strings
-from memoradb.memql.kernels.compile import apply_scalar
 from memoradb.memql.kernels.membership import Members
 from memoradb.memql.kernels.per_string import ENTRIES_MAX, DerivedDictionary, Memo, Results, StringFunction
+from tests.memql.kernels.scalar import law
 
 words = st.one_of(st.sampled_from(["", "a", "ab", "b", "A", "ß", "Ⅳ", "a\nb", "1"]), st.text("ab", max_size=3))
 batches = st.lists(st.lists(st.one_of(st.none(), words), min_size=1, max_size=8), min_size=1, max_size=5)
@@ -30,12 +29,6 @@ def coded(items: list[str | None], dictionary: DerivedDictionary) -> StringColum
     texts = [item for item in items if item is not None]
     codes = iter(dictionary.intern_all(texts).tolist())
     return StringColumn(np.array([-1 if s is None else next(codes) for s in items], np.int32), dictionary)
-
-
-def law(name: str, *columns: Column) -> list:
-    definition = lookup(name)
-    assert definition is not None
-    return list(apply_scalar(definition, list(columns), len(columns[0]), None).values())  # pyright: ignore[reportArgumentType]
 
 
 @pytest.mark.parametrize("name", sorted(REMEMBERING))

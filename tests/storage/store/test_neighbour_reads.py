@@ -16,7 +16,7 @@ from memoradb.storage.store.neighbour_reads import NeighbourReads
 from memoradb.storage.view import Direction
 from tests import campaigns
 from tests.storage.graphs import a_graph, link, star, unlink
-from tests.storage.store.test_relationship_reads import NODES, OWN_SPACE, with_nodes
+from tests.storage.store.spaced_nodes import NODES, OWN_SPACE, with_nodes
 from tests.storage.work import calls_to
 from tests.storage.workload import commit, slots
 

@@ -6,18 +6,16 @@ import numpy as np
 import pytest
 
 import memoradb
-from memoradb.core.spaces import Spaces, SpaceSet
 from memoradb.fuzz import thresholds
 from memoradb.storage.checkpoint.manifest import DENSE_FORMAT, FORMAT
 from memoradb.storage.opening.integrity import inconsistencies
 from memoradb.storage.view import Direction, EndsLabelled, LoopFree, NeverNull, part_of, sums_of
 from tests import campaigns
 from tests.released.running import RELEASE_0_4, release_process
+from tests.storage.store.spaced_nodes import NODES, OWN_SPACE, with_nodes
 
-NODES = 200
 TYPES = [f"T{number}" for number in range(12)]
 CREATE = "UNWIND $rows AS row MATCH (a), (b) WHERE id(a) = row[0] AND id(b) = row[1] CREATE (a)-[:$(row[2])]->(b)"
-OWN_SPACE = Spaces(read=SpaceSet.of("own"))
 
 
 @pytest.fixture(autouse=True)
@@ -40,13 +38,6 @@ def small_thresholds(monkeypatch):
 
 def a_node(chance):
     return chance.choice((1, chance.randrange(8), chance.randrange(NODES)))
-
-
-def with_nodes(path):
-    db = memoradb.open(path, durability="relaxed")
-    space = "CASE i % 5 WHEN 0 THEN 'other' ELSE 'own' END"
-    db.execute(f"UNWIND range(0, {NODES - 1}) AS i CREATE (:N {{k: i, space: {space}}})")
-    return db
 
 
 def add_some(db, chance, count):
