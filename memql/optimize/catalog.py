@@ -81,7 +81,7 @@ class PlanningCatalog:
         self.patterns: list[PatternGraph] = []
         """The conditions and patterns that were estimated, for rejected plans too; see ``probes``."""
         self.lookups: dict[PatternNode, list[AccessPath]] = {}
-        """The latest lookups that were costed for each node; see ``sets.anchors``."""
+        """The latest access paths that were costed for each node, the scan first; see ``sets.anchors``."""
         self._online: Sequence[IndexDefinition] | None = None
 
     def indexes(self) -> Sequence[IndexDefinition]:

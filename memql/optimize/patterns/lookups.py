@@ -67,8 +67,8 @@ def access_paths(
     finder = _Finder(node.variable, Element.NODE, node.labels, catalog, selectivity)
     if not predicates:
         return [finder.scan()]
-    lookups = catalog.lookups[node] = finder.paths(predicates)
-    return [finder.scan(), *lookups]
+    catalog.lookups[node] = [finder.scan(), *finder.paths(predicates)]
+    return catalog.lookups[node].copy()
 
 
 def relationship_paths(

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from ...exec.runtime.operator import Estimate, Operator
+from ...exec.runtime.operator import Alternative, Estimate, Operator
 from ...plan.expr import subqueries_in
 from ...plan.nodes import LogicalNode, Match
 from ...plan.pattern import PatternGraph
@@ -29,22 +29,24 @@ def plan_anchors(
     paths = _known_lookups(match.graph, available, followed, catalog)
     if paths is None:
         return plan(match, required | followed)
-    operator = plan(match.input, required.union(followed, *(path.needs for path in paths)) & available)
-    for path in paths:
+    operator = plan(match.input, required.union(followed, *(path.needs for path, _ in paths)) & available)
+    for path, scan in paths:
         before = operator.estimate or Estimate(1.0)
-        estimate = Estimate(before.rows * path.rows, before.cost + before.rows * path.cost)
+        rows, scan_ns = before.rows * path.rows, scan.cost + scan.rows * catalog.costs.filter_row_ns
+        scanned = Alternative("a scan and a filter", rows, before.cost + before.rows * scan_ns)
+        estimate = Estimate(rows, before.cost + before.rows * path.cost, (scanned,))
         operator = path.operator(operator).with_fields(estimate=estimate)
     return operator
 
 
 def _known_lookups(
     graph: PatternGraph, available: frozenset[str], followed: frozenset[str], catalog: PlanningCatalog
-) -> list[AccessPath] | None:
-    """Return a lookup for each unbound node, if these enforce all that the pattern demands."""
+) -> list[tuple[AccessPath, AccessPath]] | None:
+    """Return a lookup and the scan of each unbound node, if the lookups enforce all that the pattern demands."""
     if graph.relationships or subqueries_in(graph.predicates):
         return None
     unanswered = set(map(id, graph.predicates))
-    chosen: list[AccessPath] = []
+    chosen: list[tuple[AccessPath, AccessPath]] = []
     for node in graph.nodes:
         if node.variable in graph.arguments:
             if node.labels or node.variable not in followed:
@@ -54,6 +56,7 @@ def _known_lookups(
         usable = [path for path in exact if path.needs <= available and unanswered.issuperset(map(id, path.answers))]
         if not usable:
             return None
-        chosen.append(min(usable, key=lambda path: path.cost))
-        unanswered.difference_update(map(id, chosen[-1].answers))
+        best = min(usable, key=lambda path: path.cost)
+        chosen.append((best, catalog.lookups[node][0]))
+        unanswered.difference_update(map(id, best.answers))
     return None if unanswered else chosen
