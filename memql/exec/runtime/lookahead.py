@@ -56,12 +56,14 @@ class Lookahead(Struct, frozen=True):
         if batch.length > 1 and self.is_needed(context):
             self._evaluate((batch,), context)
 
-    def run_inside(self, plan: Operator, batch: Batch, arguments: tuple[str, ...], context: Context) -> None:
-        """Make the calls of the first write of an inner plan, for the outer rows ``batch``."""
-        if batch.length > 1 and self.is_needed(context) and (found := _first_write(plan)):
-            clause, before = found
-            if all(_is_repeatable(expr, context) for expr in before):
-                self._evaluate(context.batches(clause.children[0], argument_frame(batch, arguments)), context)
+    def run_inside(self, plan: Operator, outer: Iterable[Batch], arguments: tuple[str, ...], context: Context) -> None:
+        """Make the calls of the first write of an inner plan, for the ``outer`` rows."""
+        if (found := _first_write(plan)) is None:
+            return
+        clause, before = found
+        if all(is_repeatable(expr, context) for expr in before):
+            frames = (argument_frame(batch, arguments) for batch in outer if batch.length > 1)
+            self._evaluate((rows for frame in frames for rows in context.batches(clause.children[0], frame)), context)
 
     def _evaluate(self, batches: Iterable[Batch], context: Context) -> None:
         notifications = dict(context.notifications)
@@ -82,7 +84,7 @@ class Lookahead(Struct, frozen=True):
         for step in self.steps:
             value = step.value
             calls = [call for call in _calls(value) if _is_external(call.function, context)]
-            if calls and _is_repeatable(value, context) and free_variables(value) <= batch.columns.keys():
+            if calls and is_repeatable(value, context) and free_variables(value) <= batch.columns.keys():
                 is_changed = any(_overlap(_keys_read(call, batch), written) for call in calls)
                 if not is_changed and not _overlap(_keys_read(value, batch), written_before):
                     yield value
@@ -143,7 +145,7 @@ def _is_external(name: str, context: Context) -> bool:
     return function is not None and function.external
 
 
-def _is_repeatable(expr: Expr, context: Context) -> bool:
+def is_repeatable(expr: Expr, context: Context) -> bool:
     """Return whether an expression has neither a subquery nor a volatile function."""
     for part in _parts(expr):
         if isinstance(part, Subquery):

@@ -24,7 +24,7 @@ from ...plan.nodes import ApplyKind
 from ...plan.printer import show, show_variable
 from ..runtime.context import Context, batch_bytes
 from ..runtime.deferred_errors import prefixed
-from ..runtime.lookahead import Lookahead, inner_lookahead
+from ..runtime.lookahead import Lookahead, inner_lookahead, is_repeatable
 from ..runtime.operator import ColumnUse, Frame, Operator, argument_frame
 from ..runtime.traversal import unweighted
 from ..runtime.turns import holds_elements, single_rows
@@ -73,7 +73,8 @@ class Apply(Operator):
         retried = (MemQLError,) if self.must_fit else (MemQLError, QueryMemoryExceeded)
         outer = context.batches(self.outer, frame.whole() if self.updating else frame)
         for batch in unweighted(outer, context) if self.updating else outer:
-            self._lookahead.run_inside(self.inner, batch, self.arguments, context)
+            if self.updating and self._lookahead.is_needed(context):
+                self._lookahead.run_inside(self.inner, (batch,), self.arguments, context)
             for piece in self._pieces(batch, slices):
                 if self.updating:
                     yield from _updated(self, piece, run_rows, context)
@@ -200,11 +201,20 @@ class Foreach(Operator):
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         source = compile_expression(self.source)
+
+        def with_lists(batch: Batch) -> Batch:
+            return batch.with_columns({self.variable: _lists(source(batch, context))})
+
+        def all_elements(batch: Batch) -> Iterator[Batch]:
+            yield from self._elements(with_lists(batch), context.rows_max, context)
+
         for batch in unweighted(context.batches(self.input, frame.whole()), context):
+            if self._lookahead.is_needed(context) and is_repeatable(self.source, context):
+                self._lookahead.run_inside(self.inner, all_elements(batch), self.arguments, context)
             one_by_one = self.per_row or any(holds_elements(batch.columns[name]) for name in self.subjects)
             for piece in single_rows(batch) if one_by_one else (batch,):
                 context.check()
-                for rows in prefixed(piece, lambda b: b.with_columns({self.variable: _lists(source(b, context))})):
+                for rows in prefixed(piece, with_lists):
                     self._run_body(rows, context)
             yield batch
 
@@ -216,10 +226,16 @@ class Foreach(Operator):
                 pass
             return ()
 
+        for rows in self._elements(batch, 1 if self.per_row else context.rows_max, context):
+            for piece in (rows,) if self.independence is None else self.independence.pieces(rows):
+                for _ in _updated(self, piece, run_rows, context):
+                    pass
+
+    def _elements(self, batch: Batch, count: int, context: Context) -> Iterator[Batch]:
+        """Yield a row for each element of the lists in the column ``variable``, ``count`` at a time."""
         lists = batch.columns[self.variable].values()
         outer = batch.narrowed(frozenset(self.arguments) - {self.variable})
         ends, items, done = np.cumsum(list(map(len, lists))), chain.from_iterable(lists), 0
-        count = 1 if self.per_row and not self._lookahead.is_needed(context) else context.rows_max
         while some := list(islice(items, count)):
             if len(some) == batch.length == 1:
                 rows = outer.with_columns({self.variable: ListColumn(some)})
@@ -227,15 +243,7 @@ class Foreach(Operator):
                 owners = ends.searchsorted(np.arange(done, done + len(some)), "right")
                 rows = outer.take(owners).with_columns({self.variable: context.lifted(some)})
             done += len(some)
-            self._lookahead.run_inside(self.inner, rows, self.arguments, context)
-            for piece in self._pieces(rows):
-                for _ in _updated(self, piece, run_rows, context):
-                    pass
-
-    def _pieces(self, rows: Batch) -> Iterable[Batch]:
-        if self.per_row and rows.length > 1:
-            return single_rows(rows)
-        return (rows,) if self.independence is None else self.independence.pieces(rows)
+            yield rows
 
     def describe(self) -> str:
         return f"{show_variable(self.variable)} IN {show(self.source)}" + ("  row by row" if self.per_row else "")

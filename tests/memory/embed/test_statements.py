@@ -92,6 +92,7 @@ def test_a_write_that_runs_row_by_row_sends_batches_too(model, write):
     forms = [write, f"CALL (c) {{ {write} }}", f"CALL (c) {{ {write} }} IN TRANSACTIONS"]
     if write.startswith("SET"):
         forms.append(f"WITH collect(c) AS chunks FOREACH (c IN chunks | {write})")
+        forms.append(f"FOREACH (_ IN CASE WHEN c.e IS NULL THEN [1] ELSE [] END | {write})")
     for form in forms:
         model.batches.clear()
         with memoradb.open(None, embedder=model) as db:
