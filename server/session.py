@@ -429,6 +429,26 @@ class Session:
 
     # --- statements
 
+    def try_answer(
+        self,
+        request: Request,
+        present: Callable[[StatementResult], T],
+        task: Task,
+        reply: Callable[[T | Exception], None],
+    ) -> bool:
+        """Run a short statement at once, and call ``reply`` with its outcome. After False, nothing has happened."""
+        try:
+            outcome = self.try_run(request, present, task)
+        except Exception as error:
+            outcome = error
+        if outcome is NOT_NOW:
+            return False
+        if isinstance(outcome, Pending):
+            outcome.then(reply)
+        else:
+            reply(outcome)
+        return True
+
     def try_run(self, request: Request, present: Callable[[StatementResult], T], task: Task) -> T | Pending[T] | NotNow:
         """Run a short statement at once, and return ``present(result)``; for a write, once that is durable.
 
