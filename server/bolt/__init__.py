@@ -4,5 +4,5 @@
   and ``answers`` builds summaries and failures.
 - ``conversation`` turns a client's messages into requests of a session, and ``routing`` answers ROUTE.
 - ``records`` keeps an open result, and paces its statement by the client's PULLs.
-- ``listener`` moves the bytes, also inside a ``websocket``. ``eager`` saves it a task for short requests.
+- ``listener`` puts all this on a ``transport.connection``, also inside a ``websocket``.
 """

@@ -27,15 +27,14 @@ from ..authority import FORBIDDEN, Password, Secret
 from ..databases import SYSTEM
 from ..endpoint import Endpoint
 from ..options import DEFAULT_OPTIONS, RequestOptions
-from ..request import NOT_NOW, NotNow, Request
+from ..request import Request
 from ..scheduler import Task
 from ..session import Session
-from ..syncing import Pending
 from . import routing
 from .answers import AGENT, success, summary
 from .framing import Version
 from .packing import Packer
-from .records import Records
+from .records import Outcome, Records
 from .unpacking import malformed
 
 HELLO, GOODBYE, RESET, RUN, BEGIN, COMMIT, ROLLBACK = 0x01, 0x02, 0x0F, 0x10, 0x11, 0x12, 0x13
@@ -85,7 +84,7 @@ class Conversation:
         self._asked: str | None = None
         """The database that the session was made for, as the client calls it."""
         self._entered: tuple[dict[str, Any], Session, Request] | None = None
-        """The argument and the result of the latest ``_enter``, for a BEGIN that the driver repeats."""
+        """The argument and the result of the latest ``_enter``, which a driver repeats until its bookmark changes."""
         self._transaction: _Transaction | None = None
         self._results: dict[int, Records] = {}
         self._query_id = -1
@@ -219,12 +218,13 @@ class Conversation:
 
     async def _enter(self, extra: dict[str, Any]) -> tuple[Session, Request]:
         """Return the session of the database that a message names, and a request with the message's terms."""
-        if self._entered is not None and self._entered[0] is extra and self._endpoint.databases is None:
+        if self._entered is not None and self._entered[0] == extra:
             _, session, request = self._entered
             await session.enter()
         else:
             session, request = await self._enter_anew(extra)
-            self._entered = extra, session, request
+            if self._endpoint.databases is None and not request.metadata:  # == takes its 1 for 1.0 or true
+                self._entered = extra, session, request
         self._due_ns = request.timeout_ms and self._clock.monotonic_ns() + request.timeout_ms * 1_000_000
         return session, request
 
@@ -316,41 +316,22 @@ class Conversation:
             records.keep(result)
             return summary(result, self._version, wishes, records.packer.has_vectors)
 
-        self._query_id += 1
-        self._results[self._query_id] = records
-        outcome = NOT_NOW if self._is_interrupted else session.try_run(request, present, records.task)
-        if isinstance(outcome, dict):
-            records.start_ended(self._ending(session, outcome, inside))
-        else:
-            await records.start(self._wait_for(outcome, session, request, present, records.task))
-        waited_ms = (self._clock.monotonic_ns() - records.task.arrived_ns) // 1_000_000
-        return {"fields": records.columns, "t_first": waited_ms} | ({"qid": self._query_id} if inside else {})
-
-    async def _wait_for(
-        self,
-        outcome: Pending[dict[str, Any]] | NotNow,
-        session: Session,
-        request: Request,
-        present: Callable[[StatementResult], dict[str, Any]],
-        task: Task,
-    ) -> dict[str, Any]:
-        """Finish a statement that could not be answered at once, and return its ``_ending``."""
-        inside = self._transaction
-        try:
-            metadata = await (self._statement(session, request, present, task) if outcome is NOT_NOW else outcome)
-        except BaseException:
+        def reply(outcome: Outcome) -> None:
+            if isinstance(outcome, dict):
+                outcome["db"] = self._name(session)
+                if inside is None:
+                    outcome |= self._bookmark(session)
             if inside is None:
                 session.leave()
-            raise
-        return self._ending(session, metadata, inside)
+            records.end(outcome)
 
-    def _ending(self, session: Session, metadata: dict[str, Any], inside: _Transaction | None) -> dict[str, Any]:
-        """Complete the metadata after a statement's last record. Outside a transaction, leave its database."""
-        metadata["db"] = self._name(session)
-        if inside is None:
-            metadata |= self._bookmark(session)
-            session.leave()
-        return metadata
+        self._query_id += 1
+        self._results[self._query_id] = records
+        if self._is_interrupted or not session.try_answer(request, present, records.task, reply):
+            records.run(self._statement(session, request, present, records.task), reply)
+        await records.wait_started()
+        waited_ms = (self._clock.monotonic_ns() - records.task.arrived_ns) // 1_000_000
+        return {"fields": records.columns, "t_first": waited_ms} | ({"qid": self._query_id} if inside else {})
 
     async def _statement(
         self, session: Session, request: Request, present: Callable[[StatementResult], Any], task: Task

@@ -58,7 +58,7 @@ class Messages:
         """The bytes of the current message, if there is no room for it. Its sender reads no error before its end."""
 
     @property
-    def is_inside(self) -> bool:
+    def is_inside_frame(self) -> bool:
         """Whether a message has begun."""
         return bool(self.partial.size or self._dropped or self._missing or self._rest)
 

@@ -16,12 +16,13 @@ from memoradb.memql.result import Shown, StatementResult
 
 from ..scheduler import Task
 from ..streaming import ResultStream
+from ..transport.eager import start_eagerly
 from ..transport.runs import is_short, runs
 from ..transport.traffic import STEP_BYTES, Payload
-from .eager import start_eagerly
 from .packing import Packer
 
 Send = Callable[[bytes], Awaitable[None]]
+Outcome = dict[str, Any] | Exception
 
 
 class _Run:
@@ -86,29 +87,36 @@ class Records(ResultStream[_Run]):
             in_flight.count(kept[-1].size)
         self._runs += kept
 
-    async def _complete(self, statement: Awaitable[dict[str, Any]]) -> None:
-        try:
-            self.ending = await statement
-            self._notify()
-            if self.buffered_bytes:
-                await self.wait_for(self._until(lambda: not self._runs))
-        except Exception as error:
-            self._error = error.with_traceback(None) if isinstance(error, MemoraDBError) else error
+    def end(self, outcome: Outcome) -> None:
+        """Take the statement's ``ending`` or its error."""
+        if isinstance(outcome, Exception):
+            self._error = outcome.with_traceback(None) if isinstance(outcome, MemoraDBError) else outcome
             self._drop()
+        else:
+            self.ending = outcome
+            self._notify()
+
+    def run(self, statement: Awaitable[dict[str, Any]], reply: Callable[[Outcome], None]) -> None:
+        """Start a statement that is not short. ``reply`` gets its outcome, and calls ``end``."""
+
+        async def complete() -> None:
+            try:
+                reply(await statement)
+                if self.buffered_bytes:
+                    await self.wait_for(self._until(lambda: not self._runs))
+            except Exception as error:
+                reply(error)
+
+        self._running = start_eagerly(complete())
 
     # --- the client's side
 
-    async def start(self, statement: Awaitable[dict[str, Any]]) -> None:
-        """Run a statement, which returns the ``ending``, until it has its first records."""
-        self._running = start_eagerly(self._complete(statement))
-        if self._running is not None:
+    async def wait_started(self) -> None:
+        """Wait until the statement has its first records, or has ended."""
+        if self.ending is None:
             await self._until(lambda: self._has_ended or (self.has_begun and self._runs))
-        self._raise_error()
+            self._raise_error()
         self._purged_at_start = self.purged
-
-    def start_ended(self, ending: dict[str, Any]) -> None:
-        """Like ``start``, for a statement that has already succeeded."""
-        self.ending, self._purged_at_start = ending, self.purged
 
     async def take(self, count: int, send: Send | None) -> bool:
         """Send the next records, or all for -1. Without ``send``, skip them. Return whether more follow."""

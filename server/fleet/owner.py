@@ -39,15 +39,15 @@ class OwnerConnection(Receiver):
         for session in self._calling.values():
             session.close()
 
-    def _received(self, message: Message) -> None:
+    def _received(self, message: Message, size: int) -> None:
         match message:
             case Call(client=Client() as client):
                 session = self._calling[message.id] = self._session_for(message, client)
-                self._start(session, message)
+                self._start(session, message, size)
             case Cancel(id=number) if number in self._calling:
                 self._calling[number].close()
             case _:
-                super()._received(message)
+                super()._received(message, size)
 
     def _session_for(self, message: Message, client: Client) -> Session:
         caller = msgspec.msgpack.decode(client.caller, type=Caller)
@@ -61,9 +61,9 @@ class OwnerConnection(Receiver):
             database=client.database,
         )
 
-    async def _serve(self, session: Session, message: RequestMessage) -> None:
+    async def _serve_for(self, session: Session, message: RequestMessage) -> None:
         try:
-            await super()._serve(session, message)
+            await super()._serve_for(session, message)
         finally:
             self._calling.pop(message.id, None)
             if isinstance(message, Commit):  # a refusal has left the transaction open

@@ -30,8 +30,6 @@ _BYTES, _EXTENSION, _TEXT, _LIST, _MAP = b"\xc6", b"\xc9", b"\xdb", b"\xdd", b"\
 
 def answer_frames(number: int, result: StatementResult, standing: ServerStatus | None = None) -> Payload:
     """Encode a complete response: the rows, then the summary."""
-    if (frames := plain_answer(number, result, standing)) is not None:
-        return Payload((frames,), is_owed=True)
     done = _done(number, result, standing)
     if is_short(result):
         return Payload((*_halved(number, result.values), done), is_owed=True)

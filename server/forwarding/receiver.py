@@ -21,7 +21,7 @@ class Receiver(WireConnection):
 
     def __init__(self, endpoint: Endpoint, connections: set[WireConnection]) -> None:
         super().__init__(endpoint, connections)
-        self._welcomed = self._packed_lists = True
+        self._is_signed_in = self._packed_lists = True
         self._transactions: dict[int | None, Session] = {}
         self._running: set[asyncio.Task[None]] = set()
         self._taken: dict[int, asyncio.Event] = {}
@@ -36,7 +36,7 @@ class Receiver(WireConnection):
         for session in self._transactions.values():
             session.close()
 
-    def _received(self, message: Message) -> None:
+    def _received(self, message: Message, size: int) -> None:
         match message:
             case Cancel(id=number):
                 if (task := self._pending.get(number)) is not None:
@@ -45,7 +45,6 @@ class Receiver(WireConnection):
                 if number in self._taken:
                     self._taken[number].set()
             case Rollback(transaction=number):
-                self._answered()
                 if (session := self._transactions.pop(number, None)) is not None:
                     session.close()
             case Run() | Begin() | Commit() if message.client is not None:
@@ -55,15 +54,21 @@ class Receiver(WireConnection):
                     self._transactions[name] = session
                 elif isinstance(message, Commit):
                     self._transactions.pop(name, None)
-                self._start(session, message)
+                self._start(session, message, size)
             case _:
                 raise RemoteProtocolError(f"A server does not forward {type(message).__name__}.")
 
-    def _start(self, session: Session, message: RequestMessage) -> None:
+    def _start(self, session: Session, message: RequestMessage, size: int) -> None:
+        def ended(running: asyncio.Task[None]) -> None:
+            self._running.discard(running)
+            self._count(-1, -size)
+            self._regulate()
+
+        self._count(1, size)
         self._pending[message.id] = session.task(message.timeout_ms if isinstance(message, Run) else None)
-        running = asyncio.create_task(self._serve(session, message))
+        running = asyncio.create_task(self._serve_for(session, message))
         self._running.add(running)
-        running.add_done_callback(self._running.discard)
+        running.add_done_callback(ended)
 
     def _session_for(self, message: Message, client: Client) -> Session:
         """Return a session for a client of the peer. It never forwards in turn."""
@@ -82,9 +87,8 @@ class Receiver(WireConnection):
     def _write(self, data: bytes) -> None:
         self._outbox.add(data)
 
-    def close(self) -> None:
+    def _flush(self) -> None:
         self._outbox.flush()
-        super().close()
 
 
 class _PacedRows(RowFrames):

@@ -4,21 +4,17 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable, Mapping
+from collections import deque
+from collections.abc import Mapping
 from functools import partial
 from itertools import chain
 from socket import socket
-from typing import Final, TypeVar
+from typing import Final
 
 from msgspec import structs
 
 from memoradb.core.caller import Action, authorize
-from memoradb.core.errors import (
-    ArgumentError,
-    LimitError,
-    MemoraDBError,
-    RemoteProtocolError,
-)
+from memoradb.core.errors import ArgumentError, DeadlineExceeded, MemoraDBError, RemoteProtocolError
 from memoradb.core.version import __version__
 from memoradb.memql.result import StatementResult
 
@@ -26,7 +22,7 @@ from ..authority import Password, Secret
 from ..changes import Page
 from ..endpoint import Endpoint
 from ..formats.answers import sendable
-from ..formats.frames import encode_frame
+from ..formats.frames import Arrival, Frame, FrameDecoder, FrameType
 from ..formats.messages import (
     Begin,
     Call,
@@ -44,24 +40,21 @@ from ..formats.messages import (
     Run,
     Welcome,
     for_peer,
-    to_frame,
+    from_frame,
+    from_large_frame,
 )
 from ..formats.wire_results import answer_frames, plain_answer, row_frames
 from ..options import DEFAULT_OPTIONS
-from ..request import NOT_NOW, Request
-from ..scheduler import Task
+from ..request import Request
+from ..scheduler import Task, limit_current
 from ..session import Session
-from ..syncing import Pending
+from ..transport.connection import Connection
+from ..transport.decoding import ON_LOOP_BYTES, short_fields
+from ..transport.eager import start_eagerly
 from ..transport.runs import checked
 from ..transport.traffic import SMALL_BYTES, Payload
-from .calls import Handler, Running
-from .connection import FrameConnection
+from .calls import Handler, Running, encoded
 from .rows import RowFrames
-
-T = TypeVar("T")
-
-PIPELINED_MAX: Final = 1_000
-"""Maximum queued requests per connection."""
 
 COMMITTED: Final = ("position", "transaction", "time", "principal", "tool", "reason", "changes")
 """Columns of the change feed: the fields of ``CommittedChanges``."""
@@ -73,7 +66,7 @@ _log = logging.getLogger("memoradb.wire")
 
 def wire_refusal(error: MemoraDBError) -> bytes:
     """Encode an error for a connection that is closed before it is served."""
-    return encode_frame(to_frame(Failure(-1, error.to_dict())))
+    return encoded(Failure(-1, error.to_dict()))
 
 
 async def serve(endpoint: Endpoint, connection: socket, address: str, calls: Mapping[str, Handler] = {}) -> None:
@@ -84,9 +77,24 @@ async def serve(endpoint: Endpoint, connection: socket, address: str, calls: Map
         await client.ended.wait()
     finally:
         client.abort()
-        await client.ended.wait()
-        if client.worker is not None:  # a call may have a server to stop
-            await asyncio.wait([client.worker])
+        await client.ended.wait()  # a call may have a server to stop
+
+
+def _decode_in_time(frame: Frame) -> Message:
+    """Decode a large frame. A statement that runs out of time comes back empty, and fails in its turn as overdue."""
+    fields = short_fields(frame.payload) if frame.type == FrameType.RUN else {}
+    number, timeout_ms = fields.get("id"), fields.get("timeout_ms")
+    limit_current(timeout_ms)
+    try:
+        return from_large_frame(frame)
+    except DeadlineExceeded:
+        if type(number) is not int:
+            raise
+        return Run(number, "", timeout_ms=0)
+
+
+def _secret_of(message: Hello) -> Secret:
+    return Password(message.user, message.token or "") if message.user else message.token
 
 
 def _request_of(message: Run, rows: RowFrames | None = None) -> Request:
@@ -103,113 +111,94 @@ def _request_of(message: Run, rows: RowFrames | None = None) -> Request:
     )
 
 
-class WireConnection(FrameConnection):
+class WireConnection(Connection[RequestMessage | Hello]):
     """One client connection. Requests run one at a time in order, except that CANCEL takes effect immediately."""
 
     def __init__(
-        self, endpoint: Endpoint, connections: set[WireConnection], address: str = "", calls: Mapping[str, Handler] = {}
+        self, endpoint: Endpoint, registry: set[WireConnection], address: str = "", calls: Mapping[str, Handler] = {}
     ) -> None:
-        super().__init__()
-        self._endpoint = endpoint
-        self._address = address
+        self._decoder = FrameDecoder(is_bounded=True)
+        super().__init__(self._decoder, registry)
+        # A local process has shown the holder's secret, and may be busy or suspended for long before its HELLO.
+        self._is_signed_in = endpoint.is_local
+        self._endpoint, self._address = endpoint, address
         self._handlers, self._calls = calls, dict[int, Running]()
-        self._connections = connections
         self._session: Session | None = None
         self._packed_lists = False
-        self.ended = asyncio.Event()
-        """Set when the connection is gone."""
-        self._queue: asyncio.Queue[RequestMessage] = asyncio.Queue(PIPELINED_MAX)
+        self._arrivals: deque[Arrival] = deque()
+        """The frames behind a large one that is being decoded."""
+        self._decoding: asyncio.Task[None] | None = None
         self._pending: dict[int, Task] = {}
         """The requests that are not answered yet, by id."""
-        self.worker: asyncio.Task[None] | None = None
-        self._may_serve = asyncio.Event()
-        """Clear while a request that has bypassed the queue waits for the disk or the socket."""
-        self._may_serve.set()
+        self._sending: Payload | None = None
         self._sender: asyncio.Task[None] | None = None
-
-    # --- asyncio callbacks
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         super().connection_made(transport)
-        self._connections.add(self)
         self._address = self._address or (transport.get_extra_info("peername") or ("",))[0]
 
     def connection_lost(self, exc: Exception | None) -> None:
-        self.ended.set()
-        self._connections.discard(self)
-        super().connection_lost(exc)
-        while not self._queue.empty():
-            self._queue.get_nowait()
+        self._arrivals.clear()
+        if self._decoding is not None:
+            self._decoding.cancel()
         if self._session is not None:
             self._session.close()
-        if self.worker is not None:
-            self.worker.cancel()
+        super().connection_lost(exc)
 
-    async def _off_loop(self, work: Callable[[], T]) -> T:
-        return await (asyncio.to_thread(work) if self._session is None else self._session.decode(work))
-
-    # --- short statements, in the socket's callback
-
-    def _deliver_alone(self, message: Message, size: int) -> None:
-        session, is_idle = self._session, not self._pending and self._writable.is_set()
-        if type(message) is not Run or session is None or not is_idle or not session.try_enter():
-            super()._deliver_alone(message, size)
-            return
-        task = self._pending[message.id] = session.task(message.timeout_ms)
+    def eof_received(self) -> None:
         try:
-            outcome = session.try_run(_request_of(message), partial(self._encoded, session, message.id), task)
-        except Exception as error:
-            self._reply(session, message.id, error)
-            return
-        if outcome is NOT_NOW:
-            session.leave()
-            self._expect_answer(size)
-            self._enqueue(message)
-        elif isinstance(outcome, Pending):
-            self._may_serve.clear()
-            outcome.then(partial(self._reply, session, message.id))
-        else:
-            self._reply(session, message.id, outcome)
+            self._decoder.end()
+        except RemoteProtocolError as error:
+            self._send_refusal(error)
+        super().eof_received()
 
-    def _encoded(self, session: Session, number: int, result: StatementResult) -> bytes | Payload:
-        return plain_answer(number, result, session.status()) or self._frames_of(session, number, result)
+    # --- receiving
 
-    def _reply(self, session: Session, number: int, outcome: bytes | Payload | Exception) -> None:
-        if isinstance(outcome, bytes):
-            self._write(outcome)
-        elif isinstance(outcome, Exception):
-            self._fail(session, number, outcome)
-        elif outcome.size <= SMALL_BYTES:
-            self._write(outcome.take())
-        else:
-            self._may_serve.clear()
-            self._sender = asyncio.create_task(self._reply_in_steps(session, number, outcome))
-            return
-        self._replied(session, number)
+    def _receive(self, data: bytes) -> None:
+        if len(data) <= ON_LOOP_BYTES and self._decoding is None and (frame := self._decoder.whole(data)):
+            message = from_frame(frame)
+            if type(message) is Run and self._session is not None and not self._pending and self._writable.is_set():
+                return self._run_alone(self._session, message, len(data))
+            self._received(message, len(data))
+            return self._proceed()
+        self._arrivals += (arrivals := self._decoder.split(data))
+        self._decode_arrivals()
+        if not self._is_signed_in and self._decoder.partial.size > SMALL_BYTES:
+            raise RemoteProtocolError("The first message must be a short HELLO.")
+        self._proceed(len(data), bool(arrivals))
 
-    async def _reply_in_steps(self, session: Session, number: int, frames: Payload) -> None:
+    def _decode_arrivals(self) -> None:
+        while self._arrivals and self._decoding is None:
+            arrival = self._arrivals.popleft()
+            if arrival.payload.size <= ON_LOOP_BYTES:
+                self._received(from_frame(arrival.frame()), arrival.payload.size)
+            else:
+                self._decoding = asyncio.create_task(self._decode_large(arrival))
+
+    async def _decode_large(self, arrival: Arrival) -> None:
+        off_loop = asyncio.to_thread if self._session is None else self._session.decode
         try:
-            await self._stream(frames)
+            self._received(await off_loop(lambda: _decode_in_time(arrival.frame())), arrival.payload.size)
+            self._decoding = None
+            self._decode_arrivals()
+            asyncio.get_running_loop().call_soon(self._proceed)  # the requests must not start inside this task
+        except MemoraDBError as error:
+            self._refuse(error)
         finally:
-            self._replied(session, number)
+            arrival.payload.close()
 
-    def _replied(self, session: Session, number: int) -> None:
-        session.leave()
-        del self._pending[number]
-        self._may_serve.set()
+    def _is_ahead(self) -> bool:
+        return bool(self._arrivals) or super()._is_ahead()
 
-    # --- messages
-
-    def _received(self, message: Message) -> None:
+    def _received(self, message: Message, size: int) -> None:
         match message:
-            case _ if self._session is None and self.worker is not None:
+            case _ if self._session is None and self._unanswered_count:
                 raise RemoteProtocolError("Wait for WELCOME after a HELLO with a password or a provider's token.")
-            case Hello(token=token, user=user):
+            case Hello():
                 if self._session is not None:
                     raise RemoteProtocolError("HELLO is sent only once.", hint="Open another connection.")
-                secret = Password(user, token or "") if user else token
-                if self._endpoint.authority.is_slow(secret):
-                    self.worker = asyncio.get_running_loop().create_task(self._login(message, secret))
+                if self._endpoint.authority.is_slow(secret := _secret_of(message)):
+                    self._enqueue(message, size)
                 else:
                     self._welcome(message, secret)
             case Run() | Begin() | Commit() | Rollback() | Outcome() | Changes() | Call() if self._session is not None:
@@ -221,7 +210,7 @@ class WireConnection(FrameConnection):
                 self._pending[message.id] = self._session.task(message.timeout_ms if type(message) is Run else None)
                 if type(message) is Call:
                     self._calls[message.id] = Running(self._endpoint, self._session, message, self._transport)
-                self._enqueue(message)
+                self._enqueue(message, size)
             case _ if self._session is None:
                 raise RemoteProtocolError("The first message must be HELLO.")
             case Cancel(id=number):
@@ -236,12 +225,6 @@ class WireConnection(FrameConnection):
             case _:
                 raise RemoteProtocolError(f"A server does not take {type(message).__name__}.")
 
-    async def _login(self, message: Hello, secret: Secret) -> None:
-        try:
-            self._welcome(message, await self._endpoint.authority.login(secret, self._address))
-        except MemoraDBError as error:
-            self._refuse(error)
-
     def _welcome(self, message: Hello, secret: Secret) -> None:
         self._session = Session(
             self._endpoint,
@@ -255,37 +238,52 @@ class WireConnection(FrameConnection):
             import_hosts=message.import_hosts or "",
             database=message.db or "",
         )
-        self.worker = asyncio.get_running_loop().create_task(self._work(self._session))
-        self._welcomed = True
+        self._is_signed_in = True
         self._packed_lists = message.packed_lists
         welcome = Welcome(f"MemoraDB/{__version__}", packed_lists=True, db=message.db)
         self._send(structs.replace(welcome, standing=self._session.status(), request_table=True))
 
-    def _enqueue(self, message: RequestMessage) -> None:
-        try:
-            self._queue.put_nowait(message)
-        except asyncio.QueueFull:
-            raise LimitError(
-                f"More than {PIPELINED_MAX} requests wait on one connection.",
-                limit="PIPELINED_MAX",
-                value=PIPELINED_MAX,
-                hint="Wait for answers, or open another connection.",
-            ) from None
+    # --- a short statement with no request before it, which needs neither the queue nor a coroutine
 
-    async def _work(self, session: Session) -> None:
-        while not session.is_closed:
-            await self._serve(session, await self._next())
-            if not self._queue.empty():
-                await asyncio.sleep(0)  # pipelined reads that run on the loop would not yield by themselves
+    def _run_alone(self, session: Session, message: Run, size: int) -> None:
+        task = self._pending[message.id] = session.task(message.timeout_ms)
+        if session.try_enter():
+            self._is_held = True
+            present, reply = partial(self._frames_of, session, message.id), partial(self._reply, session, message.id)
+            if session.try_answer(_request_of(message), present, task, reply):
+                return
+            self._is_held = False
+            session.leave()
+        self._enqueue(message, size)
+        self._proceed()
 
-    async def _next(self) -> RequestMessage:
-        """Return the next request once the earlier ones are answered, and the client has room for its answer."""
-        message = await self._queue.get()
-        await self._may_serve.wait()
-        await self._writable.wait()
-        return message
+    def _reply(self, session: Session, number: int, outcome: bytes | Payload | Exception) -> None:
+        if isinstance(outcome, bytes):
+            self._write(outcome)
+        elif isinstance(outcome, Exception):
+            self._fail(session, number, outcome)
+        elif sender := start_eagerly(self._stream(outcome)):
+            self._sender = sender
+            return sender.add_done_callback(lambda _: self._replied(session, number))
+        self._replied(session, number)
 
-    async def _serve(self, session: Session, message: RequestMessage) -> None:
+    def _replied(self, session: Session, number: int) -> None:
+        session.leave()
+        del self._pending[number]
+        self._release()
+
+    # --- requests in their turn
+
+    async def _serve(self, message: RequestMessage | Hello) -> None:
+        if self._worker is None and (isinstance(message, Hello | Call) or self._endpoint.route_to is not None):
+            await asyncio.sleep(0)  # these may have timeouts, which need a task
+        if isinstance(message, Hello):
+            self._welcome(message, await self._endpoint.authority.login(_secret_of(message), self._address))
+        else:
+            assert self._session is not None, "requests follow WELCOME"
+            await self._serve_for(self._session, message)
+
+    async def _serve_for(self, session: Session, message: RequestMessage) -> None:
         try:
             await session.enter()
             await self._answer(session, message)
@@ -293,7 +291,6 @@ class WireConnection(FrameConnection):
             self._fail(session, message.id, error)
         finally:
             session.leave()
-            self._answered()
             del self._pending[message.id]
             self._calls.pop(message.id, None)
 
@@ -341,13 +338,15 @@ class WireConnection(FrameConnection):
                 row[-1] = [change.to_dict() for change in row[-1]]
             columns = [list(column) for column in zip(*rows, strict=True)]
             done = Done(message.id, list(COMMITTED), {"position": found.next}, session.status())
-            return checked(chain(row_frames(message.id, columns), (encode_frame(to_frame(done)),)), is_owed=False)
+            return checked(chain(row_frames(message.id, columns), (encoded(done),)), is_owed=False)
 
         encode = partial(for_peer, self._packed_lists, frames)
         await self._stream(await session.changes(message.after, message.limit, message.wait_ms, encode, message.terms))
 
-    def _frames_of(self, session: Session, number: int, result: StatementResult) -> Payload:
-        return for_peer(self._packed_lists, answer_frames, number, result, session.status())
+    def _frames_of(self, session: Session, number: int, result: StatementResult) -> bytes | Payload:
+        status = session.status()
+        plain = plain_answer(number, result, status)
+        return plain or for_peer(self._packed_lists, answer_frames, number, result, status)
 
     async def _run(self, session: Session, message: Run) -> None:
         rows = self._rows(session, message)
@@ -359,7 +358,27 @@ class WireConnection(FrameConnection):
                 session.leave()
                 await rows.sending
             raise
-        await self._stream(ending)
+        await self._stream(Payload((ending,), is_owed=True) if isinstance(ending, bytes) else ending)
 
     def _rows(self, session: Session, message: Run) -> RowFrames | None:
         return RowFrames(self._pending[message.id], message.id, self._packed_lists, self._stream)
+
+    # --- sending
+
+    async def _stream(self, frames: Payload) -> None:
+        self._sending = frames
+        try:
+            for number, step in enumerate(frames.steps()):
+                if number or not self._writable.is_set():
+                    await self._pace()
+                self._write(step)
+        finally:
+            self._sending = None
+            frames.close()
+
+    def _send(self, message: Message) -> None:
+        write = self._write if self._sending is None else self._sending.add  # never into the middle of a frame
+        write(encoded(message))
+
+    def _send_refusal(self, error: MemoraDBError) -> None:
+        self._send(Failure(-1, error.to_dict()))

@@ -1,9 +1,9 @@
 """Whatever bytes a client sends, and however slowly, it gets an answer or is hung up on, and others go on."""
 
-import asyncio
 import random
 import socket
 import struct
+import threading
 import tracemalloc
 from contextlib import closing, suppress
 
@@ -13,11 +13,10 @@ from wsproto import ConnectionType, WSConnection, events
 from memoradb.core.errors import ArithmeticOverflow
 from memoradb.server import streaming
 from memoradb.server.bolt import framing, listener
-from memoradb.server.bolt.conversation import Conversation
 from memoradb.server.bolt.framing import MAGIC, chunked
 from memoradb.server.bolt.packing import Packer
 from memoradb.server.bolt.unpacking import unpack
-from memoradb.server.session import Session
+from memoradb.server.databases import Subfolders
 from memoradb.server.transport import traffic
 from memoradb.server.transport.traffic import bytes_in_flight
 from tests.campaigns import seeds
@@ -38,6 +37,7 @@ from tests.server.bolt.raw_client import (
     run,
 )
 from tests.server.served import LONG, serve
+from tests.server.several_databases import several
 from tests.waiting import eventually
 
 INVALID = "Neo.ClientError.Request.InvalidFormat"
@@ -221,18 +221,23 @@ def test_reset_and_hanging_up_cancel_the_statement_and_roll_back(served):
                 assert client.value("RETURN COUNT { (:Undone) }") == 0
 
 
-def test_reset_cancels_a_statement_that_still_waits_for_its_database(client, monkeypatch):
-    interrupt, interrupted = Conversation.interrupt, asyncio.Event()
+def test_reset_cancels_a_statement_that_still_waits_for_its_database(tmp_path, monkeypatch):
+    is_opening, may_open, open_now = threading.Event(), threading.Event(), Subfolders.open
 
-    async def enter(session):
+    def open_slowly(*arguments):
+        is_opening.set()
+        may_open.wait(20)
+        return open_now(*arguments)
+
+    with several(tmp_path, "ada", "bob", open_max=1) as served, closing(Client(served)) as client:
+        monkeypatch.setattr(Subfolders, "open", open_slowly)
+        client.send(message(0x10, LONG, {}, {"db": "ada"}), PULL)
+        assert is_opening.wait(20)
         client.send(RESET)
-        await interrupted.wait()
-
-    monkeypatch.setattr(Session, "enter", enter)
-    monkeypatch.setattr(Conversation, "interrupt", lambda self: (interrupt(self), interrupted.set()))
-    client.send(run(LONG), PULL)
-    assert client.tags(3) == [FAILURE, IGNORED, SUCCESS]
-    monkeypatch.undo()
+        Client(served).close()  # once a later client has signed in, the server has read the RESET
+        may_open.set()
+        assert client.failure() == "Neo.ClientError.Transaction.Terminated"
+        assert client.tags(2) == [IGNORED, SUCCESS]
 
 
 def test_a_client_that_does_not_read_holds_up_only_itself_and_then_loses_its_result(served, client, monkeypatch):

@@ -32,7 +32,6 @@ from memoradb.server.formats.messages import (
 )
 from memoradb.server.transactions import TRANSACTIONS_MAX
 from memoradb.server.transport import traffic
-from memoradb.server.wire import listener
 from memoradb.storage.log.writer import LogWriter
 from tests.server.served import LONG, Served, serve
 from tests.waiting import eventually
@@ -247,15 +246,6 @@ def test_there_is_a_limit_of_connections(monkeypatch: pytest.MonkeyPatch) -> Non
     monkeypatch.setattr(traffic, "CONNECTIONS_MAX", 2)
     with serve() as served, Talk(served), Talk(served), Talk(served, hello=False) as third:
         assert third.refusal().error["limit"] == "CONNECTIONS_MAX"
-
-
-def test_there_is_a_limit_of_waiting_requests(served: Served, monkeypatch: pytest.MonkeyPatch) -> None:
-    with Talk(served) as talk:
-        talk.send(Run(0, LONG))
-        eventually(lambda: served.running == 1)
-        talk.send(*(Run(i, "RETURN 1") for i in range(1, listener.PIPELINED_MAX + 2)))
-        assert talk.refusal().error["limit"] == "PIPELINED_MAX"
-    eventually(lambda: served.running == 0)
 
 
 def test_an_unfinished_transaction_ends_with_its_connection(served: Served) -> None:
