@@ -37,7 +37,8 @@ class Cancellation:
 
     def end_by(self, deadline_ns: int) -> None:
         """Set the deadline to ``deadline_ns`` unless it is already earlier."""
-        self._deadline_ns = deadline_ns if self._deadline_ns is None else min(self._deadline_ns, deadline_ns)
+        if self._deadline_ns is None or deadline_ns < self._deadline_ns:
+            self._deadline_ns = deadline_ns
 
     @property
     def left_ms(self) -> int | None:

@@ -72,6 +72,8 @@ class Task(Cancellation):
     """The id of a write that the client may ask about; see ``Origin.request``."""
     is_shielded = False
     """Whether the task has had its effect, so that it must no longer fail."""
+    tried: str | None = None
+    """The statement that ``Session.try_answer`` was given, so that ``Session.run`` does not try it again."""
     was_on_loop = False
     has_left_loop = False
     """Whether its statement was stopped on the event loop, and is not to be tried there again."""
@@ -99,12 +101,6 @@ class Task(Cancellation):
         """The clock of its time limit."""
         self.client = client
         self.arrived_ns = clock.monotonic_ns()
-
-    def limit(self, timeout_ms: int) -> None:
-        """End the task at most ``timeout_ms`` after the arrival of its request."""
-        end_ns = self.arrived_ns + timeout_ms * 1_000_000
-        if self._deadline_ns is None or end_ns < self._deadline_ns:
-            self._deadline_ns = end_ns
 
     def shielded(self) -> Task:
         """Return a task for a step of this request that no time limit or disconnect may stop."""
@@ -205,7 +201,7 @@ class _Commit(Cancellation):
 def limit_current(timeout_ms: object) -> None:
     """Apply the limit found in a request to the task that decodes it. An invalid one is reported after decoding."""
     if type(timeout_ms) is int and timeout_ms > 0 and isinstance(task := CURRENT.get(), Task):
-        task.limit(timeout_ms)
+        task.end_by(task.arrived_ns + timeout_ms * 1_000_000)
 
 
 class Turns:

@@ -32,6 +32,26 @@ REVIEW_SECONDS: Final = 0.1
 _log = logging.getLogger("memoradb.server")
 
 
+class AwaitedReply(Generic[T]):
+    """Passes an answer or an error from a callback to a coroutine."""
+
+    def __init__(self) -> None:
+        self._box: list[Any] = []
+        self._is_set = asyncio.Event()
+
+    def set(self, outcome: T | Exception) -> None:
+        """Store the outcome."""
+        self._box.append(outcome)
+        self._is_set.set()
+
+    async def get(self) -> T:
+        """Return or raise the outcome. It is not kept, since an error's traceback would form a cycle with it."""
+        await self._is_set.wait()
+        if isinstance(self._box[0], Exception):
+            raise self._box.pop()
+        return self._box.pop()
+
+
 class Pending(Generic[T]):
     """The answer to a write that is not durable yet. Unlike a future, it calls back without a turn of the loop."""
 
@@ -46,12 +66,9 @@ class Pending(Generic[T]):
         self._callbacks.append(callback)
 
     def __await__(self) -> Generator[Any, None, T]:
-        done: asyncio.Future[T | Exception] = asyncio.get_running_loop().create_future()
-        self.then(lambda outcome: None if done.cancelled() else done.set_result(outcome))
-        outcome = yield from done
-        if isinstance(outcome, Exception):
-            raise outcome
-        return outcome
+        reply: AwaitedReply[T] = AwaitedReply()
+        self.then(reply.set)
+        return reply.get().__await__()
 
     def wait(self) -> None:
         """Block until the write is durable or has failed."""
