@@ -45,6 +45,7 @@ class Options(Struct):
         metadata: what a Bolt client has attached to the transaction, for ``tx.getMetaData``.
         check_write: gets the result of a write before that takes effect, and its changes if they are about to be
             committed. If it raises, the write is taken back.
+        keeps_view: the result keeps the view that the statement has read, so that the caller can read more of it.
     """
 
     timeout_ms: int | None = None
@@ -65,6 +66,7 @@ class Options(Struct):
     sink: RowSink | None = None
     metadata: Mapping[str, Value] | None = None
     check_write: Callable[[StatementResult, GraphWriter | None], None] | None = None
+    keeps_view: bool = False
 
 
 PLAIN_OPTIONS: Final = Options()

@@ -15,6 +15,7 @@ from .notifications import Notification
 
 if TYPE_CHECKING:
     from memoradb.core.columns import Column
+    from memoradb.storage.view import GraphView
 
     from .plan.logical import LogicalPlan
 
@@ -60,7 +61,7 @@ class RowSink(Protocol):
 class StatementResult:
     """A statement's rows, stored by column. Array values are converted to Python objects on demand."""
 
-    __slots__ = ("_pieces", "_values", "columns", "is_small", "plan", "row_count", "summary")
+    __slots__ = ("_pieces", "_values", "columns", "is_small", "plan", "row_count", "summary", "view")
 
     def __init__(
         self,
@@ -76,6 +77,8 @@ class StatementResult:
         self.summary = summary
         self.plan: LogicalPlan | None = None
         """The plan, if the statement ran in this process and on the present graph."""
+        self.view: GraphView | None = None
+        """What it has read, if it ran in this process with ``Options.keeps_view``."""
         self.is_small = False
         """Whether the operators produced too few rows for plan feedback, however long they took."""
         self._pieces = pieces

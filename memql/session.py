@@ -434,6 +434,7 @@ class QueryEngine:
                 summary = Summary(text, logical.statement_type, counters, None, None, notifications)
                 result = StatementResult(logical.columns, columns, count, summary)
                 result.is_small = True
+                result.view = view if options.keeps_view else None
                 if compared is not None and (not count or compared.aggregates or is_model):  # a hit saves the call
                     compared.check(result, view, parameters, is_model, self.clock, self.procedures.disclosure)
                 return result
@@ -447,6 +448,7 @@ class QueryEngine:
         context.unchanging = logical.read_only
         try:
             result = accounted(context, driver.result_of, self, text, prepared, physical, context)
+            result.view = view if options.keeps_view else None
             if compared is not None:
                 compared.check(result, view, parameters, is_model, self.clock, self.procedures.disclosure)
             if context.own is not None:

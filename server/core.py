@@ -129,6 +129,8 @@ class SessionCore:
                 stream.reads_in(inside)
             if stream.takes_running and task.thread is not None:  # the loop must not wait for a client
                 options = structs.replace(options, sink=stream)
+        if request.keeps_view:
+            options = structs.replace(options, keeps_view=True)
         began_ns = thread_time_ns()
         result = self.engine.execute(request.text, request.parameters, transaction=inside, options=options)
         summary = result.summary

@@ -56,6 +56,8 @@ class Request(Struct, frozen=True):
     """Takes the rows if there are many."""
     metadata: Mapping[str, Value] | None = None
     """See ``Options.metadata``."""
+    keeps_view: bool = False
+    """See ``Options.keeps_view``."""
 
     @property
     def has_id(self) -> bool:
