@@ -7,6 +7,8 @@ from typing import TYPE_CHECKING
 
 from memoradb.storage.view import Direction, Element
 
+from ..plan import expr as e
+from ..plan.pattern import hop_ends
 from . import prices
 from .expressions import keep_if
 from .pipeline import (
@@ -125,9 +127,18 @@ def _fold(source: Source, tree: Fold, scope: Scope) -> Row:
     return row
 
 
-def _search_arguments(source: Source, repetition: Repetition, row: Row) -> str:
+def _label_test(source: Source, reach: Reach) -> str | None:
+    """Return a test of a node, if the only condition on each hop is a label of the node that it enters."""
+    match reach.hop_predicate:
+        case e.HasLabels(e.Variable(name), test) if test.operator is e.LabelOperator.NAME and reach.low == 0:
+            if name == hop_ends(reach.hop_variable)[0 if reach.backwards else 1]:
+                return source.hoisted("has_label", "view.label_reader({label})", label=test.name)
+    return None
+
+
+def _search_arguments(source: Source, repetition: Repetition, row: Row, tests_hops: bool = False) -> str:
     """Return the arguments that every search takes: its reader, its start, and the bounds of its length."""
-    if repetition.hop_predicate is not None:
+    if repetition.hop_predicate is not None and not tests_hops:
         raise Unsupported("it repeats a relationship with a condition")
     reader = _reader(source, repetition.types, repetition.direction)
     start = node_slot(source, row[repetition.source])
@@ -170,7 +181,9 @@ def _each_end(source: Source, reach: Reach, scope: Scope) -> Row:
         return _shortest_length(source, reach, reach.target, scope)
     row = (produce if reach.target is None else one_row_if_ordered)(source, reach.input, scope)
     is_undirected = source.constant("is_undirected", reach.direction is Direction.BOTH)
-    ends = _search(source, f"searches.ends({_search_arguments(source, reach, row)}, {is_undirected}, fuel)")
+    may_enter = _label_test(source, reach)
+    arguments = _search_arguments(source, reach, row, tests_hops=may_enter is not None)
+    ends = _search(source, f"searches.ends({arguments}, {is_undirected}, fuel, {may_enter})")
     end, length = source.name("node"), source.name("length")
     if reach.target is not None:
         source.enter_loop(f"{end}, {length}", ends)

@@ -5,7 +5,7 @@ A search of the graph takes the ``fuel`` that is left of the run's budget, and r
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import TYPE_CHECKING, TypeAlias, cast
 
 import numpy as np
@@ -128,11 +128,18 @@ def trails(
 
 
 def ends(
-    follow: HopReader, start: int, low: int, high: int | None, is_undirected: bool, fuel: int
+    follow: HopReader,
+    start: int,
+    low: int,
+    high: int | None,
+    is_undirected: bool,
+    fuel: int,
+    may_enter: Callable[[int], bool] | None = None,
 ) -> tuple[list[tuple[int, int]], int]:
     """Return each node that a trail reaches, with its distance, ordered by distance and slot. ``low`` is 0 or 1.
 
     An undirected walk can return over the relationship by which it left, so there the start needs a cycle, and is last.
+    With ``may_enter``, which requires a ``low`` of 0, each hop must lead to a node that passes it.
     """
     reached = [(start, 0)] if low == 0 else []
     seen = {start} if low == 0 or is_undirected else set[int]()
@@ -143,7 +150,7 @@ def ends(
         for node in level:
             read[node], fuel = _hops(follow, node, fuel)
             neighbours.update(read[node][0])
-        level = sorted(neighbours - seen)
+        level = sorted(filter(may_enter, neighbours - seen) if may_enter else neighbours - seen)
         seen.update(level)
         reached += [(node, length) for node in level]
     if low and is_undirected and (cycle := _shortest_cycle(read, start)) and (high is None or cycle <= high):

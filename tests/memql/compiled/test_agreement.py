@@ -84,3 +84,15 @@ def differences(seed, count):
 def test_both_engines_give_the_same(seed):
     *found, compiled_share = differences(seed, 120)
     assert not found and compiled_share > 0.4
+
+
+@pytest.mark.parametrize("hop", ["()--(:Q)", "(:Q)--()", "()-->(:Q)", "(:Q)<-[:R]-()", "()--(:Absent)"])
+def test_a_search_through_nodes_of_one_label_is_compiled_and_gives_the_same(hop):
+    with small_graph(1) as db:
+        compiler = db.query_engine.compiler
+        compiler.hot_runs, before = 0, compiler.runs
+        for pattern in (f"(a) ({hop}){{0,3}} (b)", f"(b) ({hop}){{0,3}} (a)", f"(a) ({hop}){{1,3}} (b)"):
+            text = f"MATCH (a:P {{id: $a}}) MATCH p = ANY SHORTEST {pattern} RETURN b.id, length(p)"
+            for a in range(10):
+                assert outcome(db, text, {"a": a}, Engines.BOTH) == outcome(db, text, {"a": a}, Engines.BATCH)
+        assert compiler.runs > before
