@@ -25,6 +25,7 @@ from .config import ServerConfig
 from .database_statements import offer_statements
 from .databases import Databases, DatabaseStore
 from .endpoint import POLL_SECONDS, Endpoint
+from .http import items
 from .http.admin import HealthHandler, LiveHandler, MetricsHandler, ReadyHandler, SnapshotHandler
 from .http.backup import BackupCommandHandler, BackupHandler
 from .http.base import Handler, Routes
@@ -34,16 +35,6 @@ from .http.cluster import ClusterCommandHandler, ClusterStatusHandler
 from .http.console import ConsoleHandler
 from .http.errors import refusal
 from .http.home import HomeHandler, SchemaHandler
-from .http.items import (
-    BatchHandler,
-    EdgesHandler,
-    HybridHandler,
-    NodeHandler,
-    NodesHandler,
-    RelatedHandler,
-    SimilarHandler,
-    VectorsHandler,
-)
 from .http.listener import HttpListener
 from .http.memory import MemoryHandler
 from .http.oauth import METADATA, ResourceHandler
@@ -114,14 +105,14 @@ def make_application(endpoint: Endpoint) -> Application:
             (r"/api/v1/transactions/([\w-]+)/rollback", RollbackHandler, base),
             (r"/api/v1/memory/([\w-]+)", MemoryHandler, base),
             (r"/api/v1/assistant/(tool|prompt|resource)", AssistantHandler, base),
-            (r"/api/v1/nodes", NodesHandler, base),
-            (r"/api/v1/nodes/([0-9]+)", NodeHandler, base),
-            (r"/api/v1/nodes/([0-9]+)/related", RelatedHandler, base),
-            (r"/api/v1/edges", EdgesHandler, base),
-            (r"/api/v1/vectors", VectorsHandler, base),
-            (r"/api/v1/vectors/([0-9]+)/similar", SimilarHandler, base),
-            (r"/api/v1/batch", BatchHandler, base),
-            (r"/api/v1/query/hybrid", HybridHandler, base),
+            (r"/api/v1/nodes", items.NodesHandler, base),
+            (r"/api/v1/nodes/([0-9]+)", items.NodeHandler, base),
+            (r"/api/v1/nodes/([0-9]+)/related", items.RelatedHandler, base),
+            (r"/api/v1/edges", items.EdgesHandler, base),
+            (r"/api/v1/vectors", items.VectorsHandler, base),
+            (r"/api/v1/vectors/([0-9]+)/similar", items.SimilarHandler, base),
+            (r"/api/v1/batch", items.BatchHandler, base),
+            (r"/api/v1/query/hybrid", items.HybridHandler, base),
             (r"/api/v1/snapshot", SnapshotHandler, base),
             (r"/window/sign-in", SignInHandler, base),
             (r"/window/\w+/sign-out", SignOutHandler, base),

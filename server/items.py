@@ -5,35 +5,37 @@ An edge's type is its kind in upper case. A node's vector is its ``embedding`` p
 Each write is one transaction. Posting a node again merges into it; posting an edge again creates a second edge.
 
 A single item is written by a statement of its own. A batch, which costs a worker and a larger plan, covers the rest.
-
-A read finds its start node with a statement and the rest directly in one snapshot, without copying any vector.
+A search returns ids. Their properties come from the statement's snapshot, without copying any vector.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from functools import partial
-from typing import Any, Final, TypeVar
+from operator import itemgetter
+from typing import Any, Final
 
 import numpy as np
 
 from memoradb.core.caller import Action, authorize
-from memoradb.core.cancellation import before_wait, check_cancelled
-from memoradb.core.columns import ConstantColumn, IntArray
-from memoradb.core.errors import ArgumentError, EntityNotFound, SchemaError
+from memoradb.core.cancellation import check_cancelled
+from memoradb.core.columns import ConstantColumn
+from memoradb.core.errors import ArgumentError, EntityNotFound
 from memoradb.core.semantics import order_key
-from memoradb.core.vectors import as_floats
-from memoradb.memql.exec.scans.search_request import find_index
 from memoradb.memql.result import StatementResult
 from memoradb.result import plain
-from memoradb.storage.view import Direction, Element, GraphView, IndexKind
+from memoradb.storage.view import Element, GraphView
 
+from .formats.http_values import json_bytes, json_payload
 from .request import Request
 from .session import Access, Session
 from .transport.runs import is_light
+from .transport.traffic import Payload
 
-T = TypeVar("T")
+Object = dict[str, Any]
+Statement = tuple[Request, Callable[[StatementResult], Payload | None]]
+"""A route's request, and the encoding of its result, which is None if a node is missing."""
 
 KINDS: Final = ("owns", "links", "related", "child_of", "similar_to")
 DIMENSIONS: Final = 128
@@ -70,10 +72,25 @@ _SINGLE_WRITES: Final = {
 }
 """The same for one item. Those that need existing nodes return a row if they have found them."""
 
-_START: Final = "MATCH (n:Item {id: $id}) RETURN id(n)"
+_NODE: Final = "MATCH (n:Item {id: $id}) RETURN n"
+_START: Final = "MATCH (start:Item {id: $id}) WITH start LIMIT 1"
+_ITSELF: Final = f"{_START} RETURN id(start) AS node, 0 AS distance, null AS score"
+_RELATED: Final = (
+    f"{_START} MATCH path = ANY SHORTEST (start) (()--(:Item)){{0,%d}} (n) "
+    "RETURN id(n) AS node, length(path) AS distance, null AS score"
+)
+_SIMILAR: Final = (
+    f"{_START} WHERE start.embedding IS NOT NULL CALL db.index.vector.queryNodes('{VECTORS}', $k, start.embedding) "
+    "YIELD node AS n, score RETURN id(n) AS node, null AS distance, score"
+)
 
 _STEP_NODES: Final = 256
 """Nodes read between cancellation checks."""
+
+
+def no_node(identity: object) -> EntityNotFound:
+    """Return the error for a missing node."""
+    return EntityNotFound(f"There is no node {identity}.", detail="NodeNotFound")
 
 
 def _integer(value: Any, name: str, low: int = 0, high: int = 2**63 - 1) -> int:
@@ -82,64 +99,50 @@ def _integer(value: Any, name: str, low: int = 0, high: int = 2**63 - 1) -> int:
     return value
 
 
-def _steps(slots: IntArray) -> Iterator[IntArray]:
-    for start in range(0, len(slots), _STEP_NODES):
+def _shown(all_labels: Sequence[str], identity: Any, properties: Object, has_vector: bool) -> Object:
+    labels = [label for label in all_labels if label != "Item"]
+    label = labels[0] if labels else "Node"
+    return {"id": identity, "label": label, "labels": labels, "properties": properties, "has_vector": has_vector}
+
+
+def _found(view: GraphView, result: StatementResult) -> Iterator[Object]:
+    """Yield the nodes of a search, each with its distance or its score."""
+    found, distances, scores = result.values
+    for start in range(0, len(found), _STEP_NODES):
         check_cancelled()
-        yield slots[start : start + _STEP_NODES]
-
-
-def _shown(view: GraphView, slots: IntArray) -> Iterator[dict[str, Any]]:
-    """Yield the nodes as the API shows them."""
-    for some in _steps(slots):
-        columns = view.all_properties(Element.NODE, some)
-        missing = ConstantColumn(None, len(some))
+        slots = view.slots_of_ids(Element.NODE, np.array(found[start : start + _STEP_NODES], np.int64))
+        (rows,) = (slots >= 0).nonzero()  # all, unless another member has run the statement
+        columns, missing = view.all_properties(Element.NODE, slots[rows]), ConstantColumn(None, len(rows))
         ids, no_vector = columns.pop("id", missing).values(), columns.pop("embedding", missing).nulls()
-        properties = [(key, column.values()) for key, column in columns.items()]
-        codes, label_sets = view.labels_of(some)
-        for i, code in enumerate(codes.tolist()):
-            check_cancelled()
-            labels = [label for label in label_sets[code] if label != "Item"]
-            yield {
-                "id": ids[i],
-                "label": labels[0] if labels else "Node",
-                "labels": labels,
-                "properties": {key: plain(values[i]) for key, values in properties if values[i] is not None},
-                "has_vector": no_vector is None or not no_vector[i],
-            }
+        labels = view.labels_of(slots[rows]).rows()
+        nodes = [_shown(labels[i], ids[i], {}, no_vector is None or not no_vector[i]) for i in range(len(rows))]
+        for key, column in columns.items():
+            for node, value in zip(nodes, column.values(), strict=True):
+                if type(value) in (str, int, float):
+                    node["properties"][key] = value
+                elif value is not None:
+                    check_cancelled()
+                    node["properties"][key] = plain(value)
+        for node, row in zip(nodes, (start + rows).tolist(), strict=True):
+            yield node | ({"score": scores[row]} if distances[row] is None else {"distance": distances[row]})
 
 
-def _related(view: GraphView, start: IntArray, depth: int) -> list[dict[str, Any]]:
-    """Return the nodes within ``depth`` hops in either direction, nearest first."""
-    frontier, distances = start, {start.item(): 0}
-    for distance in range(1, depth + 1):
-        fresh: list[int] = []
-        for sources in _steps(frontier):
-            for ends in _steps(view.expand(sources, None, Direction.BOTH).node):
-                for slot in ends[view.has_label(ends, "Item")].tolist():
-                    if slot not in distances:
-                        distances[slot] = distance
-                        fresh.append(slot)
-        if len(distances) > _STEP_NODES:
-            before_wait()  # too many for the event loop
-        frontier = np.array(fresh, np.int64)
-    nodes = zip(_shown(view, np.fromiter(distances, np.int64)), distances.values(), strict=True)
-    return [{**node, "distance": distance} for node, distance in nodes if distance]
+def _listed(head: Object, name: str, nodes: list[Object]) -> Payload:
+    """Encode an object that ends in a list of nodes. Only long values and NaN need the slower, general way."""
+    payload = Payload((json_bytes(head | {name: []}).removesuffix(b"]}"),))
+    for start in range(0, len(nodes), _STEP_NODES):
+        check_cancelled()
+        some = nodes[start : start + _STEP_NODES]
+        values = [value for node in some for value in node["properties"].values()]
+        if not is_light(values) or b"null" in (piece := json_bytes(some)[1:-1]):
+            payload.close()
+            return json_payload(head | {name: nodes})
+        payload.add(b"," + piece if start else piece)
+    payload.add(b"]}")
+    return payload
 
 
-def _similar(view: GraphView, start: IntArray, identity: int, top_k: int) -> list[dict[str, Any]]:
-    """Return the other nodes whose vectors are most similar to this node's."""
-    vector = view.item(Element.NODE, start.item(), "embedding")
-    if vector is None:
-        return []
-    find_index(view, VECTORS, IndexKind.VECTOR)
-    hits = view.vector_search(VECTORS, as_floats(vector, "A vector search"), top_k + 1)
-    nodes = zip(_shown(view, hits.slots), hits.scores.tolist(), strict=True)
-    others = [{**node, "score": score} for node, score in nodes if node["id"] not in (identity, None)]
-    return sorted(others, key=lambda node: (-node["score"], order_key(node["id"])))[:top_k]
-
-
-def _hybrid(view: GraphView, start: IntArray, identity: int, depth: int, top_k: int) -> dict[str, Any]:
-    related, similar = _related(view, start, depth), _similar(view, start, identity, top_k)
+def _hybrid(head: Object, related: list[Object], similar: list[Object]) -> Payload:
     merged = {node["id"]: node for node in related}
     for node in similar:
         merged.setdefault(node["id"], node)["score"] = node["score"]
@@ -147,7 +150,18 @@ def _hybrid(view: GraphView, start: IntArray, identity: int, depth: int, top_k: 
         merged.values(),
         key=lambda n: (-("score" in n and "distance" in n), n.get("distance", 99), -n.get("score", 0)),
     )
-    return {"count": len(results), "related_count": len(related), "similar_count": len(similar), "results": results}
+    counts = {"count": len(results), "related_count": len(related), "similar_count": len(similar)}
+    return _listed(head | counts, "results", results)
+
+
+def inserted(part: str, item: Object) -> Payload:
+    """Return the answer to the write of one item."""
+    counts = {"status": "ok", "nodes": 0, "edges": 0, "vectors": 0, part: 1}
+    if part == "nodes":
+        return json_payload({"id": item["id"], "label": item.get("label", "Node"), **counts})
+    if part == "edges":
+        return json_payload({"from": item["from"], "to": item["to"], "kind": item.get("kind", "related"), **counts})
+    return json_payload({"id": item["id"], "dimensions": len(item["dims"]), **counts})
 
 
 class Items:
@@ -156,46 +170,29 @@ class Items:
     def __init__(self, session: Session) -> None:
         self._session = session
 
-    def _has_schema(self) -> bool:
+    def has_schema(self) -> bool:
+        """Return whether the constraint and the vector index exist."""
         return {"item_id", VECTORS} <= {index.name for index in self._session.indexes()}
 
-    def _prepare(self, access: Access) -> None:
-        if not self._has_schema() and self._session.may(Action.CHANGE_SCHEMA):
+    def create_schema(self, access: Access) -> None:
+        """Create them if they are missing and the caller may."""
+        if not self.has_schema() and self._session.may(Action.CHANGE_SCHEMA):
             for statement in SCHEMA:
                 access.execute(statement)
 
     # --- writing
 
-    async def insert_node(self, node: dict[str, Any]) -> dict[str, Any]:
-        """Upsert a node such as ``{"id": 100, "label": "UserPreference"}``. Other members become properties."""
-        counts = await self._insert("nodes", node, self._node)
-        return {"id": node["id"], "label": node.get("label", "Node"), **counts}
-
-    async def insert_edge(self, edge: dict[str, Any]) -> dict[str, Any]:
-        """Create an edge such as ``{"from": 1, "to": 2, "kind": "related"}``."""
-        counts = await self._insert("edges", edge, self._edge)
-        return {"from": edge["from"], "to": edge["to"], "kind": edge.get("kind", "related"), **counts}
-
-    async def insert_vector(self, vector: dict[str, Any]) -> dict[str, Any]:
-        """Set or replace a node's vector, given as ``{"id": 1, "dims": [128 floats]}``."""
-        counts = await self._insert("vectors", vector, self._vector)
-        return {"id": vector["id"], "dimensions": len(vector["dims"]), **counts}
-
-    async def _insert(
-        self, part: str, item: dict[str, Any], validate: Callable[[dict[str, Any]], dict[str, Any]]
-    ) -> dict[str, Any]:
-        """Write one item like ``batch``, which takes over to create the schema or to name a missing node."""
-        session = self._session
-        authorize(session.caller, Action.WRITE)
+    def insert(self, part: str, item: Object) -> Statement | None:
+        """Return the statement that writes one of the ``nodes``, ``edges`` or ``vectors``, unless it needs a batch."""
+        authorize(self._session.caller, Action.WRITE)
         # An idempotency key holds for one text, so each attempt must use the same statement.
-        if not session.options.key and is_light(item) and self._has_schema():
-            row = validate(item)
-            request = Request(_SINGLE_WRITES[row.get("kind", part)], row)
-            if await session.run(request, lambda result: not result.columns or result.row_count > 0):
-                return {"status": "ok", "nodes": 0, "edges": 0, "vectors": 0, part: 1}
-        return await self.batch({part: [item]})
+        if self._session.options.key or not is_light(item) or not self.has_schema():
+            return None
+        row = {"nodes": self._node, "edges": self._edge, "vectors": self._vector}[part](item)
+        request = Request(_SINGLE_WRITES[row.get("kind", part)], row)
+        return request, lambda result: inserted(part, item) if result.row_count or part == "nodes" else None
 
-    async def batch(self, parts: dict[str, Any]) -> dict[str, Any]:
+    async def batch(self, parts: Object) -> Object:
         """Write ``{"nodes": [...], "edges": [...], "vectors": [...]}`` in one transaction and return the counts.
 
         Raises:
@@ -204,9 +201,9 @@ class Items:
         """
         return await self._session.perform(partial(self._write_batch, parts))
 
-    def _write_batch(self, parts: dict[str, Any], access: Access) -> dict[str, Any]:
+    def _write_batch(self, parts: Object, access: Access) -> Object:
         authorize(self._session.caller, Action.WRITE)
-        self._prepare(access)
+        self.create_schema(access)
         nodes = [self._node(n) for n in self._list(parts, "nodes")]
         edges = [self._edge(e) for e in self._list(parts, "edges")]
         vectors = [self._vector(v) for v in self._list(parts, "vectors")]
@@ -218,7 +215,7 @@ class Items:
         parameters = given | {"wanted": list(wanted.difference(node["id"] for node in nodes))}
         missing = access.execute(f"{_MISSING}{steps}RETURN missing", parameters, has_key=True).value()
         if missing is not None:
-            raise EntityNotFound(f"There is no node {missing}.", detail="NodeNotFound")
+            raise no_node(missing)
         return {"status": "ok", "nodes": len(nodes), "edges": len(edges), "vectors": len(vectors)}
 
     def _dimensions(self) -> int:
@@ -227,7 +224,7 @@ class Items:
                 return int(dict(index.options).get("dimensions", DIMENSIONS))
         return DIMENSIONS
 
-    def _list(self, parts: dict[str, Any], name: str) -> Iterator[Any]:
+    def _list(self, parts: Object, name: str) -> Iterator[Any]:
         items = parts.get(name, [])
         if not isinstance(items, list) or len(items) > BATCH_MAX or not all(isinstance(i, dict) for i in items):
             raise ArgumentError(f"`{name}` must be a list of at most {BATCH_MAX} objects.")
@@ -235,20 +232,20 @@ class Items:
             check_cancelled()
             yield item
 
-    def _node(self, node: dict[str, Any]) -> dict[str, Any]:
+    def _node(self, node: Object) -> Object:
         label = node.get("label", "Node")
         if not isinstance(label, str) or not _LABEL.fullmatch(label):
             raise ArgumentError("`label` must be a word of at most 64 characters.")
         properties = {k: v for k, v in node.items() if k not in ("id", "label")}
         return {"id": _integer(node.get("id"), "id"), "label": label, "properties": properties}
 
-    def _edge(self, edge: dict[str, Any]) -> dict[str, Any]:
+    def _edge(self, edge: Object) -> Object:
         kind = edge.get("kind", "related")
         if kind not in KINDS:
             raise ArgumentError(f"`kind` must be one of {', '.join(KINDS)}.")
         return {"from": _integer(edge.get("from"), "from"), "to": _integer(edge.get("to"), "to"), "kind": kind}
 
-    def _vector(self, vector: dict[str, Any]) -> dict[str, Any]:
+    def _vector(self, vector: Object) -> Object:
         dims = vector.get("dims")
         size = self._dimensions()
         if not isinstance(dims, list) or len(dims) != size or not set(map(type, dims)) <= {int, float}:
@@ -257,45 +254,35 @@ class Items:
 
     # --- reading
 
-    async def _read(self, identity: int, read: Callable[[GraphView, IntArray], T]) -> T:
-        """Return ``read`` of a snapshot and the node's slot in it, as an array. It may be stopped and run again."""
+    def node(self, identity: int) -> Statement:
+        """Read a node's labels and properties."""
 
-        def present(result: StatementResult) -> T | None:
-            view = self._session.snapshot()
-            if not result.row_count or (slot := view.slot_of_id(Element.NODE, result.values[0][0])) < 0:
+        def answer(result: StatementResult) -> Payload | None:
+            if not result.row_count:
                 return None
-            return read(view, np.array([slot], np.int64))
+            node: Any = result.values[0][0]
+            own = {key: plain(value) for key, value in node.properties.items() if key not in ("id", "embedding")}
+            return json_payload(_shown(node.labels, node.properties["id"], own, "embedding" in node.properties))
 
-        request = Request(_START, {"id": identity}, read_only=True)
-        try:
-            found = await self._session.run(request, present)
-        except SchemaError:
-            if self._has_schema():
-                raise
-            await self._session.perform(self._prepare)
-            found = await self._session.run(request, present)
-        if found is None:
-            raise EntityNotFound(f"There is no node {identity}.", detail="NodeNotFound")
-        return found
+        return Request(_NODE, {"id": identity}, read_only=True), answer
 
-    async def node(self, identity: int) -> dict[str, Any]:
-        """Return a node's labels and properties, or raise ``EntityNotFound``."""
-        return await self._read(identity, lambda view, start: next(_shown(view, start)))
+    def search(self, identity: int, **limits: Any) -> Statement:
+        """Find the nodes within ``depth`` hops in either direction, the ``top_k`` most similar ones, or both."""
+        depth = _integer(limits["depth"], "depth", 1, DEPTH_MAX) if "depth" in limits else 0
+        top_k = _integer(limits["top_k"], "top_k", 1, TOP_MAX) if "top_k" in limits else 0
 
-    async def query_related(self, identity: int, depth: int = 1) -> dict[str, Any]:
-        """Return the nodes within ``depth`` hops in either direction, nearest first."""
-        depth = _integer(depth, "depth", 1, DEPTH_MAX)
-        related = await self._read(identity, partial(_related, depth=depth))
-        return {"id": identity, "depth": depth, "count": len(related), "related": related}
+        def answer(result: StatementResult) -> Payload | None:
+            if not result.row_count:
+                return None
+            nodes = list(_found(result.view or self._session.snapshot(), result))
+            related = sorted((node for node in nodes if node.get("distance")), key=itemgetter("distance"))
+            if not top_k:
+                return _listed({"id": identity, **limits, "count": len(related)}, "related", related)
+            others = [node for node in nodes if "score" in node and node["id"] not in (identity, None)]
+            similar = sorted(others, key=lambda node: (-node["score"], order_key(node["id"])))[:top_k]
+            if not depth:
+                return _listed({"id": identity, **limits, "count": len(similar)}, "similar", similar)
+            return _hybrid({"node_id": identity, **limits}, related, similar)
 
-    async def query_similar(self, identity: int, top_k: int = 10) -> dict[str, Any]:
-        """Return the nodes whose vectors are most similar to this node's."""
-        top_k = _integer(top_k, "top_k", 1, TOP_MAX)
-        similar = await self._read(identity, partial(_similar, identity=identity, top_k=top_k))
-        return {"id": identity, "top_k": top_k, "count": len(similar), "similar": similar}
-
-    async def query_hybrid(self, identity: int, depth: int = 2, top_k: int = 5) -> dict[str, Any]:
-        """Merge the related and the similar nodes, ranking those in both sets first."""
-        depth, top_k = _integer(depth, "depth", 1, DEPTH_MAX), _integer(top_k, "top_k", 1, TOP_MAX)
-        merged = await self._read(identity, partial(_hybrid, identity=identity, depth=depth, top_k=top_k))
-        return {"node_id": identity, "depth": depth, "top_k": top_k, **merged}
+        text = (_RELATED % depth if depth else _ITSELF) + (f" UNION ALL {_SIMILAR}" if top_k else "")
+        return Request(text, {"id": identity, "k": top_k + 1}, read_only=True, keeps_view=True), answer

@@ -31,7 +31,7 @@ from memoradb.core.vectors import Vector
 from memoradb.memql.result import StatementResult
 from memoradb.result import plain, plain_scalar
 
-from ..transport.runs import encoded, is_light, is_short, map_runs, runs, slices
+from ..transport.runs import checked, encoded, is_light, is_short, map_runs, runs, slices
 from ..transport.traffic import Payload
 from .messages import encode_columns, encode_value
 from .summary import summary_value
@@ -128,6 +128,13 @@ def json_pieces(value: Any) -> Iterator[bytes]:
             yield b"]"
         case _:
             yield json_bytes(json_value(value))
+
+
+def json_payload(value: Any, is_owed: bool = False) -> Payload:
+    """Encode a value of any size as JSON; see ``checked``."""
+    if is_light(value):
+        return Payload((json_bytes(value),), is_owed=True)
+    return checked(json_pieces(value), is_owed=is_owed)
 
 
 def json_result(result: StatementResult) -> Payload:

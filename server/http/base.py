@@ -44,15 +44,10 @@ class Routes(Application):
     """Serves every route also below ``/db/NAME``."""
 
     def find_handler(self, request: HTTPServerRequest, **kwargs: Any) -> Any:
-        strip_database(request)
+        if found := _PREFIX.match(request.path):
+            request.path = request.path[found.end() :] or "/"
+            vars(request)["database"] = unquote(found[1])
         return super().find_handler(request, **kwargs)
-
-
-def strip_database(request: HTTPServerRequest) -> None:
-    """Move the prefix ``/db/NAME`` of a request's path into its attribute ``database``."""
-    if found := _PREFIX.match(request.path):
-        request.path = request.path[found.end() :] or "/"
-        vars(request)["database"] = unquote(found[1])
 
 
 def prefix_of(database: str) -> str:
@@ -188,7 +183,7 @@ class Handler(BodyHandler):
         for name, value in fields:
             if name not in ("Content-Length", "Etag"):
                 self.set_header(name, value)
-        await self.send(Payload(pieces, is_owed=True), self._headers["Content-Type"], status)
+        await self.send(Payload(pieces, is_owed=True), dict(fields).get("Content-Type", JSON), status)
 
     def on_finish(self) -> None:
         super().on_finish()
@@ -274,8 +269,9 @@ class Handler(BodyHandler):
     # --- responses
 
     def flush(self, include_footers: bool = False) -> Any:
-        self._headers.update(to_headers((getattr(self, "session", None) or self.endpoint.route).status()))
-        if self.endpoint.config.cors_origins and not self._headers_written:
+        for name, value in to_headers((getattr(self, "session", None) or self.endpoint.route).status()).items():
+            self.set_header(name, value)
+        if self.endpoint.config.cors_origins and not self._has_sent_headers:
             self.add_header("Vary", "Origin")
             if origin := self._welcome_origin():
                 self.set_header("Access-Control-Allow-Origin", origin)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
+from functools import partial
 from typing import Any, Final, TypeVar, cast
 
 from tornado.http1connection import HTTP1Connection
@@ -11,13 +12,14 @@ from tornado.web import RequestHandler, stream_request_body
 
 from memoradb.core.errors import Cancelled, LimitError, MemoraDBError, RemoteProtocolError
 
-from ..formats.http_values import JSON, json_bytes, json_pieces
+from ..formats.http_values import JSON, json_bytes, json_payload
 from ..formats.messages import decode_value
 from ..scheduler import limit_current
 from ..transport.decoding import MALFORMED, ON_LOOP_BYTES, SKIMMED_BYTES_MIN, decode_json, short_fields
 from ..transport.envelope import json_timeout
-from ..transport.runs import checked, is_light
+from ..transport.runs import is_light
 from ..transport.traffic import SMALL_BYTES, Payload, Watchdog, no_room, stalled
+from .tornado_internals import buffered_bytes, has_whole_body
 
 T = TypeVar("T")
 
@@ -48,6 +50,7 @@ class BodyHandler(RequestHandler):
         self._may_stall = False
         self._awaited: asyncio.Future[Any] | None = None
         self._is_gone = self._must_hang_up = False
+        self._has_length = self._has_sent_headers = self._is_finished = False
         super().__init__(*args, **kwargs)
 
     def fail(self, error: MemoraDBError, status: int | None = None) -> None:
@@ -70,16 +73,12 @@ class BodyHandler(RequestHandler):
         length = self.request.headers.get("Content-Length", "0")
         if length.isdecimal() and float(length) > DISCARD_BYTES_MAX:
             self.fail(self._too_long())
-        elif not self._has_arrived(length):
+        elif not (length.isdecimal() and 0 < float(length) <= buffered_bytes(self._stream)):  # else it has arrived
             self._may_stall = True
             self._watchdog.watch(self._give_up)
 
-    def _has_arrived(self, length: str) -> bool:
-        """Return whether the whole body came with the headers, as a short one does. It then needs no timer."""
-        return length.isdecimal() and 0 < float(length) <= getattr(self._stream, "_read_buffer_size", 0)
-
     def data_received(self, chunk: bytes) -> None:
-        if self._finished:
+        if self._is_finished:
             return
         is_intact = self._upload.size == self.received_bytes
         self.received_bytes += len(chunk)
@@ -96,7 +95,7 @@ class BodyHandler(RequestHandler):
                 self._upload.abandon()  # ``body`` reports it, once the client listens
 
     def _give_up(self) -> None:
-        if not cast(Any, self.request)._body_future.done():
+        if not has_whole_body(self.request):
             self._upload.abandon()
             self.fail(stalled())
 
@@ -143,11 +142,8 @@ class BodyHandler(RequestHandler):
 
     async def send_json(self, value: Any, status: int = 200) -> None:
         """Send a value of any size as JSON."""
-        if is_light(value):
-            body = Payload((json_bytes(value),), is_owed=True)
-        else:
-            is_owed = self.request.method == "POST"
-            body = await self._while_connected(self.off_loop(lambda: checked(json_pieces(value), is_owed=is_owed)))
+        encode = partial(json_payload, value, is_owed=self.request.method == "POST")
+        body = encode() if is_light(value) else await self._while_connected(self.off_loop(encode))
         await self.send(body, JSON, status)
 
     async def send(self, body: Payload, media_type: str, status: int = 200) -> None:
@@ -158,12 +154,13 @@ class BodyHandler(RequestHandler):
         self.set_status(status)
         self.set_header("Content-Type", media_type)
         self.set_header("Content-Length", body.size)
+        self._has_length = True
         self._watchdog.stop()
         try:
             for step in body.steps():
                 await self.send_step(step)
         except (Cancelled, OSError):
-            self._finished = True  # the client is gone
+            self._is_finished = True  # the client is gone
         finally:
             body.close()
             self.on_finish()  # Tornado does not call it if the client is gone
@@ -183,13 +180,19 @@ class BodyHandler(RequestHandler):
         self.finish(body)
 
     def flush(self, include_footers: bool = False) -> Any:
-        if self.request.version == "HTTP/1.0" and not include_footers and "Content-Length" not in self._headers:
+        if self.request.version == "HTTP/1.0" and not include_footers and not self._has_length:
             # It has no chunks, so only hanging up ends the body. Tornado would keep the connection alive if asked to.
             self._must_hang_up |= self.request.headers.pop("Connection", None) is not None
+        self._has_sent_headers = True
         sent = super().flush(include_footers)
         if include_footers and self._must_hang_up:
             stream = self._stream
             sent.add_done_callback(lambda _: stream.close())
+        return sent
+
+    def finish(self, chunk: Any = None) -> Any:
+        sent = None if self._is_finished else super().finish(chunk)  # a response that was broken off gets no end
+        self._is_finished = True
         return sent
 
     # --- the connection

@@ -2,111 +2,113 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Mapping
-from typing import Any, ClassVar
+from collections.abc import Mapping
+from typing import ClassVar
 
-from memoradb.core.errors import ArgumentError, EntityNotFound
+from memoradb.core.errors import ArgumentError, SchemaError
 from memoradb.core.values import INTEGER_MAX
 
-from ..items import Items
+from ..items import Items, Object, Statement, inserted, no_node
+from ..session import Session
 from . import shapes
 from .base import DIGITS_MAX, Handler
+from .query import StatementHandler
 
 
-class ItemHandler(Handler):
-    """Base class of the simple API's handlers."""
+class _WriteHandler(StatementHandler):
+    needs_engine, success = True, 201
+    part: ClassVar[str]
 
-    needs_engine = True
-
-    async def perform(self, work: Callable[[Items], Awaitable[object]]) -> None:
-        """Run ``work`` in the request's session, and send its result as JSON."""
-        await self.send_json(await work(Items(self.session)))
-
-    async def create(self, work: Callable[[Items, dict[str, Any]], Awaitable[object]]) -> None:
-        """Like ``perform``, for a write that the request's body describes."""
-        body = await self.body()
-        await self.send_json(await work(Items(self.session), body), 201)
-
-
-def identity_of(text: str) -> int:
-    """Parse a node id from the path. Raise ``EntityNotFound`` if it is out of range."""
-    if len(text) > DIGITS_MAX or int(text) > INTEGER_MAX:
-        raise EntityNotFound(f"There is no node {text[: 2 * DIGITS_MAX]}.", detail="NodeNotFound")
-    return int(text)
-
-
-class NodesHandler(ItemHandler):
-    """POST /api/v1/nodes."""
-
-    takes, success = shapes.Node, 201
+    @classmethod
+    def statement(cls, session: Session, given: Object) -> Statement | None:
+        return Items(session).insert(cls.part, given)
 
     async def post(self) -> None:
-        await self.create(Items.insert_node)
+        item = await self.body()
+        if (answer := await self.outcome(item)) is None:  # a batch creates the schema, or names a missing node
+            await Items(self.session).batch({self.part: [item]})
+        await self.send(answer or inserted(self.part, item), self.media_type, self.success)
 
 
-class NodeHandler(ItemHandler):
+class _ReadHandler(StatementHandler):
+    needs_engine = True
+
+    async def read(self, given: Object) -> None:
+        try:
+            answer = await self.outcome(given)
+        except SchemaError:
+            if (items := Items(self.session)).has_schema():
+                raise
+            await self.session.perform(items.create_schema)
+            answer = await self.outcome(given)
+        if answer is None:
+            raise no_node(int(given["node_id"]))
+        await self.send(answer, self.media_type)
+
+
+class NodesHandler(_WriteHandler):
+    """POST /api/v1/nodes."""
+
+    takes, part = shapes.Node, "nodes"
+
+
+class EdgesHandler(_WriteHandler):
+    """POST /api/v1/edges."""
+
+    takes, part = shapes.Edge, "edges"
+
+
+class VectorsHandler(_WriteHandler):
+    """POST /api/v1/vectors."""
+
+    takes, part = shapes.Vector, "vectors"
+
+
+class NodeHandler(_ReadHandler):
     """GET /api/v1/nodes/:id."""
 
+    @classmethod
+    def statement(cls, session: Session, given: Object) -> Statement:
+        if len(text := given["node_id"]) > DIGITS_MAX or int(text) > INTEGER_MAX:
+            raise no_node(text[: 2 * DIGITS_MAX])
+        items, limits = Items(session), {name: given[name] for name in cls.counts}
+        return items.search(int(text), **limits) if limits else items.node(int(text))
+
     async def get(self, identity: str) -> None:
-        await self.perform(lambda items: items.node(identity_of(identity)))
+        await self.read({name: self.count(name) for name in self.counts} | {"node_id": identity})
 
 
-class RelatedHandler(ItemHandler):
+class RelatedHandler(NodeHandler):
     """GET /api/v1/nodes/:id/related?depth=2."""
 
     counts: ClassVar[Mapping[str, int]] = {"depth": 1}
 
-    async def get(self, identity: str) -> None:
-        depth = self.count("depth")
-        await self.perform(lambda items: items.query_related(identity_of(identity), depth))
 
-
-class EdgesHandler(ItemHandler):
-    """POST /api/v1/edges."""
-
-    takes, success = shapes.Edge, 201
-
-    async def post(self) -> None:
-        await self.create(Items.insert_edge)
-
-
-class VectorsHandler(ItemHandler):
-    """POST /api/v1/vectors."""
-
-    takes, success = shapes.Vector, 201
-
-    async def post(self) -> None:
-        await self.create(Items.insert_vector)
-
-
-class SimilarHandler(ItemHandler):
+class SimilarHandler(NodeHandler):
     """GET /api/v1/vectors/:id/similar?top_k=10."""
 
     counts: ClassVar[Mapping[str, int]] = {"top_k": 10}
 
-    async def get(self, identity: str) -> None:
-        top_k = self.count("top_k")
-        await self.perform(lambda items: items.query_similar(identity_of(identity), top_k))
 
-
-class BatchHandler(ItemHandler):
-    """POST /api/v1/batch."""
-
-    takes, success = shapes.Batch, 201
-
-    async def post(self) -> None:
-        await self.create(Items.batch)
-
-
-class HybridHandler(ItemHandler):
+class HybridHandler(_ReadHandler):
     """POST /api/v1/query/hybrid."""
 
     takes = shapes.Hybrid
 
-    async def post(self) -> None:
-        body = await self.body()
-        identity = body.get("node_id")
-        if type(identity) is not int:
+    @classmethod
+    def statement(cls, session: Session, given: Object) -> Statement:
+        if type(identity := given.get("node_id")) is not int:
             raise ArgumentError("`node_id` must be a whole number.")
-        depth, top_k = body.get("depth", 2), body.get("top_k", 5)
-        await self.perform(lambda items: items.query_hybrid(identity, depth, top_k))
+        return Items(session).search(identity, depth=given.get("depth", 2), top_k=given.get("top_k", 5))
+
+    async def post(self) -> None:
+        await self.read(await self.body())
+
+
+class BatchHandler(Handler):
+    """POST /api/v1/batch."""
+
+    takes, success, needs_engine = shapes.Batch, 201, True
+
+    async def post(self) -> None:
+        self.answer(await Items(self.session).batch(await self.body()), self.success)

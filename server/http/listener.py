@@ -12,12 +12,13 @@ from typing import Any, Final
 
 from tornado.httpserver import HTTPServer
 from tornado.httputil import HTTPConnection, HTTPHeaders, HTTPInputError, HTTPMessageDelegate
-from tornado.iostream import IOStream, SSLIOStream
+from tornado.iostream import IOStream
 
-from memoradb.core.errors import LimitError, RemoteProtocolError
+from memoradb.core.errors import LimitError
 
 from ..transport.traffic import Watchdog, admit, connections
 from .errors import refusal
+from .tornado_internals import NotingStream, NotingTlsStream
 
 HOST_MAX: Final = 261
 """Maximum characters in a ``Host`` header: a domain name and a port."""
@@ -41,75 +42,6 @@ class _ShortHost(HTTPMessageDelegate):
         return self._inner.headers_received(start_line, headers)
 
 
-class _NotingStream(IOStream):
-    """Calls ``note_activity`` before each system call, since a long task would take over the interpreter there.
-
-    It also saves three system calls of a short request.
-    """
-
-    is_background = False
-    """Whether the latest request was a window's, for which no task stands back."""
-    session: object = None
-    """What ``short_query`` keeps between requests."""
-    on_wait: Callable[[], None] | None = None
-    """Called whenever a read has to wait for the client."""
-    _was_read_wanted = False
-    _skips_read = False
-    """Whether the next read finds nothing without asking the system. If there is data, the selector says so."""
-
-    def __init__(self, unused: IOStream, note_activity: Callable[[], None]) -> None:
-        assert unused.socket is not None
-        super().__init__(unused.socket, unused.max_buffer_size, unused.read_chunk_size)
-        self._is_new = self._is_plain = not isinstance(self, SSLIOStream)
-        self._note_activity = note_activity
-        super().set_nodelay(True)
-
-    def set_nodelay(self, value: bool) -> None:
-        """Leave Nagle's algorithm off. Tornado would switch it twice for each response, but we write no small parts."""
-
-    @property
-    def is_waiting(self) -> bool:
-        """Whether a read is unfinished."""
-        return super().reading()
-
-    def reading(self) -> bool:
-        """Stay in the selector until data comes that no read wants. Tornado would leave it between headers and body."""
-        return self._was_read_wanted or super().reading()
-
-    def read_from_fd(self, buf: bytearray | memoryview) -> int | None:
-        count = None if self._skips_read else self._receive(buf)
-        if self._is_plain:  # TLS has a buffer of its own, which no selector sees
-            self._was_read_wanted = super().reading()
-            self._skips_read = bool(count) and not self._was_read_wanted  # buffer only one chunk ahead
-        if count is None and self.on_wait is not None:
-            self.on_wait()
-        return count
-
-    def _receive(self, buf: bytearray | memoryview) -> int | None:
-        if not self.is_background:
-            self._note_activity()
-        count = super().read_from_fd(buf)
-        if count and self._is_new:
-            self._is_new = False
-            if 0 in buf[: min(count, 8)]:  # binary, such as TLS or our wire protocol, which would wait for an answer
-                super().write_to_fd(memoryview(refusal(RemoteProtocolError("This port speaks plain HTTP."))))
-                return 0
-        return count
-
-    def write_to_fd(self, data: memoryview) -> int:
-        if not self.is_background:
-            self._note_activity()
-        self._skips_read = self._is_plain  # the client cannot have replied yet
-        try:
-            return super().write_to_fd(data)
-        finally:
-            del data  # as in Tornado: a traceback must not keep the buffer exported
-
-
-class _NotingTlsStream(_NotingStream, SSLIOStream):
-    """The same over TLS."""
-
-
 class HttpListener(HTTPServer):
     """Accepts the connections of the HTTP API."""
 
@@ -123,7 +55,7 @@ class HttpListener(HTTPServer):
         self.conn_params.header_timeout = None
 
     def handle_stream(self, stream: IOStream, address: tuple[Any, ...]) -> None:
-        self._serve(_NotingStream(stream, self._note_activity), address)
+        self._serve(NotingStream(stream, self._note_activity), address)
 
     async def secure(self, connection: socket, context: SSLContext) -> None:
         """Serve a connection whose client has begun a TLS handshake."""
@@ -131,9 +63,9 @@ class HttpListener(HTTPServer):
             address = connection.getpeername()
             wrapped = context.wrap_socket(connection, server_side=True, do_handshake_on_connect=False)
         stream = IOStream(wrapped, self.max_buffer_size, self.read_chunk_size)
-        self._serve(_NotingTlsStream(stream, self._note_activity), address)
+        self._serve(NotingTlsStream(stream, self._note_activity), address)
 
-    def _serve(self, stream: _NotingStream, address: tuple[Any, ...]) -> None:
+    def _serve(self, stream: NotingStream, address: tuple[Any, ...]) -> None:
         try:
             admit(stream)
         except LimitError as error:
@@ -144,12 +76,12 @@ class HttpListener(HTTPServer):
         self._inspect(stream)
         super().handle_stream(stream, address)
 
-    def _inspect(self, stream: _NotingStream) -> None:
+    def _inspect(self, stream: NotingStream) -> None:
         """Close a connection found twice inside its handshake or the same headers, or one that has long been idle."""
         if monotonic() - self._idle_since.get(stream, math.inf) > IDLE_SECONDS:
             stream.close()
             return
-        if not (stream.is_waiting and stream._read_buffer_size) and not getattr(stream, "_ssl_accepting", False):
+        if not stream.is_half_sent:
             self._half_sent.discard(stream)
         elif stream in self._half_sent:
             stream.close()

@@ -13,7 +13,6 @@ from memoradb.core.errors import Cancelled, MemoraDBError, ParameterMissing, Rem
 from memoradb.core.values import Value
 from memoradb.memql.result import StatementResult
 
-from ..endpoint import Endpoint
 from ..formats.http_values import (
     JSON,
     MSGPACK,
@@ -24,6 +23,7 @@ from ..formats.http_values import (
     msgpack_pieces,
     msgpack_result,
 )
+from ..items import Statement
 from ..request import Request
 from ..scheduler import Task
 from ..session import Session
@@ -48,6 +48,41 @@ class Tried(Struct):
     outcome: Payload | Exception | None = None
 
 
+class StatementHandler(Handler):
+    """A route that is one statement, which ``short_query`` tries first."""
+
+    @classmethod
+    def statement(cls, session: Session, given: dict[str, Any]) -> Statement | None:
+        """Return the statement for a body, or for the ``counts`` and ``node_id`` of a GET. It has no effect."""
+        raise NotImplementedError
+
+    def prepare(self) -> Awaitable[None] | None:
+        self._tried: Tried = vars(self.request).pop("tried", None) or Tried()
+        if self._tried.session is not None:
+            self.session = self._tried.session
+            return self.admit()
+        if isinstance(self._tried.outcome, MemoraDBError):  # the body has not arrived
+            return self.refuse(self._tried.outcome, None)
+        return super().prepare()
+
+    def admit(self) -> None:
+        super().admit()
+        if self._tried.body:
+            self.data_received(self._tried.body)
+
+    async def outcome(self, given: dict[str, Any], statement: Statement | None = None) -> Payload | None:
+        """Take the answer that was handed over, or else run the statement."""
+        tried, self._tried = self._tried, Tried()
+        if isinstance(tried.outcome, Exception):
+            raise tried.outcome
+        if tried.session is not None:
+            return tried.outcome
+        if self._is_gone:  # before there was a session to close
+            raise Cancelled("The client has disconnected.")
+        statement = statement or self.statement(self.session, given)
+        return statement and await self.session.run(*statement, tried.task)
+
+
 def request_in(body: dict[str, Any]) -> Request:
     """Return the request that a body describes, or raise ``RemoteProtocolError``."""
     query, parameters = body.get("query"), body.get("parameters")
@@ -68,7 +103,7 @@ def request_in(body: dict[str, Any]) -> Request:
     return Request(query, parameters, name, timeout, read_only, body.get("as_of"), origin_in(body))
 
 
-class QueryHandler(Handler):
+class QueryHandler(StatementHandler):
     """Takes ``{"query": text, "parameters": {...}}`` and returns ``{"columns", "rows", "summary"}``.
 
     Optional fields are ``timeout_ms``, ``read_only`` (reject writes), ``transaction`` (the id of an open transaction
@@ -79,42 +114,25 @@ class QueryHandler(Handler):
     administers = True
     needs_access = False  # a user may have to change the password first
 
-    def initialize(self, endpoint: Endpoint, tried: Tried | None = None) -> None:
-        super().initialize(endpoint)
-        self._tried = tried or Tried()
-
-    def prepare(self) -> Awaitable[None] | None:
-        if self._tried.session is not None:
-            self.session = self._tried.session
-            return self.admit()
-        if isinstance(self._tried.outcome, MemoraDBError):  # the body has not arrived
-            return self.refuse(self._tried.outcome, None)
-        return super().prepare()
-
-    def admit(self) -> None:
-        super().admit()
-        if self._tried.body:
-            self.data_received(self._tried.body)
+    @classmethod
+    def statement(cls, session: Session, given: dict[str, Any]) -> Statement:
+        return request_in(given), json_result
 
     async def post(self) -> None:
-        if self._is_gone:  # before there was a session to close
-            return
         body = await self.body(msgpack=self.request.headers.get("Content-Type", "").startswith(MSGPACK), timed=True)
         request = request_in(body)
-        task = self._tried.task or self.session.task(request.timeout_ms)
+        task = self._tried.task = self._tried.task or self.session.task(request.timeout_ms)
         rows = (_MsgpackBody if self.accepts(MSGPACK) else _JsonBody)(self, task)
         try:
-            if isinstance(self._tried.outcome, Exception):
-                raise self._tried.outcome
-            rest = self._tried.outcome or await self.session.run(structs.replace(request, stream=rows), rows.rest, task)
+            rest = await self.outcome(body, (structs.replace(request, stream=rows), rows.rest))
+            assert rest is not None
         except Exception as error:
             if isinstance(error, ParameterMissing) and (unknown := body.keys() - _FIELDS):
                 error.hint = f"There is no field `{min(map(str, unknown))}`. Send the values in `parameters`."
-            if not self._headers_written:
+            if not self._has_sent_headers:
                 raise
             await self._break_off(rows.failure(error) if isinstance(error, MemoraDBError) else b"")
-            if not isinstance(error, MemoraDBError):
-                raise
+            self.log_exception(type(error), error, error.__traceback__)
         else:
             if rows.has_begun:
                 self.finish(rest.take())
@@ -126,7 +144,7 @@ class QueryHandler(Handler):
         self.session.leave()
         with suppress(Cancelled, OSError):
             await self.send_step(reason)
-        self._finished = True
+        self._is_finished = True
         self._stream.close()
         self.on_finish()
 

@@ -1,6 +1,6 @@
-"""Answer a short statement at ``/query`` without a ``RequestHandler``, which costs as much as the statement.
+"""Answer a short statement without a ``RequestHandler``, which costs as much as the statement.
 
-The delegate only sends a small, successful answer. It leaves every refusal, error and large answer to ``QueryHandler``.
+The delegate only sends a small, successful answer. It leaves every refusal, error and large answer to the handler.
 """
 
 from __future__ import annotations
@@ -9,6 +9,7 @@ import re
 import time
 from collections.abc import Awaitable
 from functools import lru_cache
+from hashlib import sha1
 from typing import Any, Final
 
 import tornado
@@ -25,22 +26,20 @@ from memoradb.core.errors import AuthenticationError, MemoraDBError
 
 from ..authority import credential
 from ..endpoint import Endpoint
-from ..formats.http_values import JSON, MSGPACK, json_result, msgpack_result
+from ..formats.http_values import JSON, MSGPACK, msgpack_result
 from ..options import to_headers
-from ..request import NOT_NOW
 from ..session import Session
-from ..syncing import Pending
 from ..transport.browsers import check_local
 from ..transport.decoding import ON_LOOP_BYTES
 from ..transport.traffic import SMALL_BYTES, Payload, Watchdog, stalled
-from .base import DIGITS_MAX, Routes, is_accepted, options_in, strip_database
+from .base import DIGITS_MAX, Routes, is_accepted, options_in
 from .body import decoded_object
-from .query import QueryHandler, Tried, request_in
+from .query import QueryHandler, StatementHandler, Tried
 
-_OK: Final = ResponseStartLine("HTTP/1.1", 200, "OK")
+_SUCCESS: Final = {200: ResponseStartLine("HTTP/1.1", 200, "OK"), 201: ResponseStartLine("HTTP/1.1", 201, "Created")}
 _SERVER: Final = f"TornadoServer/{tornado.version}"
-_FOR_THE_HANDLER: Final = frozenset(("Origin", "Content-Encoding", "Transfer-Encoding"))
-_PATH: Final = re.compile(r"(?:/db/([\w.-]+))?/query", re.ASCII)
+_FOR_THE_HANDLER: Final = frozenset(("Origin", "Content-Encoding", "Transfer-Encoding", "If-None-Match"))
+_TARGET: Final = r"(?a)(?:/db/([\w.-]+))?%s(?:\?(?P<name>\w+)=(?P<count>[0-9]{1,9}))?"
 _HOST: Final = re.compile(r"(?:[\w.-]+|\[[0-9a-f:]+\])(?::[0-9]{1,5})?", re.ASCII)
 """The usual hosts. Tornado judges all others."""
 _date_header: Final = lru_cache(maxsize=1)(format_timestamp)
@@ -49,6 +48,14 @@ _date_header: Final = lru_cache(maxsize=1)(format_timestamp)
 class QueryRoutes(Routes):
     """The routes of the HTTP API. Its settings have the ``endpoint``."""
 
+    def __init__(self, rules: list[Any], **settings: Any) -> None:
+        super().__init__(rules, **settings)
+        self.statements = [
+            (kind.methods()[0].upper(), re.compile(_TARGET % pattern), kind)
+            for pattern, kind, _ in rules
+            if issubclass(kind, StatementHandler)
+        ]
+
     def start_request(self, server_conn: object, request_conn: HTTPConnection) -> HTTPMessageDelegate:
         if server_conn is None:  # another server has relayed it, with its session
             return super().start_request(server_conn, request_conn)
@@ -56,27 +63,28 @@ class QueryRoutes(Routes):
 
 
 class ShortQuery(HTTPMessageDelegate):
-    """One request. Unless that goes to ``/query`` with a small body, it is passed on to the routes."""
+    """One request. Unless that goes to a ``StatementHandler`` with a small body, it is passed on to the routes."""
 
     _media_type = JSON
     _is_handed_over = False
     _routed: HTTPMessageDelegate | None = None
     _watchdog: Watchdog | None = None
 
-    def __init__(self, routes: Routes, server_connection: object, connection: Any) -> None:
+    def __init__(self, routes: QueryRoutes, server_connection: object, connection: Any) -> None:
         self._routes, self._server_connection, self._connection = routes, server_connection, connection
         self._endpoint: Endpoint = routes.settings["endpoint"]
         self._tried = Tried()
 
     def headers_received(self, start_line: Any, headers: HTTPHeaders) -> Awaitable[None] | None:
-        path = _PATH.fullmatch(start_line.path) if start_line.method == "POST" else None
-        if path is None or not self._take_headers(headers):
-            self._routed = Routes.start_request(self._routes, self._server_connection, self._connection)
-            return self._routed.headers_received(start_line, headers)
-        self._start_line, self._all_headers, self._database_name = start_line, headers, path[1] or ""
-        self._connection.stream.is_background = False
-        self._connection.stream.on_wait = self._watch  # a body that has come with its headers needs no timer
-        return None
+        for method, pattern, kind in self._routes.statements:
+            target = pattern.fullmatch(start_line.path) if method == start_line.method else None
+            if target and self._take_headers(headers):
+                self._start_line, self._all_headers, self._target, self._kind = start_line, headers, target, kind
+                self._connection.stream.is_background = False
+                self._connection.stream.on_wait = self._watch  # a body that has come with its headers needs no timer
+                return None
+        self._routed = Routes.start_request(self._routes, self._server_connection, self._connection)
+        return self._routed.headers_received(start_line, headers)
 
     def _take_headers(self, given: HTTPHeaders) -> bool:
         """Return whether the headers are ordinary ones, and announce a small body."""
@@ -84,7 +92,7 @@ class ShortQuery(HTTPMessageDelegate):
         headers = self._headers = dict(fields)  # Tornado's mapping raises and catches an error for each missing name
         if len(headers) < len(fields) or not _FOR_THE_HANDLER.isdisjoint(headers):
             return False
-        length = headers.get("Content-Length", "")
+        length = headers.get("Content-Length", "0")
         if not (length.isdecimal() and len(length) <= DIGITS_MAX and _HOST.fullmatch(headers.get("Host", ""))):
             return False
         return int(length) <= min(ON_LOOP_BYTES, self._endpoint.config.body_bytes_max)
@@ -105,7 +113,7 @@ class ShortQuery(HTTPMessageDelegate):
         if self._routed is not None:
             self._routed.finish()
         elif not self._is_handed_over and not self._try_to_answer():
-            self._hand_over()
+            self._start_again()
 
     def _watch(self) -> None:
         self._watchdog = self._watchdog or Watchdog()
@@ -122,40 +130,32 @@ class ShortQuery(HTTPMessageDelegate):
 
     def _try_to_answer(self) -> bool:
         """Run the statement if it is short. Return False if nothing has happened."""
-        headers, tried = self._headers, self._tried
         try:
-            session = self._open_session()
-            request = request_in(decoded_object(tried.body, headers.get("Content-Type", "").startswith(MSGPACK)))
+            session = self._tried.session = self._open_session()
+            statement = session.try_enter() and self._kind.statement(session, self._given())
         except MemoraDBError:  # also for a password, which takes a thread to check
-            return False
-        if not session.try_enter():
-            return False
-        present = json_result
-        if is_accepted(MSGPACK, headers.get("Accept", "")):
-            present, self._media_type = msgpack_result, MSGPACK
-        tried.task = session.task(request.timeout_ms)
-        try:
-            outcome = session.try_run(request, present, tried.task)
-        except AuthenticationError:  # the session was opened for an earlier request, and a new one may be admitted
-            outcome = NOT_NOW
             self._connection.stream.session = None
-        except Exception as error:
-            outcome = error
-        if outcome is NOT_NOW:
-            session.leave()
             return False
-        tried.session = session
-        if isinstance(outcome, Pending):
-            outcome.then(self._answer)
-        else:
-            self._answer(outcome)
-        return True
+        if not statement:
+            return False
+        request, present = statement
+        if self._kind is QueryHandler and is_accepted(MSGPACK, self._headers.get("Accept", "")):
+            present, self._media_type = msgpack_result, MSGPACK
+        task = self._tried.task = session.task(request.timeout_ms)
+        return session.try_answer(request, present, task, self._answer)
+
+    def _given(self) -> dict[str, Any]:
+        if self._start_line.method == "GET":
+            name, count = self._target.group("name", "count")
+            return {**self._kind.counts, **({name: int(count)} if name else {}), "node_id": self._target[2]}
+        is_msgpack = self._kind is QueryHandler and self._headers.get("Content-Type", "").startswith(MSGPACK)
+        return decoded_object(self._tried.body, is_msgpack)
 
     def _open_session(self) -> Session:
         """Return the session of the connection's last request if that came from the same client, or else a new one."""
         headers, stream = self._headers, self._connection.stream
         authorization, name = headers.get("Authorization", ""), headers.get("User-Agent", "")
-        client = authorization, name, (options := options_in(headers)), self._database_name
+        client = authorization, name, (options := options_in(headers)), (database := self._target[1] or "")
         if stream.session is None or stream.session[0] != client:
             session = Session(
                 self._endpoint,
@@ -164,8 +164,8 @@ class ShortQuery(HTTPMessageDelegate):
                 name=name,
                 address=self._connection.context.remote_ip,
                 options=options,
-                needs_access=QueryHandler.needs_access,
-                database=self._database_name,
+                needs_access=False,  # each statement checks it
+                database=database,
             )
             # Among several databases, it would keep a closed one in memory, and miss a change of its user's home.
             stream.session = (client, session) if self._endpoint.databases is None else None
@@ -175,30 +175,43 @@ class ShortQuery(HTTPMessageDelegate):
             check_local(headers["Host"], None)
         return session
 
-    def _answer(self, outcome: Payload | Exception) -> None:
-        if isinstance(outcome, Exception) or outcome.size > SMALL_BYTES:
+    def _answer(self, outcome: Payload | Exception | None) -> None:
+        if isinstance(outcome, Payload) and outcome.size <= SMALL_BYTES:
+            self._send(outcome.take())
+        elif isinstance(outcome, AuthenticationError):  # the session is an earlier request's; a new one may be admitted
+            self._connection.stream.session = None
+            self._start_again()
+        else:
             self._tried.outcome = outcome
             self._hand_over()
-            return
+
+    def _send(self, body: bytes) -> None:
         session, headers = self._tried.session, HTTPHeaders()
         assert session is not None
         headers["Server"] = _SERVER
         headers["Content-Type"] = self._media_type
         headers["Date"] = _date_header(int(time.time()))
-        headers["Content-Length"] = str(outcome.size)
+        if self._start_line.method == "GET":
+            headers["Etag"] = f'"{sha1(body, usedforsecurity=False).hexdigest()}"'
+        headers["Content-Length"] = str(len(body))
         for name, value in to_headers(session.status()).items():
             headers[name] = value
         if self._endpoint.config.cors_origins:
             headers["Vary"] = "Origin"
         session.leave()
-        self._connection.write_headers(_OK, headers, outcome.take())
+        self._connection.write_headers(_SUCCESS[self._kind.success], headers, body)
         self._connection.finish()
+
+    def _start_again(self) -> None:
+        if self._tried.session is not None:
+            self._tried.session.leave()
+            self._tried.session = None
+        self._hand_over()
 
     def _hand_over(self) -> None:
         self._is_handed_over = True
-        arguments = {"endpoint": self._endpoint, "tried": self._tried}
         request = HTTPServerRequest(start_line=self._start_line, headers=self._all_headers, connection=self._connection)
-        strip_database(request)
-        delegate = self._routes.get_handler_delegate(request, QueryHandler, arguments)
+        vars(request)["tried"] = self._tried
+        delegate = self._routes.find_handler(request)
         delegate.headers_received(self._start_line, self._all_headers)
         delegate.finish()

@@ -19,6 +19,7 @@ from memoradb.server.http.short_query import QueryRoutes, ShortQuery
 from memoradb.server.tokens import add_token, revoke_token
 from memoradb.server.wire.listener import WireConnection
 from tests.server import ways_in
+from tests.server.http.item_requests import GRAPH, item_requests
 from tests.server.served import serve
 from tests.waiting import eventually
 
@@ -125,6 +126,42 @@ def test_http_answers_have_the_same_status_headers_and_bytes(config):
         return [(got.status, got.headers.keys(), dict(got.headers, Date=""), got.body) for got in found]
 
     assert answers(True) == answers(False)
+
+
+def test_the_rest_routes_give_the_same_answers_rights_quotas_logs_and_metrics(tmp_path):
+    def seen(path, is_synchronous):
+        lines, requests = [], list(item_requests(seed=1, count=60))
+        with server(path, is_synchronous, log_statements=True) as (served, _):
+            endpoint = served.server.endpoint
+            endpoint.log.write = lines.append
+            for statement in GRAPH:
+                served.database.execute(statement)
+            found = [served.request(*request) for request in requests]
+            read = partial(served.request, "GET", "/api/v1/nodes/1", None)
+            found += [read({"If-None-Match": read().headers["Etag"]}), read({"Host": "elsewhere.invalid"})]
+            reader = {"Authorization": f"Bearer {add_token(str(path), 'reader', read_only=True)}"}
+            found += [served.request(*request, headers) for request in requests[:15] for headers in (reader, {})]
+            served.database.execute("ALTER DATABASE * SET QUOTA REQUESTS 1")
+            found += [read(reader), read(reader)]
+            metrics = [getattr(endpoint.core.served, name) for name in COUNTED]
+        assert {got.status for got in found} == {200, 201, 304, 400, 401, 403, 404, 429}
+        answers = [(got.status, got.headers.keys(), dict(got.headers, Date=""), got.body) for got in found]
+        return [*answers, metrics, *b"".join(lines).splitlines()]
+
+    assert seen(tmp_path / "a", True) == seen(tmp_path / "b", False)
+
+
+def test_a_short_rest_request_needs_no_handler(monkeypatch):
+    posts = {"nodes": {"id": 1}, "edges": {"from": 1, "to": 2}, "vectors": {"id": 1, "dims": [1, 2, 3]}}
+    requests = [("POST", f"/api/v1/{path}", body) for path, body in (*posts.items(), ("query/hybrid", {"node_id": 1}))]
+    requests += [("GET", f"/api/v1/{path}") for path in ("nodes/1", "nodes/1/related?depth=2", "vectors/1/similar")]
+    with server(None) as (served, _):
+        for statement in GRAPH:
+            served.database.execute(statement)
+        for request in requests * 2:
+            served.request(*request)
+        monkeypatch.setattr(Routes, "find_handler", None)
+        assert {served.request(*request).status for request in requests} == {200, 201}
 
 
 def test_an_http_connection_may_change_its_credential_with_every_request(tmp_path):

@@ -1,11 +1,14 @@
 """The simple API's routes, each as documented."""
 
 import math
+from base64 import b64encode
 from collections.abc import Iterator
 from typing import Any
 
 import pytest
 
+from memoradb.server import items
+from memoradb.server.core import SessionCore
 from tests.server.served import Served, serve
 
 PREFIX = "/api/v1"
@@ -217,3 +220,47 @@ def test_a_traversal_that_is_too_large_for_the_event_loop_is_complete(api: Serve
     api.query("CREATE (a:Item {id: 0}) FOREACH (id IN range(1, 600) | CREATE (a)-[:OWNS]->(:Item {id: id}))")
     for _ in range(3):
         assert get(api, "/nodes/0/related")["count"] == 600
+
+
+def test_a_heavy_item_is_written_and_an_edge_with_a_key_only_once(api: Served) -> None:
+    post(api, "/nodes", {"id": 1})
+    post(api, "/nodes", {"id": 2, "numbers": [0] * 50_000})
+    for _ in range(3):
+        assert api.request("POST", f"{PREFIX}/edges", {"from": 1, "to": 2}, {"Idempotency-Key": "once"}).status == 201
+        assert get(api, "/nodes/1/related")["related"][0]["properties"] == {"numbers": [0] * 50_000}
+    assert api.query("RETURN COUNT { ()-->() }").json()["rows"] == [[1]]
+
+
+def test_a_caller_that_may_not_change_the_schema_writes_without_it(api: Served) -> None:
+    api.database.execute("CREATE USER ada SET PASSWORD 'a long password' CHANGE NOT REQUIRED")
+    api.database.execute("GRANT ROLE editor TO ada")
+    headers = {"Authorization": f"Basic {b64encode(b'ada:a long password').decode()}"}
+    assert api.request("POST", f"{PREFIX}/nodes", {"id": 1}, headers).status == 201
+    assert not api.database.execute("SHOW INDEXES").rows
+
+
+def test_a_distant_similar_node_ranks_before_a_near_one_and_that_before_an_unrelated_one(api: Served) -> None:
+    edges, vectors = [{"from": 1, "to": 2}, {"from": 2, "to": 3}], [{"id": id, "dims": unit(1)} for id in (1, 3, 4)]
+    post(api, "/batch", {"nodes": [{"id": id} for id in range(5)], "edges": edges, "vectors": vectors})
+    assert [node["id"] for node in post(api, "/query/hybrid", {"node_id": 1}, 200)["results"]] == [3, 2, 4]
+
+
+def test_a_search_shows_one_snapshot(api: Served, monkeypatch: pytest.MonkeyPatch) -> None:
+    api.query("CREATE (:Item {id: 0})-[:OWNS]->(:Item {id: 1, n: 0})")
+    execute = SessionCore.execute
+
+    def overtaken(*arguments: Any, **options: Any) -> Any:
+        result = execute(*arguments, **options)
+        api.database.execute("MATCH (n {id: 1}) DETACH DELETE n")
+        return result
+
+    monkeypatch.setattr(SessionCore, "execute", overtaken)
+    assert [node["properties"] for node in get(api, "/nodes/0/related")["related"]] == [{"n": 0}]
+
+
+def test_a_supernode_at_the_greatest_depth_is_complete_after_short_searches(api: Served) -> None:
+    post(api, "/nodes", {"id": 2**63 - 1})
+    api.query("CREATE (a:Item {id: 0}) FOREACH (id IN range(1, 20000) | CREATE (a)-[:OWNS]->(:Item {id: id}))")
+    for _ in range(5):
+        assert get(api, f"/nodes/{2**63 - 1}/related?depth={items.DEPTH_MAX}")["count"] == 0
+    assert get(api, f"/nodes/0/related?depth={items.DEPTH_MAX}")["count"] == 20_000
