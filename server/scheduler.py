@@ -72,6 +72,8 @@ class Task(Cancellation):
     """The id of a write that the client may ask about; see ``Origin.request``."""
     is_shielded = False
     """Whether the task has had its effect, so that it must no longer fail."""
+    is_commit = False
+    """Whether it commits a transaction. It is then shielded, but its time limit ends a wait for other servers."""
     tried: str | None = None
     """The statement that ``Session.try_answer`` was given, so that ``Session.run`` does not try it again."""
     was_on_loop = False
@@ -136,8 +138,15 @@ class Task(Cancellation):
 
     @property
     def is_stopped(self) -> bool:
-        """Whether ``check_stopped`` would raise."""
-        return not self.is_shielded and (self._cancelled or self.left_ms == 0)
+        """Whether it must no longer wait for another server."""
+        if self.is_shielded:
+            return self.is_commit and self.left_ms == 0
+        return self._cancelled or self.left_ms == 0
+
+    def check_wait(self) -> None:
+        """Raise the reason if it ``is_stopped``."""
+        if self.is_stopped:
+            super().check()
 
     def may_stop_by(self, time_ns: int) -> bool:
         """Return whether it is cancelled, or its time limit ends before a time."""

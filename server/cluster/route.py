@@ -169,7 +169,7 @@ class ClusterRoute(Sender):
         while True:
             seen = term, leader = member.leading, member.leader
             with attempts:
-                task.check_stopped()
+                task.check_wait()
                 if not term and (caller.is_forwarded or leader in (0, member.number)):
                     raise gateway.not_leader()
                 link = None if term else await gateway.link(leader, task, wait)

@@ -147,10 +147,10 @@ class FleetRoute(Sender):
         while True:
             owner = links.members.owner(self._database)
             with attempts:
-                task.check_stopped()
+                task.check_wait()
                 link = links.to(owner)
                 await links.until(lambda link=link: link.is_open or link.is_closed or task.is_stopped)
-                task.check_stopped()
+                task.check_wait()
                 if not link.is_open:
                     raise self._unreachable()
                 links.forwarded += owner.name != links.members.me.name

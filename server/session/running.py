@@ -22,7 +22,7 @@ from ..administration import administer
 from ..databases import SYSTEM
 from ..options import DEFAULT_OPTIONS, check_options
 from ..recalling import names_databases, recall_in_each
-from ..request import NOT_NOW, NotNow, Request
+from ..request import NOT_NOW, Request
 from ..scheduler import Task
 from ..syncing import AwaitedReply, Pending
 from .admission import SessionAdmission
@@ -73,33 +73,6 @@ class SessionRunner(SessionAdmission):
         else:
             reply(outcome)
         return True
-
-    def try_run(self, request: Request, present: Callable[[StatementResult], T], task: Task) -> T | Pending[T] | NotNow:
-        """Run a short statement at once, and return ``present(result)``; for a write, once that is durable.
-
-        After ``NOT_NOW`` nothing has happened, and the caller passes the same ``task`` to ``run``.
-        """
-        usage, is_inside = self._core.usage(request, task), request.transaction is not None
-        if usage is None or self.is_closed or (usage.writes and not (is_inside or self._route.commits_alone)):
-            return NOT_NOW
-        request = self._admitted(request, is_inside)
-        if (claim := self._claim()) is not None and claim.try_begin() is not None:
-            return NOT_NOW  # a refusal is delayed
-        if request.stream is not None:
-            present = request.stream.attach(self._endpoint, self._engine.storage, present)
-        started_ns = self._engine.clock.monotonic_ns()
-        try:
-            outcome = self._route.try_run(self._within(request.options), request, task, usage, present)
-        except BaseException as error:
-            self._finish(request.text, started_ns, task, claim, lambda _: None, error)
-            raise
-        if isinstance(outcome, Pending):
-            outcome.then(partial(self._finish, request.text, started_ns, task, claim, lambda _: None))
-        elif outcome is not NOT_NOW:
-            self._finish(request.text, started_ns, task, claim, lambda _: None, outcome)
-        elif claim is not None:
-            claim.withdraw()
-        return outcome
 
     def _finish(
         self, text: str, started_ns: int, task: Task, claim: Claim | None, reply: Callable[[Any], None], outcome: object
@@ -246,7 +219,7 @@ class SessionRunner(SessionAdmission):
     async def commit(self, request: Request) -> Committed:
         """Commit the request's transaction, with its origin. The transaction ends even if this fails."""
         request, task = self._admitted(request, continues=True), self.task()
-        task.is_shielded = True  # its time limit ends only a wait for the disk
+        task.is_shielded = task.is_commit = True
         return await self._awaited(task, self._route.commit(self.caller, request, task))
 
     def rollback(self, name: Hashable) -> None:

@@ -216,6 +216,16 @@ def test_clients_leave_a_frozen_leader_and_their_writes_count_once(cluster: Loca
     assert count(leader, "(:Thawed)") == 3
 
 
+def test_without_a_majority_a_commit_ends_at_its_time_limit(cluster: LocalCluster) -> None:
+    leader, followers = cluster.leader(), cluster.followers()
+    name = post(leader, "/api/v1/transactions", {"timeout_ms": 1_000})["id"]
+    post(leader, "/query", {"query": "CREATE (:Overdue)", "transaction": name})
+    with frozen(*followers):
+        answer = post(leader, f"/api/v1/transactions/{name}/commit", {}, {"MemoraDB-Hold-Ms": "3600000"})
+    # On a busy machine, the transaction or the leadership may end before the commit begins.
+    assert count(leader, "(:Overdue)") <= (answer["error"] == "OutcomeUnknown")
+
+
 def test_without_a_majority_the_error_says_whether_the_write_may_have_happened(cluster: LocalCluster) -> None:
     leader, hurried = cluster.leader(), {"MemoraDB-Hold-Ms": "50"}
     doubtful = {"query": "CREATE (:Doubtful)"}

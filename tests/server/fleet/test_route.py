@@ -7,6 +7,7 @@ import ssl
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from dataclasses import replace
 from functools import partial
 
 import httpx2
@@ -20,6 +21,7 @@ from memoradb.server.app import make_application
 from memoradb.server.fleet import fleet as fleet_module
 from memoradb.server.fleet import links
 from memoradb.server.fleet.keys import Keys
+from memoradb.server.forwarding import waits
 from memoradb.server.peers.addresses import split_address
 from tests.backup.sites import Store
 from tests.server.fleet.servers import Servers
@@ -459,3 +461,16 @@ def test_a_server_that_cannot_read_the_users_admits_nobody(pair, monkeypatch):
     assert "cannot read the users" in served.query("SHOW DATABASES").json()["detail"]
     pair.stores["a"].before = lambda method, name: None
     eventually(lambda: served.query("SHOW DATABASES").status == 200)
+
+
+def test_a_commit_ends_at_the_time_limit_while_its_owner_is_silent(shared, monkeypatch):
+    database, front = shared.create("b"), shared.served["a"].server.endpoint
+    with shared.connect("a", database, "http_url", retry_seconds=0) as client:
+        transaction = client.begin()
+        transaction.execute("CREATE (:N)")
+        with monkeypatch.context() as patch, shared.paused("b"):
+            patch.setattr(front, "config", replace(front.config, query_timeout_ms=50))
+            patch.setattr(waits, "CANCEL_SECONDS", 0.05)
+            with pytest.raises(errors.OutcomeUnknown, match="time limit"):
+                transaction.commit()
+        eventually(lambda: client.execute(COUNT).value() == 1)
