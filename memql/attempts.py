@@ -267,6 +267,9 @@ def in_transaction(
         return _atomically(engine, execution, prepared, transaction)
     savepoint = overlay.savepoint()
     try:
+        if contender.deferred_turn is not None and not only_waits:
+            transaction.take_turn(contender.deferred_turn)
+            return _atomically(engine, execution, engine.plan(execution, transaction.overlay), transaction)
         result = _atomically(engine, execution, prepared, transaction)
         if not engine.storage.contention.is_recent:
             return result

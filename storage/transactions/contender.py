@@ -25,6 +25,8 @@ class Contender:
     """What the first statement wrote, once a second one has begun."""
     turn: Turn | None = None
     """The turn that the transaction began with."""
+    deferred_turn: Turn | None = None
+    """The turn that the first statement could not wait for on an event loop. In a worker it needs no new trial run."""
     _commit_turn: Turn | None = None
     _expected: Elements | None = None
     """What the first statement wrote before the transaction took its turn."""
@@ -45,6 +47,7 @@ class Contender:
     def withdraw(self) -> None:
         """Forget a first statement that has failed, and give up its turn."""
         self.release()
+        self.deferred_turn = self.turn if self.turn is not None and self.turn.is_unused else None
         self.turn = self._statement = None
 
     def first_turn(self, overlay: Overlay) -> Turn | None:
@@ -71,12 +74,14 @@ class Contender:
         contention = self._contention
         if self._commit_turn is not None or not contention.is_recent:
             return True
-        if self.turn is not None:  # even an expired one: on a busy server, each holder would wait for the next
-            if len(self.turn.queue.turns) > 1:
-                contention.prolong(self._key(overlay), *written_by(overlay))
-            self._review_turn(overlay)
-            return True
         written = written_by(overlay)
+        if self.turn is not None:  # even an expired one: on a busy server, each holder would wait for the next
+            key = self._key(overlay)
+            if len(self.turn.queue.turns) > 1:
+                contention.prolong(key, *written)
+            self._review_turn(key, written)
+            self._commit_turn = self.turn
+            return True
         if contention.has_changed(written, overlay.base.position):
             return True  # it is going to fail, and would only delay the queue
         queue = contention.queue_of(written)
@@ -93,12 +98,11 @@ class Contender:
         self._commit_turn = turn
         return True
 
-    def _review_turn(self, overlay: Overlay) -> None:
+    def _review_turn(self, key: Hashable, written: Elements) -> None:
         """Grant blind turns if this turn has prevented a conflict that the first statement's writes did not predict."""
         contention, expected = self._contention, self._expected
-        if expected is None or (known := contention.find(self._key(overlay))) is None:
+        if expected is None or (known := contention.find(key)) is None:
             return
-        written = written_by(overlay)
         if written and not expected <= written:
             known.is_roaming, known.blind_turns = True, BLIND_TURNS
         elif contention.queue_of(written - expected) is known.queue:

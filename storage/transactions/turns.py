@@ -69,6 +69,11 @@ class Turn:
             return True
 
     @property
+    def is_unused(self) -> bool:
+        """Whether it has never been in its queue."""
+        return not (self._is_queued or self._wake.is_set())
+
+    @property
     def would_wait_for_itself(self) -> bool:
         """Whether the holder is another transaction of the same thread."""
         with self.queue.lock:
