@@ -54,8 +54,10 @@ class LocalRoute:
             return self._on_loop.try_write(request, task, usage, options, present)
         if not is_quick_to_identify(request):
             return NOT_NOW
-        write = self._write(task, signed(caller, identify(caller, request, task)), request.options)
-        return write.try_statement(request, usage, options, present)
+        origin = identify(caller, request, task)
+        if options.origin is None or origin is not request.origin:  # otherwise the options have it signed already
+            options.origin = signed(caller, origin)
+        return self._write(task, options.origin, request.options).try_statement(request, usage, options, present)
 
     async def run(self, caller: Caller, request: Request, task: Task, present: Callable[[StatementResult], T]) -> T:
         core, name = self._core, request.transaction

@@ -114,6 +114,8 @@ class Quotas:
         """Return what checks the commits of a database, in their own threads."""
 
         def limits_of(principal: str | None) -> SizeLimits:
+            if not self.exist:
+                return SizeLimits()
             return SizeLimits(self._of_database(database).size, self._of_user(principal).size)
 
         return SizeQuota(limits_of, self._count_refusal, FORGETTING_KEYS)
