@@ -3,13 +3,12 @@
 import asyncio
 import threading
 from contextlib import asynccontextmanager
-from unittest.mock import AsyncMock, Mock
 
 import pytest
 
 import memoradb
 from memoradb.core.clock import ManualClock
-from memoradb.core.errors import ReadOnlyDatabase, StorageError
+from memoradb.core.errors import DivisionByZero, ReadOnlyDatabase, StorageError, WriteConflict
 from memoradb.core.origin import Origin
 from memoradb.server import on_loop
 from memoradb.server.config import ServerConfig
@@ -254,21 +253,72 @@ def test_the_commits_that_arrive_during_a_sync_share_the_next_in_the_same_thread
 
 
 @pytest.mark.parametrize(
-    "obstacle",
-    [
-        {},
-        {"transaction.is_open": False},
-        {"transaction.try_commit_turn.return_value": False},
-        {"short.is_small.return_value": False},
-        {"database.storage.store.is_settled": False},
-        {"database.storage.store.position": on_loop.VALIDATED_COMMITS_MAX + 1},
-        {"database.storage.writer_lock.try_acquire.return_value": False},
-    ],
-    ids=str,
+    ("nodes", "commits_between", "is_on_loop"), [(1, 2, True), (1, 3, False), (SHORT_CHANGES_MAX + 1, 0, False)]
 )
-def test_a_commit_stays_on_the_loop_only_if_nothing_can_delay_it(obstacle):
-    core, workers, commit = Mock(), Mock(run=AsyncMock()), Mock()
-    core.database.storage.store.position = core.transaction.overlay.base.position = 0
-    core.configure_mock(**obstacle)
-    asyncio.run(on_loop.OnLoop(core, workers).commit(core.transaction, Mock(), commit, waits=False))
-    assert (commit.called, workers.run.called) == (not obstacle, bool(obstacle))
+def test_only_a_small_and_recent_transaction_commits_on_the_loop(
+    tmp_path, monkeypatch, nodes, commits_between, is_on_loop
+):
+    threads, append = [], LogWriter.append
+
+    def noting_append(*arguments, **options):
+        threads.append(threading.get_ident())
+        return append(*arguments, **options)
+
+    async def run():
+        async with served(tmp_path) as (session, _):
+            await session.begin(Request(transaction=1))
+            await ask(session, f"UNWIND range(1, {nodes}) AS i CREATE (:New) RETURN count(*)", transaction=1)
+            for _ in range(commits_between):
+                await add_alone(session)
+            monkeypatch.setattr(LogWriter, "append", noting_append)
+            await session.commit(Request(transaction=1))
+            assert await ask(session, "MATCH (n:New) RETURN count(n)") == nodes
+
+    monkeypatch.setattr(on_loop, "VALIDATED_COMMITS_MAX", 2)
+    asyncio.run(run())
+    assert (threads == [threading.get_ident()]) is is_on_loop
+
+
+def test_a_statement_is_either_answered_and_counted_once_or_declined(tmp_path):
+    divide, replies = "RETURN 6 / $by", []
+
+    async def run():
+        async with served(tmp_path) as (session, core):
+
+            def is_taken(text, **parameters):
+                request = Request(text, parameters)
+                return session.try_answer(request, lambda result: result.values[0][0], session.task(), replies.append)
+
+            assert not is_taken(divide, by=1)  # it is not known to be short
+            await ask(session, divide, parameters={"by": 1})
+            counted = core.served.statements
+            assert is_taken(divide, by=2) and is_taken(divide, by=0) and is_taken(ADD)
+            await eventually_async(lambda: len(replies) == 3)
+            assert (core.served.statements - counted, core.served.errors) == (3, 1)
+
+    asyncio.run(run())
+    quotient, error, counter = replies
+    assert (quotient, type(error), counter) == (3, DivisionByZero, 2)
+
+
+def test_a_statement_that_leaves_the_loop_for_its_turn_reads_the_holders_commit(tmp_path, monkeypatch):
+    monkeypatch.setattr("memoradb.storage.transactions.turns.monotonic", lambda: 0.0)  # no lease ends
+
+    async def run():
+        async with served(tmp_path) as (session, _):
+            await session.begin(Request(transaction="loser"))
+            await ask(session, ADD, transaction="loser")
+            await add_alone(session)
+            with pytest.raises(WriteConflict):
+                await session.commit(Request(transaction="loser"))
+
+            async def add(name):
+                await session.begin(Request(transaction=name))
+                found = await ask(session, ADD, transaction=name)
+                await asyncio.sleep(0)  # the others arrive during its turn
+                await session.commit(Request(transaction=name))
+                return found
+
+            assert sorted(await asyncio.gather(*map(add, range(4)))) == [3, 4, 5, 6]
+
+    asyncio.run(run())

@@ -1,36 +1,40 @@
-"""Where the routes send a statement. The engine and the cluster are scripted."""
+"""Where the routes send a statement. The cluster is scripted."""
 
 import asyncio
-from unittest.mock import AsyncMock, MagicMock, Mock
+from contextlib import closing
+from unittest.mock import AsyncMock, Mock
 
 import pytest
 
+import memoradb
 from memoradb.core.caller import Caller
 from memoradb.core.errors import NotLeader
 from memoradb.core.origin import Origin
-from memoradb.server import local_route
 from memoradb.server.cluster import route as cluster_route
+from memoradb.server.config import ServerConfig
+from memoradb.server.endpoint import Endpoint
 from memoradb.server.request import Request
+from memoradb.server.session import Session
 
 
 @pytest.mark.parametrize(
-    ("commits", "fields", "is_recorded"),
+    ("text", "fields", "is_recorded"),
     [
-        ("wait", {}, True),
-        ("refuse", {}, False),
-        ("wait", {"transaction": 1}, False),
-        ("wait", {"read_only": True}, False),
-        ("wait", {"origin": None}, False),
+        ("CREATE ()", {}, True),
+        ("CREATE ()", {"transaction": 1}, False),
+        ("RETURN 1", {"read_only": True}, False),
+        ("CREATE ()", {"origin": None}, False),
     ],
 )
-def test_the_id_of_a_request_is_recorded_only_if_it_can_commit_here(monkeypatch, commits, fields, is_recorded):
-    write, core = AsyncMock(), MagicMock()
-    core.transactions.use.return_value.__enter__.return_value.origin = None
-    monkeypatch.setattr(local_route, "Write", lambda *_: write)
-    monkeypatch.setattr(local_route, "is_short", lambda result: True)
-    request = Request("CREATE ()", **{"origin": Origin(request="once")} | fields)
-    asyncio.run(local_route.LocalRoute(core, AsyncMock(), commits).run(Caller(), request, Mock(), Mock()))
-    assert write.statement.called is is_recorded
+def test_the_id_of_a_request_is_recorded_only_if_it_commits(text, fields, is_recorded):
+    async def outcome(session):
+        await session.begin(Request(transaction=1))
+        await session.run(Request(text, **{"origin": Origin(request="once")} | fields), lambda result: None)
+        session.rollback(1)
+        return await session.outcome("once")
+
+    with memoradb.open() as database, closing(Endpoint(database, ServerConfig())) as endpoint:
+        assert (asyncio.run(outcome(Session(endpoint, "test"))) is not None) is is_recorded
 
 
 @pytest.mark.parametrize(

@@ -1,108 +1,119 @@
-"""The holder's reply to a hook, around a scripted delivery."""
+"""What a hook reads from the holder of a store that has one rule."""
 
 import asyncio
-from contextlib import nullcontext
-from unittest.mock import AsyncMock, Mock
+import json
+import socket
+from contextlib import closing
+from time import monotonic
 
 import pytest
 
-from memoradb.exchange.transcripts import Message, Turn
-from memoradb.memory.operations.remind import Briefing
-from memoradb.server.hook import NOTHING_SAID, PROBE, RECEIPT, SAID, serving
-from memoradb.server.hook.events import parse
+import memoradb
+from memoradb.server.config import ServerConfig
+from memoradb.server.endpoint import Endpoint
+from memoradb.server.hook import NOTHING_SAID, OPTIONS, PROBE, QUIET, RECEIPT, SAID, SENDS_RECEIPT, STORE, serving
+from tests.server.served import serve
+from tests.waiting import PATIENCE_SECONDS
 
-PROMPT = parse(b'{"hook_event_name": "UserPromptSubmit", "session_id": "s", "prompt": "Tea?"}')
-START = PROMPT._replace(name="SessionStart")
-
-
-@pytest.fixture
-def delivery(monkeypatch):
-    delivery = AsyncMock(is_awaited=True)
-    delivery.text.return_value = Briefing("Ada likes tea.", ["id"])
-    monkeypatch.setattr(serving, "Delivery", Mock(return_value=nullcontext(delivery)))
-    return delivery
+RULE = b"Always brew the oolong tea at ninety degrees."
+SUMMARY = b"gave this session"
+PROMPT = {"hook_event_name": "UserPromptSubmit", "session_id": "s", "prompt": "How do I brew the oolong tea?"}
+START = {"hook_event_name": "SessionStart", "session_id": "s"}
+STOP = {"hook_event_name": "Stop", "session_id": "s"}
 
 
 @pytest.fixture
-def session(monkeypatch):
-    """A session whose statement counts one new rule."""
-    session = Mock(call=AsyncMock(side_effect=lambda work: work()), run=AsyncMock(return_value=1))
-    monkeypatch.setattr(serving, "Session", Mock(return_value=session))
-    return session
+def database():
+    with memoradb.open() as database:
+        database.memory.store(RULE.decode(), type="preference")
+        yield database
 
 
 @pytest.fixture
-def reply(monkeypatch, delivery, session):
-    async def serve(event, receipt=b""):
-        reader, writer = asyncio.StreamReader(), Mock()
-        reader.feed_data(bytes(4) + receipt)
-        reader.feed_eof()
-        monkeypatch.setattr(serving, "parse", lambda raw: event)
-        monkeypatch.setattr(asyncio, "open_connection", AsyncMock(return_value=(reader, writer)))
-        await serving.serve(None, None, "")
-        return writer.write.call_args.args[0][4:]
+def reply(database, tmp_path):
+    """Return a function that sends an event as a hook does, and returns the reply."""
 
-    return lambda *arguments: asyncio.run(serve(*arguments))
+    async def send(event, *options, receipt=b"", seconds=PATIENCE_SECONDS):
+        options = [*options, f"deadline={monotonic() + seconds}", f"cwd={tmp_path}"]
+        raw = b"".join(OPTIONS + option.encode() for option in options) + OPTIONS * 2 + json.dumps(event).encode()
+        hook, holder = socket.socketpair()
+        answering = asyncio.create_task(serving.serve(endpoint, holder, ""))
+        reader, writer = await asyncio.open_connection(sock=hook)
+        with closing(writer):
+            writer.write(len(raw).to_bytes(4) + raw)
+            answer = await reader.readexactly(int.from_bytes(await reader.readexactly(4)))
+            writer.write(receipt)
+        await answering
+        return answer
+
+    with asyncio.Runner() as runner, closing(Endpoint(database, ServerConfig())) as endpoint:
+        yield lambda *arguments, **options: runner.run(send(*arguments, **options))
 
 
 @pytest.mark.parametrize(
-    ("sends_receipt", "receipt", "is_awaited", "text", "confirmations"),
+    ("options", "receipt", "seconds", "is_delivered"),
     [
-        (True, RECEIPT, False, "Tea", 1),
-        (True, b"", True, "Tea", 0),
-        (True, RECEIPT, True, "", 0),
-        (False, b"", True, "Tea", 1),
-        (False, b"", False, "Tea", 0),
-        (False, RECEIPT, False, "Tea", 0),
+        ([SENDS_RECEIPT], RECEIPT, PATIENCE_SECONDS, True),
+        ([SENDS_RECEIPT], b"", PATIENCE_SECONDS, False),
+        ([SENDS_RECEIPT], RECEIPT, 0, False),
+        ([], b"", PATIENCE_SECONDS, True),
+        ([], b"", 0, False),
+        ([], RECEIPT, 0, False),
     ],
 )
 def test_a_text_is_delivered_by_a_promised_receipt_or_else_by_being_in_time(
-    reply, delivery, sends_receipt, receipt, is_awaited, text, confirmations
+    reply, options, receipt, seconds, is_delivered
 ):
-    delivery.is_awaited, delivery.text.return_value = is_awaited, Briefing(text, [])
-    reply(PROMPT._replace(sends_receipt=sends_receipt), receipt)
-    assert delivery.confirm.await_count == confirmations
+    assert (RULE in reply(PROMPT, *options, receipt=receipt, seconds=seconds)) is (seconds > 0)
+    assert (RULE in reply(PROMPT)) is not is_delivered
 
 
 def test_the_probe_of_the_doctor_is_echoed(reply):
-    assert reply(PROMPT._replace(name=PROBE)).endswith(PROBE.encode())
+    assert reply({"hook_event_name": PROBE}).endswith(PROBE.encode())
 
 
 @pytest.mark.parametrize(
-    ("fields", "said", "is_noted"),
+    ("event", "has_store", "said", "is_noted"),
     [
-        ({}, SAID, False),
-        ({"store": "store"}, NOTHING_SAID, True),
-        ({"store": "store", "name": "Stop", "response": "Yes."}, SAID, False),
-        ({"name": "Stop"}, NOTHING_SAID, False),
+        (PROMPT, False, SAID, False),
+        (PROMPT, True, NOTHING_SAID, True),
+        (STOP | {"last_assistant_message": "Yes."}, True, SAID, False),
+        (STOP, False, NOTHING_SAID, False),
     ],
 )
-def test_the_hook_captures_what_the_holder_has_not_noted(reply, monkeypatch, fields, said, is_noted):
-    monkeypatch.setattr(serving, "open_turn", Mock())
-    assert reply(PROMPT._replace(**fields))[1:2] == said
-    assert serving.open_turn.called is is_noted
+def test_the_hook_captures_what_the_holder_has_not_noted(reply, tmp_path, event, has_store, said, is_noted):
+    store = tmp_path / "home" / "store"
+    store.mkdir(parents=True)
+    options = [f"{STORE}={store}"] if has_store else []
+    assert reply(event, *options)[1:2] == said
+    assert any(path.is_file() for path in store.parent.rglob("*")) is is_noted
 
 
 def test_the_summary_counts_new_rules_only_in_a_local_store(reply):
     assert b"1 memory, with a new rule since yesterday." in reply(START)
-    assert b"1 memory." in reply(START._replace(remote=("scripted", "", "")))
-
-
-@pytest.mark.parametrize("fields", [{"client": "goose"}, {"is_quiet": True}, {"agent": "a"}, {"source": "compact"}])
-def test_no_summary_is_made_unless_a_user_begins_a_session_and_reads_it(reply, session, fields):
-    assert b"gave this session" not in reply(START._replace(**fields)) and not session.run.called
-
-
-def test_a_briefing_without_memories_has_no_summary(reply, delivery):
-    delivery.text.return_value = Briefing("", [])
-    assert b"gave this session" not in reply(START)
+    with serve() as served:
+        served.database.memory.store(RULE.decode(), type="preference")
+        assert b"1 memory." in reply(START, f"--url={served.wire_url}")
 
 
 @pytest.mark.parametrize(
-    ("event", "client", "prompt"),
-    [(PROMPT, "antigravity", "Coffee?"), (START, "antigravity", "Tea?"), (PROMPT, "codex", "Tea?")],
+    ("fields", "options"),
+    [({}, ["--client=goose"]), ({}, [QUIET]), ({"agent_id": "a"}, []), ({"source": "compact"}, [])],
 )
-def test_only_a_prompt_that_the_event_omits_is_read_from_the_transcript(reply, monkeypatch, event, client, prompt):
-    monkeypatch.setattr(serving, "read_turns", lambda path: [Turn(messages=[Message("user", "Coffee?", None)])])
-    reply(event._replace(client=client))
-    assert serving.Delivery.call_args.args[1].prompt == prompt
+def test_no_summary_is_made_unless_a_user_begins_a_session_and_reads_it(reply, fields, options):
+    answer = reply(START | fields, *options)
+    assert RULE in answer and SUMMARY not in answer
+
+
+def test_a_briefing_without_memories_has_no_summary(reply, database):
+    database.execute("MATCH (m:Memory) DETACH DELETE m")
+    assert SUMMARY not in reply(START)
+
+
+@pytest.mark.parametrize(("client", "is_read"), [("antigravity", True), ("codex", False)])
+def test_only_a_prompt_that_the_event_omits_is_read_from_the_transcript(reply, database, tmp_path, client, is_read):
+    transcript = tmp_path / "transcript.jsonl"
+    transcript.write_text(json.dumps({"type": "USER_INPUT", "content": "Where is the espresso grinder?"}) + "\n")
+    database.memory.store("The espresso grinder is in the cellar.", type="observation")
+    answer = reply(PROMPT | {"transcript_path": str(transcript)}, f"--client={client}")
+    assert (b"cellar" in answer) is is_read
