@@ -102,6 +102,13 @@ class BreadthFirst(Searches):
     def _neighbours(self, all_numbers: IntArray, all_nodes: IntArray) -> Iterator[IntArray]:
         """Expand the nodes of the running searches by one hop, and yield bounded chunks of keys."""
         hops, size = self._hops, self._hops.context.expand_rows_max
+        if hops.is_filtered and self._finished is None and hops.fit_one_step(len(all_nodes)):
+            hops.context.check()
+            moves = hops.context.view.expand(all_nodes, hops.types, hops.direction)
+            self.looked_at += len(moves.node)
+            if len(moves.node) and len((moves := hops.allowed(moves, all_nodes, all_numbers)).node):
+                yield self._group.keys(all_numbers.take(moves.source_position), moves.node)
+            return
         degrees = hops.degrees(all_nodes)
         for start, stop in degree_slices(degrees, size):
             hops.context.check()

@@ -96,6 +96,11 @@ class Hops(Struct, frozen=True):
         """Count the relationships that expanding each node examines."""
         return self.context.view.degrees(nodes, self.types, self.direction)
 
+    def fit_one_step(self, node_count: int) -> bool:
+        """Return whether any nodes of this number can be expanded at once. That saves reading their ``degrees``."""
+        most = self.context.view.degree_max(self.types, self.direction)
+        return most is not None and most * node_count <= self.context.expand_rows_max
+
     def moves(self, nodes: IntArray, rows: IntArray, size: int | None = None) -> Iterator[Neighbours]:
         """Yield the allowed hops from ``nodes``, which belong to ``rows``, in non-empty chunks of at most ``size``."""
         size = size or self.context.expand_rows_max
