@@ -5,6 +5,7 @@ from itertools import groupby
 
 import pytest
 
+from tests import campaigns
 from tests.end_to_end.processes import Ports, served
 from tests.released.running import LAST_RELEASE, release_environment
 from tests.server.http.item_requests import GRAPH, item_requests
@@ -19,11 +20,12 @@ def comparable(answer, rank=tuple):
     return answer.status, answer.headers["Content-Type"], body
 
 
+@campaigns.SAMPLED
 @pytest.mark.slow
 def test_random_requests_get_the_answers_of_the_last_release(tmp_path):
     ports = Ports(wire=False)
     with served(tmp_path / "old", ports, env=release_environment(LAST_RELEASE)), serve() as new:
-        for seed in range(2):
+        for seed in range(campaigns.count(sample=1, soak=40)):
             for statement in ("MATCH (n) DETACH DELETE n", "DROP INDEX item_vectors IF EXISTS", *GRAPH):
                 for port in (ports.http, new.config.http_port):
                     assert new.request("POST", "/query", {"query": statement}, port=port).status == 200
