@@ -130,7 +130,10 @@ class Syncer:
             pending.settle(failure)
 
     def _review_later(self) -> None:
-        self._timer = asyncio.get_running_loop().call_later(REVIEW_SECONDS, self._review)
+        # No write is overdue before its minimum wait, so with a sound disk the loop is rarely woken.
+        _, oldest = next(iter(self._unanswered.values()))
+        seconds = max(REVIEW_SECONDS, oldest + outcomes.PATIENCE_SECONDS_MIN - monotonic())
+        self._timer = asyncio.get_running_loop().call_later(seconds, self._review)
 
     def _review(self) -> None:
         """Answer the writes whose time is over. The thread still publishes them if their sync returns."""
