@@ -11,12 +11,7 @@ from contextlib import suppress
 from typing import TypeVar
 
 from memoradb.core.caller import ADMINISTRATION, Caller
-from memoradb.core.errors import (
-    MemoraDBError,
-    MemQLError,
-    NotLeader,
-    ProposalDropped,
-)
+from memoradb.core.errors import MemoraDBError, MemQLError, NotLeader, ProposalDropped
 from memoradb.core.outcomes import is_in_doubt
 from memoradb.memql.plan.logical import LogicalPlan
 from memoradb.memql.result import StatementResult

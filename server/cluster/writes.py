@@ -7,10 +7,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from memoradb.core.errors import (
-    DiskFull,
-    NotLeader,
-)
+from memoradb.core.errors import DiskFull, NotLeader
 from memoradb.core.origin import Origin
 from memoradb.core.outcomes import in_doubt
 from memoradb.memql.options import Options

@@ -7,12 +7,7 @@ from typing import TYPE_CHECKING, TypeVar
 
 from msgspec import structs
 
-from memoradb.core.errors import (
-    Cancelled,
-    ConfigurationError,
-    DatabaseClosed,
-    DatabaseNotFound,
-)
+from memoradb.core.errors import Cancelled, ConfigurationError, DatabaseClosed, DatabaseNotFound
 
 from ..databases import SYSTEM
 from ..endpoint import Endpoint

@@ -8,9 +8,7 @@ In a fleet, ``enter`` only chooses the route to the database's owner, where a se
 
 from __future__ import annotations
 
-from memoradb.core.errors import (
-    MemoraDBError,
-)
+from memoradb.core.errors import MemoraDBError
 from memoradb.database import Database
 
 from ..databases import SYSTEM

@@ -7,10 +7,7 @@ from typing import Final
 from msgspec import structs
 
 from memoradb.core.caller import Action, Caller, authorize, refusal
-from memoradb.core.errors import (
-    AuthenticationError,
-    DatabaseNotFound,
-)
+from memoradb.core.errors import AuthenticationError, DatabaseNotFound
 from memoradb.core.origin import MODEL_TOOL, WINDOW_TOOL, Origin
 from memoradb.core.spaces import Spaces, narrowed
 from memoradb.memql.administration.catalogue import ALL_RIGHTS, Rights

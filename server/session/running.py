@@ -9,9 +9,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from msgspec import structs
 
-from memoradb.core.errors import (
-    ConfigurationError,
-)
+from memoradb.core.errors import ConfigurationError
 from memoradb.memql.administration.statements import blanked, inside_use, on_one_database, table, with_tail
 from memoradb.memql.options import Options
 from memoradb.memql.result import StatementResult

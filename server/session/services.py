@@ -14,9 +14,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar, cast
 from msgspec import structs
 
 from memoradb.core.caller import Action, authorize
-from memoradb.core.errors import (
-    MemoraDBError,
-)
+from memoradb.core.errors import MemoraDBError
 from memoradb.core.spaces import Spaces
 from memoradb.database import Database
 from memoradb.memory.activity.question_log import Asked
