@@ -64,14 +64,6 @@ _WRITES: Final = {
 }
 """The parts of a batch. They make one statement, so that the batch is atomic and can be sent again like any write."""
 
-_ONE_EDGE: Final = "MATCH (a:Item {{id: $from}}), (b:Item {{id: $to}}) CREATE (a)-[:{}]->(b) RETURN true"
-_SINGLE_WRITES: Final = {
-    "nodes": "MERGE (n:Item {id: $id}) SET n:$($label), n += $properties",
-    **{kind: _ONE_EDGE.format(kind.upper()) for kind in KINDS},
-    "vectors": "MATCH (n:Item {id: $id}) SET n.embedding = $dims RETURN true",
-}
-"""The same for one item. Those that need existing nodes return a row if they have found them."""
-
 _NODE: Final = "MATCH (n:Item {id: $id}) RETURN n"
 _START: Final = "MATCH (start:Item {id: $id}) WITH start LIMIT 1"
 _ITSELF: Final = f"{_START} RETURN id(start) AS node, 0 AS distance, null AS score"
@@ -117,6 +109,7 @@ def _found(view: GraphView, result: StatementResult) -> Iterator[Object]:
         labels = view.labels_of(slots[rows]).rows()
         nodes = [_shown(labels[i], ids[i], {}, no_vector is None or not no_vector[i]) for i in range(len(rows))]
         for key, column in columns.items():
+            check_cancelled()
             for node, value in zip(nodes, column.values(), strict=True):
                 if type(value) in (str, int, float):
                     node["properties"][key] = value
@@ -189,8 +182,8 @@ class Items:
         if self._session.options.key or not is_light(item) or not self.has_schema():
             return None
         row = {"nodes": self._node, "edges": self._edge, "vectors": self._vector}[part](item)
-        request = Request(_SINGLE_WRITES[row.get("kind", part)], row)
-        return request, lambda result: inserted(part, item) if result.row_count or part == "nodes" else None
+        request = Request(f"WITH $row AS row {_WRITES[row.get('kind', part)]} RETURN true", {"row": row})
+        return request, lambda result: inserted(part, item) if result.row_count else None
 
     async def batch(self, parts: Object) -> Object:
         """Write ``{"nodes": [...], "edges": [...], "vectors": [...]}`` in one transaction and return the counts.
@@ -218,12 +211,6 @@ class Items:
             raise no_node(missing)
         return {"status": "ok", "nodes": len(nodes), "edges": len(edges), "vectors": len(vectors)}
 
-    def _dimensions(self) -> int:
-        for index in self._session.indexes():
-            if index.name == VECTORS:
-                return int(dict(index.options).get("dimensions", DIMENSIONS))
-        return DIMENSIONS
-
     def _list(self, parts: Object, name: str) -> Iterator[Any]:
         items = parts.get(name, [])
         if not isinstance(items, list) or len(items) > BATCH_MAX or not all(isinstance(i, dict) for i in items):
@@ -247,7 +234,8 @@ class Items:
 
     def _vector(self, vector: Object) -> Object:
         dims = vector.get("dims")
-        size = self._dimensions()
+        options = next((dict(index.options) for index in self._session.indexes() if index.name == VECTORS), {})
+        size = int(options.get("dimensions", DIMENSIONS))
         if not isinstance(dims, list) or len(dims) != size or not set(map(type, dims)) <= {int, float}:
             raise ArgumentError(f"`dims` must be a list of {size} numbers.")
         return {"id": _integer(vector.get("id"), "id"), "dims": list(map(float, dims))}

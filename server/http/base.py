@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import asyncio
 import re
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Mapping
 from http import HTTPStatus
-from typing import Any, ClassVar, Final, TypeVar
+from typing import Any, ClassVar, Final
 from urllib.parse import quote, unquote
 
 from tornado.httputil import HTTPServerRequest
@@ -26,8 +26,6 @@ from ..transport.traffic import Payload
 from .body import BodyHandler
 from .errors import problem, status_of, title_of
 from .relay import Relayed, relay
-
-T = TypeVar("T")
 
 METADATA_PATH: Final = "/.well-known/oauth-protected-resource"
 
@@ -73,8 +71,6 @@ class Handler(BodyHandler):
     protocol = "http"
     is_model = False
     endpoint: Endpoint
-    session: Session
-    """Set by ``authenticate``."""
     secret: Secret = None
     needs_access = True
     """Whether every request here needs access to the database."""
@@ -103,12 +99,6 @@ class Handler(BodyHandler):
 
     def initialize(self, endpoint: Endpoint) -> None:
         self.endpoint = endpoint
-
-    async def off_loop(self, work: Callable[[], T]) -> T:
-        return await self.session.call(work)
-
-    async def decoded(self, work: Callable[[], T]) -> T:
-        return await self.session.decode(work)
 
     # --- access control
 

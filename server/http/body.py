@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
 from functools import partial
-from typing import Any, Final, TypeVar, cast
+from typing import Any, Final, cast
 
 from tornado.http1connection import HTTP1Connection
 from tornado.web import RequestHandler, stream_request_body
@@ -15,13 +14,12 @@ from memoradb.core.errors import Cancelled, LimitError, MemoraDBError, RemotePro
 from ..formats.http_values import JSON, json_bytes, json_payload
 from ..formats.messages import decode_value
 from ..scheduler import limit_current
+from ..session import Session
 from ..transport.decoding import MALFORMED, ON_LOOP_BYTES, SKIMMED_BYTES_MIN, decode_json, short_fields
 from ..transport.envelope import json_timeout
 from ..transport.runs import is_light
 from ..transport.traffic import SMALL_BYTES, Payload, Watchdog, no_room, stalled
-from .tornado_internals import buffered_bytes, has_whole_body
-
-T = TypeVar("T")
+from .tornado_internals import has_whole_body
 
 DISCARD_BYTES_MAX: Final = 1 << 30
 """Bytes of an oversized body that are drained so the client can read the error. Beyond this, we disconnect."""
@@ -42,12 +40,14 @@ def decoded_object(data: bytes, is_msgpack: bool) -> dict[str, Any]:
 class BodyHandler(RequestHandler):
     """The part of a handler that moves bytes."""
 
+    session: Session
+    """Set by ``Handler.authenticate``."""
+
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         self.received_bytes = 0
         self._bytes_max = 0
         self._upload = Payload()
         self._watchdog = Watchdog()
-        self._may_stall = False
         self._awaited: asyncio.Future[Any] | None = None
         self._is_gone = self._must_hang_up = False
         self._has_length = self._has_sent_headers = self._is_finished = False
@@ -57,14 +57,6 @@ class BodyHandler(RequestHandler):
         """Send a problem document."""
         raise NotImplementedError
 
-    async def off_loop(self, work: Callable[[], T]) -> T:
-        """Run cancellable work in a worker."""
-        raise NotImplementedError
-
-    async def decoded(self, work: Callable[[], T]) -> T:
-        """Decode the request in a worker."""
-        return await self.off_loop(work)
-
     # --- requests
 
     def expect_body(self, bytes_max: int) -> None:
@@ -73,8 +65,7 @@ class BodyHandler(RequestHandler):
         length = self.request.headers.get("Content-Length", "0")
         if length.isdecimal() and float(length) > DISCARD_BYTES_MAX:
             self.fail(self._too_long())
-        elif not (length.isdecimal() and 0 < float(length) <= buffered_bytes(self._stream)):  # else it has arrived
-            self._may_stall = True
+        else:
             self._watchdog.watch(self._give_up)
 
     def data_received(self, chunk: bytes) -> None:
@@ -82,8 +73,7 @@ class BodyHandler(RequestHandler):
             return
         is_intact = self._upload.size == self.received_bytes
         self.received_bytes += len(chunk)
-        if self._may_stall:
-            self._watchdog.watch(self._give_up, len(chunk))
+        self._watchdog.watch(self._give_up, len(chunk))
         if self.received_bytes > self._bytes_max:
             self._upload.abandon()
             if self.received_bytes > DISCARD_BYTES_MAX:
@@ -132,7 +122,7 @@ class BodyHandler(RequestHandler):
                 limit_current(short_fields(data).get("timeout_ms") if msgpack else json_timeout(data))
             return decoded_object(data, msgpack)
 
-        return decode() if self.received_bytes <= ON_LOOP_BYTES else await self._while_connected(self.decoded(decode))
+        return decode() if upload.size <= ON_LOOP_BYTES else await self._while_connected(self.session.decode(decode))
 
     # --- responses
 
@@ -143,7 +133,7 @@ class BodyHandler(RequestHandler):
     async def send_json(self, value: Any, status: int = 200) -> None:
         """Send a value of any size as JSON."""
         encode = partial(json_payload, value, is_owed=self.request.method == "POST")
-        body = encode() if is_light(value) else await self._while_connected(self.off_loop(encode))
+        body = encode() if is_light(value) else await self._while_connected(self.session.call(encode))
         await self.send(body, JSON, status)
 
     async def send(self, body: Payload, media_type: str, status: int = 200) -> None:

@@ -49,7 +49,6 @@ class HttpListener(HTTPServer):
         super().initialize(*args, **kwargs)
         self._note_activity = note_activity
         self._watchdogs: dict[IOStream, Watchdog] = {}
-        self._half_sent: set[IOStream] = set()
         self._idle_since: dict[IOStream, float] = {}
         # Tornado would start and cancel a timer for each request, whereas ``_inspect`` has one for the connection.
         self.conn_params.header_timeout = None
@@ -78,28 +77,22 @@ class HttpListener(HTTPServer):
 
     def _inspect(self, stream: NotingStream) -> None:
         """Close a connection found twice inside its handshake or the same headers, or one that has long been idle."""
-        if monotonic() - self._idle_since.get(stream, math.inf) > IDLE_SECONDS:
+        is_idle = monotonic() - self._idle_since.get(stream, math.inf) > IDLE_SECONDS
+        if is_idle or (stream.was_half_sent and stream.is_half_sent):
             stream.close()
             return
-        if not stream.is_half_sent:
-            self._half_sent.discard(stream)
-        elif stream in self._half_sent:
-            stream.close()
-            return
-        else:
-            self._half_sent.add(stream)
+        stream.was_half_sent = stream.is_half_sent
         self._watchdogs[stream].stop()
         self._watchdogs[stream].watch(lambda: self._inspect(stream))
 
     def start_request(self, server_conn: Any, request_conn: HTTPConnection) -> HTTPMessageDelegate:
-        self._half_sent.discard(server_conn.stream)
+        server_conn.stream.was_half_sent = False
         self._idle_since[server_conn.stream] = monotonic()
         on_headers = partial(self._idle_since.pop, server_conn.stream, None)
         return _ShortHost(super().start_request(server_conn, request_conn), on_headers)
 
     def on_close(self, server_conn: Any) -> None:
         connections.discard(server_conn.stream)
-        self._half_sent.discard(server_conn.stream)
         self._idle_since.pop(server_conn.stream, None)
         self._watchdogs.pop(server_conn.stream).stop()
         super().on_close(server_conn)

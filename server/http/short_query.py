@@ -22,7 +22,7 @@ from tornado.httputil import (
     format_timestamp,
 )
 
-from memoradb.core.errors import AuthenticationError, MemoraDBError
+from memoradb.core.errors import AuthenticationError
 
 from ..authority import credential
 from ..endpoint import Endpoint
@@ -66,7 +66,6 @@ class ShortQuery(HTTPMessageDelegate):
     """One request. Unless that goes to a ``StatementHandler`` with a small body, it is passed on to the routes."""
 
     _media_type = JSON
-    _is_handed_over = False
     _routed: HTTPMessageDelegate | None = None
     _watchdog: Watchdog | None = None
 
@@ -112,7 +111,7 @@ class ShortQuery(HTTPMessageDelegate):
         self._stop_watching()
         if self._routed is not None:
             self._routed.finish()
-        elif not self._is_handed_over and not self._try_to_answer():
+        elif self._tried.outcome is None and not self._try_to_answer():  # a stalled request has an outcome
             self._start_again()
 
     def _watch(self) -> None:
@@ -133,7 +132,7 @@ class ShortQuery(HTTPMessageDelegate):
         try:
             session = self._tried.session = self._open_session()
             statement = session.try_enter() and self._kind.statement(session, self._given())
-        except MemoraDBError:  # also for a password, which takes a thread to check
+        except Exception:  # the handler reports it, or checks a password, which takes a thread
             self._connection.stream.session = None
             return False
         if not statement:
@@ -209,7 +208,6 @@ class ShortQuery(HTTPMessageDelegate):
         self._hand_over()
 
     def _hand_over(self) -> None:
-        self._is_handed_over = True
         request = HTTPServerRequest(start_line=self._start_line, headers=self._all_headers, connection=self._connection)
         vars(request)["tried"] = self._tried
         delegate = self._routes.find_handler(request)

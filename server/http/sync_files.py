@@ -46,7 +46,7 @@ class _SyncHandler(Handler):
                     raise not_found(name)
                 return work(Folder(f"{folder}/{group}"))
 
-        return await self.off_loop(run)
+        return await self.session.call(run)
 
 
 class SyncFolderHandler(_SyncHandler):

@@ -11,11 +11,6 @@ from memoradb.core.errors import RemoteProtocolError
 from .errors import refusal
 
 
-def buffered_bytes(stream: object) -> int:
-    """Return the bytes that a stream has received and no read has taken. A relayed request has none."""
-    return stream._read_buffer_size if isinstance(stream, IOStream) else 0
-
-
 def has_whole_body(request: Any) -> bool:
     """Return whether the last part of a streamed body has arrived."""
     return request._body_future.done()
@@ -33,6 +28,8 @@ class NotingStream(IOStream):
     """What ``short_query`` keeps between requests."""
     on_wait: Callable[[], None] | None = None
     """Called whenever a read has to wait for the client."""
+    was_half_sent = False
+    """What the listener found at its last inspection of this request."""
     _was_read_wanted = False
     _skips_read = False
     """Whether the next read finds nothing without asking the system. If there is data, the selector says so."""
@@ -51,7 +48,7 @@ class NotingStream(IOStream):
     def is_half_sent(self) -> bool:
         """Whether it waits for the rest of a TLS handshake, or of what is being read."""
         is_in_handshake = isinstance(self.socket, SSLSocket) and self.socket.version() is None
-        return is_in_handshake or (super().reading() and buffered_bytes(self) > 0)
+        return is_in_handshake or (super().reading() and self._read_buffer_size > 0)
 
     def reading(self) -> bool:
         """Stay in the selector until data comes that no read wants. Tornado would leave it between headers and body."""

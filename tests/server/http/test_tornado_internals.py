@@ -9,7 +9,7 @@ from tornado.httpserver import HTTPServer
 from tornado.iostream import IOStream
 from tornado.web import Application, RequestHandler, stream_request_body
 
-from memoradb.server.http.tornado_internals import NotingStream, buffered_bytes, has_whole_body
+from memoradb.server.http.tornado_internals import NotingStream, has_whole_body
 
 
 @pytest.fixture
@@ -29,7 +29,7 @@ def test_the_buffer_counts_unread_bytes_and_an_unfinished_read_reports_its_wait(
     async def scenario(stream, client):
         client.sendall(b"line\nrest")
         await stream.read_until(b"\n")
-        assert buffered_bytes(stream) == 4 and not stream.is_half_sent
+        assert stream._read_buffer_size == 4 and not stream.is_half_sent
         waits = asyncio.Event()
         stream.on_wait = waits.set
         line = stream.read_until(b"\n")
@@ -56,7 +56,7 @@ def test_data_that_no_read_wants_stays_in_the_socket(run):
         await first
         for _ in range(100):
             await asyncio.sleep(0)
-        assert buffered_bytes(stream) <= 2 * stream.read_chunk_size
+        assert stream._read_buffer_size <= 2 * stream.read_chunk_size
         assert await stream.read_bytes(4095) == b"x" * 4095
 
     run(scenario)
