@@ -1,10 +1,11 @@
-"""Has the hook's texts of two versions labelled blindly, on real prompts that were not used for tuning.
+"""Has the hook's texts labelled blindly, on real prompts that were not used for tuning.
 
     python -m bench assistants blind sheet SHEET KEY [--packmind CLONE] [--against COMMIT] [--start N]
     python -m bench assistants blind score LABELS KEY
 
-``sheet`` replays consecutive prompts of the teams through the commit and this checkout. Give the sheet, which begins
-with its instructions, to a model that sees nothing else. ``score`` writes the table into docs/performance.md.
+``sheet`` replays consecutive prompts of the teams through this checkout, and any commit to compare it with. Give the
+sheet, which begins with its instructions, to a model that sees nothing else. ``score`` prints the table, and
+writes that of the checkout alone into docs/performance.md.
 Keep the sheet out of the repository: it quotes other people's sessions.
 """
 
@@ -23,7 +24,7 @@ from bench.against.commits import resolved, source_of
 from bench.datasets import clone
 from bench.manual import pages
 from bench.parts import SOURCE, alone
-from bench.saved import commit, save
+from bench.saved import save
 
 from .sessions import teams, tuned_count
 
@@ -53,9 +54,9 @@ Replayed = dict[str, list[dict[str, Any]]]
 """By version, what ``replay.replayed`` gave for the same prompts."""
 
 
-def replay_both(against: str, packmind_clone: str | None, start: int) -> Replayed:
-    """Replay the sample through a commit and through this checkout."""
-    sources = {f"Before ({against})": source_of(resolved(against)), f"After ({commit()})": SOURCE}
+def replay(against: str, packmind_clone: str | None, start: int) -> Replayed:
+    """Replay the sample through this checkout, and through a commit if one is named."""
+    sources = {"MemoraDB": SOURCE} | ({against: source_of(resolved(against))} if against else {})
     found: Replayed = {version: [] for version in sources}
     with tempfile.TemporaryDirectory() as folder:
         for team, paths in teams(clone("entire"), packmind_clone, Path(folder), with_held_back=True):
@@ -127,19 +128,21 @@ def main() -> None:
     parser.add_argument("file", type=Path, help="the sheet to write, or the labels to read")
     parser.add_argument("key", type=Path, help="the file that tells which version wrote each text")
     parser.add_argument("--packmind", help="a clone of PackmindHub/context-evaluator, to sample a second team")
-    parser.add_argument("--against", default="5c8d172", help="the commit to compare with")
+    parser.add_argument("--against", default="", help="a commit to compare with")
     start_help = "how many prompts of each team's last third to skip; a team with too few gives its last ones"
     parser.add_argument("--start", type=int, default=0, help=start_help)
     given = parser.parse_args()
     if given.step == "score":
         key = json.loads(given.key.read_text("utf-8"))
         table = pages.show(scored(given.file.read_text("utf-8"), key))
+        if len(key["lengths"]) > 1:
+            return None
         command = f"python -m bench assistants blind --start {key['start']}"
         save(pages.SAVED, [{"name": "blind", "table": table, "versions": {}, "command": command}], partial=True)
         return pages.main()
     if given.start < 0:
         parser.error("--start is at least 0.")
-    sheet, key = sheet_and_key(replay_both(given.against, given.packmind, given.start), random.SystemRandom())
+    sheet, key = sheet_and_key(replay(given.against, given.packmind, given.start), random.SystemRandom())
     for path, text in ((given.file, sheet), (given.key, json.dumps(key | {"start": given.start}))):
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(text, "utf-8")
