@@ -9,6 +9,7 @@
     captured               when a turn was last captured, in seconds since 1970
     told                   the sessions that have heard of a failure
     tried                  its time is that of the last process that was started to mend one
+    unstarted              a hook has waited longer for a new holder, which has not come up since
     spare                  room that is given up for a note on a full disk
 
 A note's first line is the error. No file has a user's words. The hook's own process loads this, so it imports little.
@@ -24,6 +25,7 @@ from .own_store import own_store
 CLOSED, BEGUN, FAILED = "closed", ".begun", ".failed"
 OPEN, ENDED = ".open", ".ended"
 CAPTURED_AT = "captured"
+UNSTARTED = "unstarted"
 LATE = "late"
 """The line of the log for an event that got no answer in time."""
 CAPTURE_SECONDS = 120

@@ -2,9 +2,11 @@
 
 import asyncio
 import json
+import math
 import os
 import subprocess
 import sys
+from types import SimpleNamespace
 from unittest.mock import Mock
 
 import pytest
@@ -241,6 +243,26 @@ def test_an_idle_background_holder_ends(store, monkeypatch):
     monkeypatch.setattr(background, "asked_to_leave", asked := Mock(**{"wait.return_value": False}))
     background.hold_until_idle(store)
     assert asked.wait.call_count == background.IDLE_SECONDS and holder_of(store) is None
+
+
+@pytest.mark.parametrize(("start_seconds", "waits"), [(3, [3, 3, 3]), (math.inf, [4, 1.2, 1.2])])
+def test_a_hook_waits_longer_for_its_own_holder_unless_that_was_in_vain(store, monkeypatch, start_seconds, waits):
+    slept = []
+
+    def knock(store, kind, event, seconds, receipt):
+        return (
+            command.PRINT + command.NOTHING_SAID + b"text"
+            if start_seconds <= sum(slept) < parse(event).deadline
+            else None
+        )
+
+    monkeypatch.setattr(command, "time", SimpleNamespace(monotonic=lambda: sum(slept), sleep=slept.append))
+    monkeypatch.setattr(command, "start_background", lambda store, event: None)
+    monkeypatch.setattr(command, "knock", knock)
+    for seconds in waits:
+        slept.clear()
+        ran = cli("memory", "hook", "--data", store, stdin=json.dumps(CLAUDE))
+        assert (ran.output, sum(slept)) == ("text" if start_seconds < 4 else "", pytest.approx(seconds, abs=0.1))
 
 
 def test_a_holder_that_does_not_answer_gets_silence_and_no_rival(store, monkeypatch):

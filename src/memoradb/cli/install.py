@@ -6,8 +6,10 @@ are in ``install_questions``. ``install_files`` changes the assistants' files, a
 
 from __future__ import annotations
 
+import compileall
 import json
 import os
+from pathlib import Path
 from typing import Final
 
 import click
@@ -94,6 +96,7 @@ def run(
 
     done = edits.apply()
     _drop_notes(before, {name: captures[name] for name in done})
+    _compile_package()
     store.set_up(imported, follow, learner, model)
     if done or (questions.is_asking and edits.is_complete):
         if ended := [name for name in done if name in before and before[name].capture and not captures[name]]:
@@ -103,6 +106,13 @@ def run(
     if done:
         click.echo("\n".join([*(f"{name}: {chosen[name].note}" for name in done if chosen[name].note), TRY]))
     return edits.is_complete and store.is_complete
+
+
+def _compile_package() -> None:
+    """Write the bytecode that uv leaves out. Without it, the first hook takes three times as long."""
+    package = Path(__file__).parents[1]
+    if os.access(package, os.W_OK):
+        compileall.compile_dir(package, quiet=2)
 
 
 def _remove(names: tuple[str, ...], launch: Launch, questions: Questions, dry_run: bool) -> bool:

@@ -17,7 +17,7 @@ from typing import Final
 
 from memoradb.core.errors import DatabaseLocked
 from memoradb.core.garbage import tenured
-from memoradb.core.hook_folder import CLOSED, HookFolder
+from memoradb.core.hook_folder import CLOSED, UNSTARTED, HookFolder
 from memoradb.core.origin import PROGRAM
 from memoradb.core.tuning import allow_tuning
 from memoradb.core.version import peer_problem
@@ -117,6 +117,7 @@ def hold_until_idle(store: str, url: str = "", token: str = "") -> None:
         core, seen, idle = core_of(database), 0, 0
         with _noting_failure(store):  # damage to a file shows only when it is read
             warm_up(database)
+        HookFolder(store).remove(UNSTARTED)
         _catch_up(store, url, token)
         with open(os.devnull, "wb") as nowhere:  # under MEMORADB_HOOK_DEBUG, the client waits for the end of stderr
             os.dup2(nowhere.fileno(), 2)

@@ -5,7 +5,7 @@ import os
 import sys
 import time
 
-from memoradb.core.hook_folder import CLOSED, LATE, HookFolder
+from memoradb.core.hook_folder import CLOSED, LATE, UNSTARTED, HookFolder
 from memoradb.core.model_marks import VARIABLE
 from memoradb.core.own_store import remote_store
 from memoradb.core.version import __version__
@@ -43,6 +43,8 @@ ANSWER_SECONDS = 1.2
 """How long to wait for the holder. Claude Code allows 1.5 seconds at the end of a session."""
 START_FACTOR = 7.5
 """How many times as long a session's start waits: nine of the ten seconds that ``install`` has its client allow."""
+LAUNCH_FACTOR = 10 / 3
+"""The same for a hook that has itself started the holder: four of the five seconds that its client allows."""
 RECEIPT_FACTOR = 0.05
 """The same for the holder to record a receipt, which it also does after the hook has ended."""
 CATCH_UP_SECONDS = 1.3
@@ -52,9 +54,9 @@ POLL_SECONDS = 0.03
 LATE_SECONDS = 0.15
 """Time without an answer after which the hook prepares a notice of its own."""
 LIFE_SECONDS = 3.0
-"""Time after which the process ends, even if its input is incomplete. A session's start extends it."""
+"""Time after which the process ends, even if its input is incomplete. A longer wait extends it."""
 WRITING_SECONDS = 0.5
-"""Time that the process has left after the deadline of a session's start."""
+"""Time that the process has left after the deadline of such a wait."""
 EVENT_BYTES_MAX = 32 << 20
 OFF_REPLY = (
     b'{"hookSpecificOutput": {"hookEventName": "SessionStart", '
@@ -63,13 +65,19 @@ OFF_REPLY = (
 """Clients write this sentence into the transcript, where it keeps a later import from storing the session."""
 
 _extensions: list[float] = []
-"""Seconds that are added to ``LIFE_SECONDS``."""
+"""Seconds of which the most are added to ``LIFE_SECONDS``."""
 
 
 def _end_in_time() -> None:
     time.sleep(LIFE_SECONDS)
-    time.sleep(sum(_extensions))
+    time.sleep(max([0, *_extensions]))
     os._exit(0)
+
+
+def _longer_deadline(began: float, factor: float) -> float:
+    """Return the end of a longer wait, and let the process live until then."""
+    _extensions.append(ANSWER_SECONDS * factor + WRITING_SECONDS - LIFE_SECONDS)
+    return began + ANSWER_SECONDS * factor
 
 
 def main() -> None:
@@ -116,16 +124,14 @@ def run(data: str | None, capture: bool, options: list[tuple[str, str]]) -> None
             if capture:
                 options += [(SENT, str(time.time())), (STORE, store), (PROCESS, client_process())]
                 options += [(HOME, f"{name}={os.environ[name]}") for name in os.environ if name.endswith("HOME")]
-            deadline = 0.0
-            if _is_start(event):
-                deadline = time.monotonic() + ANSWER_SECONDS * START_FACTOR
-                _extensions.append(max(0, ANSWER_SECONDS * START_FACTOR + WRITING_SECONDS - LIFE_SECONDS))
+            began = time.monotonic()
+            deadline = _longer_deadline(began, START_FACTOR) if _is_start(event) else 0.0
             _catch_up(store, event, options)
             deadline = deadline or time.monotonic() + ANSWER_SECONDS
             request, receipt = _packed([*options, (SENDS_RECEIPT, ""), ("deadline", str(deadline))]) + event, Receipt()
             try:
                 # A client that gives up may kill only the shell around this process, and ignore what follows.
-                if _answer(store, request, capture, deadline, receipt) and os.getppid() == parent:
+                if _answer(store, request, capture, began, deadline, receipt) and os.getppid() == parent:
                     receipt.send(RECEIPT, ANSWER_SECONDS * RECEIPT_FACTOR)
             finally:
                 receipt.close()
@@ -233,7 +239,7 @@ class _Notice:
         return self._reply
 
 
-def _answer(store: str, event: bytes, capture: bool, deadline: float, receipt: Receipt) -> bool:
+def _answer(store: str, event: bytes, capture: bool, began: float, deadline: float, receipt: Receipt) -> bool:
     """Write the reply to an event. Return whether that was a text from the holder."""
     folder = HookFolder(store)
     if faults := folder.faults():
@@ -247,14 +253,15 @@ def _answer(store: str, event: bytes, capture: bool, deadline: float, receipt: R
     is_closed = CLOSED in faults and not folder.has_store_changed()
     if (reply := _ask(store, event, deadline, receipt)) is None and not (is_closed or folder.is_store_read_only()):
         folder.remove(CLOSED)
+        usual_deadline = deadline
+        if not os.path.exists(folder.path(UNSTARTED)):
+            deadline = max(deadline, _longer_deadline(began, LAUNCH_FACTOR))
+            event = event.replace(f"deadline={usual_deadline}".encode(), f"deadline={deadline}".encode(), 1)
         started = start_background(store, event if capture else _without_event(event))
         capture, is_tried = False, True
-        while not reply and time.monotonic() < deadline - POLL_SECONDS and not os.path.exists(folder.path(CLOSED)):
-            time.sleep(POLL_SECONDS)
-            has_ended = started and started.poll() is not None
-            reply = _ask(store, event, deadline, receipt)
-            if has_ended:  # on a full disk, it cannot even note why
-                break
+        reply = _ask_new_holder(started, store, event, deadline, receipt)
+        if not reply and time.monotonic() > usual_deadline:
+            folder.write(UNSTARTED, "", is_durable=False)
     has_text = bool(reply and reply[2:])
     # A holder that runs out of time replies without a text, just before the deadline.
     is_late = not has_text and time.monotonic() >= deadline - DELIVERY_MS / 1e3 - POLL_SECONDS
@@ -271,6 +278,20 @@ def _answer(store: str, event: bytes, capture: bool, deadline: float, receipt: R
     elif faults and not is_tried and _claim_retry(folder, event):
         start_background(store, _without_event(event))
     return _deliver(answer) and has_text
+
+
+def _ask_new_holder(
+    started: "Popen[bytes]", store: str, event: bytes, deadline: float, receipt: Receipt
+) -> bytes | None:
+    """Ask until the holder that this process has started answers, fails, or is late."""
+    reply, closed = None, HookFolder(store).path(CLOSED)
+    while not reply and time.monotonic() < deadline - POLL_SECONDS and not os.path.exists(closed):
+        time.sleep(POLL_SECONDS)
+        has_ended = started and started.poll() is not None
+        reply = _ask(store, event, deadline, receipt)
+        if has_ended:  # on a full disk, it cannot even note why
+            break
+    return reply
 
 
 def _without_event(event: bytes) -> bytes:

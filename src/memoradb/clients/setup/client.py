@@ -17,7 +17,7 @@ from .files import File, SharedFile, read
 from .launch import Launch, Shell, shell_line
 from .scripts import json_file
 
-HOOK_SECONDS: Final = 3
+HOOK_SECONDS: Final = 5
 """A hook's timeout. The hook ends by itself by then."""
 START_SECONDS: Final = 10
 """The timeout at a session's start, where the briefing is worth a longer wait."""
