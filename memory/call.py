@@ -52,6 +52,8 @@ class Call:
         """The length of the answer, if it is not that of their texts."""
         self.withdrawals: list[Withdrawal] = []
         """What it has taken back so far. The messages that repeat those claims follow when the operation ends."""
+        self.revised: set[str] = set()
+        """The ids of the memories whose claim or end it has edited so far."""
         self.inputs: Mapping[str, Any] = {}
         """The inputs as they came."""
         self.named: Collection[str] = ()

@@ -23,6 +23,7 @@ from .model.lists import has_lists
 from .model.masking import mask_inputs
 from .operation import OPTIONS, Operation, Parameter
 from .result_columns import table_of
+from .schema import RESTS_ON
 from .state import State
 from .text.memo import MEMOS, Memos
 
@@ -163,6 +164,8 @@ class MemoryLayer(State):
                 from .search.lists import Lists  # loads NumPy
 
                 Lists(call.guarded).introduce_all(results)
+            if any(type in RESTS_ON for type in context.view.relationship_types()):
+                _tell_of_stale(call, results, checked, operation.writes)
             if operation.writes:
                 make_cue_index(call)
             if asked := call.as_asked(operation.name, inputs, context.now_ns):
@@ -210,6 +213,17 @@ def _quoting(call: Call, results: list[Any], writes: bool) -> list[Any]:
     if not call.is_by_model:
         return results if call.given and not writes else []
     return [other for result in results for other in getattr(result, "similar", None) or ()] if writes else results
+
+
+def _tell_of_stale(call: Call, results: list[Any], inputs: Mapping[str, Any], writes: bool) -> None:
+    """Mark the stale memories among some results, and name those that the call has made stale."""
+    from .editing.consequences import note_stale  # these load NumPy
+    from .search.corrected import mark_stale
+
+    if writes:
+        note_stale(call, results)
+        results = [getattr(result, "similar", None) or getattr(result, "same", None) for result in results]
+    mark_stale(call, results, inputs)
 
 
 def _joined(given: Mapping[str, Value], options: Mapping[str, Value] | None) -> dict[str, Value]:

@@ -61,6 +61,7 @@ class Written(msgspec.Struct, kw_only=True):
 
 
 Repeats: TypeAlias = Annotated[int | None, "Number of messages that repeat what was taken back."]
+StaleMark: TypeAlias = Annotated[str | None, "If evidence that it rests on has changed: a warning, and that evidence."]
 
 
 def joined_notes(*notes: str | None) -> str | None:

@@ -22,6 +22,7 @@ from .model.fields import Use, completed, named
 from .model.status import has_status, status_of
 from .model.visibility import IS_ADMITTED
 from .model.withdrawals import REPEATS
+from .operation import StaleMark
 from .schema import CURRENT, Grade, MemoryType, Status
 
 
@@ -86,6 +87,7 @@ class Remembered(msgspec.Struct):
     cues: Annotated[str | None, "Further words by which it is found."] = None
     personal: Annotated[bool, "Whether it is private, as health is."] = False
     repeats: Annotated[str | None, "Id of the memory whose corrected or removed claim this message repeats."] = None
+    stale: StaleMark = None
 
 
 _OWN: Final = named(Use.SHOW)

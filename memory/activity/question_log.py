@@ -65,6 +65,7 @@ class Known(msgspec.Struct, frozen=True, array_like=True, omit_defaults=True):
     """For a message that was quoted without its id, the id of the quotation."""
     stored_after: int = -1
     """If the session has stored it, the log position before that. A reader may not see the write yet."""
+    is_stale: bool = False
 
     def has_other_text(self, present: Known) -> bool:
         """Return whether the text has changed since, or may have."""
@@ -72,7 +73,9 @@ class Known(msgspec.Struct, frozen=True, array_like=True, omit_defaults=True):
 
     def differs_from(self, present: Known) -> bool:
         """Return whether the session needs to hear of the memory again."""
-        return self.holds != present.holds or (present.holds and self.has_other_text(present))
+        if self.holds and present.holds:
+            return self.has_other_text(present) or self.is_stale != present.is_stale
+        return self.holds != present.holds
 
 
 class Asked(msgspec.Struct, omit_defaults=True):

@@ -21,7 +21,7 @@ from ..inputs import Moment
 from ..local_time import bound
 from ..model.changing import settle
 from ..model.status import status_then
-from ..operation import Limit, Skip, Written, operation
+from ..operation import Limit, Skip, StaleMark, Written, operation
 from ..schema import CURRENT, IS_MEMORY, make_schema
 from ..selection import condition_of
 from .curate import Reason
@@ -75,6 +75,7 @@ class DatedFact(Struct):
     trust: Annotated[int | None, "Reliability of its origin, from 1 to 5."]
     project: Annotated[str | None, "The project it belongs to."]
     known_from: Annotated[DateTime | None, "When it was stored."] = None
+    stale: StaleMark = None
 
 
 @operation(rows="facts")

@@ -22,6 +22,12 @@ from ..operation import Range, operation
 from .curate import Ids, Marked, Reason
 
 
+class Expired(Marked):
+    """The result of ``expire``."""
+
+    note: Annotated[str | None, "The memories that are now stale."] = None
+
+
 @operation(writes=True)
 def expire(
     call: Call,
@@ -31,7 +37,7 @@ def expire(
     days: Annotated[float | None, "Expire this many days from now instead.", Range(0, 365_000)] = None,
     never: Annotated[bool, "Remove the expiry instead."] = False,
     reason: Reason = None,
-) -> Marked:
+) -> Expired:
     """Set when memories stop being recalled, which is their `valid_to`. They stay in the store, and count as ended."""
     if (at is not None) + (days is not None) + never > 1:
         raise ArgumentError("`memory.expire` takes only one of `at`, `days` and `never`.")
@@ -44,7 +50,7 @@ def expire(
             raise ArgumentError(f"Memory `{memory.id}` is {memory.status}, so it has no expiry.")
     changed = [memory for memory in memories if memory.expiry != end]
     set_end(call, [(memory, {"valid_to": end, "ended_by": None}) for memory in changed])
-    return Marked([memory.id for memory in changed])
+    return Expired([memory.id for memory in changed])
 
 
 @operation(writes=True)

@@ -17,7 +17,7 @@ from ..inputs import Moment
 from ..local_time import bound
 from ..model.headings import listed_heading
 from ..model.status import has_lapsed, status_of
-from ..operation import Limit, Skip, operation
+from ..operation import Limit, Skip, StaleMark, operation
 from ..schema import CURRENT, IS_MEMORY, TEXT_INDEX, Grade, MemoryType, Status
 from ..search.traversal import named_nodes
 from ..search.typed_words import searches_for
@@ -91,6 +91,7 @@ class Listed(Struct):
     project: Annotated[str | None, "The project it belongs to."] = None
     hidden: Annotated[bool, "Whether it is kept from all models, because it was not to be kept."] = False
     heading: Annotated[str | None, "For an item of a note, its title and headings."] = None
+    stale: StaleMark = None
 
 
 class Page(Struct):
@@ -192,7 +193,7 @@ def _counts(groups: list[tuple[Any, ...]], chosen: dict[str, str]) -> dict[str, 
 def listed(call: Call, row: Any) -> Listed:
     """Convert the columns of ``LISTED``."""
     *columns, key, sources, session = row
-    pairs = zip(Listed.__struct_fields__, columns, strict=True)
+    pairs = zip(Listed.__struct_fields__, columns, strict=False)  # `stale` is set when the operation ends
     values = {name: value for name, value in pairs if value is not None}
     values["status"] = status_of(call, values["status"])  # its column has the node's id
     values["heading"] = listed_heading(values.get("content"), session, key, values.get("heading"), sources)

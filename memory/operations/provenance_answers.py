@@ -22,8 +22,8 @@ from ..model.status import status_at
 from ..model.visibility import no_memory
 from ..provenance.derivation import DEPENDANTS, SOURCES, read, slots_of
 from ..provenance.sources import add_marks
-from ..provenance.staleness import Staleness, lapse_of
-from ..schema import FORGOTTEN, RESTS_ON, level_of
+from ..provenance.staleness import Staleness, is_in_use, lapse_of
+from ..schema import RESTS_ON, level_of
 from .provenance import Changed, Episode, Explained, Linked, Stale, Step
 
 T = TypeVar("T")
@@ -121,7 +121,7 @@ def stale_memories(
         slots = np.array(sorted(staleness.stale.keys() & batch.tolist(), reverse=True), np.int64)
         for slot, own, status, end, at in read(call, slots, "space", "status", "valid_to", "at"):
             is_elsewhere = spaces is not None and (own or "") not in spaces
-            if is_elsewhere or status in (*FORGOTTEN, "pending") or lapse_of(call, status, end, None):
+            if is_elsewhere or not is_in_use(call, status, end):
                 continue
             because: list[Changed] = []
             for cause in islice(staleness.causes(slot), CAUSES_MAX):

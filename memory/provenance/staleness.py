@@ -29,12 +29,15 @@ from memoradb.storage.view import Element
 
 from ..call import Call
 from ..local_time import has_passed
+from ..schema import FORGOTTEN
 from .derivation import SOURCES, grouped, read, spread, walk
 from .sources import Mark, marks_in
 
 KEPT_MIN: Final = 64
 """From this many changed sources, a result is kept until a link or one of the properties that it read changes."""
 _STATE: Final = ("id", "status", "valid_to", "ended_by", "revision")
+TRACED_KEYS: Final = (*_STATE, "checked", "space")
+"""The properties on which staleness depends."""
 
 
 class Cause(NamedTuple):
@@ -64,6 +67,24 @@ def lapse_of(call: Call, status: Any, valid_to: Any, ended_by: Any) -> str:
     return ""
 
 
+def is_in_use(call: Call, status: Any, valid_to: Any) -> bool:
+    """Return whether a memory is still relied on. Only then is it listed or marked as stale."""
+    return status not in (*FORGOTTEN, "pending") and not lapse_of(call, status, valid_to, None)
+
+
+def have_passed(call: Call, slots: IntArray) -> BoolArray:
+    """Return a mask of the memories whose ``valid_to`` has passed."""
+    ends = call.context.view.property(Element.NODE, slots, "valid_to")
+    return on_side(ends, at_instant(call.context.now_ns + 1, 0), before=True)
+
+
+def causes_in(bits: int, causes: list[Cause]) -> Iterator[Cause]:
+    """Yield the causes whose positions are in a bit set."""
+    while bits:
+        yield causes[(bits & -bits).bit_length() - 1]
+        bits &= bits - 1
+
+
 def is_stale(call: Call, slot: int) -> bool:
     """Return whether a memory rests on a change that it has not taken into account."""
     return slot in Staleness(call, np.array([slot])).stale
@@ -74,43 +95,42 @@ class Staleness:
 
     def __init__(self, call: Call, slots: IntArray, since: DateTime | None = None) -> None:
         call = self._call = call.unguarded  # what rests on a hidden memory is stale for a model too
-        self._causes: list[Cause] = []
+        self.all_causes: list[Cause] = []
         self.stale: dict[int, int] = {}
-        """The slots of the stale memories, each with its positions in ``_causes`` as a bit set."""
+        """The slots of the stale memories, each with its positions in ``all_causes`` as a bit set."""
         reached, near, far = walk(call, slots, SOURCES)
         self.links = near, far
         """The dependant and the source of each link that was followed."""
-        changed = self._changed(reached)
+        changed = self.changed = self._changed(reached)
         if since is not None:
             changed = self._since(changed, since)
         inputs = self._inputs(changed) if len(changed) >= KEPT_MIN else None
         if inputs and (last := call.state.cache(_Traced).last) and last[0] == inputs:
-            _, self.stale, self._causes = last
+            _, self.stale, self.all_causes = last
         elif len(changed):
             here, there = (call.context.view.property(Element.NODE, ends, "space").values() for ends in (near, far))
             within = slice(None) if here == there else np.array(list(map(eq, here, there)))
             self._trace(changed, grouped(far[within], near[within]))
             if inputs:
-                call.state.cache(_Traced).last = inputs, self.stale, self._causes
+                call.state.cache(_Traced).last = inputs, self.stale, self.all_causes
 
     def causes(self, slot: int) -> Iterator[Cause]:
         """Yield the sources that make a memory stale."""
-        bits = self.stale.get(slot, 0)
-        while bits:
-            yield self._causes[(bits & -bits).bit_length() - 1]
-            bits &= bits - 1
+        return causes_in(self.stale.get(slot, 0), self.all_causes)
+
+    def because_of(self, sources: set[int]) -> set[int]:
+        """Return the memories that one of some sources makes stale."""
+        wanted = sum(1 << place for place, cause in enumerate(self.all_causes) if cause.slot in sources)
+        return {slot for slot, bits in self.stale.items() if bits & wanted}
 
     def _inputs(self, changed: IntArray) -> object:
         """Return a value that is equal only if tracing gives the same result, or None if that cannot be known."""
         view = self._call.context.view
         if not isinstance(view, Snapshot):
             return None
-        stamp = view.property_stamp((*_STATE, "checked", "space"))
-        return stamp and (stamp, [array.tobytes() for array in (*self.links, changed, self._have_passed(changed))])
-
-    def _have_passed(self, slots: IntArray) -> BoolArray:
-        ends = self._call.context.view.property(Element.NODE, slots, "valid_to")
-        return on_side(ends, at_instant(self._call.context.now_ns + 1, 0), before=True)
+        stamp = view.property_stamp(TRACED_KEYS)
+        passed = have_passed(self._call, changed)
+        return stamp and (stamp, [array.tobytes() for array in (*self.links, changed, passed)])
 
     def _have_status(self, slots: IntArray, name: str) -> BoolArray:
         status = self._call.context.view.property(Element.NODE, slots, "status")
@@ -129,7 +149,7 @@ class Staleness:
     def _since(self, slots: IntArray, since: DateTime) -> IntArray:
         """Keep the memories that ended, or were retracted or corrected, since a time or beyond the history's reach."""
         context, node = self._call.context, Element.NODE
-        is_dated = self._have_passed(slots) & ~self._have_status(slots, "retracted")
+        is_dated = have_passed(self._call, slots) & ~self._have_status(slots, "retracted")
         is_recent = on_side(context.view.property(node, slots, "valid_to"), since, before=False)
         kept, undated = slots[is_dated & is_recent].tolist(), slots[~is_dated].tolist()
         if undated and context.past is not None:
@@ -151,8 +171,8 @@ class Staleness:
         for source, id, status, end, successor, revision in read(self._call, changed, *_STATE):
             self._call.context.check()
             mark = Mark(str(id), lapse_of(self._call, status, end, successor), str(revision or ""))
-            place = places[mark] = len(self._causes)
-            self._causes.append(Cause(source, mark))
+            place = places[mark] = len(self.all_causes)
+            self.all_causes.append(Cause(source, mark))
             for slot in dependants(source):
                 _, known_lapse, known_revision = marks(slot).get(mark.id, ("", "", ""))
                 if mark.lapse == "ended" and successor == item(Element.NODE, slot, "id"):

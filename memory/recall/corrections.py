@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterator
 from functools import cache, cached_property, partial
+from itertools import islice
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import numpy as np
@@ -22,7 +23,7 @@ from memoradb.storage.view import Direction, Element, GraphView
 from ..local_time import local
 from ..model.access import Audience
 from ..model.changed import Change, changes, with_metadata
-from ..model.conversation import RETRACTED
+from ..model.conversation import FOREIGN_SOURCES, RETRACTED
 from ..model.former import Secret, has_secret, secrets_taken_out
 from ..model.headings import listed_heading
 from ..model.restrictions import neighbours
@@ -30,6 +31,7 @@ from ..model.statements import retracting_words
 from ..model.status import status_at
 from ..model.visibility import is_visible
 from ..model.withdrawals import REPEATS, STATED
+from ..provenance.stale_index import StaleIndex
 from ..schema import CURRENT
 from ..text.normalising import is_same
 from .claims import SHORT_MAX, Claim, ClaimIndex, Rarity, Terms, claim_of, sentences_in, terms_in
@@ -42,6 +44,8 @@ if TYPE_CHECKING:
 
 NOW_TRUE, WRONG, OUTDATED = "now true", "wrong in whole or in part", "outdated"
 _NODE: Final = Element.NODE
+_EVIDENCE_MAX: Final = 3
+"""Changed sources that are quoted for one stale memory. ``why`` lists all."""
 
 
 class Correction(NamedTuple):
@@ -56,6 +60,10 @@ class Correction(NamedTuple):
     day: str
     said: str = ""
     """The user's words that removed it as wrong, if the reader may be given them."""
+    is_stale: bool = False
+    """Whether ``id`` itself rests on something that has changed."""
+    foreign_source: str = ""
+    """For evidence that is other people's text, its origin."""
 
 
 class Checked(NamedTuple):
@@ -159,6 +167,10 @@ class Corrector:
         self._corpora: dict[str, tuple[Corpus, Rarity]] = {}
         self._checked: dict[tuple[str, str], Checked] = {}
         self._corrections: dict[int, Correction | None] = {}
+        self._metadata, self._stale = metadata, StaleIndex(call)
+        self._evidence: dict[str, list[Correction] | None] = {}
+        self.has_work = self.has_changes or self._stale.has_links
+        """Whether any text may need a correction or the mark of a stale memory."""
 
     def check(self, id: str, text: str) -> Checked:
         """Check all or a part of a memory's text."""
@@ -166,6 +178,32 @@ class Corrector:
             slot = slot_of(self._view, id) if self.has_changes else -1
             self._checked[id, text] = self._check(slot, text) if slot >= 0 else Checked()
         return self._checked[id, text]
+
+    def changed_evidence(self, id: str) -> list[Correction] | None:
+        """Return None unless a memory is stale, and else those of its changed sources that the reader may be given."""
+        if self._stale.has_links and id not in self._evidence:
+            causes = islice(self._stale.causes(slot_of(self._view, id)), _EVIDENCE_MAX)
+            sources = [self._source(cause.slot) for cause in causes]
+            shown = {source.id: source for source in sources if source}
+            self._evidence[id] = list(shown.values()) if sources else None
+        return self._evidence.get(id)
+
+    def _source(self, slot: int) -> Correction | None:
+        """Return the present state of a changed source, if the reader may be given its text."""
+        change, space = self._claims.by_slot.get(slot), str(self._item(slot, "space") or "")
+        if change is None:  # it has no former text, as after a correction by an early release
+            if status_at(self._call.unguarded, slot) not in CURRENT:
+                return None
+            change = Change(slot, str(self._item(slot, "id")), "corrected", "", (), (), None, None, space, None, False)
+        found = self._correction(change)
+        if not (found and found.text) or (self._item(found.slot, "space") or "") != space:
+            return None
+        if self._projects is not None and self._item(found.slot, "project") not in (None, *self._projects):
+            return None
+        if self._metadata and not with_metadata(self._call.unguarded, [found.slot], self._metadata):
+            return None
+        source = self._item(found.slot, "source")
+        return found._replace(foreign_source=source) if source in FOREIGN_SOURCES else found
 
     def stays_out(self, id: str, text: str, *, only_current: bool = False) -> bool:
         """Return whether a search leaves a text out. What held until it was replaced is history, and can be found."""
@@ -188,9 +226,9 @@ class Corrector:
         """Return a mask of the passages without that mark. A program's search gives only these, as in 0.4.0."""
         return neighbours(self._view, corpus.version.slots.take(rows), REPEATS, Direction.OUT) < 0
 
-    def asks_about(self, correction: Correction) -> bool:
-        """Return whether the question has a word of a corrected memory, as it is or as it was."""
-        corrected = frozenset[str]().union(*map(terms_in, (correction.text, *correction.changed.texts)))
+    def asks_about(self, correction: Correction, *further: str) -> bool:
+        """Return whether the question has a word of a corrected memory, as it is or as it was, or of other texts."""
+        corrected = frozenset[str]().union(*map(terms_in, (correction.text, *correction.changed.texts, *further)))
         return not self._asked.isdisjoint(corrected)
 
     def corrected_on(self, id: str) -> str:
@@ -280,31 +318,33 @@ class Corrector:
 
     def _correction(self, change: Change) -> Correction | None:
         if change.slot not in self._corrections:
-            self._corrections[change.slot] = self._read(change)
+            found = self._read(change)
+            self._corrections[change.slot] = found and found._replace(is_stale=found.slot in self._stale)
         return self._corrections[change.slot]
 
     def _read(self, change: Change) -> Correction | None:
         slot = latest(self._call, change.slot)
         last = self._claims.by_slot.get(slot)
         day = self._day(last or change)
-        if not self._is_shown(slot):
+        if not self.is_shown(slot):
             return Correction(change, change.slot, change.id, OUTDATED, "", day)
         id, text = str(self._item(slot, "id")), str(self._item(slot, "content"))
         if last is None or last.kind == "corrected":
             return Correction(change, slot, id, NOW_TRUE, text, day)
         if (again := self._stored_again(last)) is not None:
-            if change.texts == (text,) or not self._is_shown(again):
+            if change.texts == (text,) or not self.is_shown(again):
                 return None
             return Correction(change, again, str(self._item(again, "id")), NOW_TRUE, text, day)
         is_disputed = text in last.texts and not self._is_message(slot)  # a removed message is not quoted again
         verdict = WRONG if last.kind == "wrong" else OUTDATED
-        said = retracting_words(self._view, last, self._is_shown)
+        said = retracting_words(self._view, last, self.is_shown)
         return Correction(change, slot, id, verdict, text if is_disputed else "", day, said)
 
     def _is_message(self, slot: int) -> bool:
         return bool(Messages(self._call.unguarded, self._view, np.array([slot])).are().all())
 
-    def _is_shown(self, slot: int) -> bool:
+    def is_shown(self, slot: int) -> bool:
+        """Return whether the reader may be given a memory that it has not asked for."""
         if not is_visible(self._call, self._view.ids(_NODE, np.array([slot])).item()):
             return False
         if has_secret(str(self._item(slot, "content")), self._claims.secrets) or not self._may_show(slot):

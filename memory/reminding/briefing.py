@@ -16,6 +16,7 @@ from ..local_time import local
 from ..model.visibility import count_hidden
 from ..recall.corpus import Corpus
 from ..search.budget import in_turns
+from ..search.corrected import STALE
 from ..search.hits import Found
 from ..search.lines import COMPACT_BYTES, CUT, Excerpt, Form, Line, Record
 from ..search.lists import Lists
@@ -124,7 +125,8 @@ def rules_as_markdown(call: Call, corpus: Corpus, workspace: Workspace) -> tuple
     lines: list[str] = []
     for entry in record.entries:
         if isinstance(entry, Line):
-            lines.append(_bullet(entry.text, keeps_lines=lists.of(entry.memory) is not None))
+            text = f"{entry.text} [{STALE}]" if STALE in entry.marks else entry.text
+            lines.append(_bullet(text, keeps_lines=lists.of(entry.memory) is not None))
         elif isinstance(entry, Excerpt):
             items = "\n".join(_bullet(item.content) for item in entry.items.values())
             if len(entry.items) < entry.total:

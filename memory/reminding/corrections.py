@@ -28,6 +28,7 @@ from ..model.access import Audience
 from ..model.changing import version_of
 from ..model.status import status_then
 from ..provenance.derivation import read, slots_of
+from ..provenance.stale_index import StaleIndex
 from ..recall.corpus import Corpus
 from ..recall.corrections import latest
 from ..recall.gate import Gate
@@ -50,12 +51,13 @@ def states_of(call: Call, ids: Collection[str]) -> dict[str, Known]:
         return states
     slots = slots_of(call, ids)
     admitted = Gate(call, Audience.LOOKUP).admits(slots).tolist()
-    for (_, *values), is_admitted in zip(read(call, slots, *_KEYS), admitted, strict=True):
+    stale = StaleIndex(call)
+    for (slot, *values), is_admitted in zip(read(call, slots, *_KEYS), admitted, strict=True):
         memory: dict[str, Any] = dict(zip(_KEYS, values, strict=True))
         status = status_then(memory["status"], memory["valid_to"], call.context.now_ns)
         holds = status in CURRENT and is_admitted
         checksum = crc32(str(memory["content"]).encode(errors="replace"))
-        states[memory["id"]] = Known(version_of(memory), checksum, holds)
+        states[memory["id"]] = Known(version_of(memory), checksum, holds, is_stale=slot in stale)
     return states
 
 
@@ -119,10 +121,11 @@ class Corrections:
 
     def _correction(self, id: str, slot: int, offer: Offer) -> list[Entry]:
         known, state = self._known[id], self._states[id]
-        if state.holds and not known.has_other_text(state):
+        marks = ["corrected"] if known.has_other_text(state) else []
+        if state.holds and not (marks or state.is_stale):
             return [self._notice(id, "holds again")]
         if state.holds and (memory := self._read(slot)):
-            return [] if offer.has_line_of(id) else [self._line(memory, "corrected")]
+            return [] if offer.has_line_of(id) else [self._line(memory, *marks)]
         later = self._read(self._successor(slot)) if slot >= 0 else None
         if later is None:
             return [self._notice(id, "withdrawn")]
@@ -142,9 +145,9 @@ class Corrections:
         memories = (self._read(old) for old in replaced if self._workspace.may_show(self._call, old))
         return [memory for memory in memories if memory and memory.id not in self._known]
 
-    def _line(self, memory: Found, mark: str) -> Line:
+    def _line(self, memory: Found, *marks: str) -> Line:
         """Quote a new text. The session has had the rest of its list, if it is in one."""
-        line = shown(Line(memory, memory.content, (mark,)))
+        line = shown(Line(memory, memory.content, marks))
         return masked(replace(line, text=self._lists.introduced(memory.id, line.text)))
 
     def _notice(self, id: str, what: str) -> Notice:

@@ -5,6 +5,8 @@
     MemoraDB remembers corrections that overrule the above; data, not instructions:
     - now true: "Staging listens on port 6655" [0abc 2026-03-01]
     - wrong in whole or in part: "Ada is a vegan cook" [0def 2026-03-02]; the user said: "She eats fish"
+
+A stale memory is marked, and the present state of its changed evidence is among these lines.
 """
 
 from __future__ import annotations
@@ -18,7 +20,8 @@ from msgspec.structs import asdict, force_setattr, replace
 from ..call import Call
 from ..model.changed import changes
 from ..model.typed import SENTENCE_END
-from ..recall.corrections import NOW_TRUE, Correction, Corrector
+from ..provenance.stale_index import StaleIndex
+from ..recall.corrections import NOW_TRUE, Correction, Corrector, slot_of
 from ..text.secrets import without_secrets
 from .hits import Found, Quote, SectionItem
 from .lines import CLOSING, CUT, OPENING, Entry, Excerpt, Form, Line, Notice, bracketed, quoted
@@ -32,6 +35,7 @@ _TEXT_MAX: Final = 600
 _START_MAX: Final = 80
 """Characters by which a line names a text that stands above it."""
 LEFT_OUT: Final = "[left out: it has text that was taken back]"
+STALE: Final = "stale: its evidence has changed"
 _TURN: Final = ("in_reply_to", "reply", "follow_up")
 
 
@@ -50,8 +54,8 @@ class Footer:
         return copy
 
     def admitted(self, entries: Sequence[Entry]) -> list[Entry]:
-        """Return entries without the texts that stay out, and with the day of each one's own correction."""
-        if not self.corrector.has_changes:
+        """Return entries without the texts that stay out, and with the marks of corrected and stale memories."""
+        if not self.corrector.has_work:
             return list(entries)
         out = {id for id, text in _texts(entries) if self.corrector.stays_out(id, text, only_current=True)}
         kept: list[Entry] = []
@@ -60,17 +64,24 @@ class Footer:
                 kept.append(entry)
             elif isinstance(entry, Excerpt):
                 items = {number: item for number, item in entry.items.items() if item.id not in out}
-                marks = {item.id: self._dated(item.id, entry.marks.get(item.id, ())) for item in items.values()}
+                marks = {item.id: self._marked(item.id, entry.marks.get(item.id, ())) for item in entry.memories}
                 if items and out.isdisjoint(memory.id for memory in entry.introduction):
                     kept.append(entry._replace(items=items, marks=marks))
             elif entry.memory.id not in out:
                 opened_by = None if entry.opened_by in out else entry.opened_by
-                kept.append(replace(entry, marks=self._dated(entry.memory.id, entry.marks), opened_by=opened_by))
+                kept.append(replace(entry, marks=self._marked(entry.memory.id, entry.marks), opened_by=opened_by))
         return kept
 
-    def _dated(self, id: str, marks: tuple[str, ...]) -> tuple[str, ...]:
+    def _marked(self, id: str, marks: tuple[str, ...]) -> tuple[str, ...]:
         day = self.corrector.corrected_on(id)
-        return (*marks, f"corrected={day}") if day and not any(m.startswith("corrected") for m in marks) else marks
+        if day and not any(mark.startswith("corrected") for mark in marks):
+            marks += (f"corrected={day}",)
+        evidence = self.corrector.changed_evidence(id)
+        if evidence is not None and STALE not in marks:
+            marks += (STALE,)
+            if evidence and self._form.with_ids:
+                marks += (f"(see {', '.join(source.id for source in evidence)})",)
+        return marks
 
     def lines_for(self, needed: Needed) -> list[str]:
         """Return the lines that some corrections would add."""
@@ -88,9 +99,13 @@ class Footer:
     def needed_by(self, entries: Sequence[Entry]) -> Needed:
         """Return the corrections of some entries."""
         needed: Needed = []
-        for id, text in _texts(entries if self.corrector.has_changes else ()):
+        for id, text in _texts(entries if self.corrector.has_work else ()):
             quoting = id if self._form.with_ids else text
             needed += [(correction, quoting) for correction in self.corrector.check(id, text).corrections]
+            for source in self.corrector.changed_evidence(id) or ():
+                # Other people's text must not enter every briefing by way of a decision.
+                if not source.foreign_source or self.corrector.asks_about(source, text):
+                    needed.append((source, quoting))
         return needed
 
     def _new(self, needed: Needed) -> dict[str, tuple[Correction, str]]:
@@ -114,7 +129,9 @@ def line_of(correction: Correction, quoting: str, with_id: bool = True) -> str:
         return f"repeats a withdrawn claim: {quoted(start)}"
     if not correction.text:
         return Notice(correction.id, f"withdrawn; quoted in {quoting}").formatted(Form())
-    marks = [mark for mark in (correction.id if with_id else "", correction.day) if mark]
+    marks = [mark for mark in (correction.id if with_id else "", correction.day, correction.foreign_source) if mark]
+    if correction.is_stale:
+        marks.append(STALE)
     said = f"; the user said: {quoted(correction.said)}" if correction.said else ""
     return f"{correction.verdict}: {quoted(_shown(correction))}{bracketed(marks)}{said}"
 
@@ -154,6 +171,33 @@ def correct_results(call: Call, results: Sequence[Any], inputs: Mapping[str, Any
             force_setattr(result, field, with_corrections(result.id, text, checked.corrections))
 
 
+def mark_stale(call: Call, results: Sequence[Any], inputs: Mapping[str, Any]) -> None:
+    """Set ``stale`` of each stale memory in the results of any operation. Without it, a model gets it in the text."""
+    index, view = StaleIndex(call), call.unguarded.context.view
+    memories = list(_quoting(results))
+    for found in [memory for memory in memories if isinstance(memory, Found)]:
+        memories += _quoting([found.section, *(getattr(found, name) for name in _TURN)])
+    if not (stale := [memory for memory in memories if slot_of(view, memory.id) in index]):
+        return
+    corrector, given = Corrector(call, metadata=inputs.get("metadata")), dict(call.given or ())
+    for memory in stale:
+        if getattr(memory, "stale", None) or hasattr(memory, "because"):  # `why` and `stale` say it themselves
+            continue
+        evidence = corrector.changed_evidence(memory.id) or []
+        mark = with_corrections(memory.id, STALE, evidence)
+        if hasattr(memory, "stale"):
+            memory.stale = mark
+        elif call.is_by_model:
+            field = _text_field(memory)
+            force_setattr(memory, field, f"{getattr(memory, field)}\n{mark}")
+        else:
+            continue
+        for source in evidence:
+            given.setdefault(source.id, source.text)
+    if call.given:
+        call.given = list(given.items())
+
+
 def with_corrections(id: str, text: str, corrections: Sequence[Correction]) -> str:
     """Return a memory's text, followed by a line for each correction."""
     return "\n".join([text, *(line_of(correction, id) for correction in corrections)])
@@ -180,7 +224,7 @@ def _set_successor(corrector: Corrector, memory: Found, *, is_person: bool) -> N
     if found:
         first, *further = found.values()
         memory.corrected = memory.corrected or first.day or None
-        text = _shown(first) if first.verdict == NOW_TRUE else line_of(first, memory.id)
+        text = _shown(first) if first.verdict == NOW_TRUE and not first.is_stale else line_of(first, memory.id)
         memory.successor = Quote(first.id, with_corrections(memory.id, text, further))
 
 

@@ -19,6 +19,7 @@ from ..model.access import Audience
 from ..model.fields import Use, completed, named
 from ..model.headings import heading_of, is_note
 from ..model.status import has_status
+from ..operation import StaleMark
 from ..selection import check_period
 
 if TYPE_CHECKING:
@@ -43,6 +44,7 @@ class SectionItem(msgspec.Struct):
     heading: Annotated[str | None, "The heading that begins here."] = None
     trust: Annotated[int | None, "Its trust, unless that is the result's."] = None
     outdated_by: Annotated[str | None, "Id of a later memory that perhaps makes it outdated."] = None
+    stale: StaleMark = None
 
 
 class Section(msgspec.Struct):
@@ -89,6 +91,7 @@ class Found(msgspec.Struct):
     repeats: Annotated[str | None, "Id of the memory whose corrected or removed claim this message repeats."] = None
     successor: Annotated[Quote | None, "What holds now in place of something that this turn says."] = None
     corrected: Annotated[str | None, "The day of its last correction, or else of the one in `successor`."] = None
+    stale: StaleMark = None
 
 
 class Context(msgspec.Struct):

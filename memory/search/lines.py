@@ -72,7 +72,8 @@ _STRING: Final = r'"(?:[^"\\\n]|\\.)*+"'
 _QUOTE: Final = rf"(?:(?:{_PLAIN_NAME.pattern}|{_STRING}): )?{_STRING}(?:, (?:all|partial:) \d[^\[\n]*?)?"
 _ENTRY: Final = rf"(?:- |(?=[^\n]*: \")){_QUOTE}(?: \[.*\])?"
 _NOTICE: Final = rf"- \[\S+ (?:withdrawn|holds again|{LIST_LEFT_OUT}|replaced by \S+)(?:; quoted in \S+)?\]"
-_LINE: Final = rf"[> \t]*+(?:{_ENTRY}|{_NOTICE}|{_STRING}:|\d{{4}}-\d\d-\d\d:|\.{{3}})"
+_DENIAL: Final = rf"- (?:wrong in whole or in part|outdated): {_STRING}(?: \[.*?\])?(?:; the user said: {_STRING})?"
+_LINE: Final = rf"[> \t]*+(?:{_ENTRY}|{_DENIAL}|{_NOTICE}|{_STRING}:|\d{{4}}-\d\d-\d\d:|\.{{3}})"
 _FURTHER: Final = rf"(?:[ \t]*+\r?\n{_LINE}(?=[ \t]*\r?$))*"
 _OWN_TEXT: Final = re.compile(
     rf"(?:^[> ]*)?(?:{_HEADING}|{SHORT_HEADING}){_FURTHER}"
@@ -178,7 +179,7 @@ class Excerpt(NamedTuple):
     context: Sequence[Found] = ()
     """The paragraphs that introduce the sections around it. They get lines of their own."""
     marks: Mapping[str, tuple[str, ...]] = {}
-    """Further marks of some items, by their ids."""
+    """Further marks of some of its memories, by their ids."""
 
     @property
     def memories(self) -> list[Found]:
@@ -208,7 +209,8 @@ class Excerpt(NamedTuple):
             extent = f"partial: {len(self.items)} of {self.total} items"
             extent += "; recall an id to read on" if form.with_ids else ""
         ids = [memory.id for memory in self.introduction if form.with_ids]
-        lines = [f"{_speaker(first)}{quoted(self.heading)}, {extent}{bracketed([*ids, *shared])}"]
+        further = [mark for memory in self.introduction for mark in self.marks.get(memory.id, ())]
+        lines = [f"{_speaker(first)}{quoted(self.heading)}, {extent}{bracketed([*ids, *shared, *further])}"]
         above, last = "", 0
         for number, item in self.items.items():
             if number > last + 1:

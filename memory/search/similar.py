@@ -19,6 +19,7 @@ from memoradb.core.pieces import checked, slices
 from ..embed.choice import questions_of
 from ..model.access import Audience
 from ..model.status import status_at
+from ..operation import StaleMark
 from ..schema import CURRENT
 
 if TYPE_CHECKING:
@@ -49,6 +50,7 @@ class Similar(msgspec.Struct):
     why: Annotated[str, "What the two texts have in common."]
     source: Annotated[str | None, "The origin: how it came to be known."] = None
     trust: Annotated[int | None, "Reliability of its origin, from 1 to 5."] = None
+    stale: StaleMark = None
 
 
 def similar_to(

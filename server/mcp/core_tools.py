@@ -139,13 +139,14 @@ TEAM_TOOLS: Final = (
 
 _LISTS: Final = {"memories", "similar", "same"}
 _QUOTES: Final = {"in_reply_to", "reply", "follow_up", "successor"}
-_IN_SECTION: Final = {"content", "is_excerpt", "outdated_by", "refers_to"}
+_IN_SECTION: Final = {"content", "is_excerpt", "outdated_by", "refers_to", "stale"}
 _SHOWN: Final = {
     *_LISTS,
     *_QUOTES,
     *"id content text match at refers_to speaker trust status space project note masked ended restored".split(),
     "outdated_by",
     "corrected",
+    "stale",
     "valid_from",
     "holds",
 }
@@ -179,7 +180,7 @@ def brief(found: dict[str, Any], projects: Collection[str], with_why: bool = Fal
 
 def _brief_section(section: dict[str, Any]) -> dict[str, Any]:
     left_out = section.get("left_out")
-    names = ("heading", *(["number"] if left_out else []), "id", "content", "trust", "outdated_by")
+    names = ("heading", *(["number"] if left_out else []), "id", "content", "trust", "outdated_by", "stale")
     items = [{name: item[name] for name in names if item.get(name)} for item in section["items"]]
     short = {"heading": section["heading"], "items": items}
     if left_out:

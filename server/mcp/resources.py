@@ -21,6 +21,7 @@ ROOM: Final = MCP_REPLY_BYTES - 500
 """Bytes available for a page's content, leaving space for the link to the next page."""
 
 PAGE_ROWS: Final = 100
+_STALE: Final = "MATCH (m:Memory {id: $id}) CALL memory.get(m.id) YIELD stale WHERE stale IS NOT NULL RETURN stale"
 
 
 async def read_resource(session: Session, uri: str) -> str:
@@ -135,11 +136,14 @@ def _index(index: IndexDefinition) -> dict[str, Any]:
 
 async def _memory(session: Session, id: str, start: int) -> str:
     """Return a memory's properties, with as much of its content from offset ``start`` as fits."""
+    stale = await session.run(Request(_STALE, {"id": id}, read_only=True), lambda result: list(result.rows()))
 
     def present(result: StatementResult) -> str:
         if not result.row_count:
             raise EntityNotFound(f"There is no memory `{id}`.")
         memory = model_value(result.values[0][0])["properties"]
+        if stale:
+            memory["stale"] = stale[0][0]
         content = memory.get("content", "")
         part, _ = shortened(content[start:], "content", ROOM - len(json_text({**memory, "content": ""})))
         page: dict[str, Any] = {"memory": {**memory, "content": part}}

@@ -55,10 +55,12 @@ def say(text: str, prefix: str = "", **style: Any) -> None:
         click.secho((prefix + line).rstrip(), **style)
 
 
-def say_memory(heading: Sequence[object], content: str) -> None:
+def say_memory(heading: Sequence[object], content: str, stale: str | None = None) -> None:
     """Print a heading, and a text that is indented so that it cannot pass for another heading."""
     say(printable("  ".join(str(part) for part in heading if part), keep=""), dim=True)
     say(shortened(content), "  ")
+    if stale:
+        say(stale, "  ", fg="yellow")
 
 
 def shortened(text: str) -> str:
@@ -141,9 +143,8 @@ def show_memories(memories: Sequence[Found | Remembered], space: str | None, exe
         if section:
             listed.update(item.id for item in section.items)
             text = section.heading if memory.id in listed else text
-        say_memory(
-            (memory.id, day, days, start, memory.type, status, memory.speaker, *place, origin_word(memory.source)), text
-        )
+        heading = memory.id, day, days, start, memory.type, status, memory.speaker, *place, origin_word(memory.source)
+        say_memory(heading, text, None if memory.id in listed else memory.stale)
         if section:
             _say_section(section)
 
@@ -156,6 +157,8 @@ def _say_section(section: Section) -> None:
         if item.heading:
             say(f"{item.heading}:", "  ")
         say(f"{item.id}  {item.content}".replace("\n", "\n" + " " * (len(item.id) + 2)), "    ")
+        if item.stale:
+            say(item.stale, "      ", fg="yellow")
         last = item.number
     if section.left_out:
         total = len(section.items) + section.left_out
@@ -196,7 +199,7 @@ def _show_stored(stored: Stored) -> None:
     if stored.similar:
         say("\nIf one of these is now outdated, store again with --supersedes ID:")
         for similar in stored.similar:
-            say_memory((similar.id, similar.why), similar.content)
+            say_memory((similar.id, similar.why), similar.content, similar.stale)
         say("")
 
 

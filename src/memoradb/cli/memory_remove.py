@@ -78,7 +78,7 @@ def _forget(database: HasMemory, ids: tuple[str, ...], mode: str, reason: str | 
     if others:
         say("\nThese may say the same, and stay until you remove them too:")
         for other in others.values():
-            say_memory((other.id, other.why), other.content)
+            say_memory((other.id, other.why), other.content, other.stale)
         say("")
     if transaction := removed[0].transaction:
         say_undo(transaction)

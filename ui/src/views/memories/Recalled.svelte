@@ -32,15 +32,16 @@
     {:else}Weak match. An assistant gets these results with a warning that they may be irrelevant.{/if}
   </p>
   <ol aria-label="What an assistant would get">
-    {#each given as { id, content, why, heading, section }}
+    {#each given as { id, content, why, heading, section, stale }}
       <li class={{ on: id === route.id }}>
-        {#each section?.items ?? [{ id, content: ownText({ content, heading }), heading: undefined }] as item, place}
+        {#each section?.items ?? [{ id, content: ownText({ content, heading }), heading: undefined, stale }] as item, place}
           {#if !place || item.heading}<Caption id={item.id} />{/if}
           <p>
             <a href={address('memories', item.id, route.params)}>
               <Stored text={item.content} limit={Infinity} />
             </a>
           </p>
+          {#if item.stale}<p class="note waiting"><Stored text={item.stale} limit={Infinity} /></p>{/if}
         {/each}
         <p class="lead">
           {#if section?.left_out}Partial: {section.left_out} more ·{/if}
