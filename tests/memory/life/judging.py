@@ -2,9 +2,11 @@
 
 import re
 
+from memoradb.memory.search.corrected import STALE
+
 _IDS_AND_TIMES = re.compile(r"\b0[0-9a-z]{15}\b|\b[0-9a-f]{32,}|commit=\w+|\d{4}-\d\d-\d\dT[\d:.]+")
 _DENIAL = re.compile(r"(?:- )?(?:wrong in whole or in part|outdated): ", re.IGNORECASE)
-_NOT_CURRENT = ("ended", "archived", "retracted")
+_NOT_CURRENT = ("ended", "expired", "archived", "retracted")
 
 
 def text_of(answer):
@@ -14,6 +16,19 @@ def text_of(answer):
     if isinstance(answer, list):
         return "\n".join(map(text_of, answer))
     return _IDS_AND_TIMES.sub("", answer) if isinstance(answer, str) else ""
+
+
+def unmarked(answer, decision):
+    """Return the first part of a text or a tool's reply that gives a decision without calling it stale, if any."""
+    if isinstance(answer, str):
+        return next((line for line in answer.splitlines() if decision in line and STALE not in line), None)
+    if isinstance(answer, dict):
+        text = str(answer.get("content") or answer.get("text"))
+        if text.startswith(decision):
+            return None if answer.get("stale") or answer.get("because") or STALE in text else answer
+        answer = list(answer.values())
+    parts = answer if isinstance(answer, list) else []
+    return next(filter(None, (unmarked(part, decision) for part in parts)), None)
 
 
 class Judge:
@@ -30,7 +45,7 @@ class Judge:
             return self._uncorrected_line(answer)
         if isinstance(answer, dict):
             successor = answer.get("successor")
-            if answer.get("status") in _NOT_CURRENT or (
+            if answer.get("status", answer.get("problem")) in _NOT_CURRENT or (
                 successor and self._corrects(successor["content"], successor["id"])
             ):
                 return None

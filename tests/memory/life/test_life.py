@@ -26,7 +26,7 @@ from memoradb.core.errors import ArgumentError
 from tests import campaigns
 from tests.memory.life.computer import CHANGES, QUERY, REWRITES, WAYS_IN, WITH_ASIDE, Computer
 from tests.memory.life.facts import FACTS, UNRELATED
-from tests.memory.life.judging import Judge, text_of
+from tests.memory.life.judging import Judge, text_of, unmarked
 from tests.memory.life.private_words import ERASURES, PRIVATE_WAYS, write_earlier_store
 from tests.memory.sync.stores import settle
 from tests.released.running import LAST_RELEASE, RELEASE_0_3, RELEASE_0_4, RELEASE_0_5
@@ -106,6 +106,7 @@ class Life(RuleBasedStateMachine):
             stored = laptop.keep(self.fact.stored.format(value), type=origin)
             self.undoable["laptop"].append((stored.transaction, None))
         assert laptop.held() == {value}
+        self.decide("laptop")
         for way in before:
             self.arrive("laptop", way, 0)
         self.sync()
@@ -117,6 +118,19 @@ class Life(RuleBasedStateMachine):
         computer = self.computers[name]
         WAYS_IN[way](computer, self.fact.values[number])
         self.events.append(Event({computer}, says_aside=way in WITH_ASIDE))
+
+    @rule(name=computers)
+    def decide(self, name):
+        computer = self.computers[name]
+        if holding := [memory["id"] for memory in computer.memories() if memory["holds"]]:
+            computer.keep(f"Follow plan {computer.new_name()}.", type="decision", based_on=holding, pinned=True)
+
+    @rule(name=computers)
+    def confirm(self, name):
+        memory = self.computers[name].memory
+        for decision in memory.stale():
+            memory.mark_checked(decision.id)
+            assert not memory.get(decision.id).stale
 
     @rule(name=computers, how=changes, number=numbers)
     def change(self, name, how, number):
@@ -234,6 +248,13 @@ class Life(RuleBasedStateMachine):
                     assert not (last := judge.uncorrected(answer)), f"{way} on the {name} leaves {last!r} in {answer}"
 
     @invariant()
+    def a_stale_decision_is_never_given_without_its_mark(self):
+        for computer in self.computers.values():
+            for decision in computer.memory.stale():
+                for way, answer in self.answers(computer).items():
+                    assert not unmarked(answer, decision.content), way
+
+    @invariant()
     def a_withheld_memory_is_never_quoted(self):
         for computer in self.computers.values():
             readable = {memory["content"] for memory in computer.memories() if not memory["withheld"]}
@@ -290,6 +311,8 @@ def test_one_life_of_each_fact(fact, origin, how, before, life):
     """The sample above is too small to reach every language."""
     life.begin(fact, origin, before, None)
     life.change("desktop", how, 1)
+    assert life.computers["desktop"].memory.stale()
+    life.a_stale_decision_is_never_given_without_its_mark()
     life.a_withdrawn_value_is_absent_or_followed_by_its_correction()
     life.an_unrelated_fact_is_still_given()
 
