@@ -54,7 +54,8 @@ class Cues:
         for _, own, variants in analyze.searched(tokens(text), vocabulary.has_tags):
             if len(own) == 1 and variants:  # the language of a few cues is often guessed otherwise than the text's
                 self._forms |= dict.fromkeys((*own, *variants), (*own, *variants))
-        return [self._joined(term, self._slots(self._forms.get(term.name, [term.name]))) for term in checked(terms)]
+        cued = (self._slots(self._forms.get(term.name, [term.name])) for term in checked(terms))
+        return [with_memories(self._corpus, term, slots) for term, slots in zip(terms, cued, strict=True)]
 
     def matching(self, slot: int, terms: Collection[str]) -> list[str]:
         """Return the cues of a memory that have one of some terms."""
@@ -107,17 +108,19 @@ class Cues:
         first, *others = self._corpus.view.property(Element.NODE, slots, "cues").values()
         return all(other == first for other in others)
 
-    def _joined(self, term: Postings, slots: IntArray) -> Postings:
-        if not len(slots):
-            return term
-        corpus, index = self._corpus, self._corpus.index
-        _, cued = corpus.rows_of(slots)
-        cued = cued.compress(corpus.version.columns["part"].take(cued) == 0).astype(np.int32)
-        rows = distinct(np.concatenate((term.rows, cued)))
-        counts = np.full(len(rows), OCCURRENCES)
-        counts[rows.searchsorted(term.rows)] = term.values
-        documents = len(index.among(rows))
-        return Postings(term.name, rows, counts, documents, (K1 + 1) * float(idf(documents, index.size)))
+
+def with_memories(corpus: Corpus, term: Postings, slots: IntArray) -> Postings:
+    """Return the postings of a term with the first passages of some memories that do not say it."""
+    if not len(slots):
+        return term
+    index = corpus.index
+    _, cued = corpus.rows_of(slots)
+    cued = cued.compress(corpus.version.columns["part"].take(cued) == 0).astype(np.int32)
+    rows = distinct(np.concatenate((term.rows, cued)))
+    counts = np.full(len(rows), OCCURRENCES)
+    counts[rows.searchsorted(term.rows)] = term.values
+    documents = len(index.among(rows))
+    return Postings(term.name, rows, counts, documents, (K1 + 1) * float(idf(documents, index.size)))
 
 
 def cues_of(call: Call, corpus: Corpus) -> Cues | None:

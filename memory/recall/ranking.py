@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial, reduce
+from itertools import compress
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 import numpy as np
@@ -16,6 +17,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 from numpy.typing import NDArray
 
+from memoradb.core.array_sets import union_of
 from memoradb.core.arrays import largest
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.core.pieces import checked
@@ -29,11 +31,12 @@ from ..schema import CLEAR_FIT
 from .baseline import Searched
 from .citations import Citations
 from .corpus import Corpus, among
-from .cues import cues_of
+from .cues import cues_of, with_memories
 from .fading import strengths
+from .files import named_files
 from .filters import Filter, are_memories, have_lapsed, passing
 from .fit import OTHER_DAY_FIT, Clues, Nearness
-from .identifiers import identifiers_in, rows_naming
+from .identifiers import PASSAGES_MAX, identifiers_in, rows_naming
 from .links import CHOICE, Links
 from .meaning import Meaning
 from .outline import title_of
@@ -149,6 +152,13 @@ class Ranking:
         self._cues = cues_of(call, corpus)
         if self._cues:
             self.terms = self._cues.added(self.terms, asked.text)
+        self._files = [] if searched else named_files(call, corpus, asked, self.terms)
+        for file in self._files:
+            self.terms = [
+                with_memories(corpus, term, file.slots) if term.name in file.terms else term for term in self.terms
+            ]
+            if any(file.spelling.endswith(identifier) for identifier in self._identifiers):
+                self._exact = union_of(self._exact, corpus.rows_of(file.slots)[1][-PASSAGES_MAX:])
         self._spelled, self._others = dict(asked.words), list[Postings]()
         """The token of each searched term, and the postings of those that are not the question's."""
         self._links = Links(corpus, asked, self.terms)
@@ -190,6 +200,13 @@ class Ranking:
             if hit.match < CLEAR_FIT and "\n" in hit.passage.text and self._is_named_by_title(hit):
                 hits[number], search.fit = replace(hit, match=CLEAR_FIT), max(search.fit, CLEAR_FIT)
         return Recalled(search.fit, hits)
+
+    def of_date(self, hits: list[Hit]) -> list[Hit]:
+        """Return those hits of the latest search that were said on a date of the question, or refer to one."""
+        if not hits:
+            return []
+        rows = self._latest.words.rows.take([hit.place for hit in hits])
+        return list(compress(hits, self._calendar.closeness(rows, self.asked.dates) >= WITHIN))
 
     def _most(self, k: int) -> int:
         """Return the most hits that ``k`` results can need, since the two sides of a turn make one."""
@@ -404,6 +421,8 @@ class Ranking:
     def _why(self, hit: Hit) -> str:
         rows, holds, weights, cues = self._latest.words.rows, self._latest.words.holds, self._latest.weights, []
         terms = [term for term in self._spelled if term in holds and holds[term].item(hit.shown) == 1]
+        files = [file for file in self._files if hit.slot in file.slots]
+        terms = [term for term in terms if not any(term in file.terms for file in files)]
         if self._cues:
             row = rows.take([hit.shown])
             cued = [term.name for term in self._corpus.index.postings(terms) if not among(row, term.rows).item()]
@@ -414,7 +433,8 @@ class Ranking:
             shares.pop("session", None)
         words = list(dict.fromkeys(map(self._spelled.__getitem__, terms)))
         speaker = self.asked.speaker if "speaker" in shares else None
-        reason = why(words, speaker, shares, self._links.way_to(self._call, rows.item(hit.place)), cues)
+        way = self._links.way_to(self._call, rows.item(hit.place))
+        reason = why(words, speaker, shares, way, cues, [file.spelling for file in files])
         return reason or (NEAR_IN_MEANING if self.meaning else "")
 
 

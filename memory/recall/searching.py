@@ -14,10 +14,11 @@ from memoradb.core.pieces import checked
 from ..graph.projects import present_names
 from ..model.access import Audience
 from ..model.visibility import are_admitted
-from ..schema import CURRENT
+from ..schema import CURRENT, KNOWN_FIT
 from ..selection import selected_project, spaces_of
 from .corpus import Corpus
 from .corrections import Corrector
+from .days import DATE_ONLY_FIT, only_date, with_dated
 from .filters import filters_of, have_lapsed
 from .gate import Gate
 from .later import BEYOND, corrected_first, later_first
@@ -107,6 +108,13 @@ def recall(
         wider = search()  # it may lack the passage that fits the question itself best
         found = replace(wider, fit=max(found.fit, wider.fit))
     hits = turns.gathered(found.hits, count, ranking.terms, quotable, narrowing) if turns else found.hits
+    is_dated_topic = (as_turns or only_current) and ranking.asked.dates and not ranking.asked.is_about_date
+    if is_dated_topic and not any("text" in hit.parts or hit.match >= KNOWN_FIT for hit in ranking.of_date(found.hits)):
+        by_date = Ranking(call, corpus, question, narrow=only_date, projects=projects, turns=turns)
+        dated = by_date.of_date(by_date.best(count, filters, narrowing, with_lapsed="ended" in statuses).hits)
+        if dated := admitted(turns.gathered(dated, count, (), quotable, narrowing) if turns else dated):
+            hits = with_dated(ranking.asked, hits, by_date.explained(dated))
+            found = replace(found, fit=max(found.fit, DATE_ONLY_FIT))
     hits = later_first(call, corpus, admitted(hits), k, question, [*narrowing, *quotable])
     if as_turns:
         hits = corrected_first(corrector, corpus, hits, [*narrowing, *quotable])[:k]

@@ -30,6 +30,7 @@ def why(
     shares: Mapping[str, float],
     way: Sequence[tuple[str, str]] = (),
     cues: Sequence[str] = (),
+    files: Sequence[str] = (),
 ) -> str:
     """Return a one-line explanation of a hit.
 
@@ -39,6 +40,7 @@ def why(
         shares: the unweighted score components.
         way: the text that each step of a link starts from, and the name or relation that it takes.
         cues: the memory's cues that match, where its text does not.
+        files: the files of the question that its turn changed.
 
     >>> why(["charity", "race"], "Ann", {"text": 1.0, "speaker": 1.0, "session": 0.8, "time": 1.0})
     'says "charity", "race"; said by Ann; its session is about this; names a time'
@@ -52,6 +54,8 @@ def why(
     reasons = ['says "' + '", "'.join(words) + '"'] if words else []
     if cues:
         reasons.append(f'has the cue{"s" * (len(cues) > 1)} "' + '", "'.join(cues) + '"')
+    if files:
+        reasons.append("its turn changed " + ", ".join(files))
     if not reasons and shares.get("text"):
         reasons.append("was said next to a match")
     if speaker is not None:
