@@ -54,6 +54,8 @@ class Call:
         """What it has taken back so far. The messages that repeat those claims follow when the operation ends."""
         self.revised: set[str] = set()
         """The ids of the memories whose claim or end it has edited so far."""
+        self.created: list[int] = []
+        """The nodes of its new memories, if the store has hidden ones that they may repeat."""
         self.inputs: Mapping[str, Any] = {}
         """The inputs as they came."""
         self.named: Collection[str] = ()

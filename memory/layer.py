@@ -18,6 +18,7 @@ from .activity.question_log import QuestionLog
 from .call import Call
 from .embed.choice import Chosen, Embedders
 from .fields import READING, memql_type
+from .local_time import end_of_days
 from .model.cues import make_cue_index
 from .model.lists import has_lists
 from .model.masking import mask_inputs
@@ -139,6 +140,8 @@ class MemoryLayer(State):
             if operation.writes:
                 secrets = [] if checked.get("keep_secrets") and not call.is_by_model else mask_inputs(checked)
                 context.origin(tool=f"memory.{operation.name}", reason=checked.get("reason"))
+            elif checked.get("until") and checked["until"] == checked.get("since"):  # that period would be empty
+                checked["until"] = end_of_days(inputs["until"], checked["until"], call.now, call.zone)
             if operation.name == "remind" and checked["prompt"] and call.client and not call.is_by_window:
                 turn = context.now_ns // 1_000, checked.get("session"), checked["prompt"], context.caller.spaces
                 call.state.question_log.begin_turn(*turn)
@@ -156,6 +159,10 @@ class MemoryLayer(State):
                 from .transfer.instruction_files import Files
 
                 follow_withdrawals(call, results, Files(call).note_on)
+            if call.created:
+                from .editing.repeats import withhold_repeats  # loads NumPy
+
+                withhold_repeats(call, call.created)
             if quoting := _quoting(call, results, operation.writes):
                 from .search.corrected import correct_results  # loads NumPy
 

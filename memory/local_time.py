@@ -130,6 +130,19 @@ def _in_words(text: str, now: DateTime, zone: str | None) -> DateTime | None:
     return _unnamed(at_zone(LocalDateTime(days.pop(), ns), zone or 0)) if days and ns < DAY_NS else None
 
 
+def end_of_days(value: object, start: DateTime, now: DateTime, zone: str | None) -> DateTime:
+    """Return the end of the days that an input names, given its ``start``. One with a time of day ends at once."""
+    from .text.dates import mentions
+
+    if isinstance(value, Date):
+        last = value.days
+    else:
+        text = " ".join(value[:100].lower().split()) if isinstance(value, str) else ""
+        named = mentions(text, local(now, zone).days, is_input=True)
+        last = next((mention.days[1] for mention in named if mention.text == text), None)
+    return start if last is None else _unnamed(at_zone(LocalDateTime(last + 1, 0), zone or 0))
+
+
 def bound(time: DateTime) -> DateTime:
     """Return the least datetime of an instant, for ``>=`` and ``<``: MemQL orders equal instants by their offsets."""
     try:

@@ -29,7 +29,7 @@ from ..model.headings import kept_heading
 from ..model.visibility import ADMITTED, is_admitted, no_memory
 from ..provenance.sources import inherit_links, revision_of
 from ..schema import CURRENT, MEDIUM, RESTS_ON, TRUST
-from ..storing.items import TIMES, Stored, check, store_items
+from ..storing.items import TIMES, Stored, check, check_not_hidden, store_items
 from ..storing.rejection import KEYS, claims, retraction
 from ..storing.withholding import policy_of
 from .foreign import check_not_promoted, foreign_source
@@ -95,6 +95,8 @@ def correct(
 ) -> None:
     """Update a memory in place, keeping its id. ``disputes`` is whether a new text takes the old one back."""
     check_not_promoted(call, memory, given)
+    if call.is_by_model and is_reworded(memory.values, given):
+        check_not_hidden(call, [Item(content=given["content"], space=memory.values.get("space"))])
     named = {name: given.pop(name) for name in memory.names if name in given}
     type = given.pop("type", None)
     values = _corrected(call, memory, given, disputes)

@@ -1,6 +1,7 @@
 """Count the messages that repeat a claim which is taken back, and withhold those of a hidden memory.
 
 ``model.changing`` notes each withdrawal on the call, and ``layer`` has them followed when the operation ends.
+The messages that it has stored are then compared with what was hidden before.
 """
 
 from __future__ import annotations
@@ -9,15 +10,21 @@ from collections import defaultdict
 from collections.abc import Callable, Sequence
 from typing import Any, Final
 
+import numpy as np
 from msgspec import Struct
+
+from memoradb.core.columns import IntArray
+from memoradb.core.pieces import checked
+from memoradb.storage.view import Element
 
 from ..call import Call
 from ..model.changing import Edit
 from ..model.conversation import STORED
+from ..model.restrictions import are_spoken
 from ..model.visibility import ADMITTED, HIDDEN, is_visible
 from ..model.withdrawals import REPEATS, STATED, How
 from ..operation import joined_notes
-from ..search.repeats import informed_replies, repeating, repetitions
+from ..search.repeats import hidden_in, informed_replies, repeating, repetitions
 from .hiding import replaced_by
 
 _EACH: Final = "MATCH (memory:Memory {id: $id}) UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node"
@@ -85,15 +92,44 @@ def _note(repeats: int | None, protected: int) -> str | None:
     return " ".join(note for note in notes if note) or None
 
 
-def _hide(call: Call, id: str, followed: Followed) -> None:
-    """Withhold what a memory replaced, and the messages that stored or repeat either. They return with it."""
+def withhold_repeats(call: Call, nodes: Sequence[int]) -> set[int]:
+    """Withhold the messages among some new nodes that repeat a hidden memory, and return their nodes."""
+    view, withheld = call.context.view, set[int]()
+    if not nodes or "hidden" not in view.property_keys():
+        return withheld
+    slots = view.slots_of_ids(Element.NODE, np.array(nodes, np.int64))
+    slots = slots.compress(slots >= 0)
+    slots = slots.compress(are_spoken(view, slots))
+    by_space = defaultdict[str, list[int]](list)
+    for slot, space in zip(slots.tolist(), view.property(Element.NODE, slots, "space").values(), strict=True):
+        by_space[str(space or "")].append(slot)
+    for space, own in by_space.items():
+        for id in checked(hidden_in(call, space, own)):
+            withheld.update(_hide(call, id, Followed(), np.array(own, np.int64)))
+    return withheld
+
+
+def release_revived(call: Call) -> None:
+    """Give back the messages of the memories that an undo has revived. It reverts only those hidden at the time."""
+    for withdrawal in list(call.withdrawals):
+        if withdrawal.how is How.REVIVED:
+            _release(call, withdrawal.id)
+
+
+def _hide(call: Call, id: str, followed: Followed, among: IntArray | None = None) -> list[int]:
+    """Withhold what a memory replaced, and the messages that stored or repeat either. They return with it.
+
+    ``among`` restricts this to the messages with these slots. Return the nodes of the messages.
+    """
     replaced = {old["node"]: old["id"] for old in replaced_by(call, id) if not old["is_protected"]}
     nodes: set[Any] = set()
     for version in (id, *replaced.values()):
-        nodes.update(repetitions(call, version, by_number=True))
+        nodes.update(repetitions(call, version, to_hide=True, among=among))
         nodes.update(node for node, is_sure in informed_replies(call, version).items() if is_sure)
         nodes.update(node for (node,) in call.rows(_MARKED, id=version) + call.rows(_CORRECTIONS, id=version))
-    if replaced:  # the link alone keeps them from models, so they keep their status and their periods
+    if among is not None:
+        nodes.intersection_update(call.context.view.ids(Element.NODE, among).tolist())
+    elif replaced:  # the link alone keeps them from models, so they keep their status and their periods
         call.rows(f"{_EACH} MERGE {_LINK}", id=id, nodes=list(replaced))
     rows: list[Any] = call.rows(_UNLINKED, id=id, nodes=sorted(nodes)) if nodes else []
     new = {node: message for node, message, is_protected in rows if not is_protected}
@@ -104,6 +140,7 @@ def _hide(call: Call, id: str, followed: Followed) -> None:
         call.rows(f"{_EACH} CREATE {_LINK}", id=id, nodes=list(new))
         with Edit(call) as edit:
             edit.set({node: {"status": "retracted", **HIDDEN} for node in new}, keeps_version=True)
+    return list(new)
 
 
 def _release(call: Call, id: str) -> None:
@@ -112,3 +149,4 @@ def _release(call: Call, id: str) -> None:
     with Edit(call) as edit:
         shown = {node: {"status": "active", **ADMITTED} for (node,) in hidden}
         edit.set(shown, overrides_lock=True, keeps_version=True)
+    withhold_repeats(call, list(shown))  # they may repeat another hidden memory too

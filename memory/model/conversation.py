@@ -153,6 +153,13 @@ def part_of(speaker: str | None, role: str | None, source: str | None) -> Part |
     return Part.COMMENT
 
 
+def is_message(item: Mapping[str, Any]) -> bool:
+    """Return whether the inputs of ``store`` make a message."""
+    if item.get("session") is None or item.get("subject") or item.get("type") not in (None, "observation"):
+        return False
+    return item.get("speaker") is not None or item.get("role") is not None
+
+
 def author_of(source: str | None, part: Part | None, kind: Kind | None) -> Author:
     """Return whose words a memory has, from what was recorded when it was written."""
     if source == "human_curation":

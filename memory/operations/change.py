@@ -27,6 +27,10 @@ from ..text.secrets import Keep, Masked
 from .review import Decided, decide
 
 _WHOLE_MESSAGE: Final = "The whole message is removed. If a part of it is still true, store that part."
+_STILL_QUOTED: Final = (
+    "The text is not hidden: messages that repeat it are still quoted, and so is the text, marked as {}. "
+    "If the user does not want it kept, forget it with mode `hide`, or without `wrong` if the tool has that."
+)
 _KEPT_OUT: Final = (
     "MemoraDB's hook will not capture this {}, and hides what it has of it when this turn ends. "
     "Memories that were stored {} stay, and so does the client's own history."
@@ -215,11 +219,13 @@ def _forget(call: Call, ids: list[str] | str, mode: Forgetting | str) -> list[Fo
         return [Forgotten(id, "hidden", same=same) for id, same in hide_all(call, ids).items()]
     status = "retracted" if mode == "retract" else "archived"
     outcomes = forget_all(call, ids, status)
-    notes: dict[str, str] = {}
+    notes: dict[str, str | None] = {}
     if call.is_by_model:
         from ..storing.corrections import messages_among  # loads NumPy
 
-        notes = dict.fromkeys(messages_among(call.guarded, outcomes), _WHOLE_MESSAGE)
+        quoted = _STILL_QUOTED.format("wrong" if mode == "retract" else "outdated")
+        notes = dict.fromkeys(outcomes, quoted)
+        notes |= dict.fromkeys(messages_among(call.guarded, outcomes), joined_notes(_WHOLE_MESSAGE, quoted))
     return [Forgotten(id, *outcome, note=notes.get(id)) for id, outcome in outcomes.items()]
 
 
@@ -240,6 +246,9 @@ def undo(
 
     This fails if a later change depends on it; undo the later change first.
     """
-    from ..history.undo import undo_transactions  # imported lazily: reading the log loads NumPy
+    from ..editing.repeats import release_revived  # these load NumPy
+    from ..history.undo import undo_transactions
 
-    return Undone(number, undo_transactions(call, [number]))
+    ids = undo_transactions(call, [number])
+    release_revived(call)
+    return Undone(number, ids)

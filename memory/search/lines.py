@@ -85,6 +85,8 @@ _OWN_TEXT: Final = re.compile(
     r'|^[> ]*- .* \[[^"\n]* trust=\d\]\r?$\n?|^[> ]*\| (?:(?:user|assistant|note): ".*"|\.{3})\r?$\n?',
     re.MULTILINE,
 )
+_OWN_SIGNS: Final = (CLOSING[:-1], ASKING, " [", "| ")
+"""Each form of ``_OWN_TEXT`` has one of these, which are much quicker to look for."""
 
 
 class Form(NamedTuple):
@@ -449,4 +451,4 @@ def remark_line(text: str) -> str:
 
 def without_own_text(message: str) -> str:
     """Remove what the hook or ``context`` wrote from a message that repeats it."""
-    return _OWN_TEXT.sub("", message)
+    return _OWN_TEXT.sub("", message) if any(map(message.__contains__, _OWN_SIGNS)) else message

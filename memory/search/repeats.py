@@ -1,12 +1,12 @@
 """Find the messages that repeat a memory: to count them after a change, or to withhold or erase them with it.
 
 For the latter, the candidates follow from structure: the sessions of the memory and of its evidence, and those that ran
-when it was stored or given. Only among these do words decide.
+when it was stored or given. Only among these do words decide. Hiding also reaches a quotation in any session.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import Any, Final
 
 import numpy as np
@@ -20,13 +20,12 @@ from memoradb.storage.view import Direction, Element
 from ..activity.conversations import TURN_NS_MAX
 from ..call import Call
 from ..ids import first_id_at, time_of_id
-from ..model.former import former_in
 from ..recall.claims import SHORT_MAX, Rarity, Terms, claim_of, numbers_in, terms_in
 from ..recall.corpus import Corpus
 from ..recall.corrections import short_terms, slot_of
+from ..recall.wordings import Wording, hidden_texts, wordings_of
 from ..schema import CAPTURED, CURRENT, RESTS_ON
 from ..selection import session_in
-from ..text.normalising import is_same
 
 NEAREST: Final = 16
 """The messages on each side of a moment whose sessions may have run then."""
@@ -36,6 +35,8 @@ _COUNTED_MAX: Final = 500
 """The passages, closest first, that a write reads to count repetitions."""
 _READ_MIN: Final = 0.25
 """The share of a text from which a long passage is read. Reading all took a second on a real team's sessions."""
+_QUOTED_MIN: Final = 0.5
+"""The same in unrelated sessions. A quotation has all terms, but the index may spell some of them otherwise."""
 
 _ORIGINS: Final = f"""\
 MATCH (m:Memory {{id: $id}})
@@ -68,10 +69,11 @@ def repeating(call: Call, id: str, old_text: str, new_text: str) -> set[int]:
     return {node for node, text, asked in _passages(corpus, rows) if claim.is_stated_in(text, asked, rarity)}
 
 
-def repetitions(call: Call, id: str, *, by_number: bool = False) -> list[int]:
+def repetitions(call: Call, id: str, *, to_hide: bool = False, among: IntArray | None = None) -> list[int]:
     """Return the nodes of the other current messages that repeat what a memory says, or said before a correction.
 
-    With ``by_number``, a rare number is enough. That suits hiding, which can be undone.
+    With ``to_hide``, which can be undone, a rare number is enough, and so is a quotation in an unrelated session.
+    ``among`` restricts the search to the messages with these slots.
     """
     origins: list[Any] = call.rows(_ORIGINS, id=id) if "Session" in call.context.view.labels() else []
     if not origins:
@@ -83,24 +85,64 @@ def repetitions(call: Call, id: str, *, by_number: bool = False) -> list[int]:
         return []
     view, sessions = corpus.view, np.array(_sessions(call, id, space, names, episodes), np.int64)
     members = view.expand(view.slots_of_ids(Element.NODE, sessions), ("IN_SESSION",), Direction.IN).node
+    if among is not None:
+        members = intersection_of(members, among)
     _, rows = corpus.rows_of(members.compress(corpus.messages_in(members).are()))
     rarity, nodes = Rarity(corpus), set[int]()
-    for version in (str(content), *former_in(former).texts):
-        if (whole := claim_of(version, "")) is None:  # it has no telling word, so only its very text counts
-            is_phrase = len(corpus.reader.settings.analyze.phrase(version)) > 1
-            for other, text, _ in _passages(corpus, rows):
-                if is_same(text, version) or (is_phrase and version in text):
-                    nodes.add(other)
-            continue
-        corrected = claim_of(version, str(content))  # a correction tells which words were the value
-        if corrected and not by_number and any(map(str.isdigit, corrected.value)):
-            corrected = None
-        values = numbers_in(whole.terms).union(corrected.value if corrected else ())
-        for other, text, asked in _passages(corpus, intersection_of(rows, _worth_reading(corpus, version, values))):
-            is_old = corrected and corrected.is_stated_in(text, asked, rarity)
-            if is_old or whole.is_revealed_by(text, asked, rarity, by_number=by_number):
+    for wording in wordings_of(str(content), former):
+        read = intersection_of(rows, _worth_reading(corpus, wording)) if wording.claim else rows
+        for other, text, asked in _passages(corpus, read):
+            if wording.is_revealed_by(text, asked, rarity, by_number=to_hide):
                 nodes.add(other)
+        if to_hide and wording.claim:
+            nodes.update(_quoting(corpus, wording, among))
     return sorted(nodes - {node})
+
+
+def _quoting(corpus: Corpus, wording: Wording, among: IntArray | None) -> list[int]:
+    """Return the nodes of the messages of any session that quote a wording."""
+    indexed = frozenset(corpus.reader.settings.analyze.phrase(wording.text))
+    rows, shares = _sharing(corpus, indexed & terms_in(wording.text) or indexed)
+    rows = corpus.index.among(rows.compress(shares >= _QUOTED_MIN))
+    if among is not None:
+        rows = intersection_of(rows, corpus.rows_of(among)[1])
+    rows = rows.compress(corpus.messages(rows).are())
+    return [node for node, text, _ in _passages(corpus, rows) if wording.is_quoted_in(text)]
+
+
+def hidden_in(call: Call, space: str, slots: Sequence[int]) -> list[str]:
+    """Return the ids of the hidden memories that some messages may repeat, by their words alone.
+
+    This spares ``repetitions`` and ``informed_replies``, which read the query log, for all other hidden memories.
+    """
+    hidden, view = hidden_texts(call, space), call.context.view
+    if hidden is None:
+        return []
+    slots = [slot for slot in checked(slots) if hidden.candidates(str(view.item(Element.NODE, slot, "content")))]
+    if not slots:
+        return []
+    corpus = Corpus(call, space, CURRENT, noted=False)
+    rarity, found = Rarity(corpus), set[str]()
+    for _, text, asked in _passages(corpus, corpus.rows_of(np.array(slots, np.int64))[1]):
+        said = terms_in(text)
+        for id, wording in hidden.candidates(text):
+            has_value = wording.claim and rarity.has_rare(wording.claim.value & said)
+            if has_value or wording.is_quoted_in(text) or wording.is_revealed_by(text, asked, rarity, by_number=True):
+                found.add(id)
+    return sorted(found)
+
+
+def restated_hidden(call: Call, space: str, texts: Iterable[str]) -> dict[str, str]:
+    """Map those of some new texts that restate a hidden memory to its id."""
+    hidden, found = hidden_texts(call, space), dict[str, str]()
+    if hidden is None:
+        return found
+    rarity = Rarity(Corpus(call, space, CURRENT, noted=False))
+    for text in checked(list(texts)):
+        for id, wording in hidden.candidates(text):
+            if wording.is_restated_by(text, rarity):
+                found.setdefault(text, id)
+    return found
 
 
 def informed_replies(call: Call, id: str) -> dict[int, bool]:
@@ -131,9 +173,10 @@ def _captured_names(session: str, space: str) -> list[str]:
     return [session_in(f"{CAPTURED}:{name}", space) for name in {session, session.rpartition("/")[0]}]
 
 
-def _worth_reading(corpus: Corpus, text: str, values: Terms) -> IntArray:
-    """Return the passages that have one of some values or much of a text, and the short ones with any of its words."""
-    terms = frozenset(corpus.reader.settings.analyze.phrase(text)) | values
+def _worth_reading(corpus: Corpus, wording: Wording) -> IntArray:
+    """Return the passages that have a value or much of a wording, and the short ones with any of its words."""
+    values = numbers_in(terms_in(wording.text)).union(wording.corrected.value if wording.corrected else ())
+    terms = frozenset(corpus.reader.settings.analyze.phrase(wording.text)) | values
     rows, shares = _sharing(corpus, terms)
     is_short = corpus.version.columns["stop"].take(rows) <= SHORT_MAX
     with_value, _ = _sharing(corpus, values | numbers_in(terms))

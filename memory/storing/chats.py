@@ -28,11 +28,12 @@ from ..operations.messages import Added
 from ..schema import possible_values
 from ..selection import session_in
 from ..text.chat_messages import Said
-from ..text.redacting import HIDDEN, Redaction, without_private
+from ..text.redacting import HIDDEN, Redaction, has_private, without_private
 from ..text.secrets import for_key, stored_forms
 from .items import store_items
 from .keeping_out import hide_messages
 from .off_record import screen
+from .own_text import spoken_part
 
 PAGE: Final = 64
 """Digests per ``MessageLog``. A call rewrites only the last page."""
@@ -56,40 +57,54 @@ def add_messages(call: Call, messages: Sequence[Said], session: str, shared: Map
     spoken: list[tuple[Said, str, int]] = []
     passed: list[str] = []
     positions: list[int] = []
+    whole: dict[int, str] = {}  # by place, the messages with the memory's own text, which 0.6.0 stored too
+    screened = list(messages)
     for position, message in enumerate(checked(messages)):
-        if text := without_private(message.text).strip():
+        if public := without_private(message.text).strip():
+            text = spoken_part(public)
+            if text != public:
+                whole[len(spoken)] = redaction.masked(public)[0]
+            if not has_private(message.text):
+                screened[position] = message._replace(text=text)
             positions.append(position)
             spoken.append((message, *redaction.masked(text)))
-            passed.append(_digest_of(log, message))
+            passed.append(_digest_of(log, message._replace(text=text or public)))
     pages = call.rows(_READ, id=log) if "MessageLog" in view.labels() else ()
     erased = Erased(call)
     stored = " ".join(str(page) for (page,) in pages).split() or list(erased.positions(source_of(log)))
-    _recognise_untimed(log, stored, passed, [message for message, _, _ in spoken])
+    _recognise_earlier(log, stored, passed, [message for message, _, _ in spoken])
     if erased:
-        _recognise_erased(stored, passed, [redaction.storable(text) for _, text, _ in spoken])
+        forms = [[*stored_forms(redaction.storable(text))] for _, text, _ in spoken]
+        for place, text in whole.items():
+            forms[place] += stored_forms(redaction.storable(text))
+        _recognise_erased(stored, passed, forms)
     places = new_places(stored, passed, [one.role == "user" and len(text) >= LONG for one, text, _ in spoken])
     added = Added([], len(spoken) - len(places), session_in(session, space))
     # What is off the record stays in the log as a digest, so that the history is recognised when it is passed again.
-    left_out = screen(call, messages, {positions[place] for place in places}, added.session, space)
+    left_out = screen(call, screened, {positions[place] for place in places}, added.session, space)
     off_record = {place for place, position in enumerate(positions) if position in left_out}
     hide_messages(call, space, _stored_keys(stored, passed, off_record.difference(places), min(places, default=None)))
     if not places:
         return added
     keys = [key_at(number, passed[place]) for number, place in enumerate(places, len(stored))]
+    earlier = {place: _digest_of(log, spoken[place][0]) for place in whole}
+    earlier_keys = [
+        key_at(number, earlier[place]) for number, place in enumerate(places, len(stored)) if place in whole
+    ]
     # An export has the memories and their keys, but not the log.
-    restored = {key for (key,) in call.rows(_KNOWN, keys=possible_values(call, "key", keys))}
+    restored = {key for (key,) in call.rows(_KNOWN, keys=possible_values(call, "key", keys + earlier_keys))}
     items: list[Any] = []
     for number, (key, place) in enumerate(zip(keys, checked(places), strict=True), len(stored)):
         one, text, secrets = spoken[place]
-        if (
-            erased
-            and key not in restored
-            and in_log(log, gap := placeholder(number, redaction.storable(text))) in erased
-        ):
+        gaps = (placeholder(number, redaction.storable(form)) for form in (text, whole.get(place, text)))
+        gap = next((gap for gap in gaps if in_log(log, gap) in erased), None) if erased else None
+        if place in whole and key_at(number, earlier[place]) in restored:
+            passed[place] = earlier[place]
+        elif gap and key not in restored:
             passed[place] = gap  # it was erased on another machine
         elif one.role == "assistant" and ":" in "".join(passed[place - 1 : place] or stored[-1:]):
             passed[place] = placeholder(number, redaction.storable(text))  # its turn was erased while it ran
-        elif key not in restored and place not in off_record:
+        elif text and key not in restored and place not in off_record:
             role, source = ("person", "user_input") if one.role == "user" else ("assistant", "llm_inference")
             item: Any = {"content": redaction.storable(text), "speaker": one.speaker, "role": role, "source": source}
             items.append(placed(call, item | shared | {"key": key, "at": _time(call, one), "session": added.session}))
@@ -130,30 +145,31 @@ def placeholder(number: int, text: str) -> str:
     return f"{number}:{len(text)}"
 
 
-def _recognise_untimed(log: str, stored: Sequence[str], passed: list[str], messages: Sequence[Said]) -> None:
-    """Give their digests to messages that were stored without times, as 0.2.0 did with ``createdAt``."""
+def _recognise_earlier(log: str, stored: Sequence[str], passed: list[str], messages: Sequence[Said]) -> None:
+    """Give messages their stored digests: with the memory's own text up to 0.6.0, and without a time in 0.2.0."""
     known = set(stored)
-    for place, message in enumerate(checked(messages)):
-        if message.at is None or passed[place] in known:
-            continue
-        untimed = _digest_of(log, message._replace(at=None))
-        if untimed in known:
-            passed[place] = untimed
+    for place, message in enumerate(checked(messages) if known else ()):
+        if passed[place] not in known:
+            digests = (_digest_of(log, form) for form in (message, message._replace(at=None)))
+            passed[place] = next(filter(known.__contains__, digests), passed[place])
 
 
-def _recognise_erased(stored: Sequence[str], passed: list[str], texts: Sequence[str]) -> None:
-    """Give its placeholder to each unknown message that has the length and a neighbour of an erased one."""
+def _recognise_erased(stored: Sequence[str], passed: list[str], texts: Sequence[Sequence[str]]) -> None:
+    """Give its placeholder to each unknown message that has the length and a neighbour of an erased one.
+
+    ``texts`` has the forms in which each may have been stored.
+    """
     known, numbers = set(stored), dict[str, list[int]]()
     for number, digest in enumerate(stored):
         if ":" in digest:
             numbers.setdefault(digest.partition(":")[2], []).append(number)
-    for place, text in enumerate(checked(texts)):
+    for place, forms in enumerate(checked(texts)):
         if passed[place] in known:
             continue
-        for number in chain.from_iterable(numbers.get(str(len(form)), ()) for form in stored_forms(text)):
+        for number in chain.from_iterable(numbers.get(str(len(form)), ()) for form in forms):
             follows = number and place and stored[number - 1] == passed[place - 1]
             after = stored[number + 1 : number + 2]
-            next_forms = stored_forms(texts[place + 1]) if place + 1 < len(texts) else ()
+            next_forms = texts[place + 1] if place + 1 < len(texts) else ()
             is_next_erased = any(after == [placeholder(number + 1, form)] for form in next_forms)
             if follows or (not place and (is_next_erased or after in ([], passed[1:2]))):
                 passed[place] = stored[number]

@@ -46,6 +46,7 @@ from ..search.similar import SIMILAR_MAX, WRITER_WAIT_SECONDS, Similar, similar_
 from ..text import normalising
 from ..text.secrets import Masked
 from .conversations import Conversations
+from .own_text import as_spoken, spoken_part
 from .rejection import Rejections
 from .withholding import is_by_person, pins_foreign, policy_of
 
@@ -117,12 +118,16 @@ def store_items(
     items, notes = _with_members(items)
     items, notes_on_cues = _with_tidy_cues(items)
     keys = [[key] if (key := item.get("key")) else keys_of(item, item["content"]) for item in checked(items)]
+    for place, item in enumerate(checked(items)):
+        items[place] = as_spoken(item) or item  # `store` must answer with an id, so it keeps a bare quotation
+        if items[place] is not item and not item.get("key"):
+            keys[place] = keys_of(item, items[place]["content"]) + keys[place]
     for place in corrected:
         from .corrections import own_keys
 
         keys[place] = own_keys(call, keys[place])
     if deliberate and call.is_by_model:
-        _check_not_hidden(call, items)
+        check_not_hidden(call, items)
     storing = _Storing(call, keys, () if deliberate else items, withhold)
     if len(items) > 1:
         storing.look_up(items)
@@ -167,7 +172,7 @@ def _attach(call: Call, item: Item, stored: Stored, messages: list[Any]) -> None
         stored.note = joined_notes(stored.note, _MESSAGE_STAYS)
 
 
-def _check_not_hidden(call: Call, items: Sequence[Item]) -> None:
+def check_not_hidden(call: Call, items: Sequence[Item]) -> None:
     """Raise ``ArgumentError`` if an item repeats a hidden memory, which not even a deliberate model may bring back."""
     rejections = Rejections(call, items)
     for item in checked(items):
@@ -286,6 +291,9 @@ class _Storing:
         hold(self._call, self._changed)
         self._writes.write()
         self._conversations.finish()
+        if "hidden" in self._call.context.view.property_keys():
+            nodes: list[Any] = [self._writes.id_of(("Memory", id)) for id in self._new]
+            self._call.created += nodes
         if not (self._unsettled or self._irregular or self._gained):
             return
         with Edit(self._call) as edit:
@@ -315,7 +323,7 @@ class _Storing:
         # The key of a dated fact has its dates, so repeating one that has ended does not begin it again.
         is_history = item.get("subject") and item.get("valid_from") and not item.get("key") and not superseded
         for id, status, text in self._known(key, item):
-            is_same = normalising.is_same(text, item["content"])
+            is_same = normalising.is_same(text, item["content"]) or spoken_part(text) == item["content"]
             if not is_same and not item.get("key"):
                 continue
             is_known = status in CURRENT or status == "archived" or (status == "ended" and is_history)

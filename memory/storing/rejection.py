@@ -4,7 +4,8 @@ Neither the time at which it is said nor its key counts, since hooks and imports
 another speaker is another claim, as is anything with other explicit dates of validity.
 
 The ways back are deliberate: ``revive``, ``supersedes``, ``update``, or a person's ``store`` with the source
-``human_curation``. A hidden text is rejected in every project, and ``supersedes`` does not override that.
+``human_curation``. A hidden text is rejected in every project, and ``supersedes`` does not override that. From a
+model, it is also rejected in other words or within a longer text.
 """
 
 from __future__ import annotations
@@ -20,6 +21,7 @@ from memoradb.core.values import Value
 
 from ..call import Call
 from ..graph.predicates import predicate_name, spellings
+from ..model.conversation import is_message
 from ..schema import CURRENT, possible_values
 from ..text import normalising
 from ..text.normalising import fold
@@ -67,6 +69,7 @@ class Rejections:
     def __init__(self, call: Call, new: Sequence[_Memory], ids: Collection[Value] = ()) -> None:
         self._retracted: dict[str, list[_Memory]] = defaultdict(list)
         self._corrected: dict[str, list[_Memory]] = defaultdict(list)
+        self._restated = _restated(call, new) if "hidden" in call.context.view.property_keys() else {}
         claimed = list(map(claims, checked(new))) if KEYS[0] in call.context.view.property_keys() else []
         wanted = {key: possible_values(call, key, (one[key] for one in claimed if key in one)) for key in KEYS}
         for key, values in {"id": [*ids], **wanted}.items():
@@ -90,7 +93,7 @@ class Rejections:
                     yield old["id"]
 
     def __bool__(self) -> bool:
-        return bool(self._retracted or self._corrected)
+        return bool(self._retracted or self._corrected or self._restated)
 
     def of(self, new: _Memory) -> Iterator[tuple[str, bool]]:
         """Yield the id of each retracted memory that says the same as one of the new ones, and whether it is hidden."""
@@ -101,6 +104,27 @@ class Rejections:
                     yield old["id"], True
                 elif is_same and _is_same_scope(new, old) and _is_same_period(new, old):
                     yield old["id"], False
+        if id := self._restated.get((new.get("space") or "", str(new.get("content")))):
+            yield id, True
+
+
+def _restated(call: Call, new: Sequence[_Memory]) -> dict[tuple[str, str], str]:
+    """Map the space and text of what a model wrote to the hidden memory that it restates.
+
+    Messages are stored and withheld instead, so that they return with that memory.
+    """
+    from ..search.repeats import restated_hidden  # loads NumPy
+
+    by_space = defaultdict[str, list[str]](list)
+    for item in checked(new):
+        is_by_model = call.is_by_model or item.get("source") == "llm_inference"
+        is_restored = "id" in item or "content" not in item
+        if is_by_model and not is_restored and not is_message(item):
+            by_space[item.get("space") or ""].append(item["content"])
+    found: dict[tuple[str, str], str] = {}
+    for space, texts in by_space.items():
+        found |= {(space, text): id for text, id in restated_hidden(call, space, texts).items()}
+    return found
 
 
 def _is_same_statement(new: _Memory, old: _Memory) -> bool:

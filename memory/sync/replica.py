@@ -17,6 +17,7 @@ from memoradb.core.serde import encode
 from memoradb.storage.erasure.receipts import latest
 
 from ..call import Call
+from ..editing.repeats import withhold_repeats
 from ..graph.erased import Erased, Mark, by_id, ids_in
 from ..provenance.deriving import derive, surroundings
 from ..upgrading import upgrade
@@ -465,6 +466,7 @@ class _Round:
         affected = self._remove(asks=not allow_deleting)
         self._restore_arrived()
         kept = self._without_dangling_links()
+        new = [name for name in sorted(self.received) if name in kept and name not in self._nodes.named]
         written = self._nodes.write({name: kept[name] for name in self.received if name in kept}, self._state.machines)
         self._save(kept)
 
@@ -472,6 +474,7 @@ class _Round:
         changed = respell(self._call, written) | follow_moves(self._call, self._orphans)
         changed |= upgrade(self._call, [*written, *changed])
         changed |= withhold_copies(self._call, self._orphans, self._late_copies)
+        changed |= withhold_repeats(self._call, self._nodes.ids(new))
         changed |= derive(self._call, [*around, *(affected or ()), *written, *changed, *self._nodes.ids(edited_here)])
         changed |= self._repair(kept)
 

@@ -32,6 +32,7 @@ from ..model.conversation import Kind
 from ..operations.transfer import Adopted, Imported, Origin
 from ..schema import CURRENT, FORGOTTEN, TRUST
 from ..storing.items import store_items
+from ..storing.own_text import as_spoken, spoken_part
 from ..text.normalising import fold
 from .enlisting import add_entries, bring_back, record_source
 from .erased import file_of, leave_out_erased
@@ -79,6 +80,8 @@ def adopt_documents(call: Call, documents: Sequence[Any], source: Origin | None)
     with_erased = source is not None and source["with_erased"] and not call.is_by_model
     if not with_erased:
         leave_out_erased(call, documents, revisions.keys, source)
+    if _remove_own_text(documents) and not with_erased:  # marks have the length of the text that was stored
+        leave_out_erased(call, documents, revisions.keys, source)
     accepted = [document for document in documents if not document["id"] or revisions.accept(document)]
     items = {key_of(item): item for one in accepted for item in one["items"] if item["key"] != PLACEHOLDER}
     held = held_under(call, (*items, *revisions.dropped, *revisions.former))
@@ -109,7 +112,8 @@ def adopt_documents(call: Call, documents: Sequence[Any], source: Origin | None)
             counts.added += key in returned
             counts.moved += key in moved and key not in returned
             counts.corrected += key in refreshed and key not in moved and key not in returned
-            counts.differing += key not in moved and memories[-1]["content"] != items[key]["content"]
+            if key not in moved and memories[-1]["content"] != items[key]["content"]:
+                counts.differing += spoken_part(str(memories[-1]["content"])) != items[key]["content"]
         if not _is_untouched(memories):
             continue
         if key in items and status == "ended":
@@ -153,6 +157,16 @@ def adopt_documents(call: Call, documents: Sequence[Any], source: Origin | None)
         record_source(call, source, next(iter(items.values()))["space"])
         add_entries(call, [(memory, entries[key]) for key in items for memory in _imported(held.get(key, []))])
     return counts
+
+
+def _remove_own_text(documents: Sequence[Any]) -> bool:
+    """Take the memory's own text out of messages, which keep their keys. Return whether any had some."""
+    has_changed = False
+    for document in documents:
+        spoken = list(filter(None, map(as_spoken, document["items"])))
+        has_changed |= spoken != document["items"]
+        document["items"] = spoken
+    return has_changed
 
 
 def _in_other_files(call: Call, documents: Sequence[Any], keys: set[Key]) -> set[Key]:

@@ -211,8 +211,9 @@ _STANDARD: Final[Mapping[str, _Named]] = {
     "forget": _Named(
         "forget_memory",
         "Remove a memory",
-        "Call this when the user wants something forgotten, or a memory proves to be false. If the user wants what is "
-        "being said now not remembered, pass `keep_out` and no ids. If a text is partly true, use update_memory.",
+        "Call this when a memory proves false, or with mode `hide` when the user wants it forgotten: otherwise its "
+        "text is still quoted. If the user wants what is being said now not remembered, pass `keep_out` and no ids. "
+        "If a text is partly true, use update_memory.",
         destroys=True,
     ),
     "why": _Named("explain_memory", "Explain a memory", "Call this when asked why you believe or decided something."),

@@ -39,6 +39,11 @@ ways, changes = st.sampled_from(list(WAYS_IN)), st.sampled_from(list(CHANGES))
 TWO_CLAIMS = "Feature toggles live in LaunchDarkly, and certificates come from Vault."
 MODELS_WORD = "Unleash"
 """No person says it."""
+REPEATING = {
+    "prompt": lambda computer, text: computer.turn(text, "I see."),
+    "reply": lambda computer, text: computer.turn(f"Sum up {computer.new_name()}.", text),
+    "chat": Computer.chat,
+}
 
 
 @dataclass
@@ -59,7 +64,7 @@ class Life(RuleBasedStateMachine):
         self.folder, self.computers, self.events = folder, {}, []
         self.undoable = {name: [] for name in NAMES}
         self.has_instructions = False
-        self.private = []
+        self.private, self.twins = [], []
         self._answers, self._checked = {}, {}
 
     def teardown(self):
@@ -190,6 +195,21 @@ class Life(RuleBasedStateMachine):
         self.computers[name].memory.erase(**selection)
         self.events.append(Event({self.computers[name]}, erased=word))
 
+    @rule(name=computers, other=computers, way=st.sampled_from(list(REPEATING)))
+    def hide_and_capture_in_both_orders(self, name, other, way):
+        """Two facts differ in one word. One is hidden before a message repeats it, and the other after."""
+        computer, words = self.computers[name], [f"{stem}{len(self.twins)}x" for stem in ("early", "late")]
+        early, late = (f"The patient is treated with {word}." for word in words)
+        computer.memory.forget(computer.keep(early).id, "hide")
+        id = computer.keep(late).id
+        for text in (early, late):
+            REPEATING[way](self.computers[other], f"We mended the gate. {text} We also swept the yard.")
+        self.sync()
+        computer.memory.forget(id, "hide")
+        self.sync()
+        self.twins.append(words)
+        self.private += words
+
     @rule()
     def sync(self):
         settle(*(computer.store for computer in self.computers.values()), are_equal=False)
@@ -229,6 +249,16 @@ class Life(RuleBasedStateMachine):
             queried = computer.db.execute("MATCH (n) RETURN properties(n) AS n", options=QUERY).column("n")
             for way, answer in (self.answers(computer) | {"query": queried}).items():
                 assert not [word for word in self.private if word in text_of(answer)], way
+
+    @invariant()
+    def hiding_and_capturing_give_the_same_result_in_either_order(self):
+        states = (
+            "MATCH (m:Memory) WHERE m.content CONTAINS $word RETURN m.message, m.status, m.withheld ORDER BY m.message"
+        )
+        for computer in self.computers.values():
+            for words in self.twins:
+                early, late = (computer.db.execute(states, {"word": word}).rows for word in words)
+                assert early == late and len(early) == 2
 
     @invariant()
     def erased_text_is_in_no_file(self):
@@ -336,6 +366,15 @@ def test_one_life_with_each_change_of_a_message(life):
         life.a_models_change_to_one_claim_loses_no_other()
         for computer in life.computers.values():
             assert computer.hook("Where do certificates come from?").count("now true") == 1
+
+
+@pytest.mark.slow
+def test_one_life_with_each_repetition_of_a_hidden_text(life):
+    life.begin("word", "fact", ["prompt"], None)
+    for way, other in zip(REPEATING, (*NAMES, "laptop"), strict=True):
+        life.hide_and_capture_in_both_orders("laptop", other, way)
+    _keeps_its_secrets(life)
+    life.hiding_and_capturing_give_the_same_result_in_either_order()
 
 
 def _keeps_its_secrets(life):

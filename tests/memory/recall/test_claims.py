@@ -95,6 +95,8 @@ def test_a_personal_correction_is_not_quoted_in_a_repository(db):
 def test_a_hidden_successor_is_not_quoted(db):
     db.memory.forget(db.memory.update(corrected(db), CLAIM.format(7766), mode="changed").id, "hide")
     say(db, SAID)
+    assert not remind(db)  # a message is withheld with what was replaced, as if it had come first
+    db.memory.store(SAID)
     text = remind(db)
     assert lines(text) and "7766" not in text + str(db.memory.recall(QUESTION))
 
