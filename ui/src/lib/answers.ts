@@ -110,6 +110,7 @@ export interface Answers {
       project?: string;
       hidden: boolean;
       heading?: string;
+      stale?: string;
     }[];
     total: number;
     counts?: Record<string, any>;
@@ -144,6 +145,7 @@ export interface Answers {
       cues?: string;
       personal: boolean;
       repeats?: string;
+      stale?: string;
     }[];
   };
   context: {
@@ -222,6 +224,7 @@ export interface Answers {
   expire: {
     transaction?: number;
     ids?: string[];
+    note?: string;
   };
   explore: {
     connections: {
@@ -260,6 +263,7 @@ export interface Answers {
       trust?: number;
       project?: string;
       known_from?: string;
+      stale?: string;
     }[];
   };
   forget: {
@@ -275,6 +279,7 @@ export interface Answers {
         why: string;
         source?: string;
         trust?: number;
+        stale?: string;
       }[];
       note?: string;
       repeats?: number;
@@ -308,6 +313,7 @@ export interface Answers {
     cues?: string;
     personal: boolean;
     repeats?: string;
+    stale?: string;
   };
   history: {
     revisions?: {
@@ -357,6 +363,7 @@ export interface Answers {
       project?: string;
       hidden: boolean;
       heading?: string;
+      stale?: string;
     };
     text: string;
     session?: string;
@@ -380,6 +387,7 @@ export interface Answers {
       project?: string;
       hidden: boolean;
       heading?: string;
+      stale?: string;
     }[];
     neighbours?: {
       memory: {
@@ -399,6 +407,7 @@ export interface Answers {
         project?: string;
         hidden: boolean;
         heading?: string;
+        stale?: string;
       };
       relation?: string;
       incoming: boolean;
@@ -560,6 +569,7 @@ export interface Answers {
           heading?: string;
           trust?: number;
           outdated_by?: string;
+          stale?: string;
         }[];
         left_out: number;
       };
@@ -576,6 +586,7 @@ export interface Answers {
         passage?: number[];
       };
       corrected?: string;
+      stale?: string;
     }[];
   };
   recent: {
@@ -607,6 +618,7 @@ export interface Answers {
       cues?: string;
       personal: boolean;
       repeats?: string;
+      stale?: string;
     }[];
   };
   recipients: {
@@ -655,6 +667,7 @@ export interface Answers {
         project?: string;
         hidden: boolean;
         heading?: string;
+        stale?: string;
       }[];
       why?: string;
     }[];
@@ -684,6 +697,7 @@ export interface Answers {
         why: string;
         source?: string;
         trust?: number;
+        stale?: string;
       }[];
       masked?: number;
       note?: string;
@@ -699,6 +713,7 @@ export interface Answers {
       why: string;
       source?: string;
       trust?: number;
+      stale?: string;
     }[];
   };
   sources: {
@@ -786,6 +801,7 @@ export interface Answers {
       why: string;
       source?: string;
       trust?: number;
+      stale?: string;
     }[];
     masked?: number;
     note?: string;
@@ -805,6 +821,7 @@ export interface Answers {
         why: string;
         source?: string;
         trust?: number;
+        stale?: string;
       }[];
       masked?: number;
       note?: string;
