@@ -9,13 +9,17 @@ from collections.abc import Iterator
 from functools import cached_property
 from typing import Final, NamedTuple
 
-from memoradb.core.arrays import distinct
+from pyroaring import BitMap
+
+from memoradb.core.arrays import slots_of
 from memoradb.core.columns import IntArray
+from memoradb.storage.graph.bitmaps import bitmap_of
 from memoradb.storage.store.snapshot import Snapshot
 from memoradb.storage.view import Element
 
 from ..cache import Arrays, Cache
 from ..call import Call
+from ..model.restrictions import have
 from ..schema import RESTS_ON
 from .derivation import SOURCES
 from .staleness import TRACED_KEYS, Cause, Staleness, causes_in, have_passed, is_in_use
@@ -29,9 +33,10 @@ class _Block(NamedTuple):
 
     stale: dict[int, int]
     causes: list[Cause]
-    changed: IntArray
+    ending: IntArray
+    """The sources that have a ``valid_to``."""
     passed: bytes
-    """The mask of the ``changed`` sources whose end had passed."""
+    """The mask of those for which it had passed."""
 
 
 class StaleIndex:
@@ -49,23 +54,28 @@ class StaleIndex:
     def causes(self, slot: int) -> Iterator[Cause]:
         """Yield the sources that make a memory stale; none for the slot -1."""
         view = self._view
-        if slot < 0 or not self.has_links or not view.neighbours(slot, self._types, SOURCES):
+        if slot < 0 or not self.has_links:
             return
-        block = self._block(int(self._linked[0].searchsorted(slot)) // _BLOCK)
-        if slot in block.stale:
+        if not self._blocks and not view.neighbours(slot, self._types, SOURCES):  # most answers need no block
+            return
+        dependants, _ = self._linked
+        if slot not in dependants:
+            return
+        block = self._block((dependants.rank(slot) - 1) // _BLOCK)
+        if slot in block.stale and "Summary" not in view.node_labels(slot):  # a stale summary counts as ended
             status, end = (view.item(Element.NODE, slot, key) for key in ("status", "valid_to"))
             if is_in_use(self._call, status, end):
                 yield from causes_in(block.stale[slot], block.causes)
 
     @cached_property
-    def _linked(self) -> tuple[IntArray, bytes]:
-        """The sorted memories that have sources, and a value that changes with their links."""
+    def _linked(self) -> tuple[BitMap, bytes]:
+        """The memories that have sources, and a value that changes with their links."""
         view = self._view
         extent = (view.relationships_top, view.deleted_relationships) if isinstance(view, Snapshot) else None
         kept = self._call.state.cache(Arrays).setdefault("dependants", Cache(("id",))).table(view, extent)
         if not kept:
             dependants, sources = view.endpoints(view.relationships(self._types))
-            kept["links"] = distinct(dependants), dependants.tobytes() + sources.tobytes()
+            kept["links"] = bitmap_of(dependants), dependants.tobytes() + sources.tobytes()
         return kept["links"]
 
     def _block(self, number: int) -> _Block:
@@ -73,9 +83,10 @@ class StaleIndex:
             call, (dependants, links) = self._call, self._linked
             kept = call.state.cache(Arrays).setdefault("stale", Cache(TRACED_KEYS)).table(self._view, links)
             block = kept.get(number)
-            if block is None or block.passed != have_passed(call, block.changed).tobytes():
-                traced = Staleness(call, dependants[number * _BLOCK : (number + 1) * _BLOCK])
-                passed = have_passed(call, traced.changed).tobytes()
-                block = kept[number] = _Block(traced.stale, traced.all_causes, traced.changed, passed)
+            if block is None or (block.passed and block.passed != have_passed(call, block.ending).tobytes()):
+                traced = Staleness(call, slots_of(dependants)[number * _BLOCK : (number + 1) * _BLOCK])
+                ending = traced.changed.compress(have(self._view, traced.changed, "valid_to"))
+                passed = have_passed(call, ending).tobytes()
+                block = kept[number] = _Block(traced.stale, traced.all_causes, ending, passed)
             self._blocks[number] = block
         return self._blocks[number]

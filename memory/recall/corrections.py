@@ -168,6 +168,7 @@ class Corrector:
         self._checked: dict[tuple[str, str], Checked] = {}
         self._corrections: dict[int, Correction | None] = {}
         self._metadata, self._stale = metadata, StaleIndex(call)
+        self._sources: dict[int, Correction | None] = {}
         self._evidence: dict[str, list[Correction] | None] = {}
         self.has_work = self.has_changes or self._stale.has_links
         """Whether any text may need a correction or the mark of a stale memory."""
@@ -182,8 +183,11 @@ class Corrector:
     def changed_evidence(self, id: str) -> list[Correction] | None:
         """Return None unless a memory is stale, and else those of its changed sources that the reader may be given."""
         if self._stale.has_links and id not in self._evidence:
-            causes = islice(self._stale.causes(slot_of(self._view, id)), _EVIDENCE_MAX)
-            sources = [self._source(cause.slot) for cause in causes]
+            sources: list[Correction | None] = []
+            for cause in islice(self._stale.causes(slot_of(self._view, id)), _EVIDENCE_MAX):
+                if cause.slot not in self._sources:
+                    self._sources[cause.slot] = self._source(cause.slot)
+                sources.append(self._sources[cause.slot])
             shown = {source.id: source for source in sources if source}
             self._evidence[id] = list(shown.values()) if sources else None
         return self._evidence.get(id)

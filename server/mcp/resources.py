@@ -6,8 +6,9 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 from urllib.parse import parse_qsl, quote, unquote, urlencode, urlsplit
 
-from memoradb.core.errors import EntityNotFound
+from memoradb.core.errors import ArgumentError, EntityNotFound
 from memoradb.core.limits import MCP_REPLY_BYTES
+from memoradb.memory.schema import RESTS_ON
 from memoradb.memql.result import StatementResult
 from memoradb.memql.syntax.print_expressions import print_map_key, print_property_key
 from memoradb.storage.view import Element, GraphView, IndexDefinition, IndexKind
@@ -21,7 +22,10 @@ ROOM: Final = MCP_REPLY_BYTES - 500
 """Bytes available for a page's content, leaving space for the link to the next page."""
 
 PAGE_ROWS: Final = 100
-_STALE: Final = "MATCH (m:Memory {id: $id}) CALL memory.get(m.id) YIELD stale WHERE stale IS NOT NULL RETURN stale"
+_STALE: Final = f"""\
+MATCH (m:Memory {{id: $id}}) WHERE EXISTS {{ (m)-[:{"|".join(RESTS_ON)}]->() }}
+CALL memory.inspect(m.id) YIELD memory RETURN max(memory.stale)"""
+"""With ``get``, the query log would have the read twice."""
 
 
 async def read_resource(session: Session, uri: str) -> str:
@@ -41,9 +45,7 @@ async def _resource(session: Session, uri: str) -> list[str]:
 
 async def _text(session: Session, uri: str) -> str:
     address = urlsplit(uri)
-    if address.netloc == "memories":
-        session.hide_withheld()  # the policy can only open the raw graph
-    else:
+    if address.netloc != "memories":
         await guard(session)
     given = dict(parse_qsl(address.query))
     start = integer(given, "offset")
@@ -134,16 +136,25 @@ def _index(index: IndexDefinition) -> dict[str, Any]:
     }
 
 
+async def _stale_mark(session: Session, id: str) -> Any:
+    """Return the mark of a memory, or None unless it is stale."""
+    try:
+        return await session.run(Request(_STALE, {"id": id}, read_only=True), lambda result: result.values[0][0])
+    except ArgumentError:  # it is withheld, and so will not be found
+        return None
+
+
 async def _memory(session: Session, id: str, start: int) -> str:
     """Return a memory's properties, with as much of its content from offset ``start`` as fits."""
-    stale = await session.run(Request(_STALE, {"id": id}, read_only=True), lambda result: list(result.rows()))
+    stale = await _stale_mark(session, id)  # first, since the guard also hides the links to hidden evidence
+    session.hide_withheld()  # the policy can only open the raw graph
 
     def present(result: StatementResult) -> str:
         if not result.row_count:
             raise EntityNotFound(f"There is no memory `{id}`.")
         memory = model_value(result.values[0][0])["properties"]
         if stale:
-            memory["stale"] = stale[0][0]
+            memory["stale"] = stale
         content = memory.get("content", "")
         part, _ = shortened(content[start:], "content", ROOM - len(json_text({**memory, "content": ""})))
         page: dict[str, Any] = {"memory": {**memory, "content": part}}
