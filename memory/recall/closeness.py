@@ -6,7 +6,7 @@ the likeness in meaning that such a name gives to all of them.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence, Sized
+from collections.abc import Collection, Mapping, Sequence
 from functools import partial
 from math import fsum
 from typing import TYPE_CHECKING, Any, Final
@@ -14,20 +14,18 @@ from typing import TYPE_CHECKING, Any, Final
 import numpy as np
 
 from memoradb.core.pieces import slices
-from memoradb.core.vector_columns import matrix_of
 from memoradb.storage.text.corpus import idf
 from memoradb.storage.view import Direction, Element
 
 from ..conflicts.outlines import terms_of
 from ..embed.choice import questions_of
-from ..embed.index import CURRENT as EMBEDDING
 from ..model.cues import CUES_MAX
 from ..text.memo import memoized
 from .corpus import Corpus, analysed
 from .cues import cues_of
 from .filters import Filter, passing
 from .likeness import candidates_for
-from .meaning import Meaning
+from .meaning import meaning_of
 
 if TYPE_CHECKING:
     from ..call import Call
@@ -99,16 +97,8 @@ class Closeness:
 
     def _near_in_meaning(self, slot: int) -> dict[int, float]:
         """Return the likeness of the nearest rows by a memory's stored vector, so nothing waits for the model."""
-        questions = questions_of(self._call.state)
-        if not questions or self._item(slot, EMBEDDING.name) != questions.name:
-            return {}
-        stored = self._corpus.view.property(Element.NODE, np.array([slot]), EMBEDDING.vector)
-        (vector,) = stored.values()
-        _, vectors = matrix_of(stored, len(vector) if isinstance(vector, Sized) else 1, np.float32)
-        if not len(vectors):
-            return {}
-        meaning = Meaning(self._corpus, vectors[0], questions.name, questions.scale)
-        if meaning.scale is None:
+        meaning = meaning_of(self._call, self._corpus, np.array([slot]))
+        if meaning is None or meaning.scale is None:
             return {}
         rows = meaning.nearest(CANDIDATES_MAX + 1, [])
         cosines = np.nan_to_num(meaning.cosines(meaning.scores(rows)))

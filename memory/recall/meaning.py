@@ -7,7 +7,7 @@ texts to 1 for a typical answer.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sized
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 import numpy as np
@@ -88,7 +88,7 @@ class Meaning:
         if self.scale is None:
             return []
         rows, (unrelated, related, _) = self.nearest(k, filters), self.scale
-        closeness = self._closeness(self._without_cues(rows, embed))
+        closeness = self.closeness(self._without_cues(rows, embed))
         likeness = np.minimum(1.0, closeness * (related - unrelated) / (1 - unrelated))
         return list(zip(rows[closeness > ALIKE].tolist(), likeness[closeness > ALIKE].tolist(), strict=True))
 
@@ -98,7 +98,7 @@ class Meaning:
         if not has_cues(self._corpus.view):
             return scores
         are_cued = np.array([bool(cues) for cues in self._corpus.property(rows, "cues").values()], np.bool_)
-        near = np.flatnonzero(are_cued & (self._closeness(scores) > ALIKE / 2))
+        near = np.flatnonzero(are_cued & (self.closeness(scores) > ALIKE / 2))
         near = near.take(np.argsort(-scores.take(near), kind="stable")[:EMBEDDED_AGAIN_MAX])
         scores[are_cued] = np.nan
         for place, text in zip(near.tolist(), self._corpus.property(rows.take(near), "content").values(), strict=True):
@@ -132,14 +132,15 @@ class Meaning:
     def admit(self, allowed: BoolArray, nearest: IntArray) -> FloatArray:
         """Add the ``nearest`` passages that stand out to a mask over the index. Return the z-scores of all of them."""
         scores = self.scores(np.concatenate((nearest, allowed.nonzero()[0])))[: len(nearest)]  # reads all vectors once
-        allowed[nearest] |= (scores > ALONE) | (self._closeness(scores) > CLOSE) if self.scale else scores > ALONE
+        allowed[nearest] |= (scores > ALONE) | (self.closeness(scores) > CLOSE) if self.scale else scores > ALONE
         return scores
 
     def cosines(self, scores: FloatArray) -> FloatArray:
         """Convert z-scores back to cosines."""
         return scores * self._spread + self._mean
 
-    def _closeness(self, scores: FloatArray) -> FloatArray:
+    def closeness(self, scores: FloatArray) -> FloatArray:
+        """Convert z-scores to closeness. The embedder must have a ``scale``."""
         assert self.scale is not None
         return (self.cosines(scores) - self.scale.unrelated) / (self.scale.related - self.scale.unrelated)
 
@@ -177,6 +178,21 @@ class Meaning:
             found[own.take(valid)] = matrix
         assert found is not None
         return found
+
+
+def meaning_of(call: Call, corpus: Corpus, slots: IntArray) -> Meaning | None:
+    """Compare with the mean of some memories' stored vectors. Return None if they have none with a ``Scale``."""
+    view, questions = corpus.view, questions_of(call.state)
+    if questions is None:
+        return None
+    names = view.property(Element.NODE, slots, CURRENT.name).values()
+    stored = view.property(Element.NODE, slots.compress([name == questions.name for name in names]), CURRENT.vector)
+    first = next(iter(stored.values()), None)
+    total = matrix_of(stored, len(first) if isinstance(first, Sized) else 1, np.float32)[1].sum(axis=0)
+    if not total.any():
+        return None
+    meaning = Meaning(corpus, total / np.linalg.norm(total), questions.name, questions.scale)
+    return meaning if meaning.scale else None
 
 
 def has_model(call: Call) -> bool:

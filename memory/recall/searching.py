@@ -16,6 +16,7 @@ from ..model.access import Audience
 from ..model.visibility import are_admitted
 from ..schema import CURRENT, KNOWN_FIT
 from ..selection import selected_project, spaces_of
+from ..threads.later_words import with_later_words
 from .corpus import Corpus
 from .corrections import Corrector
 from .days import DATE_ONLY_FIT, only_date, with_dated
@@ -118,6 +119,9 @@ def recall(
     hits = later_first(call, corpus, admitted(hits), k, question, [*narrowing, *quotable])
     if as_turns:
         hits = corrected_first(corrector, corpus, hits, [*narrowing, *quotable])[:k]
+        if call.is_by_model and not is_lookup:
+            hits = with_later_words(call, corpus, [*narrowing, *quotable], projects, question, hits)
+            hits = admitted(hits)[:k]
         hits = with_quotes(corpus, hits, ranking.terms, quotable)
     return Recalled(found.fit, ranking.explained(hits))
 

@@ -41,6 +41,7 @@ from ..search.lines import (
 )
 from ..search.lists import Lists
 from ..text.secrets import safe_to_quote
+from .passages import sentence_keys, without_repeats
 
 if TYPE_CHECKING:
     from memoradb.core.columns import BoolArray, IntArray
@@ -127,6 +128,8 @@ class Offer:
         """By their headings, in order. A remark is a heading without a record."""
         self._given: dict[str, str] = {}
         self._why: dict[str, str] = {}
+        self._headings: dict[str, str] = {}
+        """For the key of each quoted sentence, what its heading is about."""
         self._earlier: list[tuple[Conversation, set[str]]] = []
         """The conversations before each ``turn_to``, and what the text had by then."""
         self.size_bytes = 0
@@ -213,7 +216,9 @@ class Offer:
         for thread in threads:
             parts = [part for part in thread if not part or self.footer.admitted(part)]
             leading = [line.memory for part in parts[:_LEADING_PARTS] for line in part]
-            if not all(memory.id in self._conversation.given for memory in leading):
+            parts = [self._without_repeats(reason, part) for part in parts]
+            is_new = any(line.text != CUT for part in parts for line in part)
+            if is_new and not all(memory.id in self._conversation.given for memory in leading):
                 unread.append(parts)
         # Without its first part, which has the id, the rest of a thread would lead nowhere.
         begun = [parts[1:] for parts in unread if self._add_cut(reason, parts[0], until_bytes)]
@@ -273,7 +278,17 @@ class Offer:
     def add_new(self, reason: Reason, entries: Sequence[Entry], until_bytes: float) -> bool:
         """Like ``add_entries``, unless the model has had all that they quote."""
         is_new = any(not self.has_given(memory) for entry in entries for memory in entry.memories)
+        if len(lines := [entry for entry in entries if isinstance(entry, Line)]) == len(entries):
+            entries = self._without_repeats(reason, lines)
         return is_new and self.add_entries(reason, entries, until_bytes)
+
+    def _without_repeats(self, reason: Reason, part: Sequence[Line]) -> list[Line]:
+        """Cut out what an earlier text or another heading has. Under one heading, a message's lines are joined."""
+
+        def was_given(key: str) -> bool:
+            return key in self._conversation.given or self._headings.get(key, reason.about) != reason.about
+
+        return without_repeats(part, was_given)
 
     def add_entries(self, reason: Reason, entries: Sequence[Entry], until_bytes: float) -> bool:
         """Add all of some entries, or none if the text would exceed ``until_bytes``. Return whether they were added."""
@@ -283,6 +298,12 @@ class Offer:
             return False
         self.size_bytes = others_bytes + record.size
         self._note_corrections()
+        ids = {memory.id for entry in entries for memory in entry.memories}
+        for line in record.entries:  # as joined, which may drop a passage
+            if isinstance(line, Line) and line.place and line.memory.id in ids:
+                for key in sentence_keys(line):
+                    self._given[key] = ""
+                    self._headings.setdefault(key, reason.about)
         for entry in self.footer.admitted(entries):
             opened_by = entry.opened_by if isinstance(entry, Line) else None
             for memory in entry.memories:

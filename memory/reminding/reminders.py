@@ -32,8 +32,6 @@ MEMORIES_MAX, PERHAPS_MAX = 5, 4
 """The most stored memories with a clear match, and without one."""
 LINES_MAX: Final = 3
 """The most threads that are given as one line each."""
-RETURNS_MAX: Final = 2
-"""The most quoted messages for which a later turn is sought."""
 COMMITS_MAX: Final = 2
 FIXES_MAX: Final = 2
 """The most memories, and the most threads, for errors."""
@@ -141,10 +139,11 @@ def add_reminders(
     elif _WHERE_STOPPED.search(searched[0]) or _WHERE_STOPPED.search(texts[0]):
         offer.add_each(STOPPED, earlier.latest(), LINES_MAX, TEXT_BYTES_MAX)
     else:
+        has_quotes = offer.told.keys() != briefed
         if not is_plan:  # of 15 hints for plans, none helped
             topics = (thread.topic() for found in matches for thread in found.weak)
             offer.add_each(_PERHAPS, topics, 1 if is_answered else LINES_MAX - count, TEXT_BYTES_MAX)
-        _add_returns(earlier.finder, offer, briefed)
+        _add_later_words(earlier.finder, offer, searched[0], briefed, has_quotes)
     return fit
 
 
@@ -176,12 +175,14 @@ def _add_recent(earlier: EarlierThreads, offer: Offer, threads: Iterable[Thread]
     return not any(offer.is_corrected(line.memory) for line in lines) and offer.add_new(_RECENT, lines, TEXT_BYTES_MAX)
 
 
-def _add_returns(finder: Finder, offer: Offer, briefed: set[str]) -> None:
+def _add_later_words(finder: Finder, offer: Offer, prompt: str, briefed: set[str], has_quotes: bool) -> None:
     """Add the later turns that return to the best messages which matched the prompt."""
     matched = [id for id, opened_by in offer.told.items() if opened_by is None and id not in briefed]
-    for number in finder.turns_of(id for id in matched if not offer.was_asked_about({id}))[:RETURNS_MAX]:
-        lines = [line for line in finder.returning_to(number) if not offer.is_corrected(line.memory)]
-        offer.add_new(_RETURN, lines, TEXT_BYTES_MAX)
+    words = finder.later_words(prompt, (id for id in matched if not offer.was_asked_about({id})))
+    for later in words.chosen(lambda hit: offer.has_line_of(hit.passage.id)):
+        # Among several mere topics, none is the best turn, so likeness alone would only add further weak matches.
+        if has_quotes or len(matched) == 1 or later.is_news:
+            offer.add_new(_RETURN, [finder.line_of(later)], TEXT_BYTES_MAX)
 
 
 def _bare_links(corpus: Corpus, prompt: str) -> set[str] | None:

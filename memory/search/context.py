@@ -1,7 +1,8 @@
 """Assemble the memories relevant to a task into one text for a model's prompt.
 
 The words go to the best match, the pinned memories and the next best matches, then to the threads that clearly match,
-and then to the rest. The items of a note come in their sections. On request, the newest turns fill what is left.
+and then to the rest. Room is kept for the user's later words on the best turns. The items of a note come in their
+sections. On request, the newest turns fill what is left.
 """
 
 from __future__ import annotations
@@ -21,6 +22,7 @@ from ..schema import CLEAR_FIT, CURRENT
 from ..selection import spaces_of
 from ..threads.excerpts import PASSAGE_CHARACTERS, shortened
 from ..threads.finding import UNPREPARED, Finder
+from ..threads.later_words import LaterWords
 from ..threads.newest import newest_turns
 from ..threads.turns import Turns
 from .branches import Branch
@@ -47,6 +49,9 @@ _LEADING: Final = 5
 """The matches that go before the threads, in up to half of the words."""
 _THREADS_SHARE: Final = 0.25
 """Without threads, one decision in 13 is lost. With twice this share, BEAM's evidence falls by two points."""
+_LATER_WORDS: Final = 50
+"""The most words of later turns. With 100, BEAM's evidence falls by almost two points."""
+_GUESS: Final = "perhaps related"
 _SECTION_WORDS: Final = 12
 """Words that a section's first line has beyond those of a line with its path."""
 
@@ -113,13 +118,23 @@ class _Filling:
         record, words_max = self._record, self._words_max
         self._add_best(matches)
         self._add(pins, words_max)
-        self._add(matches[:_LEADING], (record.size + words_max) // 2)
-        if matches:
-            threads = self._finder.matching(self._task, UNPREPARED).clear
-            until = min(words_max, record.size + _THREADS_SHARE * words_max)
-            for part in in_turns(thread.parts() for thread in threads):
-                record.add(part, until)
+        if not matches:
+            return
+        leading = [line.memory.id for line in matches[:_LEADING]]
+        later = self._finder.later_words(self._task, leading)
+        unreserved = words_max - min(_LATER_WORDS, record.size_with(self._later_lines(later, leading)) - record.size)
+        self._add(matches[:_LEADING], min(unreserved, (record.size + words_max) // 2))
+        threads = self._finder.matching(self._task, UNPREPARED).clear
+        until = min(unreserved, record.size + _THREADS_SHARE * words_max)
+        for part in in_turns(thread.parts() for thread in threads):
+            record.add(part, until)
+        until = min(words_max, record.size + _LATER_WORDS)
+        for line in self._later_lines(later, [memory.id for memory in record.memories]):
+            record.add([line], until)
         self._add(matches, words_max)
+
+    def _later_lines(self, later: LaterWords, quoted: Sequence[str]) -> list[Line]:
+        return [self._finder.line_of(one, _GUESS) for one in later.chosen(lambda hit: hit.passage.id in quoted)]
 
     def with_sections(self, sections: Sections, matches: Sequence[Line], pins: Sequence[Line]) -> None:
         """Like ``with_lines``, but give the items of notes in sections. Other matches yield room only to the best."""

@@ -18,11 +18,13 @@ from ..recall.baseline import Searched
 from ..recall.fit import Nearness
 from ..recall.meaning import Meaning
 from ..schema import CLEAR_FIT
-from ..search.hits import Found
-from ..search.lines import Line
+from ..search.hits import Found, shown
+from ..search.lines import Line, Place
+from ..text.secrets import safe_to_quote
+from .later_words import QUOTED_MAX, Later, LaterWords
 from .matching import TERMS_MAX, Match, Units, is_informative
-from .quoting import ENDING_CHARACTERS, Quoter, Thread
-from .reading import PAUSE_NS, Reader, messages_of
+from .quoting import Quoter, Thread, branch_marks
+from .reading import Reader, messages_of
 from .turns import DAY_NS, Turns
 
 CLEAR_LEAD: Final = 2.5
@@ -45,8 +47,6 @@ TOPIC_SHARE_MIN: Final = 0.4
 """The share of a text that the topic of a weak match needs, unless it stands out. The model sees only that topic."""
 RECENT_PLACES, RECENT_SCORE = 3, 0.65
 """A fair match from the last day is among this many best turns, and has this score."""
-RETURN_LEAD, RETURN_SCORE = 1.5, 0.25
-"""The lead and the score with which a later turn matches the words of an earlier one, if it returns to that."""
 
 
 class Thresholds(NamedTuple):
@@ -134,25 +134,21 @@ class Finder:
             work = best.compress(turns.corpus.messages_in(turns.replies.take(best)).are_in(Kind.CODING))
             yield from self.threads(self._without_chores(work.tolist()), match.weights, taken)
 
-    def turns_of(self, memory_ids: Iterable[str]) -> list[int]:
-        """Return the distinct turns that have some memories, in the order of these."""
-        return [number for number in dict.fromkeys(map(self._reader.number_of, memory_ids)) if number is not None]
+    def later_words(self, text: str, memory_ids: Iterable[str]) -> LaterWords:
+        """Find the later words on some memories that are quoted for a text, the best first."""
+        turns = self.turns
+        slots = map(self._reader.slot_of, islice(memory_ids, QUOTED_MAX))
+        return LaterWords(turns.call, turns.corpus, turns.filters, self._projects, text, slots)
 
-    def returning_to(self, number: int) -> list[Line]:
-        """Return the user's words in a later sitting that seem to take up a turn's subject, as one line or none.
-
-        A change of mind shares more words with what it changes than with a prompt that needs to know of it.
-        """
-        reader, turns = self._reader, self.turns
-        pause_days = np.where(turns.sessions == turns.sessions[number], PAUSE_NS / DAY_NS, 0.0)
-        is_later, turn = turns.days > turns.days[number] + pause_days, reader.turn(number)
-        if not is_later.any() or turn.is_routine or not (words := turn.words.replace(PASTED, "").strip()):
-            return []
-        match = self._matcher.match(f"{words}\n{turn.reply.content if turn.reply else ''}"[:ENDING_CHARACTERS])
-        best = match.scores.max(where=is_later, initial=0.0)
-        is_later &= match.scores >= max(RETURN_LEAD * match.baseline, RETURN_SCORE, NEAR_BEST * best)
-        newest, quoter = best_first(turns.days, is_later), Quoter(reader, match.weights)
-        return next(filter(None, (Thread([reader.turn(later)], later, quoter).statement() for later in newest)), [])
+    def line_of(self, later: Later, *marks: str) -> Line:
+        """Return the line of some later words, with their branch."""
+        (prompt,), number = shown(self.turns.call, 1.0, [later.hit]), self.turns.of_slot(later.hit.slot)
+        if number is None:  # its session has no reply yet
+            place = Place(prompt.at, later.hit.slot, None, "user")
+            return Line(prompt, safe_to_quote(later.words), marks, is_match=False, place=place)
+        turn = self._reader.turn(number)
+        line = Quoter(self._reader, {}).line(turn, prompt, later.words, prompt.id)
+        return replace(line, opened_by=None, marks=(*branch_marks(prompt, turn.branch), *marks, *line.marks))
 
     def saying(self, text: str, test: Callable[[str], bool]) -> Iterator[Thread]:
         """Yield the threads of the best turns for a text in which what was said passes a test."""

@@ -74,7 +74,7 @@ class Matcher:
 
     def terms(self, text: str) -> list[str]:
         """Return a text's distinct terms in order, without filler."""
-        return _terms(text, self._analyzer)
+        return terms_in(text, self._analyzer)
 
     def topic(self, text: str) -> list[str]:
         """Return those of its terms that are informative."""
@@ -135,7 +135,8 @@ class Matcher:
 
 
 @memoized
-def _terms(text: str, analyzer: Analyzer) -> list[str]:
+def terms_in(text: str, analyzer: Analyzer) -> list[str]:
+    """Return a text's distinct terms in order, without filler."""
     terms: list[str] = []
     for _, own, variants in analyzer.searched(tokens(text)):
         terms += own
@@ -146,7 +147,7 @@ def _terms(text: str, analyzer: Analyzer) -> list[str]:
 
 @memoized
 def _topic(text: str, analyzer: Analyzer) -> list[str]:
-    return list(filter(is_informative, _terms(text, analyzer)))
+    return list(filter(is_informative, terms_in(text, analyzer)))
 
 
 def is_informative(term: str) -> bool:

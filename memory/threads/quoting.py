@@ -153,14 +153,6 @@ class Thread:
             lines += [*self._words(ending, PASSAGE_CHARACTERS), *self._reply(ending, PASSAGE_CHARACTERS)]
         return self._marked(lines)
 
-    def statement(self) -> list[Line]:
-        """Return one line with the user's words in the turn that matched, if they tell something by themselves."""
-        turn = self._matched
-        if not (turn.prompt and self._is_quoted(turn) and self._states(turn)):
-            return []
-        text = around(turn.words, PASSAGE_CHARACTERS, self._quoter.weight)
-        return self._marked([self._line(turn, turn.prompt, text)])
-
     def topic_share(self) -> float:
         """Return the share of the searched text's weight that the line of ``topic`` has."""
         return sum(self._quoter.share(line.text) for line in self.topic())
@@ -168,7 +160,8 @@ class Thread:
     def topic(self) -> list[Line]:
         """Return one line with what the thread was about, and the files that it changed; none if no prompt tells."""
         weight = self._quoter.weight
-        turns = [turn for turn in self._turns if turn.number <= self._matched.number and not turn.is_routine]
+        work = [turn for turn in self._turns if turn.number <= self._matched.number and not turn.is_chore]
+        turns = [turn for turn in work if not turn.is_routine] or [turn for turn in work if turn.is_order]
         titles = [(turn.prompt, title(turn.prompt.content)) for turn in turns if turn.prompt and turn.words != PASTED]
         if not titles:
             return []
@@ -219,8 +212,8 @@ class Thread:
         if not lines:
             return lines
         shown = next((line for line in lines if line.opened_by in (None, line.memory.id)), lines[0])
-        branch = next((turn.branch for turn in reversed(self._turns) if turn.branch), "HEAD")
-        marks = (f"branch={branch}",) if shown.memory.project is not None and branch != "HEAD" else ()
+        branch = next((turn.branch for turn in reversed(self._turns) if turn.branch), None)
+        marks = branch_marks(shown.memory, branch)
         named = replace(shown, opened_by=None, marks=marks + shown.marks)
         return [named if line is shown else replace(line, opened_by=shown.memory.id) for line in lines]
 
@@ -255,7 +248,7 @@ class Thread:
         """Return whether a turn is more than a routine order and its acknowledgement."""
         before = self._before(turn)
         is_first_reply = (before.reply is None if before else turn.prompt is None) and turn.reply is not None
-        return self._is_quoted(turn) or is_first_reply or (bool(turn.changed) and not turn.is_order)
+        return self._is_quoted(turn) or is_first_reply or bool(turn.changed)
 
     def _is_quoted(self, turn: Turn) -> bool:
         """Return whether the user's words are worth quoting for their own sake."""
@@ -275,6 +268,11 @@ class Thread:
     def _changed(self) -> tuple[str, ...]:
         """Name the files that the thread changed, the latest first."""
         return changed_marks(path for turn in reversed(self._turns) for path in turn.changed)
+
+
+def branch_marks(message: Found, branch: str | None) -> tuple[str, ...]:
+    """Return the mark that names the branch of a message in a project; none if the branch has no name."""
+    return (f"branch={branch}",) if message.project is not None and branch not in (None, "HEAD") else ()
 
 
 def changed_marks(paths: Iterable[str]) -> tuple[str, ...]:

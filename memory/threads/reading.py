@@ -86,8 +86,8 @@ class Turn(Struct, eq=False):
 
     @property
     def is_chore(self) -> bool:
-        """Whether its reply only acknowledges a routine prompt, as "Committed" does."""
-        return self.is_order or (self.is_routine and not self.changed)
+        """Whether its reply only acknowledges a routine prompt, as "Committed" does, and it changed no file."""
+        return self.is_routine and not self.changed
 
 
 class Reader:
@@ -127,13 +127,13 @@ class Reader:
 
     def number_of(self, memory_id: str) -> int | None:
         """Return the turn that has a memory."""
-        slot = self.slot_of(memory_id)
+        slot = self.slot_of(memory_id) if self.turns.count else -1
         return self.turns.of_slot(slot) if slot >= 0 else None
 
     def slot_of(self, memory_id: str) -> int:
-        """Return the slot of a memory; -1 if there is none, or no turn that it could be in."""
+        """Return the slot of a memory; -1 if there is none."""
         if memory_id not in self._slots:
-            found: list[Any] = self.turns.call.rows(_NODE, id=memory_id) if self.turns.count else []
+            found: list[Any] = self.turns.call.rows(_NODE, id=memory_id)
             self._slots[memory_id] = self._view.slot_of_id(Element.NODE, found[0][0]) if found else -1
         return self._slots[memory_id]
 

@@ -26,7 +26,7 @@ class Turns:
     """The turns whose messages pass some filters, by session and in order. Each array has an entry per turn."""
 
     def __init__(self, call: Call, corpus: Corpus, filters: Sequence[Filter] = ()) -> None:
-        self.call, self.corpus = call, corpus
+        self.call, self.corpus, self.filters = call, corpus, filters
         rows = corpus.rows_in(corpus.groups(lambda speaker, role: speaker is not None or role is not None))
         rows = passing(rows.compress(corpus.version.columns["part"].take(rows) == 0), list(filters))
         rows = rows.compress(~have_lapsed(corpus, call, rows))
@@ -50,7 +50,7 @@ class Turns:
         self.replies[turn_of_message[is_reply]] = slots[is_reply]
         self.days = np.zeros(self.count)
         """The time of the last message, in days since 1970."""
-        np.maximum.at(self.days, turn_of_message, _days(corpus.view, slots))
+        np.maximum.at(self.days, turn_of_message, days_of(corpus.view, slots))
 
         self.of_row = np.full(corpus.version.count, -1)
         """The turn of each passage in the index, or -1."""
@@ -75,7 +75,7 @@ class Turns:
         return range(int(self.sessions.searchsorted(session)), int(self.sessions.searchsorted(session, "right")))
 
 
-def _days(view: GraphView, slots: IntArray) -> FloatArray:
+def days_of(view: GraphView, slots: IntArray) -> FloatArray:
     """Return when each message was said, in days since 1970; 0 if it has no time."""
     times = view.property(Element.NODE, slots, "at")
     if isinstance(times, TemporalColumn) and times.kind is TemporalKind.DATETIME and times.mask is None:

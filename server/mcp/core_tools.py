@@ -11,6 +11,7 @@ from typing import Any, Final
 from memoradb.memory.memory import OPERATIONS
 from memoradb.memory.model.headings import own_text
 from memoradb.memory.recall.why import LISTED
+from memoradb.memory.schema import PERHAPS_LATER
 from memoradb.memory.search.opening import EARLIER, LATER
 
 from .catalogue import LEARN, Tool
@@ -174,7 +175,7 @@ def brief(found: dict[str, Any], projects: Collection[str], with_why: bool = Fal
         if any(item["id"] == found["id"] for item in section["items"]) or _introduces(found, section):
             short = {name: value for name, value in short.items() if name not in _IN_SECTION}
         short |= _brief_section(section)
-    with_why = with_why or found.get("why") in (EARLIER, LATER)
+    with_why = with_why or found.get("why") in (EARLIER, LATER, PERHAPS_LATER)
     return short | ({"why": found["why"]} if with_why else {})
 
 

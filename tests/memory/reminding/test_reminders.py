@@ -130,3 +130,25 @@ def test_no_budget_keeps_a_diagnosis_and_drops_its_retraction(db, monkeypatch):
         texts.append(reminder(db, REPORT).text)
     assert "the cache" in texts[-1] and any("is pinned" in text and "the cache" not in text for text in texts)
     assert all("mistaken" in text and "is pinned" in text for text in texts if "the cache" in text)
+
+
+@pytest.mark.parametrize("order", ["Fix the failing tests", "/repair", "go on"])
+def test_a_routine_order_that_changed_files_is_where_work_stopped(db, order):
+    for days_ago in (30, 20):
+        captured(db, [order, "Nothing failed."], days_ago)
+    captured(db, ["Let coupons expire.", "The expiry test still fails."], branch="coupons")
+    captured(db, [order, "All tests pass."], days_ago=2, branch="coupons")
+    db.execute("MATCH (m:Memory {content: 'All tests pass.'}) SET m.changed = ['clock.py']")
+    assert "All tests pass" in db.memory.briefing(current_project="/shop", branch="coupons").text
+    assert "All tests pass" in reminder(db, "Where did we leave off?", branch="coupons").text
+
+
+@pytest.mark.parametrize("in_one_text", [True, False])
+def test_a_reminder_repeats_no_sentence_of_the_briefing(db, in_one_text):
+    order = "Add gift wrapping to the checkout page."
+    sentences = [f"The gift wrapping on the checkout page has a {name}." for name in NAMES]
+    captured(db, [order, " ".join(sentences)], branch="gifts")
+    here = {"current_project": "/shop", "branch": "gifts", "session": "mine"}
+    told = "" if in_one_text else db.memory.briefing(**here).text
+    told += reminder(db, "Add tests for gift wrapping on the checkout page.", brief=in_one_text, **here).text
+    assert max(told.count(sentence) for sentence in (order, *sentences)) == 1

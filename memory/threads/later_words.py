@@ -1,0 +1,285 @@
+"""Find what the user said later on the subject of a quoted turn, for the hook, ``context`` and a model's recall.
+
+"I left Bramble" has no word of "Where do I work?", but it resembles "I work at Bramble". Nothing here decides whether
+a later turn is a change: the model that reads the dated lines does. Only the text index and stored vectors are read.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable, Sequence
+from functools import cached_property
+from itertools import chain
+from typing import Final, NamedTuple
+
+import numpy as np
+from msgspec.structs import replace
+
+from memoradb.core.arrays import distinct
+from memoradb.core.columns import BoolArray, FloatArray, IntArray
+from memoradb.storage.view import Element
+
+from ..cache import Cache
+from ..call import Call
+from ..conflicts.outlines import glance_at
+from ..model.access import Audience
+from ..model.conversation import Author, Kind, Part
+from ..model.typed import PASTED, typed, without_context
+from ..recall.corpus import Corpus, Passage
+from ..recall.everyday import COMMON_TERMS
+from ..recall.filters import Filter, have_lapsed, passing
+from ..recall.meaning import meaning_of
+from ..recall.messages import Messages
+from ..recall.top import Hit
+from ..schema import PERHAPS_LATER
+from ..text.memo import memoized
+from .excerpts import around
+from .matching import COMMON_WEIGHT, PROMPT_PASSAGES, is_informative, terms_in
+from .reading import PAUSE_NS
+from .turns import DAY_NS, days_of
+
+LINES: Final = (2, 1)
+"""The most later turns for the best quoted turn, and for all others together."""
+TURNS_MAX, QUOTED_MAX = 4, 8
+"""The most quoted turns that are compared, and the best memories among which they are sought."""
+LEADING_HITS: Final = 3
+"""The results of a recall that go before any later words."""
+WORDS_CHARACTERS, COMPARED_CHARACTERS = 160, 600
+"""How much of the user's later words is quoted, and how much of each quoted message is compared."""
+CANDIDATES_MAX, READ_MAX = 24, 10
+"""The most terms and nearest passages of a quoted turn, and the nearest prompts whose text is read."""
+LENGTH_ADDED: Final = 5.0
+"""Imaginary further terms of each passage, so that one shared word does not make a tiny text the nearest."""
+SITTING_WEIGHT: Final = 0.1
+"""A turn of the same sitting resembles the quoted one anyway, so it mostly gets a line that no other takes."""
+
+# These were chosen on the tuning cases of the table ``changes``.
+REPLY_WEIGHT: Final = 0.6
+"""What a reply counts beside its prompt."""
+ASKED_WEIGHT: Final = 0.5
+"""What a term counts if the question has it too."""
+MEANING_WEIGHT: Final = 0.5
+"""What closeness in meaning counts beside the cosine of the terms."""
+NEWS_WEIGHT: Final = 2.0
+"""The factor for a prompt that is worded as a change or an event."""
+LIKENESS_MIN: Final = 0.05
+"""The least likeness of a later turn. With 0.02, the hook's text grows by a tenth and has no further change."""
+
+
+class Later(NamedTuple):
+    """A later prompt."""
+
+    hit: Hit
+    words: str
+    """The part of what the user typed that is nearest to the quoted turn."""
+    is_news: bool
+    """Whether it is worded as a change or an event."""
+
+
+class LaterWords:
+    """The later turns for some quoted memories, which are given by their slots, the best first.
+
+    A later turn passes the ``filters``, and has the speaker and the space of the quoted one. It is in the same project
+    or in none. If the quoted turn is in none, it may also be in the reader's ``projects``.
+    """
+
+    def __init__(
+        self,
+        call: Call,
+        corpus: Corpus,
+        filters: Sequence[Filter],
+        projects: Collection[str],
+        question: str,
+        quoted: Iterable[int],
+    ) -> None:
+        self._call, self._corpus, self._projects, self._question = call, corpus, projects, question
+        self._filters = [*filters, self._are_current]
+        self._weights: dict[str, float] = {}
+        self._nearest: list[list[Later]] = []
+        slots = np.fromiter(quoted, np.int64)
+        if not len(slots) or (prompts := prompts_of(corpus, slots)).max() < 0:
+            return
+        rows = self._first_rows(prompts)
+        rows = rows.take(np.argsort([prompts.tolist().index(slot) for slot in corpus.version.slots.take(rows)]))
+        self._nearest = self._nearest_to(rows[:TURNS_MAX]) if len(rows) else []
+
+    def chosen(self, is_quoted: Callable[[Hit], bool]) -> list[Later]:
+        """Return the nearest turns that the reader does not get otherwise. No two have the same words."""
+        chosen: list[Later] = []
+        for nearest, count in zip(self._nearest, LINES, strict=False):
+            count_max = len(chosen) + count
+            for later in nearest:
+                if len(chosen) < count_max and not is_quoted(later.hit) and all(later.words != c.words for c in chosen):
+                    chosen.append(later)
+        return [later._replace(words=around(later.words, WORDS_CHARACTERS, self._weight)) for later in chosen]
+
+    def _nearest_to(self, rows: IntArray) -> list[list[Later]]:
+        """Rank the later turns for the first of some prompts, and for the others. Matrices have a row per prompt."""
+        corpus = self._corpus
+        is_later = np.array([self._later_than(row) for row in rows.tolist()])
+        if not is_later.any():
+            return []
+        quoted = corpus.messages(rows)
+        scores = self._scores(quoted, is_later)
+        found = np.concatenate([_best(own) for own in scores])
+        if not len(found):
+            return []
+        heads = self._first_rows(prompts_of(corpus, corpus.version.slots.take(found)))
+        later = corpus.messages(heads)
+        replies = later.replies()
+        likeness = self._of_messages(scores, later.slots) + REPLY_WEIGHT * self._of_messages(scores, replies)
+        in_sitting = self._days.take(heads) < self._days.take(rows)[:, None] + PAUSE_NS / DAY_NS
+        in_sitting &= later.sessions == quoted.sessions[:, None]
+        likeness *= is_later[:, heads] & later.are_by(Author.USER) & (likeness >= LIKENESS_MIN)
+        # A coding session's own sitting is quoted as a thread, and an order without a reply was not carried out.
+        likeness *= ~(later.are_in(Kind.CODING) & (in_sitting | (replies < 0)))
+        likeness[in_sitting] *= SITTING_WEIGHT
+        said = {self._question, *map(self._typed, quoted.slots.tolist())}
+        return [self._ranked(later, own, said) for own in (likeness[0], likeness[1:].max(axis=0, initial=0.0))]
+
+    def _ranked(self, prompts: Messages, likeness: FloatArray, said: set[str]) -> list[Later]:
+        """Read the nearest prompts, except for thanks and for repetitions of what was ``said``."""
+        ranked: list[tuple[float, Later]] = []
+        for place in _best(likeness)[:READ_MAX].tolist():
+            slot = prompts.slots.item(place)
+            words = self._typed(slot)
+            own = words.replace(PASTED, "")
+            if words not in said and any(is_informative(term) or term.isdigit() for term in self._terms(own)):
+                passage = Passage(self._text(slot, "id"), self._text(slot, "content"), [])
+                is_news = glance_at(own[:WORDS_CHARACTERS], "").is_news
+                later = Later(Hit(slot, prompts.sessions.item(place), passage), words, is_news)
+                ranked.append((likeness.item(place) * (NEWS_WEIGHT if is_news else 1.0), later))
+        return [later for _, later in sorted(ranked, key=lambda pair: -pair[0])]
+
+    def _scores(self, prompts: Messages, is_later: BoolArray) -> FloatArray:
+        """Score the later passages that pass the filters for the turn of each prompt, by words and by meaning."""
+        corpus, replies = self._corpus, prompts.replies()
+        quotable = corpus.version.slots.take(self._first_rows(replies)).tolist()
+        pairs = zip(prompts.slots.tolist(), replies.tolist(), strict=True)
+        turns = [[prompt, reply] if reply in quotable else [prompt] for prompt, reply in pairs]
+        scores = self._by_words([self._emphasis(*turn) for turn in turns]) * is_later
+        # Only for the best turn: a second search by meaning found no further change.
+        meaning = meaning_of(self._call, corpus, np.array(turns[0]))
+        wanted, passes = scores.any(axis=0), np.zeros(corpus.version.count, np.bool_)
+        passes[passing(corpus.index.rows(wanted | is_later[0] if meaning else wanted), self._filters)] = True
+        if meaning and (among := is_later[0] & passes).any():
+            rows = meaning.nearest(CANDIDATES_MAX, [among.take])
+            scores[0, rows] += MEANING_WEIGHT * np.fmax(0.0, meaning.closeness(meaning.scores(rows)))
+        return scores * passes
+
+    def _later_than(self, row: int) -> BoolArray:
+        """Return a mask of the passages that the speaker of a prompt or an assistant said later, in its place."""
+        corpus, days = self._corpus, self._days
+        slots = corpus.version.slots
+        own, values = corpus.group_of(np.array([row])).item(), corpus.version.groups.values
+        groups = corpus.groups(lambda speaker, _: speaker == corpus.voices[own][0])
+        if corpus.assistants is not None:
+            groups = groups | corpus.assistants
+        in_space = [group for group in corpus.voices if (values[group][0] or "") == (values[own][0] or "")]
+        is_later = (days > days[row]) | ((days == days[row]) & (slots > slots[row]))
+        rows = is_later.nonzero()[0]
+        is_placed = (groups & corpus.index.group_mask(in_space)).take(corpus.group_of(rows))
+        if corpus.has_projects:
+            project = self._text(slots.item(row), "project")
+            is_placed &= corpus.hold_in(rows, [project] if project else self._projects)
+        is_later[rows] = is_placed
+        return is_later
+
+    def _emphasis(self, prompt: int, reply: int | None = None) -> dict[str, float]:
+        """Weigh the terms of a turn. A change tends to name the old value, which the question lacks."""
+        words = self._typed(prompt).replace(PASTED, "")
+        emphasis = dict.fromkeys(self._terms(words), 1.0)
+        for term in () if reply is None else self._terms(self._text(reply, "content")):
+            emphasis[term] = emphasis.get(term, 0.0) + REPLY_WEIGHT
+        asked = self._terms(self._question)
+        return emphasis | {term: emphasis[term] * ASKED_WEIGHT for term in asked if term in emphasis}
+
+    def _by_words(self, turns: list[dict[str, float]]) -> FloatArray:
+        """Estimate the cosine of each passage with each turn's terms. Unlike BM25, it does not favour long texts."""
+        corpus, index, version = self._corpus, self._corpus.index, self._corpus.version
+        scores, terms = np.zeros((len(turns), version.count)), list(dict.fromkeys(chain(*turns)))
+        if not terms:
+            return scores
+        rarities = corpus.rarity(np.maximum(2, index.documents(terms))) / corpus.rarity(2)
+        rarities *= [COMMON_WEIGHT if term in COMMON_TERMS else 1.0 for term in terms]
+        self._weights = dict(zip(terms, rarities.tolist(), strict=True))
+        tokens = index.tokens(terms)
+        for own, turn in zip(scores, turns, strict=True):
+            weights = rarities * [turn.get(term, 0.0) for term in terms]
+            if len(best := _best(weights)):
+                numbers, rows = index.containing(index.bounds(tokens.take(best)))
+                products = (weights * rarities / np.linalg.norm(weights)).take(best).take(numbers)
+                products /= np.sqrt(version.lengths[0].take(rows) + LENGTH_ADDED)
+                own += np.bincount(rows, products * (version.columns["part"].take(rows) < PROMPT_PASSAGES), len(own))
+        return scores
+
+    def _of_messages(self, scores: FloatArray, slots: IntArray) -> FloatArray:
+        """Return the scores of each message's best passage; 0 for the slot -1."""
+        best, present = np.zeros((len(slots), len(scores))), (slots >= 0).nonzero()[0]
+        places, rows = self._corpus.rows_of(slots.take(present))
+        np.maximum.at(best, present.take(places), scores[:, rows].T)
+        return best.T
+
+    def _weight(self, text: str) -> float:
+        return sum(self._weights.get(term, 0.0) for term in self._terms(text))
+
+    def _first_rows(self, slots: IntArray) -> IntArray:
+        """Return the first passages of those of some messages that may be quoted."""
+        _, rows = self._corpus.rows_of(distinct(slots.compress(slots >= 0)))
+        return passing(rows.compress(self._corpus.version.columns["part"].take(rows) == 0), self._filters)
+
+    def _are_current(self, rows: IntArray) -> BoolArray:
+        return self._corpus.admits(Audience.SEARCH, rows) & ~have_lapsed(self._corpus, self._call, rows)
+
+    @cached_property
+    def _days(self) -> FloatArray:
+        """When each passage of the index was said."""
+        corpus = self._corpus
+        cache = corpus.caches.setdefault("days said", Cache(("at",)))
+        return cache.get(corpus.view, corpus.version.slots, lambda slots: days_of(corpus.view, slots))
+
+    def _text(self, slot: int, key: str) -> str:
+        value = self._corpus.view.item(Element.NODE, slot, key)
+        return value if isinstance(value, str) else ""
+
+    def _typed(self, slot: int) -> str:
+        return _typed(self._text(slot, "content"))
+
+    def _terms(self, text: str) -> list[str]:
+        return terms_in(text[:COMPARED_CHARACTERS], self._corpus.reader.settings.analyze)
+
+
+def _best(scores: FloatArray) -> IntArray:
+    """Return the places of the greatest positive scores. Of equal ones, the last comes first."""
+    places = (scores > 0).nonzero()[0][::-1]
+    if len(places) > CANDIDATES_MAX:
+        positive = scores.take(places)
+        places = places.compress(positive >= np.partition(positive, -CANDIDATES_MAX)[-CANDIDATES_MAX])
+    return places.take(np.argsort(-scores.take(places), kind="stable")[:CANDIDATES_MAX])
+
+
+@memoized
+def _typed(prompt: str) -> str:
+    return typed(without_context(prompt))
+
+
+def with_later_words(
+    call: Call, corpus: Corpus, filters: Sequence[Filter], projects: Collection[str], question: str, hits: list[Hit]
+) -> list[Hit]:
+    """Insert the later words on the leading hits of a recall after these. The place is the same for every page."""
+    slots = np.array([hit.slot for hit in hits], np.int64)
+    prompts, leading = prompts_of(corpus, slots).tolist(), hits[:LEADING_HITS]
+    words = LaterWords(call, corpus, filters, projects, question, prompts[:LEADING_HITS])
+    added: dict[int, Hit] = {}
+    for hit, _, _ in words.chosen(lambda hit: hit.slot in prompts[:LEADING_HITS]):
+        passage = corpus.passage(corpus.rows_of(np.array([hit.slot]))[1].item(0)) or hit.passage
+        guess = replace(hit, passage=passage, why=PERHAPS_LATER)
+        ranked = hits[prompts.index(hit.slot)] if hit.slot in prompts else guess
+        added[ranked.slot] = replace(ranked, score=leading[-1].score)
+    return [*leading, *added.values(), *(hit for hit in hits[LEADING_HITS:] if hit.slot not in added)]
+
+
+def prompts_of(corpus: Corpus, slots: IntArray) -> IntArray:
+    """Return the prompt of each memory's turn, or -1 if it is in no conversation with an assistant."""
+    messages = corpus.messages_in(slots)
+    prompts = np.where(messages.are(Part.PROMPT), slots, messages.prompts())
+    return np.where(messages.are_in(Kind.GROUP), -1, prompts)
