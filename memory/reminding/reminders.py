@@ -133,6 +133,8 @@ def add_reminders(
         of_texts = (current_commits(call, corpus, workspace, stored.commit_rows, text, thresholds) for text in searched)
         for reason, lines in zip((_COMMIT, _COMMIT_PERHAPS), next(filter(any, of_texts), ([], [])), strict=True):
             offer.add_each(reason, ([masked(line)] for line in lines), COMMITS_MAX, TEXT_BYTES_MAX)
+    if stored.topic_dates and not (clear or is_clear or is_plan):
+        offer.add_each(_THREAD_OF_DAY, earlier.within(stored.topic_dates), LINES_MAX, TEXT_BYTES_MAX)
     if stored.dates:
         of_dates = earlier.within(stored.dates)
         offer.add_each(_THREAD_OF_DAY, of_dates, LINES_MAX, TEXT_BYTES_MAX)

@@ -49,6 +49,8 @@ class Stored:
         """The fit from which a memory is worth offering, given what ``fitting`` could compare."""
         self.dates: list[Days] = []
         """The dates of a prompt that ``fitting`` found to ask about nothing else."""
+        self.topic_dates: list[Days] = []
+        """Those of a question that has further words, which may name no topic."""
 
     def fitting(self, prompt: str, k: int) -> list[tuple[Found, float]]:
         """Return up to ``k`` memories in the order of their rank, each with its fit."""
@@ -59,8 +61,9 @@ class Stored:
         offered = self._offered
         ranking = Ranking(self._call, self._corpus, prompt, narrow=_topic, projects=self._projects, searched=offered)
         filters: list[Filter] = [offered.mask.take] if offered else []
+        is_asked = self._note_dates(ranking.asked)
         if ranking.asked.is_about_date:
-            hits = ranking.best(k, filters).hits if self._note_dates(ranking.asked) else []
+            hits = ranking.best(k, filters).hits if is_asked else []
             dated = [hit for hit in hits if hit.parts.get("date", 0) >= WITHIN * WEIGHTS["date"]]
             if dated and max(self.dates)[1] >= local(self._call.now, self._call.zone).days:
                 # For a day to come, the later word matters even if it names another day or none.
@@ -92,6 +95,8 @@ class Stored:
         """Set ``dates`` for "What did we do today?", but not for "Can you do it today?". Return whether it did."""
         if is_asked := asked.is_about_date and _WHAT.search(asked.text) is not None:
             self.dates = asked.dates
+        elif _WHAT.match(asked.text):
+            self.topic_dates = asked.dates
         return is_asked
 
 

@@ -47,6 +47,13 @@ def test_a_date_counts_alone_if_nothing_of_it_has_the_words(db):
     assert not found(db, "What did we finish three days ago?")
 
 
+def test_the_hook_gives_the_work_of_a_day_if_nothing_matches_a_question(db):
+    remind = "CALL memory.remind($prompt, {current_project: '/shop', branch: 'main'}) YIELD text"
+    for words in ("finish yesterday", "change yesterday", "do yesterday in this repo"):
+        assert FIXED in db.execute(remind, {"prompt": f"What did we {words}?"}).value()
+    assert not db.execute(remind, {"prompt": "The printer broke yesterday."}).value()
+
+
 def test_the_same_day_as_since_and_until_is_that_day(db):
     db.memory.store("Sowed the beans.", at="2025-03-04T23:30Z")
     db.memory.store("Watered the beans.", at="2025-03-05T00:00Z")
