@@ -44,7 +44,7 @@ from bench.small.run import MEASURES, cell_name
 from bench.small.table import STATEMENTS, TIMED_CONDITIONS
 from bench.tabular import run as tabular
 
-from . import busy, corrected, corrections, pages
+from . import busy, changes, corrected, corrections, pages
 from .contexts import coverage
 from .decisions import load_tasks, outcomes
 from .everyday import ENGLISH, load_users, percentages
@@ -285,6 +285,7 @@ def main() -> None:
         "others": others,
         "evidence": evidence,
         "decisions": decisions,
+        "changes": lambda: changes.table(clone("prefeval"), CachedModel(VECTORS, ENGLISH.model)),
         "corrections": corrections.table,
         "corrected": lambda: corrected.table(clone("entire"), options.stores),
         "contexts": contexts,
