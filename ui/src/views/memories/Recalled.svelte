@@ -34,7 +34,7 @@
   <ol aria-label="What an assistant would get">
     {#each given as { id, content, why, heading, section, stale }}
       <li class={{ on: id === route.id }}>
-        {#each section?.items ?? [{ id, content: ownText({ content, heading }), heading: undefined, stale }] as item, place}
+        {#each section?.items ?? [{ id, content: ownText( { content, heading } ), heading: undefined, stale }] as item, place}
           {#if !place || item.heading}<Caption id={item.id} />{/if}
           <p>
             <a href={address('memories', item.id, route.params)}>
