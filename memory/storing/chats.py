@@ -72,7 +72,8 @@ def add_messages(call: Call, messages: Sequence[Said], session: str, shared: Map
     pages = call.rows(_READ, id=log) if "MessageLog" in view.labels() else ()
     erased = Erased(call)
     stored = " ".join(str(page) for (page,) in pages).split() or list(erased.positions(source_of(log)))
-    _recognise_earlier(log, stored, passed, [message for message, _, _ in spoken])
+    earlier = {place: _digest_of(log, spoken[place][0]) for place in whole}
+    _recognise_earlier(log, stored, passed, [message for message, _, _ in spoken], earlier)
     if erased:
         forms = [[*stored_forms(redaction.storable(text))] for _, text, _ in spoken]
         for place, text in whole.items():
@@ -87,7 +88,6 @@ def add_messages(call: Call, messages: Sequence[Said], session: str, shared: Map
     if not places:
         return added
     keys = [key_at(number, passed[place]) for number, place in enumerate(places, len(stored))]
-    earlier = {place: _digest_of(log, spoken[place][0]) for place in whole}
     earlier_keys = [
         key_at(number, earlier[place]) for number, place in enumerate(places, len(stored)) if place in whole
     ]
@@ -145,13 +145,18 @@ def placeholder(number: int, text: str) -> str:
     return f"{number}:{len(text)}"
 
 
-def _recognise_earlier(log: str, stored: Sequence[str], passed: list[str], messages: Sequence[Said]) -> None:
-    """Give messages their stored digests: with the memory's own text up to 0.6.0, and without a time in 0.2.0."""
+def _recognise_earlier(
+    log: str, stored: Sequence[str], passed: list[str], messages: Sequence[Said], earlier: Mapping[int, str]
+) -> None:
+    """Give messages their stored digests: the ``earlier`` ones up to 0.6.0, and those without a time in 0.2.0."""
     known = set(stored)
-    for place, message in enumerate(checked(messages) if known else ()):
-        if passed[place] not in known:
-            digests = (_digest_of(log, form) for form in (message, message._replace(at=None)))
-            passed[place] = next(filter(known.__contains__, digests), passed[place])
+    for place, message in enumerate(checked(messages)):
+        if earlier.get(place) in known:
+            passed[place] = earlier[place]
+        elif message.at is not None and passed[place] not in known:
+            untimed = _digest_of(log, message._replace(at=None))
+            if untimed in known:
+                passed[place] = untimed
 
 
 def _recognise_erased(stored: Sequence[str], passed: list[str], texts: Sequence[Sequence[str]]) -> None:

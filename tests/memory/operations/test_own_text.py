@@ -68,3 +68,11 @@ def test_a_message_of_nothing_else_is_left_out(db, way, tmp_path):
 def test_a_history_is_known_when_it_comes_again_without_the_context(db):
     db.memory.add(history(f"{db.memory.context(QUESTION).text}\n{QUESTION}"))
     assert not db.memory.add(history(QUESTION)).ids
+
+
+def test_an_old_history_is_known_that_has_a_question_with_and_without_the_context(db, monkeypatch):
+    messages = history(QUESTION) + history(f"{db.memory.context(QUESTION).text}\n{QUESTION}")
+    with monkeypatch.context() as patch:
+        patch.setattr("memoradb.memory.storing.own_text.without_own_text", str)
+        db.memory.add(messages)
+    assert not db.memory.add(messages).ids
