@@ -184,7 +184,9 @@ def _add_later_words(finder: Finder, offer: Offer, prompt: str, briefed: set[str
     for later in words.chosen(lambda hit: offer.has_line_of(hit.passage.id)):
         # Among several mere topics, none is the best turn, so likeness alone would only add further weak matches.
         if has_quotes or len(matched) == 1 or later.is_news:
-            offer.add_new(_RETURN, [finder.line_of(later)], TEXT_BYTES_MAX)
+            line = finder.line_of(later)
+            if not offer.is_corrected(line.memory):  # these would double the needless corrections
+                offer.add_new(_RETURN, [line], TEXT_BYTES_MAX)
 
 
 def _bare_links(corpus: Corpus, prompt: str) -> set[str] | None:

@@ -14,6 +14,7 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from ..call import Call
+from ..conflicts.outlines import glance_at
 from ..graph.projects import present_name, present_names
 from ..recall.corpus import Corpus
 from ..recall.corrections import Corrector
@@ -29,7 +30,19 @@ from .branches import Branch
 from .budget import LINE_BYTES_MAX, cut_to_fit, in_turns, lines_of
 from .corrected import Footer
 from .hits import Context, Found, find, pinned
-from .lines import CLOSING, CONTEXT_OPENING, LIST_LEFT_OUT, PARTIAL, SHORT_HEADING, Excerpt, Form, Line, Notice, Record
+from .lines import (
+    CLOSING,
+    CONTEXT_OPENING,
+    CUT,
+    LIST_LEFT_OUT,
+    PARTIAL,
+    SHORT_HEADING,
+    Excerpt,
+    Form,
+    Line,
+    Notice,
+    Record,
+)
 from .lists import Lists
 from .sections import Budget, Sections
 
@@ -134,7 +147,10 @@ class _Filling:
         self._add(matches, words_max)
 
     def _later_lines(self, later: LaterWords, quoted: Sequence[str]) -> list[Line]:
-        return [self._finder.line_of(one, _GUESS) for one in later.chosen(lambda hit: hit.passage.id in quoted)]
+        """Return the lines of later words. Part of a long prompt displaces a match, so it must tell of a change."""
+        chosen = later.chosen(lambda hit: hit.passage.id in quoted)
+        kept = (one for one in chosen if CUT not in one.words or glance_at(one.words, "").is_change)
+        return [self._finder.line_of(one, _GUESS) for one in kept]
 
     def with_sections(self, sections: Sections, matches: Sequence[Line], pins: Sequence[Line]) -> None:
         """Like ``with_lines``, but give the items of notes in sections. Other matches yield room only to the best."""

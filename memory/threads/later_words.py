@@ -156,15 +156,16 @@ class LaterWords:
         quotable = corpus.version.slots.take(self._first_rows(replies)).tolist()
         pairs = zip(prompts.slots.tolist(), replies.tolist(), strict=True)
         turns = [[prompt, reply] if reply in quotable else [prompt] for prompt, reply in pairs]
-        scores = self._by_words([self._emphasis(*turn) for turn in turns]) * is_later
+        scores = self._by_words([self._emphasis(*turn) for turn in turns], is_later)
         # Only for the best turn: a second search by meaning found no further change.
         meaning = meaning_of(self._call, corpus, np.array(turns[0]))
-        wanted, passes = scores.any(axis=0), np.zeros(corpus.version.count, np.bool_)
+        wanted, passes = scores.max(axis=0) > 0, np.zeros(corpus.version.count, np.bool_)
         passes[passing(corpus.index.rows(wanted | is_later[0] if meaning else wanted), self._filters)] = True
         if meaning and (among := is_later[0] & passes).any():
             rows = meaning.nearest(CANDIDATES_MAX, [among.take])
             scores[0, rows] += MEANING_WEIGHT * np.fmax(0.0, meaning.closeness(meaning.scores(rows)))
-        return scores * passes
+        scores *= passes
+        return scores
 
     def _later_than(self, row: int) -> BoolArray:
         """Return a mask of the passages that the speaker of a prompt or an assistant said later, in its place."""
@@ -193,8 +194,8 @@ class LaterWords:
         asked = self._terms(self._question)
         return emphasis | {term: emphasis[term] * ASKED_WEIGHT for term in asked if term in emphasis}
 
-    def _by_words(self, turns: list[dict[str, float]]) -> FloatArray:
-        """Estimate the cosine of each passage with each turn's terms. Unlike BM25, it does not favour long texts."""
+    def _by_words(self, turns: list[dict[str, float]], is_later: BoolArray) -> FloatArray:
+        """Estimate the cosine of later passages with each turn's terms. Unlike BM25, it does not favour long texts."""
         corpus, index, version = self._corpus, self._corpus.index, self._corpus.version
         scores, terms = np.zeros((len(turns), version.count)), list(dict.fromkeys(chain(*turns)))
         if not terms:
@@ -203,10 +204,12 @@ class LaterWords:
         rarities *= [COMMON_WEIGHT if term in COMMON_TERMS else 1.0 for term in terms]
         self._weights = dict(zip(terms, rarities.tolist(), strict=True))
         tokens = index.tokens(terms)
-        for own, turn in zip(scores, turns, strict=True):
+        for own, turn, among in zip(scores, turns, is_later, strict=True):
             weights = rarities * [turn.get(term, 0.0) for term in terms]
             if len(best := _best(weights)):
                 numbers, rows = index.containing(index.bounds(tokens.take(best)))
+                kept = among.take(rows).nonzero()[0]
+                numbers, rows = numbers.take(kept), rows.take(kept)
                 products = (weights * rarities / np.linalg.norm(weights)).take(best).take(numbers)
                 products /= np.sqrt(version.lengths[0].take(rows) + LENGTH_ADDED)
                 own += np.bincount(rows, products * (version.columns["part"].take(rows) < PROMPT_PASSAGES), len(own))
