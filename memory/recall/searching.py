@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -16,7 +16,6 @@ from ..model.access import Audience
 from ..model.visibility import are_admitted
 from ..schema import CURRENT, KNOWN_FIT
 from ..selection import selected_project, spaces_of
-from ..threads.later_words import with_later_words
 from .corpus import Corpus
 from .corrections import Corrector
 from .days import DATE_ONLY_FIT, only_date, with_dated
@@ -45,6 +44,7 @@ def recall(
     *,
     as_turns: bool = False,
     only_current: bool = False,
+    extend: Callable[..., list[Hit]] | None = None,
 ) -> Recalled:
     """Return the ``k`` selected memories most relevant to a question, best first. Ties go to the newer memory.
 
@@ -53,6 +53,7 @@ def recall(
     and that a date and meaning are weighted by how much of the question the selected passages cover.
     Without a question, the order is that of ``listing``. With ``as_turns``, messages come with their ``turns``.
     A model gets none that is excluded, and ``only_current`` leaves out those that only state what was replaced.
+    ``extend`` adds to the ranked turns, as ``threads.later_words.with_later_words`` does.
     """
     statuses = {*(selection.get("statuses") or CURRENT)}
     searched = {*statuses, *CURRENT} if "ended" in statuses else statuses
@@ -119,8 +120,8 @@ def recall(
     hits = later_first(call, corpus, admitted(hits), k, question, [*narrowing, *quotable])
     if as_turns:
         hits = corrected_first(corrector, corpus, hits, [*narrowing, *quotable])[:k]
-        if call.is_by_model and not is_lookup:
-            hits = with_later_words(call, corpus, [*narrowing, *quotable], projects, question, hits)
+        if extend and not is_lookup:
+            hits = extend(call, corpus, [*narrowing, *quotable], projects, question, hits)
             hits = admitted(hits)[:k]
         hits = with_quotes(corpus, hits, ranking.terms, quotable)
     return Recalled(found.fit, ranking.explained(hits))

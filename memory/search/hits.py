@@ -128,9 +128,16 @@ def find(
     # Imported lazily: this loads NumPy, which code that only reads the declarations does not need.
     from ..recall.searching import recall
 
+    extend = None
+    if call.is_by_model:
+        from ..threads.later_words import with_later_words
+
+        extend = with_later_words
     check_period(selection)
     lap = call.context.profile and call.context.profile.stopwatch()
-    recalled = recall(call, question, skip + count, selection, lap, as_turns=as_turns, only_current=only_current)
+    recalled = recall(
+        call, question, skip + count, selection, lap, as_turns=as_turns, only_current=only_current, extend=extend
+    )
     found = shown(call, recalled.fit, recalled.hits[skip:]) if recalled.fit >= fit_min else []
     if lap:
         lap("ReadMemories", len(found))
