@@ -69,7 +69,12 @@ def recall(
     else:
         chosen = {**selection, "current_project": current_project, "current_session": current_session}
         chosen["other_words"] = other_words
-        found = find(call, question, limit, chosen, fit_min=min_fit, skip=skip, as_turns=True)
+        extend = None
+        if call.is_by_model:
+            from ..threads.later_words import with_later_words  # loads NumPy
+
+            extend = with_later_words
+        found = find(call, question, limit, chosen, fit_min=min_fit, skip=skip, as_turns=True, extend=extend)
         found = _given(call, found, question, selection, has_sections=question is not None)
     if branch:
         from ..search.branches import Branch  # loads NumPy

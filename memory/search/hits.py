@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import msgspec
@@ -123,16 +123,12 @@ def find(
     skip: int = 0,
     as_turns: bool = False,
     only_current: bool = False,
+    extend: Callable[..., list[Hit]] | None = None,
 ) -> list[Found]:
     """Return the selected memories most relevant to a question, best first; none if the fit is below ``fit_min``."""
     # Imported lazily: this loads NumPy, which code that only reads the declarations does not need.
     from ..recall.searching import recall
 
-    extend = None
-    if call.is_by_model:
-        from ..threads.later_words import with_later_words
-
-        extend = with_later_words
     check_period(selection)
     lap = call.context.profile and call.context.profile.stopwatch()
     recalled = recall(
