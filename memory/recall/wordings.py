@@ -60,16 +60,6 @@ class Wording(NamedTuple):
         sentences = list(map(read, _sentences(message)))
         return all(any(own <= said for said in sentences) for own in map(read, _sentences(self.text)))
 
-    def is_restated_by(self, text: str, rarity: Rarity) -> bool:
-        """Return whether a new memory tells it. One that exchanges words, as for another owner, is another fact."""
-        if self.claim is None:
-            return False
-        if self.is_quoted_in(text):
-            return True
-        own, said = self.claim.terms - COMMON_TERMS, terms_in(text) - COMMON_TERMS
-        is_exchange = bool(own - said and said - own)
-        return not is_exchange and self.claim.is_revealed_by(text, frozenset(), rarity, by_number=False)
-
 
 def wordings_of(content: str, former: Any) -> list[Wording]:
     """Return the wordings of a memory, given these two properties."""

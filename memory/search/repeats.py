@@ -137,10 +137,9 @@ def restated_hidden(call: Call, space: str, texts: Iterable[str]) -> dict[str, s
     hidden, found = hidden_texts(call, space), dict[str, str]()
     if hidden is None:
         return found
-    rarity = Rarity(Corpus(call, space, CURRENT, noted=False))
     for text in checked(list(texts)):
         for id, wording in hidden.candidates(text):
-            if wording.is_restated_by(text, rarity):
+            if wording.is_quoted_in(text):  # refusing less than all of it would let a model guess it piece by piece
                 found.setdefault(text, id)
     return found
 
