@@ -51,14 +51,29 @@ class Wording(NamedTuple):
         return self.claim.is_revealed_by(message, asked, rarity, by_number=by_number)
 
     def is_quoted_in(self, message: str) -> bool:
-        """Return whether a message has each of its sentences, perhaps with more words. It counts in any session."""
+        """Return whether a message has each of its sentences, or its main one, perhaps with more words.
+
+        That counts in any session.
+        """
         terms = terms_in(self.text)
-        if self.claim is None or terms <= COMMON_TERMS or not terms <= terms_in(message):
+        if self.claim is None or terms <= COMMON_TERMS:
+            return False
+        quoted = self._main_sentence() or self.text
+        if not terms_in(quoted) <= terms_in(message):
             return False
         # With one telling term, as in "The user has asthma", the other words are needed too.
         read = terms_in if len(terms - COMMON_TERMS) > 1 else _words_in
         sentences = list(map(read, _sentences(message)))
-        return all(any(own <= said for said in sentences) for own in map(read, _sentences(self.text)))
+        return all(any(own <= said for said in sentences) for own in map(read, _sentences(quoted)))
+
+    def _main_sentence(self) -> str | None:
+        """Return a statement that has most of the telling terms. The rest may be an aside, such as "I'm so tired"."""
+        total = len(terms_in(self.text) - COMMON_TERMS)
+        for sentence in _sentences(self.text):
+            count = len(terms_in(sentence) - COMMON_TERMS)
+            if count >= _STATEMENT_WORDS_MIN and 2 * count > total:
+                return sentence
+        return None
 
 
 def wordings_of(content: str, former: Any) -> list[Wording]:

@@ -38,6 +38,8 @@ def hidden(db, text):
         (FACT, SUMMARY, True, True),
         (FACT, "The cart is fixed now. " * 80 + SUMMARY, False, True),
         ("The user has asthma.", "Done. The user currently has asthma. Bye.", False, True),
+        (f"{FACT} I'm so tired.", SUMMARY, False, True),
+        (f"{FACT} I'm so tired.", "I'm so tired of this cart.", False, False),
         ("The user has asthma.", "The asthma page loads.", False, False),
         (
             "Der Nutzer wird wegen Borreliose behandelt.",
