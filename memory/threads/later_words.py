@@ -18,7 +18,6 @@ from memoradb.core.arrays import distinct
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.storage.view import Element
 
-from ..cache import Cache
 from ..call import Call
 from ..conflicts.outlines import glance_at
 from ..model.access import Audience
@@ -35,7 +34,7 @@ from ..text.memo import memoized
 from .excerpts import around
 from .matching import COMMON_WEIGHT, PROMPT_PASSAGES, is_informative, terms_in
 from .reading import PAUSE_NS
-from .turns import DAY_NS, days_of
+from .turns import DAY_NS, days_said
 
 LINES: Final = (2, 1)
 """The most later turns for the best quoted turn, and for all others together."""
@@ -94,6 +93,7 @@ class LaterWords:
         self._call, self._corpus, self._projects, self._question = call, corpus, projects, question
         self._filters = [*filters, self._are_current]
         self._weights: dict[str, float] = {}
+        self._places: dict[tuple[int, str], BoolArray] = {}
         self._nearest: list[list[Later]] = []
         slots = np.fromiter(quoted, np.int64)
         if not len(slots) or (prompts := prompts_of(corpus, slots)).max() < 0:
@@ -171,19 +171,23 @@ class LaterWords:
         """Return a mask of the passages that the speaker of a prompt or an assistant said later, in its place."""
         corpus, days = self._corpus, self._days
         slots = corpus.version.slots
-        own, values = corpus.group_of(np.array([row])).item(), corpus.version.groups.values
+        place = corpus.group_of(np.array([row])).item(), self._text(slots.item(row), "project")
+        if place not in self._places:  # the quoted turns mostly share one
+            self._places[place] = self._in_place(*place)
+        return self._places[place] & ((days > days[row]) | ((days == days[row]) & (slots > slots[row])))
+
+    def _in_place(self, own: int, project: str) -> BoolArray:
+        """Return a mask of the passages of a group's speaker and of assistants, in its space and a project."""
+        corpus, values = self._corpus, self._corpus.version.groups.values
         groups = corpus.groups(lambda speaker, _: speaker == corpus.voices[own][0])
         if corpus.assistants is not None:
             groups = groups | corpus.assistants
         in_space = [group for group in corpus.voices if (values[group][0] or "") == (values[own][0] or "")]
-        is_later = (days > days[row]) | ((days == days[row]) & (slots > slots[row]))
-        rows = is_later.nonzero()[0]
+        rows = np.arange(corpus.version.count)
         is_placed = (groups & corpus.index.group_mask(in_space)).take(corpus.group_of(rows))
         if corpus.has_projects:
-            project = self._text(slots.item(row), "project")
             is_placed &= corpus.hold_in(rows, [project] if project else self._projects)
-        is_later[rows] = is_placed
-        return is_later
+        return is_placed
 
     def _emphasis(self, prompt: int, reply: int | None = None) -> dict[str, float]:
         """Weigh the terms of a turn. A change tends to name the old value, which the question lacks."""
@@ -236,9 +240,7 @@ class LaterWords:
     @cached_property
     def _days(self) -> FloatArray:
         """When each passage of the index was said."""
-        corpus = self._corpus
-        cache = corpus.caches.setdefault("days said", Cache(("at",)))
-        return cache.get(corpus.view, corpus.version.slots, lambda slots: days_of(corpus.view, slots))
+        return days_said(self._corpus)
 
     def _text(self, slot: int, key: str) -> str:
         value = self._corpus.view.item(Element.NODE, slot, key)

@@ -12,6 +12,7 @@ from memoradb.core.temporal import DateTime
 from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
 from memoradb.storage.view import Element, GraphView
 
+from ..cache import Cache
 from ..call import Call
 from ..model.access import Audience
 from ..model.conversation import Part
@@ -50,7 +51,7 @@ class Turns:
         self.replies[turn_of_message[is_reply]] = slots[is_reply]
         self.days = np.zeros(self.count)
         """The time of the last message, in days since 1970."""
-        np.maximum.at(self.days, turn_of_message, days_of(corpus.view, slots))
+        np.maximum.at(self.days, turn_of_message, days_said(corpus).take(rows.take(order)))
 
         self.of_row = np.full(corpus.version.count, -1)
         """The turn of each passage in the index, or -1."""
@@ -73,6 +74,12 @@ class Turns:
         """Return the turns of a turn's session."""
         session = self.sessions[turn]
         return range(int(self.sessions.searchsorted(session)), int(self.sessions.searchsorted(session, "right")))
+
+
+def days_said(corpus: Corpus) -> FloatArray:
+    """Return ``days_of`` for each passage of the index. Do not modify the result."""
+    cache = corpus.caches.setdefault("days said", Cache(("at",)))
+    return cache.get(corpus.view, corpus.version.slots, lambda slots: days_of(corpus.view, slots))
 
 
 def days_of(view: GraphView, slots: IntArray) -> FloatArray:
