@@ -39,7 +39,7 @@ def test_a_message_is_quoted_with_its_correction(tool, session):
     ((id,),) = tool("query", query="MATCH (m {message: 'prompt'}) RETURN m.id")["rows"]
     tool("update_memory", id=id, content="Flags go in Unleash.", valid_to="")
     told = session().ask("Do secrets go in Vault?")
-    assert f'user: "{said}"' in told and 'now true: "Flags go in Unleash."' in told
+    assert told.count(f'"{said}"') == 1 and 'now true: "Flags go in Unleash."' in told
     assert "Unleash" in earlier.ask("Go on")
     assert said in str(tool("recall_memories", question="secrets", project="", since=""))
 
