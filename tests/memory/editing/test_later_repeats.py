@@ -6,7 +6,7 @@ import memoradb
 from memoradb.core.errors import ArgumentError
 from memoradb.core.origin import MODEL_TOOL
 from memoradb.memory.recall.wordings import Wording
-from tests.memory.editing.test_repeats import captured, marked, told
+from tests.memory.editing.sessions import captured, marked, told
 from tests.memory.operations.clients import client
 from tests.memory.sync.stores import Store, settle
 

@@ -17,7 +17,7 @@ from memoradb.storage.log.writer import LogWriter
 from tests.released.running import LAST_RELEASE, release_process
 from tests.server.bolt import raw_client
 from tests.server.served import LONG, serve
-from tests.server.wire.test_listener import Talk
+from tests.server.wire.talk import Talk
 from tests.waiting import eventually
 
 ECHO = "RETURN $x"

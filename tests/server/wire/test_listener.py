@@ -1,6 +1,5 @@
 """The wire protocol over a real socket: good and bad conversations."""
 
-import contextlib
 import socket
 import threading
 import time
@@ -27,51 +26,14 @@ from memoradb.server.formats.messages import (
     Run,
     Welcome,
     decode_column,
-    from_frame,
     to_frame,
 )
 from memoradb.server.transactions import TRANSACTIONS_MAX
 from memoradb.server.transport import traffic
 from memoradb.storage.log.writer import LogWriter
 from tests.server.served import LONG, Served, serve
+from tests.server.wire.talk import Talk
 from tests.waiting import eventually
-
-
-class Talk:
-    """A raw client that sends and receives single messages."""
-
-    def __init__(self, served: Served, *, hello: bool = True) -> None:
-        self.socket = served.socket()
-        self._decoder = FrameDecoder()
-        self._waiting: list[Message] = []
-        if hello:
-            self.send(Hello())
-            assert isinstance(self.receive(), Welcome)
-
-    def send(self, *messages: Message) -> None:
-        self.socket.sendall(b"".join(encode_frame(to_frame(m)) for m in messages))
-
-    def receive(self) -> Message:
-        while not self._waiting:
-            data = self.socket.recv(1 << 16)
-            assert data, "the server hung up"
-            self._waiting = [from_frame(f) for f in self._decoder.receive(data)]
-        return self._waiting.pop(0)
-
-    def refusal(self) -> Failure:
-        """Return the connection-level failure that the server sends before disconnecting."""
-        message = self.receive()
-        assert isinstance(message, Failure)
-        assert message.id == -1
-        with contextlib.suppress(ConnectionResetError):
-            assert self.socket.recv(1) == b""
-        return message
-
-    def __enter__(self) -> "Talk":
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.socket.close()
 
 
 def test_rows_come_in_column_batches(served: Served, monkeypatch: pytest.MonkeyPatch) -> None:
