@@ -9,7 +9,7 @@ from pyroaring import BitMap
 
 from memoradb.core.arrays import slots_of
 from memoradb.core.columns import BoolArray, IntArray, StringColumn
-from memoradb.core.spaces import WITHHELD
+from memoradb.core.spaces import SPACE, WITHHELD
 from memoradb.storage.graph.bitmaps import bitmap_of
 from memoradb.storage.text.links import newest_neighbours
 from memoradb.storage.view import Direction, Element, GraphView
@@ -19,6 +19,8 @@ from .former import CORRECTS, FORMER
 from .withdrawals import REPEATS
 
 BASED_ON: Final = "BASED_ON"
+GUARDED_KEYS: Final = (SPACE, WITHHELD)
+"""The properties that decide which nodes a restricted caller sees."""
 
 
 def may_occur(view: GraphView, restriction: Restriction) -> bool:

@@ -20,7 +20,7 @@ from memoradb.storage.text.tokens import tokens
 from memoradb.storage.view import Element, GraphView
 
 from ..cache import stamp_of
-from ..model.restrictions import have
+from ..model.restrictions import GUARDED_KEYS, have
 from .corpus import Corpus
 from .question import Question
 
@@ -28,8 +28,7 @@ if TYPE_CHECKING:
     from ..call import Call
 
 _PATH: Final = re.compile(r"[\w.-]+(?:[/\\][\w.-]+)*")
-_DECIDING: Final = ("changed", "space", "withheld")
-"""The last two decide which nodes a restricted caller sees."""
+_DECIDING: Final = ("changed", *GUARDED_KEYS)
 
 
 class NamedFile(NamedTuple):
