@@ -171,7 +171,7 @@ class MemoryLayer(State):
                 from .search.lists import Lists  # loads NumPy
 
                 Lists(call.guarded).introduce_all(results)
-            if any(type in RESTS_ON for type in context.view.relationship_types()):
+            if any(type in context.view.relationship_types() for type in RESTS_ON):
                 _tell_of_stale(call, results, checked, operation.writes)
             if operation.writes:
                 make_cue_index(call)
