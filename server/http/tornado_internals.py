@@ -1,6 +1,8 @@
 """All that relies on Tornado's private attributes or on its read loop. Each assumption has a test of its own."""
 
 from collections.abc import Callable
+from contextlib import suppress
+from socket import SHUT_WR
 from ssl import SSLSocket
 from typing import Any
 
@@ -82,6 +84,13 @@ class NotingStream(IOStream):
             return super().write_to_fd(data)
         finally:
             del data  # as in Tornado: a traceback must not keep the buffer exported
+
+    def close_fd(self) -> None:
+        """End the response before closing, which resets the connection if a refused request's body is unread."""
+        assert self.socket is not None
+        with suppress(OSError):  # the client has left
+            self.socket.shutdown(SHUT_WR)
+        super().close_fd()
 
 
 class NotingTlsStream(NotingStream, SSLIOStream):

@@ -49,6 +49,18 @@ def test_the_selector_delivers_what_a_skipped_read_has_left(run):
     run(scenario)
 
 
+def test_a_refusal_is_read_to_its_end_although_the_request_was_not(run):
+    async def scenario(stream, client):
+        client.sendall(b"x" * 4096)
+        await stream.read_bytes(1)
+        await stream.write(b"refusal")
+        stream.close()
+        with client.makefile("rb") as response:
+            assert response.read() == b"refusal"
+
+    run(scenario)
+
+
 def test_data_that_no_read_wants_stays_in_the_socket(run):
     async def scenario(stream, client):
         first = stream.read_bytes(1)
