@@ -16,7 +16,7 @@ only when it is named. ``ONLY=recalls`` compares recalls of new questions by the
 ``ONLY=ranking`` statements that rank by a similarity. ``ONLY=tabular`` searches and sorts strings.
 ``ONLY=sets,sets-once`` intersects, unites and subtracts the neighbours of hubs.
 
-So do the tables ``real``, ``twins``, ``small``, ``items`` and ``paths`` of docs/performance.md. ``STATEMENTS`` selects
+So do the tables ``real``, ``twins``, ``small``, ``items`` and ``paths`` of docs/performance. ``STATEMENTS`` selects
 some of their rows by parts of the names. Both versions run each statement in turn, and their answers are compared. A
 short statement first runs 60 times untimed. Times are processor time, except in ``items``, where they are elapsed time.
 ``paths`` prints its own report, as ``bench paths`` does. For the engine's section of that name, list its operations.

@@ -16,7 +16,8 @@ from bench.report import rounded
 from bench.saved import RESULTS, Record, load
 
 README: Final = ROOT / "README.md"
-PERFORMANCE: Final = ROOT / "docs" / "performance.md"
+HEADLINES: Final = ROOT / "docs" / "performance.md"
+TOPICS: Final = ROOT / "docs" / "performance"
 STORAGE: Final = ROOT / "docs" / "operations" / "storage.md"
 SAVED: Final = RESULTS / "manual.json"
 
@@ -82,7 +83,7 @@ def _with_caption(result: Record) -> str:
 
 
 def _summary(tables: dict[str, Table]) -> Table:
-    """Build README's table. Each figure is looked up by the names of its table, row and column."""
+    """Build the headline table. Each figure is looked up by the names of its table, row and column."""
 
     def value(table: str, row: str, column: str) -> Any:
         head, *rows = tables[table]
@@ -158,14 +159,22 @@ def _sizing() -> Table:
     return table
 
 
+def _page_of(name: str) -> Path:
+    begin = f"<!-- {name}: begin -->"
+    found = [page for page in TOPICS.glob("*.md") if begin in page.read_text("utf-8")]
+    if len(found) != 1:
+        raise SystemExit(f"Exactly one page in {TOPICS} must have the line {begin}, but {len(found)} have it.")
+    return found[0]
+
+
 def blocks() -> dict[Path, dict[str, str]]:
     """Return the generated parts of each page, by name."""
     results = load(SAVED)["rows"]
-    return {
-        PERFORMANCE: {result["name"]: _with_caption(result) for result in results},
-        STORAGE: {"sizing": markdown(_sizing())},
-        README: {"figures": markdown(_summary({result["name"]: result["table"] for result in results}))},
-    }
+    summary = {"figures": markdown(_summary({result["name"]: result["table"] for result in results}))}
+    pages = {README: summary, HEADLINES: summary, STORAGE: {"sizing": markdown(_sizing())}}
+    for result in results:
+        pages.setdefault(_page_of(result["name"]), {})[result["name"]] = _with_caption(result)
+    return pages
 
 
 def filled(page: Path, parts: dict[str, str]) -> str:

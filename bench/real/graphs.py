@@ -1,4 +1,4 @@
-"""Reads three public graphs into tables. docs/performance.md credits their authors."""
+"""Reads three public graphs into tables. docs/performance/running.md credits their authors."""
 
 from __future__ import annotations
 

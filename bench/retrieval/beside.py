@@ -1,4 +1,4 @@
-"""The tables that compare search with hnswlib, Chroma, LanceDB and tantivy. docs/performance.md has the method."""
+"""The tables that compare search with hnswlib, Chroma, LanceDB and tantivy. docs/performance has the method."""
 
 from __future__ import annotations
 
