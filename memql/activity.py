@@ -14,7 +14,7 @@ from memoradb.core.cancellation import CURRENT, Cancellation
 from memoradb.core.clock import Clock
 from memoradb.core.errors import Cancelled
 
-from .exec.runtime.calls import Active
+from .exec.runtime.calls import Active, Progress
 from .plan.restart import Restart
 
 if TYPE_CHECKING:
@@ -36,6 +36,8 @@ class Statement(Cancellation):
     """What its auto-commit transaction has opened."""
     kept: dict[object, Any] | None = None
     """What its external functions keep for its next attempt; see ``QueryEngine.kept_for_restart``."""
+    progress: Progress | None = None
+    """Set if it commits in batches."""
 
     def __init__(
         self,
@@ -147,6 +149,7 @@ class Activity:
             active = found.setdefault(statement.number, Active(statement.principal, statement.began_ns, []))
             active.query, active.query_began_ns = statement.text, statement.began_ns
             active.caller, active.origin = statement.options.caller, statement.options.origin
+            active.progress = statement.progress
             active.stops.append(statement.cancel)
             if statement.is_terminated:
                 active.status = "Terminated"

@@ -40,6 +40,7 @@ from memoradb.storage.view import Counters, GraphView
 from . import attempts, driver
 from .carried import earlier_deletions, referenced, settled
 from .exec.rows.eager import Eager
+from .exec.runtime.calls import Progress
 from .exec.runtime.context import Context, batch_bytes
 from .exec.runtime.operator import Frame, Operator, argument_frame
 from .exec.runtime.profile import Profile
@@ -83,7 +84,7 @@ class BatchedRun:
         self._replay: Callable[[], Iterable[Batch]] = tuple
         self._reader: Context | None = None
         """The context that reads the latest stage's input and owns its buffered output."""
-        self._commits = 0
+        self._progress = statement.progress = Progress()
         self._counters = Counters()
         self._position: int | None = None
         self._transaction: int | None = None
@@ -120,9 +121,9 @@ class BatchedRun:
         text = self._statement.text
         if self._prepared.fingerprinted and error.span is not None and error.position is None:
             error.span = in_text(self._prepared.plain_text or text, error.span)
-        if error.retryable and self._commits:  # a client must not send the statement again
+        if error.retryable and self._progress.transactions:  # a client must not send the statement again
             error = TransactionError(error.message)
-        error.message += f" (Transactions committed: {self._commits})"
+        error.message += f" (Transactions committed: {self._progress.transactions})"
         return error.located(text)
 
     @contextmanager
@@ -171,7 +172,7 @@ class BatchedRun:
             self._engine.storage, self._statement, restart, self._origin, in_transaction
         )
         remarks.update(context.notifications)
-        self._commits += 1
+        self._progress.transactions += 1
         if self._origin is not None:  # a request commits once, so only its first batch names it
             self._origin = replace(self._origin, request=None, answer=None)
         self._counters = Counters(*map(add, astuple(self._counters), astuple(committed.counters)))
@@ -216,6 +217,7 @@ class BatchedRun:
                     status["errorMessage"], started = error.message, batching.on_error == "CONTINUE"
                 else:
                     status["committed"] = True
+                    self._progress.rows += sum(piece.length for piece in pieces)
                     out = settled(found, stage.variables, overlay, self._snapshot())
             for batch in out:
                 yield batch if batching.status is None else _with(batch, (batching.status,), status)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import asdict
 from typing import TYPE_CHECKING
 
 from memoradb.core.duration import Duration
@@ -31,7 +32,7 @@ if TYPE_CHECKING:
         ("currentQueryElapsedTime", "DURATION?"),
     ],
     optional=1,
-    further=("protocol", "clientAddress", "currentQueryStartTime", "metaData", "parameters"),
+    further=("protocol", "clientAddress", "currentQueryStartTime", "metaData", "parameters", "currentQueryProgress"),
 )
 def _list(context: Context, ids: Value = None) -> Rows:
     """List the open transactions and running statements, like SHOW TRANSACTIONS."""
@@ -56,6 +57,7 @@ def _list(context: Context, ids: Value = None) -> Rows:
             "currentQueryStartTime": None if began is None else _time(wall - now + began),
             "metaData": {key: text for key in ("tool", "reason") if (text := getattr(active.origin, key, None))},
             "parameters": {},  # they may hold secrets, or memories of spaces that the viewer cannot read
+            "currentQueryProgress": active.progress and asdict(active.progress),
         }
 
 

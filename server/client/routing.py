@@ -172,9 +172,13 @@ class RoutingBackend(RemoteBackend):
             yield from super()._pages(fetch, after, follow, wait_ms, spaces)
             return
         # On the only connection, the follower's waiting would hold up the other threads.
-        settings = self._dials, self._token, self._timeout, self._read, self._retry_seconds
-        with closing(type(self)(*settings, database=self._database_name)) as own:
+        with closing(self.duplicate()) as own:
             yield from super()._pages(own.page, after, follow, wait_ms, spaces)
+
+    def duplicate(self) -> RoutingBackend:
+        """Return a back end with the same settings and a connection of its own."""
+        settings = self._dials, self._token, self._timeout, self._read, self._retry_seconds
+        return type(self)(*settings, database=self._database_name)
 
     def local(self) -> NoReturn:
         self.check_open()

@@ -69,6 +69,15 @@ class Running(threading.local):
 
 
 @dataclass(slots=True)
+class Progress:
+    """What a statement has committed so far in batches."""
+
+    transactions: int = 0
+    rows: int = 0
+    """The input rows of the committed batches of IN TRANSACTIONS."""
+
+
+@dataclass(slots=True)
 class Active:
     """An open transaction or a running auto-commit statement. Times are on the monotonic clock."""
 
@@ -82,6 +91,7 @@ class Active:
     caller: Caller | None = None
     """The sender of the running statement."""
     origin: Origin | None = None
+    progress: Progress | None = None
 
 
 class Engine(Protocol):

@@ -20,6 +20,7 @@ from memoradb.core.errors import ConnectionLost, MemoraDBError, OutcomeUnknown, 
 from memoradb.core.printable import printable
 from memoradb.memql.syntax.completion import Names, read_names
 
+from .batch_progress import batch_progress
 from .output import show_notes, table_of
 from .shell_input import Command, InputReader, Item, Statement, Unfinished, is_complete
 from .shell_parameters import LINES_BEFORE_EXPRESSION, evaluate, is_mistaken_for_string, parse_assignment
@@ -163,7 +164,8 @@ class Shell:
         return "memql> " if self._block_line is None else "memql*> "
 
     def _execute(self, statement: Statement) -> None:
-        result = self._runner.execute(statement.text, self._parameters)
+        with batch_progress(self._target, statement.text):
+            result = self._runner.execute(statement.text, self._parameters)
         if self._interactive:
             show_notes(result)
         else:

@@ -7,7 +7,7 @@ import shlex
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
-from functools import cache
+from functools import cache, partial
 from glob import iglob
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, TypeAlias, cast
@@ -138,6 +138,25 @@ class _Deferred:
 
     def begin(self) -> Any:
         return self._store().begin()
+
+    def read(self, statement: str, parameters: dict[str, Any]) -> Result:
+        """Read without creating or opening the store, which another thread may be doing."""
+        database = self._store() if self._store.cache_info().currsize else self._empty
+        return database.execute(statement, parameters, read_only=True)
+
+
+@contextmanager
+def concurrent_reader(target: Target) -> Iterator[Callable[[str, dict[str, Any]], Result]]:
+    """Yield a function whose reads do not wait for the statement that another thread runs on ``target``."""
+    from memoradb.server.client.routing import RoutingBackend
+
+    if isinstance(target, _Deferred):
+        yield target.read
+    elif isinstance(target.backend, RoutingBackend):
+        with memoradb.Database(target.backend.duplicate()) as client:
+            yield partial(client.execute, read_only=True)
+    else:
+        yield partial(target.execute, read_only=True)
 
 
 def _mention_server() -> None:
