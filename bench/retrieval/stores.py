@@ -48,7 +48,7 @@ class Stores:
 
     def with_sample(self, count: int) -> Path:
         """Return a closed database that holds the Python sample too."""
-        from memoradb.cli.progress import load_sample
+        from memoradb.cli.samples import load_sample
 
         def build(path: Path) -> None:
             load_sample(str(path))

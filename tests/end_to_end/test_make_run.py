@@ -75,8 +75,13 @@ def test_make_run_serves_the_sample_and_what_it_prints_can_be_pasted(tmp_path: P
         assert "in ./memoradb-data" in server.output
         for address in (f"http://127.0.0.1:{ports.http}", f"memoradb://127.0.0.1:{ports.wire}", f":{ports.mcp}/mcp"):
             assert address in server.output
-        with urlopen(next(word for word in server.output.split() if "?token=" in word)) as window:
+        link = next(word for word in server.output.split() if "?token=" in word)
+        assert link.endswith("#/console?overview=1")
+        with urlopen(link) as window:
             assert b'id="app"' in window.read()
+        for route in ("nodes/1/related", "vectors/1/similar"):
+            with urlopen(f"http://127.0.0.1:{ports.http}/api/v1/{route}") as response:
+                assert json.load(response)["count"] > 1
         curl, shell, python = (line.strip() for line in server.lines[server.lines.index("Try:") + 1 :][:3])
         with memoradb.connect(ports.wire_url) as client:
             assert client.execute("MATCH (n) RETURN count(n)").value() > 30_000

@@ -6,7 +6,7 @@ import click
 import pytest
 
 import memoradb
-from memoradb.cli.progress import load_sample
+from memoradb.cli.samples import load_sample
 from memoradb.sample.memories import FERRY_QUESTION, PHONE
 
 

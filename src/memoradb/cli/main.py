@@ -177,6 +177,7 @@ def query(
       memoradb query --data d --plan plan.json 'PROFILE VERBOSE MATCH (p:Person)-->(q) RETURN count(*)'
       memoradb query --tables t --engine sc://spark:15002 'MATCH (p:Person)-->(q) RETURN count(*)'
     """  # noqa: D301
+    from .batch_progress import batch_progress
     from .output import show, write_plan
     from .target import mention_imports, opened, parse_parameters
 
@@ -196,7 +197,8 @@ def query(
     if given := [name for name, value in on_tables.items() if value]:
         raise click.UsageError(f"--{given[0].replace('_', '-')} needs --tables.")
     with opened(data, url, token, import_directory, read, "on writing", hosts=import_hosts) as database:
-        result = database.execute(text, parameters)
+        with batch_progress(database, text):
+            result = database.execute(text, parameters)
         if plan_file is not None:
             write_plan(result, plan_file)
         if plan_file != "-":
@@ -252,7 +254,7 @@ def sample(name: str, data: str, tests: bool) -> None:
     containment, imports, inheritance, calls and raised exceptions. `people` is the manual's small graph. `memories` are
     those of a made-up person; `python` includes them, unless the database has memories already.
     """
-    from .progress import load_sample
+    from .samples import load_sample
 
     load_sample(data, name, tests)
 

@@ -5,14 +5,11 @@ from __future__ import annotations
 import sys
 import time
 from collections.abc import Callable, Iterator
-from contextlib import AbstractContextManager, contextmanager, nullcontext
+from contextlib import contextmanager
 
 import click
 
-import memoradb
 from memoradb.core.printable import printable
-from memoradb.database import Database
-from memoradb.sample import people
 
 
 @contextmanager
@@ -64,46 +61,3 @@ def finished() -> Iterator[Callable[[str], None]]:
     """Yield a function that prints a message with the elapsed time."""
     started = time.monotonic()
     yield lambda what: click.echo(f"{what} in {time.monotonic() - started:.1f} s.", err=True)
-
-
-def load_sample(place: str | Database, name: str = "python", tests: bool = False) -> None:
-    """Load the sample graph into a directory or an open database, reporting progress and a final summary."""
-    from memoradb.sharing import bulk
-
-    if name == "people":
-        with _opened(place) as database:
-            if database.execute("MATCH (p:Person) RETURN p LIMIT 1", read_only=True):
-                raise click.UsageError("This database has people already: give a new directory.")
-            click.echo(database.execute(people.STATEMENT), err=True)
-        return
-    if name == "memories":
-        if not _load_memories(place):
-            raise click.UsageError("This database has memories already: give a new directory.")
-        return
-    started = time.monotonic()
-    with progress("Loading the sample") as report:
-        loaded = bulk.run(place, "sample", {"tests": tests}, report)
-    seconds = time.monotonic() - started
-    click.echo(
-        f"Loaded {loaded['nodes']:,} nodes and {loaded['relationships']:,} relationships in {seconds:.1f} s "
-        f"({loaded['skipped']} files are not Python that this interpreter reads).",
-        err=True,
-    )
-    _load_memories(place)
-
-
-def _load_memories(place: str | Database) -> bool:
-    """Load the made-up memories, or return False if they would mix with others."""
-    from memoradb.memory.schema import ANY_MEMORY
-    from memoradb.sample import memories
-
-    with _opened(place) as database:
-        if database.execute(ANY_MEMORY, read_only=True):
-            return False
-        memories.load(database)
-        click.echo(f"Stored {database.memory.statistics().memories} made-up memories.", err=True)
-    return True
-
-
-def _opened(place: str | Database) -> AbstractContextManager[Database]:
-    return memoradb.open(place) if isinstance(place, str) else nullcontext(place)

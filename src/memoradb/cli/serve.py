@@ -49,7 +49,8 @@ from memoradb.storage.opening.directory import read_seat, refuse_inside
 
 from .ending import signals
 from .examples import example_lines
-from .progress import load_sample, recovery_progress
+from .progress import recovery_progress
+from .samples import load_sample
 
 if TYPE_CHECKING:
     from memoradb.server.fleet.members import Members
@@ -350,11 +351,13 @@ def announcement(config: ServerConfig, data: str, contents: Contents, place: str
         lines.append(f"Authentication is on: clients must present a token{' or a password' * contents.has_users}.")
     if not (config.tls_certificate or is_loopback(config.host)):
         lines.append("TLS is off: tokens, passwords and data cross the network unencrypted. See --tls-certificate.")
+    is_sample = "Module" in contents.labels
     if config.http_port:
         with suppress(StorageError):  # a full disk must not keep the server from starting
             query = "" if needs_token else f"?token={ensure_key(data)}"  # a protected server's log holds no secret
-            lines.append(f"See it in your browser: {config.http_url()}{'/db/NAME' * has_several}/{query}")
-    examples = example_lines(config, sample="Module" in contents.labels, needs_token=needs_token)
+            view = "#/console?overview=1" if is_sample else ""
+            lines.append(f"See it in your browser: {config.http_url()}{'/db/NAME' * has_several}/{query}{view}")
+    examples = example_lines(config, sample=is_sample, needs_token=needs_token)
     if has_several:
         lines.append("Make one with CREATE DATABASE NAME, and put /db/NAME after the port of any address.")
     elif examples:

@@ -30,6 +30,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
+from memoradb.core.garbage import collection_deferred
 from memoradb.core.values import Value
 from memoradb.database import Database
 from memoradb.memory.embed.hashed import embed_many
@@ -91,13 +92,13 @@ class _Loader:
                 self.loaded.skipped += 1
             else:
                 modules.append(module)
-            self._progress("reading", 0.4 * (i + 1) / len(files))
+            self._progress("reading Python's source files", 0.4 * (i + 1) / len(files))
         for statement in SCHEMA:
             self._database.execute(statement)
         self._nodes(modules)
-        self._progress("nodes", 0.75)
+        self._progress("linking calls and imports", 0.75)
         self._relationships(modules)
-        self._progress("relationships", 0.97)
+        self._progress("saving", 0.97)
         self._database.checkpoint()
         self._progress("done", 1.0)
         return self.loaded
@@ -135,7 +136,7 @@ class _Loader:
                 "builtin": [True if c.is_builtin else None for c in classes],
             },
         )
-        self._progress("classes", 0.45)
+        self._progress("embedding and indexing docstrings", 0.5)
         functions = list(_functions(modules).values())
         self._add(
             ("Function",),
@@ -153,7 +154,7 @@ class _Loader:
                 "builtin": [True if f.is_builtin else None for f in functions],
             },
         )
-        self._progress("functions", 0.65)
+        self._progress("storing parameters", 0.65)
         parameters = [(f"{f.qualified_name}({p.name})", p) for f in functions for p in f.parameters]
         self._add(
             ("Parameter",),
@@ -226,4 +227,5 @@ def load(database: Database, tests: bool = False, progress: Progress = lambda _w
         tests: whether to include the test packages.
         progress: called with the current phase and the fraction complete.
     """
-    return _Loader(database, progress).run(tests)
+    with collection_deferred():
+        return _Loader(database, progress).run(tests)

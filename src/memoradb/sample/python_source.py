@@ -13,6 +13,7 @@ import sysconfig
 import warnings
 from collections.abc import Iterator
 from dataclasses import dataclass, field
+from functools import cache
 from pathlib import Path
 from typing import TypeAlias
 
@@ -157,6 +158,14 @@ def read(name: str, path: Path, root: Path) -> ModuleSource | None:
     return module
 
 
+@cache
+def _child_fields(kind: type[ast.AST]) -> tuple[str, ...]:
+    """Return the fields of a syntax node that can hold names. ``ast.iter_child_nodes`` would also visit operators."""
+    if kind is ast.Constant:
+        return ()
+    return tuple(name for name in kind._fields if name not in ("ctx", "op", "ops", "type_comment"))
+
+
 class _Reader:
     """Walks the syntax tree of one module. ``_scope`` is the current body."""
 
@@ -199,8 +208,11 @@ class _Reader:
             self._children(node)
 
     def _children(self, node: ast.AST) -> None:
-        for child in ast.iter_child_nodes(node):
-            self.visit(child)
+        for name in _child_fields(type(node)):
+            value = getattr(node, name)
+            for child in value if type(value) is list else (value,):
+                if isinstance(child, ast.AST):
+                    self.visit(child)
 
     # --- definitions
 
