@@ -36,7 +36,6 @@ _CONFIG: Final[dict[str, Any]] = {
     },
     "markdown_extensions": [
         "tables",
-        "md_in_html",
         "pymdownx.superfences",
         "pymdownx.highlight",
         {"toc": {"permalink": True}},

@@ -1,12 +1,13 @@
 """Generate the memory operations page from the operations' declarations.
 
-The examples run in order on one store, and the MemQL statements they execute are recorded.
+The examples run in order on one store, and the MemQL statements they execute are recorded in a golden file.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
+from functools import cache
 from typing import Any, get_args
 from unittest.mock import patch
 
@@ -158,6 +159,10 @@ RETURN total""",
     "topics": """\
 CALL memory.topics({limit: 1})
 YIELD topics, total""",
+    "topic": """\
+CALL memory.store('I lent the lamp to Ingrid') YIELD id
+CALL memory.topic(['Ingrid', 'lamp']) YIELD total
+RETURN total""",
     "why": """\
 CALL memory.store('The shop closes at six') YIELD id AS shop
 CALL memory.store('Leave at five', {type: 'decision', based_on: shop}) YIELD id
@@ -272,7 +277,7 @@ def _row(name: str, hint: Any, note: str = "") -> str:
     return f"| `{name}` | {_type(hint)} | {described(hint)['description']}{note} |"
 
 
-def _section(operation: Operation[..., Any], shown: str, texts: dict[str, None]) -> Iterator[str]:
+def _section(operation: Operation[..., Any], shown: str) -> Iterator[str]:
     yield from (f"## {operation.method}", "", operation.description, "")
     yield from ("| Input | Type | Description |", "|---|---|---|")
     selects = SELECTION.keys() <= {parameter.name for parameter in operation.parameters}
@@ -288,9 +293,25 @@ def _section(operation: Operation[..., Any], shown: str, texts: dict[str, None])
     own = [name for name in fields if name not in Written.__struct_fields__]
     yield from (_row(name, fields[name]) for name in (*own, *(fields.keys() - own)))
     yield from ("", "```memql", EXAMPLES[operation.name], "```", "", "```text", *shown.split("\n"), "```", "")
-    if texts:
-        yield from ('<details markdown="1">', "<summary>The statements that the example runs</summary>", "")
-        yield from ("```text", *"\n\n".join(texts).split("\n"), "```", "", "</details>", "")
+
+
+@cache
+def _outcomes() -> dict[str, tuple[str, list[str]]]:
+    """Run the examples. Return each one's printed result, and the statements that it ran."""
+    outcomes = {}
+    with steady_database() as database, written_down() as texts:
+        for name in OPERATIONS:
+            texts.clear()
+            outcomes[name] = result_text(database.execute(EXAMPLES[name])), list(texts)
+    return outcomes
+
+
+def memory_statements() -> str:
+    """List each statement once, under the first example that runs it."""
+    parts = {"# The statements behind the examples of docs/memory/operations.md, each where it first runs.": None}
+    for name, (_, texts) in _outcomes().items():
+        parts |= dict.fromkeys([f"# {name}", *texts])
+    return "\n\n".join(parts) + "\n"
 
 
 def memory_page(note: str) -> str:
@@ -313,10 +334,8 @@ def memory_page(note: str) -> str:
         "about their activity, such as `learn`, `recipients` and `undo_span`, find nothing.",
         "",
     ]
-    with steady_database() as database, written_down() as texts:
-        for name, operation in OPERATIONS.items():
-            texts.clear()
-            lines += _section(operation, result_text(database.execute(EXAMPLES[name])), texts)
+    for name, (shown, _) in _outcomes().items():
+        lines += _section(OPERATIONS[name], shown)
     lines += [
         "## Filters",
         "",

@@ -22,7 +22,7 @@ from memoradb.server.settings import SETTINGS
 from tests.docs.doc_blocks import read_page
 from tests.docs.doc_commands import commands_page
 from tests.docs.doc_function_examples import EXAMPLES
-from tests.docs.doc_memory import memory_page
+from tests.docs.doc_memory import memory_page, memory_statements
 from tests.docs.doc_optimizer import optimizer_page
 from tests.docs.doc_rendering import result_text
 from tests.docs.doc_runner import PEOPLE, ROOT, steady_database
@@ -359,4 +359,5 @@ def pages() -> dict[Path, Callable[[], str]]:
         ROOT / "docs" / "reference" / "commands.md": lambda: commands_page(NOTE),
         ROOT / "docs" / "optimizer.md": lambda: optimizer_page(NOTE),
         ROOT / "docs" / "memory" / "operations.md": lambda: memory_page(NOTE),
+        ROOT / "tests" / "golden" / "memory_statements.memql": memory_statements,
     }
