@@ -69,14 +69,18 @@ class HomeHandler(Handler):
 
 def send_page(handler: Handler, *, held: Contents | None = None, form: Form | None = None, status: int = 200) -> None:
     """Answer with the server's page, which shows either what the database holds or the sign-in form."""
+    endpoint = handler.endpoint
     page = _template().generate(
         version=__version__,
         url=handler.base_url + handler.prefix,
         contents=held,
         shown=NAMES_MAX,
         form=form,
-        needs_credential=handler.endpoint.authority.required,
-        has_databases=handler.endpoint.databases is not None,
+        # Only `memoradb window` makes the store's window key the server's token.
+        needs_link=form is not None and endpoint.is_window_key(endpoint.config.token or ""),
+        has_users=bool(endpoint.authority.catalogue.users),
+        needs_credential=endpoint.authority.required,
+        has_databases=endpoint.databases is not None,
     )
     handler.set_header("Content-Security-Policy", _POLICY)
     handler.send_bytes(page, "text/html; charset=utf-8", status)

@@ -30,6 +30,13 @@ def test_the_link_gives_a_cookie_for_this_page_alone(db, link) -> None:
     assert Path(db.storage.path, FILE).stat().st_mode & 0o077 == 0
 
 
+def test_behind_a_proxy_the_home_page_names_the_address_that_the_client_used(link) -> None:
+    visitor = Visitor(link)
+    proxied = visitor.ask("/", **{"Host": "localhost:8443", "X-Forwarded-Proto": "https"}).body.decode()
+    assert "shell --url https://localhost:8443<" in proxied and "printed link" not in proxied
+    assert f"shell --url http://{urlsplit(link).netloc}<" in visitor.ask("/").body.decode()
+
+
 def test_behind_a_tls_proxy_the_cookie_is_never_sent_unencrypted(link) -> None:
     owner = Visitor(link)
     proxied = owner.ask(f"/?{urlsplit(link).query}", **{"X-Forwarded-Proto": "https"})
@@ -109,7 +116,11 @@ def test_the_command_opens_a_held_store_to_its_owner_alone_and_takes_it_over(db)
         assert [commit.principal for commit in db.changes()][-1] == "window"
         assert owner.ask("/query", {"query": "RETURN 1"}).status == owner.ask("/api/v1/changes").status == 401
         assert b"Observation" not in owner.ask("/").body
+        for path in ("/", "/?token=wrong", "/window/sign-in"):
+            page = owner.ask(path, Accept="text/html").body.decode()
+            assert "Use the printed link" in page and "<form" not in page and link.partition("=")[2] not in page
         db.close()
         window.wait_for("open now")
+        assert b"Use the printed link" in owner.ask("/").body
         assert b"ferry" in owner.ask("api/memory/recent", {}).body
         assert window.terminate() == 0
