@@ -102,7 +102,7 @@ class Edit:
                 values.setdefault(MODEL_PIN, True if values["pinned"] and self._call.is_by_model else None)
             if not keeps_version:
                 values["version"] = max(version_of(memory) + 1, version_of(values))
-            if values.get("revision") or values.get("valid_to"):
+            if "revision" in values or values.get("valid_to"):
                 self._call.revised.add(str(memory["id"]))
             if withdrawal := withdrawal_by(memory, values):
                 self._call.withdrawals.append(withdrawal)

@@ -234,6 +234,7 @@ class Undone(Written):
 
     undone: Annotated[int, "Number of the reverted transaction."]
     ids: Annotated[list[str], "Ids of the affected memories: changed ones are restored, new ones retracted."]
+    note: Annotated[str | None, "The memories that are now stale."] = None
 
 
 @operation(writes=True, rearranges=True)

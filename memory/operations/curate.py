@@ -23,6 +23,7 @@ class Merged(Written):
     id: Annotated[str, "Id of the memory that remains."]
     merged: Annotated[list[str], "Ids of the memories that were merged into it."]
     masked: Masked = None
+    note: Annotated[str | None, "The memories that are now stale."] = None
 
 
 @operation(writes=True, rearranges=True)
