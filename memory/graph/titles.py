@@ -59,7 +59,7 @@ def session_titles(rows: Rows, nodes: Iterable[int]) -> dict[int, str]:
             titles[node] = heading.partition(SEPARATOR)[0]
         elif content and (name.startswith(f"{CAPTURED}:") or (is_dialogue and sources)):
             # The name that a caller gave its own session stays. These were named by a program.
-            titles[node] = _shortened(without_context(content) or content)
+            titles[node] = shortened(without_context(content) or content)
     return titles
 
 
@@ -68,7 +68,7 @@ def document_titles(rows: Rows, nodes: Iterable[int]) -> dict[int, str]:
     titles: dict[int, str] = {}
     for node, *opening in rows(_SINGLE, nodes=list(nodes)):
         heading = heading_in(opening, None)
-        titles[node] = heading.partition("\n")[0].partition(SEPARATOR)[0] if heading else _shortened(opening[0] or "")
+        titles[node] = heading.partition("\n")[0].partition(SEPARATOR)[0] if heading else shortened(opening[0] or "")
     return titles
 
 
@@ -81,6 +81,10 @@ def source_title(name: str, path: str | None) -> str:
     return _SESSION_FOLDERS.get(PurePath(path or "").parts[-2:], name)
 
 
-def _shortened(text: str) -> str:
+def shortened(text: str) -> str:
+    """Return the start of a text as one line that fits a title."""
     line = " ".join(text.split())
-    return line if len(line) <= TITLE_MAX else f"{line[:TITLE_MAX].rstrip()}…"
+    if len(line) <= TITLE_MAX:
+        return line
+    last_space = line.rfind(" ", TITLE_MAX // 2, TITLE_MAX + 1)  # some scripts have none
+    return f"{line[: last_space if last_space > 0 else TITLE_MAX]}…"

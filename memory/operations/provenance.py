@@ -66,6 +66,8 @@ class Explained(Linked):
     stale: Annotated[bool, "Whether it rests on an unchecked problem."] = False
     episodes: Annotated[list[Episode], "Its raw texts, then repetitions; up to `limit`."] = []
     steps: Annotated[list[Step], "The steps and tool calls that led to it; the last `limit`."] = []
+    said: Annotated[str | None, "Its text when `via` relied on it, if that has changed. Not for assistants."] = None
+    now: Annotated[str | None, "With `said`: its present text, or that of what took its place."] = None
 
 
 @operation()
@@ -104,6 +106,7 @@ class Stale(Struct):
     source: Annotated[str | None, "The origin: how it came to be known."]
     trust: Annotated[int, "Reliability of its origin, from 1 to 5."]
     because: Annotated[list[Changed], "Up to five sources that changed, with their present texts."]
+    space: _Space = None
 
 
 @operation()

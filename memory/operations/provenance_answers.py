@@ -24,6 +24,7 @@ from ..provenance.derivation import DEPENDANTS, SOURCES, read, slots_of
 from ..provenance.sources import add_marks
 from ..provenance.staleness import Staleness, is_in_use, lapse_of
 from ..schema import RESTS_ON, level_of
+from ..search.evidence import Evidence
 from .provenance import Changed, Episode, Explained, Linked, Stale, Step
 
 T = TypeVar("T")
@@ -57,11 +58,15 @@ def explain(call: Call, start: int, limit: int) -> list[Explained]:
     found = {slot: Explained(*fields) for slot, fields in islice(nearest, limit)}
     problems = {cause.slot: cause.problem for cause in staleness.causes(start)}
     slots, rows = np.array(list(found), np.int64), list(found.values())
+    evidence = Evidence(call)
     for slot, at, client, status, end, successor in read(call, slots, "at", "client", "status", "valid_to", "ended_by"):
         row = found[slot]
         row.at, row.client, row.ended_by = _if(DateTime, at), _if(str, client), _if(str, successor)
         row.problem = lapse_of(call, status, end, successor) or problems.get(slot)
         row.stale = slot in staleness.stale
+        if row.via and not call.is_by_model:  # a model would repeat what was corrected
+            row.content = evidence.quote(slot)
+            row.said, row.now = evidence.compare(slot, row.via)
     links = view.expand(slots, ("FROM",), Direction.OUT)
     episodes = read(call, links.node, "raw", "text", "at", "speaker", "source")
     placed = zip(links.source_position.tolist(), episodes, strict=True)
@@ -126,10 +131,12 @@ def stale_memories(
             because: list[Changed] = []
             for cause in islice(staleness.causes(slot), CAUSES_MAX):
                 id, content, source, trust = _shown(call, cause.slot)
+                if content and not call.is_by_model:
+                    content = Evidence(call).quote(cause.slot)
                 successor = _if(str, view.item(_NODE, cause.slot, "ended_by"))
                 because.append(Changed(id, content, cause.problem, successor, source, trust))
             id, content, source, trust = _shown(call, slot)
-            found.append(Stale(id, content, _if(DateTime, at), source, trust, because))
+            found.append(Stale(id, content, _if(DateTime, at), source, trust, because, _if(str, own)))
             if len(found) == count:
                 break
     return found

@@ -64,6 +64,7 @@ class Conversation(Struct):
     at: Annotated[DateTime, "The time of its last memory."]
     total: Annotated[int, "Number of its memories, including those no longer current."]
     memories: Annotated[list[Mentioned], "Its first memories."]
+    key_sentence: Annotated[str | None, "For a part of an imported chat: a sentence that sets it apart."] = None
 
 
 class Timeline(Struct):
@@ -86,7 +87,10 @@ def timeline(
     shown: Annotated[int, "Maximum number of memories of each.", Range(0)] = 5,
 ) -> Timeline:
     """List the memories of all spaces by day and session, newest first. `skip` applies to the first day."""
+    from ..search.chat_titles import titles_of_parts  # loads NumPy
+
     found, statements = list[Conversation](), list[str]()
+    nodes: list[Any] = []
     zone = zone or call.zone or "Z"
     ((before,),) = call.rows(_END, day=day, zone=zone) if day else [(_LATEST,)]
     while len(found) < limit and (days := call.rows(_DAY_BEFORE, end=bound(before), zone=zone)):
@@ -100,7 +104,10 @@ def timeline(
         for place, (session, title, at, total, session_node) in enumerate(sessions, skip):
             memories = mentioned(call, [(id, None) for node, id in rows if node == session_node])
             found.append(Conversation(date, place, session, title, at, total, memories))
+        nodes += names
         skip = 0
+    for conversation, sentence in zip(found, titles_of_parts(call, nodes), strict=True):
+        conversation.key_sentence = sentence
     oldest: list[Any] = call.rows(_AGE_DAYS, end=bound(_LATEST))
     age = min(_AGE_DAYS_MAX, oldest[0][0]) if oldest else 0
     periods = _weeks(call, zone, (age + 1) // 364 + 1) if age >= 364 else {}

@@ -242,7 +242,7 @@ class Corrector:
 
     def _check(self, slot: int, text: str) -> Checked:
         whole, own = str(self._item(slot, "content")), self._claims.by_slot.get(slot)
-        if self._claims.secrets and has_secret(whole, self._claims.secrets):
+        if self.has_removed_secret(whole):
             return Checked(is_denied=True)
         if own and own.kind != "corrected":  # it was asked for, and its status tells
             return Checked()
@@ -347,11 +347,15 @@ class Corrector:
     def _is_message(self, slot: int) -> bool:
         return bool(Messages(self._call.unguarded, self._view, np.array([slot])).are().all())
 
+    def has_removed_secret(self, text: str) -> bool:
+        """Return whether a text has a secret that a correction took out of any memory."""
+        return bool(self._claims.secrets) and has_secret(text, self._claims.secrets)
+
     def is_shown(self, slot: int) -> bool:
         """Return whether the reader may be given a memory that it has not asked for."""
         if not is_visible(self._call, self._view.ids(_NODE, np.array([slot])).item()):
             return False
-        if has_secret(str(self._item(slot, "content")), self._claims.secrets) or not self._may_show(slot):
+        if self.has_removed_secret(str(self._item(slot, "content"))) or not self._may_show(slot):
             return False
         return self._is_admitted(slot)
 

@@ -30,6 +30,7 @@ from ..model.headings import listed_heading
 from ..model.status import has_lapsed, status_of
 from ..operations.sources import ImportedSource, RemovedSource, SourceItem
 from ..schema import CAPTURED, CURRENT, IS_MEMORY, RESTS_ON, TEXT_INDEX
+from ..search.chat_titles import titles_of_parts
 from ..search.typed_words import searches_for
 
 PAGE: Final = 2_000
@@ -233,6 +234,9 @@ def list_sources(
     else:
         found = found[page]
         _add_titles(call, found)
+    sessions = [source.groups[0].session_node if source.is_document else None for source in found]
+    for source, title in zip(found, titles_of_parts(call, sessions), strict=True):
+        source.shown.title = title or source.shown.title
     return [source.shown for source in found]
 
 

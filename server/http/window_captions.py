@@ -8,6 +8,7 @@ from typing import Any, Final
 from memoradb.memory.graph.membership import LABEL, document_id, entries_of, source_in
 from memoradb.memory.graph.titles import OPENING, Rows, heading_in, session_titles, source_title
 from memoradb.memory.model.conversation import Author, Kind, Part, author_of, part_of
+from memoradb.memory.schema import MemoryType
 
 from ..session import Access
 
@@ -16,7 +17,7 @@ _TEXTS: Final = ("source", "speaker", "role", "client", "message", "kind", "spac
 _MEMORIES: Final = f"""\
 UNWIND $ids AS id MATCH (m:Memory {{id: id}}) OPTIONAL MATCH (m)-[:IN_SESSION]->(s:Session)
 RETURN {{id: id, {", ".join(f"{name}: toStringOrNull(m.{name})" for name in _TEXTS)}, sources: m.sources,
-  is_observation: m:Observation, session: toStringOrNull(s.id), session_node: id(s), session_kind: s.kind}},
+  labels: labels(m), session: toStringOrNull(s.id), session_node: id(s), session_kind: s.kind}},
   {OPENING}"""
 _SOURCES: Final = f"""\
 MATCH (s:{LABEL}) WHERE s.id IN $ids RETURN s.id, coalesce(toStringOrNull(s.name), s.id), toStringOrNull(s.path)"""
@@ -37,6 +38,7 @@ def captions(ids: Sequence[str], access: Access) -> dict[str, dict[str, str]]:
     for memory, *opening in memories:
         caption = {name: memory[name] for name in ("client", "space", "project", "at")}
         caption["author"] = _author(memory)
+        caption["type"] = _type(memory)
         caption["speaker"] = None if str(memory["speaker"]).casefold() in _ROLES else memory["speaker"]
         caption["heading"] = heading_in(opening, memory["session"])
         caption["title"] = titles.get(memory["session_node"])
@@ -59,11 +61,17 @@ def _rows_of(access: Access) -> Rows:
     return lambda text, **parameters: list(access.execute(text, parameters).rows)
 
 
+def _type(memory: dict[str, Any]) -> str | None:
+    """Return a memory's type, unless it is the one that every message and imported passage has."""
+    type = next((name for name in map(str.lower, memory["labels"]) if name in MemoryType.NAMES), None)
+    return None if type == "observation" and (memory["message"] or memory["sources"]) else type
+
+
 def _author(memory: dict[str, Any]) -> str | None:
     """Return the name of a memory's ``Author``, ``instructions``, or None if nothing was recorded about that."""
     kind = next((kind for kind in Kind if kind == (memory["session_kind"] or memory["kind"])), None)
     part = next((part for part in Part if part == memory["message"]), None)
-    if part is None and memory["is_observation"]:  # outside a session, or not upgraded yet
+    if part is None and "Observation" in memory["labels"]:  # outside a session, or not upgraded yet
         part = part_of(memory["speaker"], memory["role"], memory["source"])
     author = author_of(memory["source"], part, kind)
     if author is not Author.USER or part is Part.PROMPT or memory["source"] in _BY_PERSON:

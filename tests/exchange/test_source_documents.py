@@ -82,3 +82,27 @@ def test_notes_and_instruction_files_are_removed_one_by_one(db, tmp_path):
     assert db.memory.remove_source(documents["Studio"].id).removed == 2
 
     assert [memory.heading for memory in db.memory.browse().memories] == ["Glaze"]
+
+
+@pytest.mark.parametrize(
+    ("greeting", "subjects"),
+    [
+        ("Hej, hur mår du?", ["Båten behöver nya åror.", "Ugnen bränner glasyren imorgon."]),
+        ("你好。", ["小船需要新的船桨。", "明天烧制陶器。"]),
+        ("שלום לך!", ["הסירה צריכה משוטים חדשים.", "התנור יישרף מחר בבוקר."]),
+    ],
+)
+def test_the_days_of_a_chat_are_titled_by_their_current_messages(db, tmp_path, greeting, subjects):
+    lines = []
+    for day, subject in enumerate(subjects, 21):
+        lines += [f"{day}/03/2025, 09:14 - Ada: {greeting}", f"{day}/03/2025, 09:15 - Bo: {subject}"]
+    (tmp_path / "Crew.txt").write_text("\n".join(lines), "utf-8")
+    import_source(db, tmp_path / "Crew.txt", space="club")
+    days = db.memory.sources(within="Crew.txt")
+    assert [(day.name, day.title) for day in days] == [("Crew", subject) for subject in subjects[::-1]]
+    assert [day.key_sentence for day in db.memory.timeline().conversations] == subjects[::-1]
+
+    db.memory.forget([db.memory.read_source(days[0].id)[1].id], "hide")
+    db.memory.remove_source(days[1].id)
+    assert subjects[1] not in str(db.memory.sources(within="Crew.txt"))
+    assert titles(db, within="Crew.txt")[1] == "Crew"

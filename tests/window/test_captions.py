@@ -84,3 +84,28 @@ def test_facts_and_stale_have_tabs_only_with_content(db, window) -> None:
 
     expect(memories.get_by_role("link", name="Facts")).to_be_visible()
     expect(review.get_by_role("link", name="Stale")).to_be_visible()
+
+
+def test_lists_show_types_fields_and_what_a_day_was_about_and_name_a_source_once(db, window, axe, tmp_path) -> None:
+    files = {
+        "Crew.txt": "21/03/2025, 09:14 - Ada: Hi\n21/03/2025, 09:15 - Bo: <b>The boat</b> needs new oars\n",
+        "Dune.md": "---\n作者: Herbert\nread by:\n  - Ada\n  - Bo\n---\nVerdict: worth it\n",
+    }
+    for name, text in files.items():
+        (tmp_path / name).write_text(text, "utf-8")
+        import_source(db, tmp_path / name)
+    evidence = db.memory.store("The ferry leaves at nine", type="fact").id
+    db.memory.store("We take the ferry", type="decision", based_on=evidence)
+    db.memory.update(evidence, "The ferry leaves at ten")
+
+    page = window("memories")
+    expect(page.get_by_role("link", name="We take the ferry").locator(".type, .tag")).to_have_text(
+        ["Decision", "Stale"]
+    )
+    expect(page.get_by_role("link", name="new oars").locator(".caption > *")).to_have_text(
+        ["Bo", "Crew", "21 Mar 2025"]
+    )
+    expect(page.locator(".fields-of-note > *")).to_have_text(["作者:", "Herbert", "read by:", "Ada, Bo"])
+    axe(page)
+    page.get_by_role("link", name="Timeline").click()
+    expect(page.get_by_role("heading", name="<b>The boat</b> needs new oars")).to_be_visible()

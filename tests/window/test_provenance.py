@@ -33,6 +33,7 @@ async def sees_the_correction(client):
     (table,) = (await call(client, "list_stale_decisions"))["memories"]
     path = (await call(client, "explain_memory", id=table["id"]))["memories"]
     assert [row.get("problem") for row in path] == [None, None, "corrected"]
+    assert not any("said" in row for row in path)
 
 
 def test_a_wrong_decision_is_traced_to_its_source_and_becomes_stale(db, context, axe):
@@ -55,12 +56,14 @@ def test_a_wrong_decision_is_traced_to_its_source_and_becomes_stale(db, context,
         page.get_by_role("link", name="Review").click()
         page.get_by_role("link", name="Stale 1").click()
         expect(page.get_by_role("article")).to_contain_text("Corrected since")
+        expect(page.locator(".reworded .said")).to_have_text([FERRY, FERRY.replace("21:40", "20:10")])
         axe(page)
         page.get_by_role("button", name="It is still valid").click()
         expect(page.get_by_role("heading", name="No decision is stale")).to_be_visible()
         page.get_by_role("button", name="Undo Z").click()
         page.get_by_role("link", name="See why").click()
         expect(page.get_by_role("article")).to_contain_text("Its evidence has changed")
+        expect(sources.locator(".reworded .said")).to_have_text([FERRY, FERRY.replace("21:40", "20:10")])
         axe(page)
 
 

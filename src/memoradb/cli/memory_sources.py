@@ -19,6 +19,8 @@ def _show_sources(sources: Sequence[ImportedSource], inputs: dict[str, Any]) -> 
         say("There are no sources. `memoradb memory import PATH` adds one.")
     for source in sources:
         say(f"{source.id}  {source.name}", bold=True)
+        if inputs.get("within") and source.title not in ("", source.name):
+            say(source.title, "  ")
         details = [f"{source.memories:,} in use"]
         if source.removed:
             details.append(f"{source.removed:,} removed")

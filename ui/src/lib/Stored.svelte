@@ -4,11 +4,11 @@ Stored text, with its Markdown rendered, in the serif and in its own direction. 
 rest. Without `blocks` it fits into a line or a link, and a parent of the class `clamp` cuts it to two lines.
 -->
 <script lang="ts">
+  import Invisible from './Invisible.svelte';
   import { render, type Style } from './markdown';
   import './markdown.css';
   import { count } from './words';
 
-  const INVISIBLE = /[\u00ad\u200b\u202a-\u202e\u2060-\u2069\ufeff\u{e0000}-\u{e007f}]/gu;
   let {
     text = '',
     limit = 2000,
@@ -21,7 +21,6 @@ rest. Without `blocks` it fits into a line or a link, and a parent of the class 
   let expanded = $state<string>();
   const isCut = $derived(text.length > limit && expanded !== text);
   const shown = $derived(isCut ? `${text.slice(0, limit)}…` : text);
-  const invisible = $derived(text.match(INVISIBLE)?.length);
   // Props are read again with each answer of the server. These change only with their values, so a selection stays.
   const words = $derived(search);
   const other = $derived(unlike);
@@ -29,20 +28,16 @@ rest. Without `blocks` it fits into a line or a link, and a parent of the class 
     parent.replaceChildren(render(shown, { blocks, verbatim, excerpt, search: words, unlike: other }));
 </script>
 
-{#snippet remarks()}
-  {#if isCut}<button onclick={() => (expanded = text)}>Show all {count(text.length, 'character')}</button>{/if}
-  {#if invisible}<span class="tag waiting" title="Assistants read these too.">
-      {count(invisible, 'invisible character')}
-    </span>{/if}
+{#snippet more()}
+  <button onclick={() => (expanded = text)}>Show all {count(text.length, 'character')}</button>
 {/snippet}
 
 <!-- No space follows the text, since it may stand in quotation marks. -->
 {#if blocks}<div class="said markdown blocks" {@attach fill}></div>
-{:else}<bdi class="said markdown" {@attach fill}></bdi>{/if}{#if isCut || invisible}{' '}{@render remarks()}{/if}
+{:else}<bdi class="said markdown" {@attach fill}></bdi>{/if}{#if isCut}{' '}{@render more()}{/if}<Invisible {text} />
 
 <style>
-  button,
-  span {
+  button {
     font: 12px var(--sans);
     letter-spacing: 0;
     vertical-align: middle;

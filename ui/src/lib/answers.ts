@@ -457,6 +457,7 @@ export interface Answers {
     id: string;
     merged?: string[];
     masked?: number;
+    note?: string;
   };
   model: {
     model?: string;
@@ -753,6 +754,7 @@ export interface Answers {
         source?: string;
         trust: number;
       }[];
+      space?: string;
     }[];
   };
   statistics: {
@@ -852,10 +854,38 @@ export interface Answers {
         why?: string;
         heading?: string;
       }[];
+      key_sentence?: string;
     }[];
     weeks?: Record<string, any>;
     memql: string;
     periods?: Record<string, any>;
+  };
+  topic: {
+    memories?: {
+      id: string;
+      content: string;
+      at?: string;
+      status: string;
+      source?: string;
+      trust: number;
+      client?: string;
+      speaker?: string;
+      role?: string;
+      space?: string;
+      pinned: boolean;
+      locked: boolean;
+      version: number;
+      project?: string;
+      hidden: boolean;
+      heading?: string;
+      stale?: string;
+    }[];
+    total: number;
+    facts: number;
+    tagged: number;
+    first?: string;
+    last?: string;
+    periods?: number[];
   };
   topics: {
     centre?: {
@@ -872,11 +902,17 @@ export interface Answers {
     }[];
     total: number;
     memql: string;
+    links?: {
+      first: number;
+      second: number;
+      shared: number;
+    }[];
   };
   undo: {
     transaction?: number;
     undone: number;
     ids?: string[];
+    note?: string;
   };
   undoRun: {
     transaction?: number;
@@ -941,6 +977,8 @@ export interface Answers {
         result?: string;
         ok?: boolean;
       }[];
+      said?: string;
+      now?: string;
     }[];
   };
 }

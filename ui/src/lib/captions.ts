@@ -6,6 +6,8 @@ import { askStore } from './store.svelte';
 /** The server decides whose words a memory has. Here they only get their wording. */
 export interface Caption {
   author?: 'user' | 'assistant' | 'notes' | 'instructions' | 'other';
+  /** Absent for plain messages and imported passages. */
+  type?: string;
   speaker?: string;
   client?: string;
   /** The heading path of a note's item. */
@@ -68,12 +70,19 @@ export function whoSaid(caption: Caption): string {
   return (author === 'assistant' && !source && storedBy(caption)) || AUTHORS[author];
 }
 
+/** Whether a source, which is often a file, is named after the conversation or note in it. */
+export function isNamedAfter(source = '', title = ''): boolean {
+  const stem = source.replace(/( \(\d+\))?\.\w+$/, '');
+  return [source, stem].some((name) => name.toLowerCase() === title.toLowerCase());
+}
+
 /** The places of a memory beyond its conversation or note, from the narrowest to the widest. */
 export function placesOf(caption: Caption): string[] {
-  const { source, project, space } = caption;
+  const { source, project, space, heading, title } = caption;
   const [client, folder] = [storedBy(caption), project?.split(/[/\\]/).findLast(Boolean)];
   const way = source ?? (client && client !== whoSaid(caption) ? `via ${client}` : '');
-  return [way, folder && folder !== source && `project ${folder}`, space && `space ${space}`].filter(
+  const isRepeated = isNamedAfter(source, heading?.split(/ > |\n/)[0] ?? title) && !!source;
+  return [!isRepeated && way, folder && folder !== source && `project ${folder}`, space && `space ${space}`].filter(
     (place) => !!place,
   ) as string[];
 }

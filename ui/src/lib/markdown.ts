@@ -2,6 +2,7 @@
 // neither run nor load anything. People come here to check what assistants read, so no words may get lost either.
 
 import markdownIt, { type Token } from 'markdown-it';
+import { splitFrontMatter, type Field } from './fields';
 
 /** Longer texts are shown as they are written, which costs no time. */
 const CHARACTERS_MAX = 30_000;
@@ -9,7 +10,6 @@ const CHARACTERS_MAX = 30_000;
 const DEPTH_MAX = 30;
 /** The number of characters that the narrowest list is sure to show. */
 const LATE = 60;
-const FRONT_MATTER = /^---\r?\n((?:[\w-]+:.*\r?\n)(?:.*\r?\n){0,100}?)---(?:\r?\n|$)/;
 const WIKILINK = /!?\[\[([^[\]\n|]{1,200})(?:\|([^[\]\n]{1,200}))?\]\]/;
 /** The start of a link at the end of an excerpt. */
 const CUT_LINK = /\[([^[\]\n]{1,200})\]\([^\s)]{0,300}$/;
@@ -42,10 +42,10 @@ export interface Style {
 export function render(text: string, style: Style): DocumentFragment {
   const { blocks, verbatim, search = '' } = style;
   const root = document.createDocumentFragment();
-  const [front = '', fields] = (!verbatim && FRONT_MATTER.exec(text)) || [];
-  const body = blocks || verbatim ? text.slice(front.length) : text.slice(front.length).replace(CUT_LINK, '$1…');
+  const [fields, rest] = verbatim || text.length > CHARACTERS_MAX ? [[], text] : splitFrontMatter(text);
+  const body = blocks || verbatim ? rest : rest.replace(CUT_LINK, '$1…');
   const tokens = verbatim ? undefined : parse(body);
-  if (fields) root.append(element('span', 'fields-of-note', fields.trim()), blocks ? '' : '\n');
+  if (fields.length) root.append(fieldList(fields, !!blocks), blocks || !body ? '' : '\n');
   if (!tokens) root.append(element('span', 'as-written', body));
   else if (blocks) addBlocks(root, tokens);
   else addLines(root, tokens);
@@ -74,6 +74,16 @@ function element(tag: string, name = '', ...children: (Node | string)[]): HTMLEl
   if (name) made.className = name;
   made.append(...children);
   return made;
+}
+
+function fieldList(fields: Field[], hasLinks: boolean): HTMLElement {
+  const list = element('span', 'fields-of-note');
+  for (const [name, text] of fields) {
+    const value = element('bdi');
+    addInline(value, parser.parseInline(text, {})[0], hasLinks, false);
+    list.append(element('bdi', 'name', `${name}:`), ' ', value, ' ');
+  }
+  return list;
 }
 
 /** A box that scrolls sideways, which the keyboard must be able to reach. */

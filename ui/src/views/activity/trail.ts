@@ -1,6 +1,7 @@
 // The audit trail: reading it, wording it and saving it.
 
 import { call, type Answer, type Item } from '../../lib/api';
+import { saveFile } from '../../lib/files';
 
 type Logged = Item<Answer<'activity'>['entries']>;
 type Question = NonNullable<Logged['question']>;
@@ -82,7 +83,7 @@ const COLUMNS = 'at client kind operation number question inputs reply transacti
 export async function save(filters: object, format: 'csv' | 'jsonl'): Promise<void> {
   const { entries } = await read(filters, undefined, Infinity, Infinity);
   if (format === 'jsonl')
-    return download('activity.jsonl', entries.map((entry) => `${JSON.stringify(entry)}\n`).join(''));
+    return saveFile('activity.jsonl', entries.map((entry) => `${JSON.stringify(entry)}\n`).join(''));
   const columns = COLUMNS.split(' ') as (keyof Entry)[];
   const rows = entries.flatMap((entry) =>
     (entry.memories ?? [undefined]).map((memory) => [
@@ -91,7 +92,7 @@ export async function save(filters: object, format: 'csv' | 'jsonl'): Promise<vo
       memory?.content,
     ]),
   );
-  download('activity.csv', csv([[...columns, 'memory', 'content'], ...rows]));
+  saveFile('activity.csv', csv([[...columns, 'memory', 'content'], ...rows]));
 }
 
 /** Quote a value. An apostrophe keeps spreadsheets from running text as a formula. */
@@ -102,9 +103,3 @@ function cell(value: unknown = ''): string {
 
 /** Spreadsheets recognise UTF-8 by the byte order mark. */
 const csv = (rows: unknown[][]) => `\ufeff${rows.map((row) => `${row.map(cell).join()}\r\n`).join('')}`;
-
-function download(name: string, text: string): void {
-  const href = URL.createObjectURL(new Blob([text]));
-  Object.assign(document.createElement('a'), { href, download: name }).click();
-  URL.revokeObjectURL(href);
-}

@@ -2,6 +2,7 @@
 
 import { call, type Answer, type Item, type Operation } from '../../lib/api';
 import { change, say } from '../../lib/changes.svelte';
+import { withFences } from '../../lib/fields';
 import { count } from '../../lib/words';
 
 export type Listed = Item<Answer<'browse'>['memories']>;
@@ -57,9 +58,15 @@ export const isWaiting = ({ status }: { status: string }) => status === 'propose
 export const isCurrent = (memory: { status: string }) => memory.status === 'active' || isWaiting(memory);
 
 /** The text of a note's item without its heading path, which is shown as a caption. */
-export function ownText({ content, heading }: { content: string; heading?: string }): string {
+export function withoutHeading({ content, heading }: { content: string; heading?: string }): string {
   const path = heading && [`${heading}\n`, `${heading} > `].find((start) => content.startsWith(start));
   return content.slice(path?.length);
+}
+
+/** That text as Markdown to render. A note's front matter stands right below its title. */
+export function ownText(memory: { content: string; heading?: string }): string {
+  const text = withoutHeading(memory);
+  return memory.heading && !memory.heading.includes(' > ') ? withFences(text) : text;
 }
 
 /** A sentence on the decisions and conclusions that rest on a memory which has just changed, if there are any. */

@@ -1,6 +1,7 @@
 <!-- @component The memories reached from `via`, each followed by those reached from it. -->
 <script lang="ts">
   import Caption from '../../lib/Caption.svelte';
+  import Reworded from '../../lib/Reworded.svelte';
   import { address, route } from '../../lib/route.svelte';
   import Stored from '../../lib/Stored.svelte';
   import { sourceWords, STATES, TRUST } from '../memories/memory';
@@ -22,19 +23,25 @@
 <ul aria-label={label}>
   {#each memories.filter((memory) => memory.via === via) as memory (memory.id)}
     <li>
-      <Caption id={memory.id} /><a class="said" href={link(memory.id)}>
-        <Stored text={memory.content} limit={Infinity} />
-      </a>
+      <Caption id={memory.id} />
+      {#if memory.said}
+        {const isGuess = $derived(memory.status === 'ended' && !memory.ended_by)}
+        <Reworded
+          before={memory.said}
+          after={memory.now}
+          href={link(memory.id)}
+          afterLabel={isGuess ? 'the closest passage now says' : undefined}
+        />
+      {:else}
+        <a class="said" href={link(memory.id)}><Stored text={memory.content} limit={Infinity} /></a>
+      {/if}
       <small>
         <span>
           <Trust level={memory.trust} />
-          {memory.type === 'decision'
-            ? 'Decision'
-            : memory.source
-              ? sourceWords(memory.source)[0]
-              : TRUST[memory.trust]}
+          {memory.source ? sourceWords(memory.source)[0] : TRUST[memory.trust]}
         </span>
         {#if memory.problem}<span class="tag waiting">{PROBLEMS[memory.problem]}</span>
+        {:else if memory.status === 'archived' && memory.ended_by}<span class="tag">Merged</span>
         {:else if memory.status && STATES[memory.status]}<span class="tag">{STATES[memory.status]}</span>{/if}
         {#if memory.ended_by}<a href={link(memory.ended_by)}>What took its place</a>{/if}
       </small>

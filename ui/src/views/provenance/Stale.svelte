@@ -8,7 +8,7 @@
   import { address } from '../../lib/route.svelte';
   import Stored from '../../lib/Stored.svelte';
   import { askToRemove } from '../memories/removing.svelte';
-  import Path from './Path.svelte';
+  import Causes from './Causes.svelte';
   import { markChecked } from './provenance';
 
   let limit = $state(20);
@@ -23,12 +23,12 @@
     <p class="lead">Each rests on something that has changed. Assistants are still given the decisions.</p>
   </header>
   <div class="decisions">
-    {#each decisions.slice(0, limit) as { id, content, because = [] } (id)}
+    {#each decisions.slice(0, limit) as { id, content, space, because = [] } (id)}
       <article>
         <Caption {id} />
         <h2 class="said"><Stored text={content} limit={400} /></h2>
         <small>Resting on</small>
-        <Path memories={because} />
+        <Causes {id} {space} causes={because} />
         <p>
           <a class="button" href={address('memories', id)}>See why</a>
           <button onclick={() => markChecked(id)}>It is still valid</button>

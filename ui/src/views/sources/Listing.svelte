@@ -9,7 +9,8 @@
 
   const PAGE = 50;
   const TYPING_MS = 150;
-  let { within }: { within?: string } = $props();
+  /** `title` is that of the page, and is not repeated. */
+  let { within, title }: { within?: string; title?: string } = $props();
   const skip = $derived(Number(route.params.page) || 0);
   const source = $derived(within);
   const listed = load(() => call('sources', { within: source, search: route.params.q, skip, limit: PAGE + 1 }));
@@ -39,9 +40,9 @@
     {#each sources.slice(0, PAGE) as source (source.id)}
       <li>
         <a href={address('sources', source.id)} title={source.path} class={{ former: !source.memories }}>
-          <b><bdi>{source.title}</bdi></b>
+          <b class={{ quoted: within && source.title !== source.name }}><bdi>{source.title}</bdi></b>
           {#if source.space && !within}<bdi class="tag" title="Space">{source.space}</bdi>{/if}
-          <small>{summary(source)}</small>
+          <small>{summary(source, title)}</small>
           {#if source.path}<small class="path"><bdi>{source.path}</bdi></small>{/if}
         </a>
       </li>
@@ -80,6 +81,10 @@
     flex: 1 260px;
     font-size: 15px;
     font-weight: 550;
+  }
+  .quoted {
+    flex-basis: 100%;
+    font: 16px/1.4 var(--serif);
   }
   /* The end of a path tells more than its start, so that is what stays. */
   .path {

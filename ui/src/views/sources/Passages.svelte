@@ -14,7 +14,7 @@
   import { address, type Params } from '../../lib/route.svelte';
   import Caption from '../../lib/Caption.svelte';
   import Stored from '../../lib/Stored.svelte';
-  import { isCurrent, ownText, STATES } from '../memories/memory';
+  import { isCurrent, ownText, STATES, withoutHeading } from '../memories/memory';
 
   interface Props {
     items: Passage[];
@@ -63,7 +63,7 @@
       {#if item.status !== 'active'}<span class="tag">{STATES[item.status] ?? 'Removed'}</span>{/if}
     </div>
     {#if !(isExcerpt && item.id === marked)}
-      <a href={address('memories', item.id, params)} aria-label="Open: {ownText(item).slice(0, 60)}">Open</a>
+      <a href={address('memories', item.id, params)} aria-label="Open: {withoutHeading(item).slice(0, 60)}">Open</a>
     {/if}
   </div>
 {/each}

@@ -42,7 +42,7 @@
   {#if !isWhole}› <a href={address('sources', source.id)}><bdi>{source.title}</bdi></a>{/if}
   {#if shown}
     <h1><bdi>{shown.title}</bdi></h1>
-    <p class="lead">{summary(shown)}</p>
+    <p class="lead">{summary(shown, source.title)}</p>
     {#if shown.path}<small><bdi>{shown.path}</bdi></small>{/if}
     <p class="row">
       {#each Object.entries({ space: shown.space, ...shown.options }) as [name, value]}
@@ -74,7 +74,7 @@
   {/if}
   {#if contents.error?.status}<p class="error" role="alert">{contents.error.message}</p>
   {:else if !documents || !shown}<Loading />
-  {:else if documents.length > 1 && !route.params.at}<Listing within={id} />
+  {:else if documents.length > 1 && !route.params.at}<Listing within={id} title={source.title} />
   {:else}<Document {id} title={shown.title ?? ''} />{/if}
 </article>
 

@@ -49,7 +49,9 @@
   <header>
     <time class="none">{clock(at)}</time>
     <h3>
-      {#if session === undefined}Outside a conversation{:else}<Title {session} />{/if}
+      {#if session === undefined}Outside a conversation{:else if conversation.key_sentence}<bdi>
+          {conversation.key_sentence}
+        </bdi>{:else}<Title {session} />{/if}
     </h3>
     {#if session !== undefined}
       <button class="quiet" onclick={() => summarise({ session })}>Summarise</button>
@@ -59,6 +61,7 @@
     {/if}
   </header>
   <div>
+    {#if session && conversation.key_sentence}<small><Title {session} /></small>{/if}
     <Mentions {memories} within={session !== undefined} />
     {#if total > memories.length}
       <p class="none">
@@ -89,6 +92,10 @@
     overflow: hidden;
     text-overflow: ellipsis;
     white-space: nowrap;
+  }
+  small {
+    display: block;
+    margin-bottom: 6px;
   }
   button.quiet,
   p {
