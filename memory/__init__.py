@@ -11,7 +11,7 @@ Each line below imports only from those after it; ``pyproject.toml`` has the exa
 - ``sync/`` merges what other stores have said.
 - ``reminding/`` chooses what hooks offer unasked, ``distilling/`` lets a language model turn sessions into facts, and
   ``transfer/`` imports.
-- ``erasing/`` removes memories for good.
+- ``erasing/`` removes memories for good. ``topics/`` finds what they are about.
 - ``editing/`` corrects, merges and forgets memories; ``history/`` reads their changes from the log, and undoes them.
 - ``upgrades/`` brings what earlier releases stored up to date, when ``upgrading`` finds that it is needed.
 - ``storing/`` stores new ones.

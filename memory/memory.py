@@ -35,7 +35,7 @@ from .operations.sharing import share
 from .operations.sources import read_source, remove_source, sources
 from .operations.store import store, store_all
 from .operations.summaries import summarise
-from .operations.topics import topics
+from .operations.topics import topic, topics
 
 if TYPE_CHECKING:
     from memoradb.memql.result import Summary
@@ -92,6 +92,7 @@ class Memory:
     policy = policy
     set_policy = set_policy
     topics = topics
+    topic = topic
     why = why
     impact = impact
     stale = stale

@@ -1,4 +1,4 @@
-"""``topics``: concepts and entities, and which of them share memories. It serves the window's graph."""
+"""``topics`` and ``topic``: what memories are about, and the memories of one topic. They serve the window's graph."""
 
 from __future__ import annotations
 
@@ -6,11 +6,13 @@ from typing import Annotated, Any, Final
 
 from msgspec import Struct
 
+from memoradb.core.temporal import DateTime
+
 from ..call import Call
 from ..model.status import has_status
 from ..operation import Limit, Skip, operation
 from ..search.traversal import named_nodes
-from .listing import with_values
+from .listing import LISTED, Listed, listed, with_values
 
 _ALL: Final = "MATCH (m:Memory)-[:ABOUT]->(t)"
 _NEAR: Final = """\
@@ -31,15 +33,27 @@ _NAMED: Final = """\
 UNWIND $near AS node MATCH (t:!Memory) WHERE id(t) = node
 WITH t.key AS key, t:Entity AS is_entity, collect(t) AS each
 RETURN [t IN each | id(t)], each[0].name, is_entity, 0 LIMIT 1"""
+_WITH_MENTIONS: Final = "CALL memory.topics({mentions: true, near: $near, search: $search, skip: $skip, limit: $limit})"
+_LISTED: Final = f"""\
+UNWIND range(0, size($nodes) - 1) AS place WITH place, $nodes[place] AS wanted MATCH (m) WHERE id(m) = wanted
+RETURN {LISTED} ORDER BY place"""
 
 
 class Topic(Struct):
-    """A concept or entity."""
+    """What some memories are about."""
 
     name: Annotated[str, "Its name."]
-    kind: Annotated[str, "concept or entity."]
+    kind: Annotated[str, "concept or entity; with `mentions` also person, name or word."]
     memories: Annotated[int, "Number of current memories about it."]
     shared: Annotated[int, "How many of them are also about `near`; all without `near`."]
+
+
+class TopicLink(Struct):
+    """Two topics that share memories."""
+
+    first: Annotated[int, "The place of one in `topics`."]
+    second: Annotated[int, "The place of the other."]
+    shared: Annotated[int, "Number of memories that both have."]
 
 
 class Topics(Struct):
@@ -49,6 +63,19 @@ class Topics(Struct):
     topics: Annotated[list[Topic], "The topics of this page."]
     total: Annotated[int, "Number of topics on all pages."]
     memql: Annotated[str, "The statement that reads this page."]
+    links: Annotated[list[TopicLink], "With `mentions`, the topics of this page that are most alike."] = []
+
+
+class TopicPage(Struct):
+    """The result of ``topic``."""
+
+    memories: Annotated[list[Listed], "The memories of this page. A long one is cut around its mention."]
+    total: Annotated[int, "Number of memories on all pages."]
+    facts: Annotated[int, "How many of them are facts, preferences or decisions. These come first."]
+    tagged: Annotated[int, "How many of them are tagged with one of the names."]
+    first: Annotated[DateTime | None, "When the earliest was said."]
+    last: Annotated[DateTime | None, "When the latest was said."]
+    periods: Annotated[list[int], "Number of memories in each of 30 equal periods from `first` to `last`."]
 
 
 @operation()
@@ -59,8 +86,11 @@ def topics(
     search: Annotated[str | None, "Only those whose name contains this text."] = None,
     limit: Limit = 9,
     skip: Skip = 0,
+    mentions: Annotated[bool, "Count as `topic` does, not only tags, and add speakers and distinctive words."] = False,
 ) -> Topics:
     """List the topics, people and things of all spaces, those with the most shared memories first."""
+    if mentions:
+        return _with_mentions(call, near or "", search or "", skip, limit)
     parameters = {"near": named_nodes(call, near) if near else [], "search": search, "skip": skip, "limit": limit}
     current = has_status(call)
     match = f"{_NEAR if near else _ALL} WHERE {current}\n{_GROUPED}"
@@ -79,3 +109,43 @@ def topics(
     ]
     ((total,),) = call.rows(f"{match}\nRETURN count(*)", **parameters)
     return Topics(found.pop(0) if centre else None, found, total, with_values(call, text, parameters))
+
+
+def _with_mentions(call: Call, near: str, search: str, skip: int, limit: int) -> Topics:
+    from ..topics.choosing import Choice  # declarations must load without NumPy
+    from ..topics.members import Members
+    from ..topics.ranking import lines
+
+    members = Members(call)
+    choice = Choice(members, near)
+
+    def shown(key: str) -> Topic:
+        return Topic(*choice.described(key), len(members.of(key)), len(members.of(key) & choice.memories))
+
+    keys = choice.matching(search) if search else choice.best()
+    page = keys[skip : skip + limit]
+    memories = [members.of(key) for key in page]
+    links = [TopicLink(first, second, len(memories[first] & memories[second])) for first, second in lines(memories)]
+    centre = shown(choice.centre) if choice.centre and choice.memories else None
+    text = with_values(call, _WITH_MENTIONS, {"near": near, "search": search, "skip": skip, "limit": limit})
+    return Topics(centre, [shown(key) for key in page], len(keys), text, links)
+
+
+@operation()
+def topic(
+    call: Call,
+    names: Annotated[list[str] | str, "A topic's name. Several give the memories that they share."],
+    *,
+    limit: Limit = 20,
+    skip: Skip = 0,
+) -> TopicPage:
+    """List the current memories of all spaces that mention a name, are tagged with it, or were said by that person."""
+    from ..topics.members import Members  # declarations must load without NumPy
+    from ..topics.reading import Reading
+
+    reading = Reading(Members(call), list(names))
+    nodes = reading.nodes[skip : skip + limit].tolist()
+    memories = [listed(call, row) for row in call.rows(_LISTED, nodes=nodes)]
+    for node, memory in zip(nodes, memories, strict=True):
+        memory.content = reading.excerpt(node, memory.content)
+    return TopicPage(memories, len(reading.nodes), reading.facts, len(reading.tagged), *reading.history())

@@ -48,7 +48,7 @@ _SEARCHES_MAX: Final = 256
 _TERMS_MAX, _RAREST = 12, 3
 """The terms of a text that are looked up, and those of them that a memory must have to be compared with it."""
 _KEYS: Final = ("content", TEXT_OPTIONS["partition"], *TEXT_OPTIONS["stored"])
-_INDEX: Final = IndexDefinition(
+MEMORY_TEXT: Final = IndexDefinition(
     TEXT_INDEX, IndexKind.FULLTEXT, Element.NODE, ("Memory",), _KEYS, tuple(sorted(TEXT_OPTIONS.items()))
 )
 
@@ -81,7 +81,7 @@ class Corpus:
         self._call, self.caches = call, call.state.cache(Arrays)
         self.has_projects = "project" in self.view.property_keys()
         self.may_lapse = not isinstance(view, Snapshot) or may_lapse(view)
-        self.reader = text_reader(self.view, call.state, _INDEX)
+        self.reader = text_reader(self.view, call.state, MEMORY_TEXT)
         self.version, self.partitions = self.reader.version, [*self.names, *[None] * ("" in self.names)]
         groups, key = self.version.groups, (tuple(self.names), frozenset(statuses))
         known = self.caches.setdefault("voices", Cache(())).table(self.view, ref(groups), self.version.count)
@@ -272,7 +272,7 @@ def places_in(known: IntArray, rows: IntArray) -> IntArray | None:
     return None if np.count_nonzero(known.take(places) != rows) else places
 
 
-def has_text_index(view: GraphView, needed: IndexDefinition = _INDEX) -> bool:
+def has_text_index(view: GraphView, needed: IndexDefinition = MEMORY_TEXT) -> bool:
     """Return whether a full-text index of memories is online and defined as recall needs it."""
     for index in view.indexes():
         if index.name == needed.name:

@@ -18,7 +18,7 @@ from .patterns import MONTHS
 Voices: TypeAlias = dict[int, tuple[str | None, str | None]]
 """The speaker and role of each of the index's groups that is searched."""
 
-_ROLES: Final = frozenset(("user", "assistant", "system", "tool", "human", "ai", "me", "you"))
+ROLES: Final = frozenset(("user", "assistant", "system", "tool", "human", "ai", "me", "you"))
 """Generic speaker labels, which are never matched as names."""
 _AMBIGUOUS: Final = (
     analyzer("conversation").stop_words
@@ -40,7 +40,7 @@ def voices_in(groups: Groups, spaces: Iterable[str | None], statuses: Collection
 
 @memoized
 def _words(name: str) -> frozenset[str]:
-    return frozenset(() if name.casefold() in _ROLES else map(fold, tokens(name)))
+    return frozenset(() if name.casefold() in ROLES else map(fold, tokens(name)))
 
 
 def named_in(asked: Sequence[str], speakers: Iterable[str]) -> dict[str, frozenset[str]]:

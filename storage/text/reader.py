@@ -160,6 +160,13 @@ class TextReader:
         fields, starts, stops = (self.version.columns[name].take(rows).tolist() for name in ("field", "start", "stop"))
         return list(zip(map(self.settings.fields.__getitem__, paced(fields)), starts, stops, strict=True))
 
+    def rows_with_words(self, words: Sequence[str]) -> IntArray:
+        """Return the rows whose first field has any of some words in exactly that form. Rows may repeat."""
+        from .patterns import Patterns  # recall and most searches do not need it
+
+        patterns = Patterns(self.corpus(), self.settings, self._written(), [0])
+        return self.corpus().among(np.concatenate([rows for word in words for rows, _ in patterns.word(word)]))
+
     def _written(self) -> list[tuple[Stream, int]]:
         """Return ``WrittenWords.searched`` for this state."""
 

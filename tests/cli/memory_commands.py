@@ -14,7 +14,7 @@ decide {a} keep | keep-all {c} | policy | set-policy --proposed | topics | why {
 mark-checked {a} | recipients {a} | expire {a} --days 3 | hold {a} | lifecycle {a} | summarise --session talk
 briefing | learn | projects | rename-project books novels | move {a} --everywhere
 join-names Flo Florence | split-name Flo | get {a} | add tea | distilling | undo-run earlier | share {a} team
-sources | read-source captured:other | remove-source captured:other"""
+sources | read-source captured:other | remove-source captured:other | topic tea"""
 LINES = [line.strip() for line in SHORTEST.replace("\n", "|").split("|")]
 
 

@@ -76,6 +76,7 @@ MEMORY_SECTIONS: Final = {
         "similar": "Find memories like a text or another memory.",
         "facts": "List the facts that are true now or at a given time.",
         "topics": "List the topics: people, things and subjects.",
+        "topic": "Read what is known and was said about a topic.",
         "concepts": "Find the memories about some topics.",
         "explore": "List the relationships around a topic.",
         "statistics": "Count what is stored.",

@@ -1,0 +1,81 @@
+"""Put a topic's memories in order, and count when they were said."""
+
+from __future__ import annotations
+
+import re
+from typing import Any, Final
+
+import numpy as np
+from pyroaring import BitMap
+
+from memoradb.core.arrays import slots_of
+from memoradb.core.columns import BoolArray, Column, FloatArray
+from memoradb.core.pieces import paced
+from memoradb.core.temporal import SECOND_NS, DateTime
+from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
+from memoradb.storage.graph.bitmaps import contained
+from memoradb.storage.view import Direction, Element
+
+from .members import Members
+
+PERIODS: Final = 30
+"""Number of equal parts into which a topic's time is divided."""
+LEAD: Final = 40
+"""Characters before a mention with which an excerpt begins."""
+
+_FACT_LABELS: Final = ("Fact", "Preference", "Decision")
+
+
+class Reading:
+    """The memories that some topics share: facts first, and otherwise the newest."""
+
+    def __init__(self, members: Members, names: list[str]) -> None:
+        self._view = members.view
+        keys = [members.key(name) for name in names]
+        self._mention = re.compile("|".join(re.escape(name) for key in keys for name in members.names(key)), re.I)
+        memories = members.current.intersection(*map(members.of, keys)) if keys else BitMap()
+        declared = [members.declared[key] for key in keys if key in members.declared]
+        self.tagged = BitMap().union(*(topic.tagged for topic in declared)) & memories
+        self._slots = slots_of(memories)
+        self._times = self._view.property(Element.NODE, self._slots, "at")
+        self._seconds = _seconds(self._times)
+        is_fact = self._are_facts()
+        self.facts = int(is_fact.sum())
+        order = np.lexsort((-self._slots, -self._seconds, ~is_fact))
+        self.nodes = self._view.ids(Element.NODE, self._slots[order])
+
+    def history(self) -> tuple[Any, Any, list[int]]:
+        """Return the first and the last time, and the number of memories in each period between them."""
+        seconds = self._seconds[~np.isnan(self._seconds)]
+        if not len(seconds):
+            return None, None, []
+        periods = (seconds - seconds.min()) * PERIODS // (seconds.max() - seconds.min() + 1)
+        first, last = (self._times.item(int(find(self._seconds))) for find in (np.nanargmin, np.nanargmax))
+        return first, last, np.bincount(periods.astype(np.int64), minlength=PERIODS).tolist()
+
+    def excerpt(self, node: int, start: str) -> str:
+        """Return the ``start`` of a memory's text or, if the first mention comes later, as much text around that."""
+        text = str(self._view.item(Element.NODE, self._view.slot_of_id(Element.NODE, node), "content"))
+        found = self._mention.search(text)
+        if found is None or found.end() <= len(start) or found.start() < LEAD:
+            return start
+        begin = found.start() - LEAD
+        begin = max(begin, text.find(" ", begin, found.start()) + 1)
+        return f"…{text[begin : begin + len(start)]}"
+
+    def _are_facts(self) -> BoolArray:
+        """Mark those with a fact's type or a subject, and those that were stored about the topic outside a session."""
+        view, slots = self._view, self._slots
+        found = contained(slots, self.tagged) & (view.degrees(slots, ["IN_SESSION"], Direction.OUT) == 0)
+        for label in _FACT_LABELS:
+            found |= view.has_label(slots, label)
+        lacking = view.property(Element.NODE, slots, "subject").nulls()
+        return found | (True if lacking is None else ~lacking)
+
+
+def _seconds(times: Column) -> FloatArray:
+    """Return the seconds since the epoch, with NaN for what is no time."""
+    if isinstance(times, TemporalColumn) and times.kind is TemporalKind.DATETIME:
+        return np.where(False if times.mask is None else times.mask, np.nan, times.arrays[0])
+    seconds = [at.utc_ns() // SECOND_NS if type(at) is DateTime else np.nan for at in paced(times.values())]
+    return np.array(seconds, np.float64)
