@@ -1,5 +1,7 @@
 """The review and the graph of topics, in a browser."""
 
+import re
+
 import pytest
 from playwright.sync_api import expect
 
@@ -67,21 +69,22 @@ def test_the_policy_holds_a_memory_back_until_it_is_kept(db, window, axe):
 def test_the_graph_of_topics_grows_by_nine(db, window, axe):
     page = window("concepts")
     expect(page.get_by_text("No topics yet")).to_be_visible()
-    items = [{"content": f"Note {i}", "about": "Ada", "concepts": f"<b>{i}"} for i in range(30)]
+    items = [{"content": f"No. {i}", "about": "Ada", "concepts": f"<b>{i}"} for i in range(30)]
     db.memory.storeAll([*items, {"content": "Far away", "concepts": ["<b>0", "far/#?"]}])
-    expect(page.get_by_role("group", name="The map of topics").get_by_role("button")).to_have_count(32)
+    sized = re.compile(r", \d+ memor(y|ies)$")  # lines are buttons too
+    expect(page.get_by_role("group", name="The map of topics").get_by_role("button", name=sized)).to_have_count(32)
     page.get_by_role("link", name="Explore from here").click()
-    circles = page.get_by_role("group", name="Topics that share memories").get_by_role("button")
+    circles = page.get_by_role("group", name="Topics that share memories").get_by_role("button", name=sized)
     expect(circles).to_have_count(10)
     axe(page)
     page.get_by_role("button", name="Show 9 more").click()
     expect(circles).to_have_count(19)
-    page.get_by_role("button", name="<b>0, 2 memories").press("Enter")
+    page.get_by_role("button", name="<b>0, 2 memories", exact=True).press("Enter")
     expect(circles).to_have_count(20)
     expect(page.get_by_role("link", name="Far away")).to_be_visible()
     page.keyboard.press("h")
     expect(circles).to_have_count(19)
-    page.get_by_role("searchbox").fill("FAR")
+    page.get_by_role("searchbox", name="Find a topic").fill("FAR")
     page.get_by_role("link", name="far/#?").click()
     expect(circles).to_have_count(2)
 

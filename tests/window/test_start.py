@@ -57,7 +57,7 @@ def test_an_empty_store_is_filled_by_hand_and_from_a_file(db, window, axe) -> No
         page.get_by_role("link", name=view, exact=True).click()
         expect(page.locator("main li", has_text="Mind the kiln door").locator(".caption b")).to_have_text("Bo")
     page.get_by_role("link", name="Topics").click()
-    expect(page.get_by_role("link", name="2 memories with this word")).to_be_visible()
+    expect(page.get_by_role("button", name="kiln, 2 memories", exact=True)).to_be_visible()
 
 
 def test_the_sample_keeps_to_its_space_and_is_erased_in_one_step(db, window) -> None:

@@ -1,14 +1,12 @@
 <!-- @component A graph that grows from one topic, beside the memories of the chosen one. -->
 <script lang="ts">
   import { SvelteMap } from 'svelte/reactivity';
-  import Graph from '../../graph/Graph.svelte';
   import Query from '../../lib/Query.svelte';
-  import { call } from '../../lib/api';
   import { keys } from '../../lib/keys.svelte';
   import { load } from '../../lib/load.svelte';
-  import { summarise } from '../lifecycle/summarise';
+  import { count } from '../../lib/words';
   import Beside from './Beside.svelte';
-  import { graphOf, STEP, type Topics } from './topics';
+  import { askTopics, graphOf, STEP, type Topics } from './topics';
 
   let { start }: { start: string } = $props();
   let chosen = $derived(start);
@@ -17,7 +15,7 @@
   /** The last answer for each opened topic. Only the chosen one follows changes, so a large graph costs no more. */
   const opened = new SvelteMap<string, Topics>();
 
-  const near = load(() => call('topics', { near: chosen, limit: limits.get(chosen) ?? STEP }));
+  const near = load(() => askTopics({ near: chosen, limit: limits.get(chosen) ?? STEP }));
 
   $effect(() => {
     if (near.value?.centre) opened.set(near.value.centre.name, near.value);
@@ -37,13 +35,12 @@
   keys('The chosen topic', () => ({ m: ['More neighbours', grow], h: ['Hide what it opened', fold] }));
 </script>
 
-<Beside name={chosen}>
-  {#snippet graph()}<Graph label="Topics that share memories" {...grown} {chosen} onchoose={choose} />{/snippet}
-  {#snippet actions()}
-    {#if near.error?.status}<p class="error" role="alert">{near.error.message}</p>{/if}
+{#if near.error?.status}<p class="error" role="alert">{near.error.message}</p>{/if}
+<Beside label="Topics that share memories" {...grown} {chosen} onchoose={choose}>
+  {#snippet note()}
+    {#if hidden}{shown} of {count(shown + hidden, 'neighbour')}{/if}
     {#if hidden}<button onclick={grow}>Show {Math.min(hidden, STEP)} more</button>{/if}
     {#if shown}<button onclick={fold}>Hide what it opened</button>{/if}
-    <button onclick={() => summarise({ topic: chosen })}>Summarise</button>
   {/snippet}
 </Beside>
 <Query text={near.value?.memql} />

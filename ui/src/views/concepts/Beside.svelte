@@ -1,52 +1,45 @@
-<!-- @component A graph that fills the page and, beside it, the first memories of the chosen topic or word. -->
+<!-- @component A graph that fills the page and, beside it, the memories of the chosen topic or line. -->
 <script lang="ts">
   import type { Snippet } from 'svelte';
-  import { call } from '../../lib/api';
-  import Caption from '../../lib/Caption.svelte';
-  import { load } from '../../lib/load.svelte';
-  import { address } from '../../lib/route.svelte';
-  import Stored from '../../lib/Stored.svelte';
-  import { count } from '../../lib/words';
-  import { ownText } from '../memories/memory';
+  import type { GraphEdge, GraphNode } from '../../graph/elements';
+  import Graph from '../../graph/Graph.svelte';
+  import Reading from './Reading.svelte';
 
   interface Props {
-    name: string;
-    /** Whether `name` is only a word of the memories. */
-    isWord?: boolean;
-    graph: Snippet;
-    actions: Snippet;
+    label: string;
+    nodes: GraphNode[];
+    edges: GraphEdge[];
+    chosen: string;
+    onchoose: (name: string) => void;
+    actions?: Snippet;
+    /** Says what the graph leaves out, and offers more. */
+    note: Snippet;
   }
-  let { name, isWord = false, graph, actions }: Props = $props();
-  const page = load(() => call('browse', { [isWord ? 'search' : 'about']: name, limit: 20 }));
+  let { chosen, onchoose, actions, note, ...graph }: Props = $props();
+  let line = $state.raw<GraphEdge>();
+  const name = $derived(line?.from ?? chosen);
+
+  function choose(topic: string) {
+    line = undefined;
+    onchoose(topic);
+  }
 </script>
 
 <div class="beside">
-  <div>{@render graph()}</div>
-  <section aria-label="The chosen topic">
-    <h2><bdi class="said">{name}</bdi></h2>
-    {#if page.error?.status}<p class="error" role="alert">{page.error.message}</p>{/if}
-    {#if page.value}
-      <p class="lead">
-        <a href={address('memories', '', { [isWord ? 'q' : 'about']: name })}>
-          {count(page.value.total, 'memory', 'memories')}
-          {isWord ? 'with this word' : 'about it'}
-        </a>
-      </p>
-      <div class="actions">{@render actions()}</div>
-      <ul>
-        {#each page.value.memories ?? [] as memory (memory.id)}
-          <li>
-            <a href={address('memories', memory.id)}>
-              <Caption id={memory.id} />
-              <span class="clamp">
-                <Stored text={ownText(memory)} search={isWord ? name : ''} excerpt />
-              </span>
-            </a>
-          </li>
-        {/each}
-      </ul>
-    {/if}
-  </section>
+  <div class="drawing">
+    <Graph
+      {...graph}
+      chosen={line ? undefined : chosen}
+      chosenEdge={line?.id}
+      onchoose={choose}
+      onchooseedge={(edge) => (line = edge)}
+      onclear={line && (() => (line = undefined))}
+    />
+    <p>{@render note()}</p>
+  </div>
+  {#key line?.id ?? chosen}
+    <section aria-label="The chosen topic"><Reading {name} other={line?.to} {actions} /></section>
+  {/key}
 </div>
 
 <style>
@@ -54,34 +47,31 @@
     flex: 1;
     min-height: 0;
     display: grid;
-    grid-template: minmax(0, 1fr) / minmax(0, 1fr) 360px;
+    grid-template: minmax(0, 1fr) / minmax(0, 1fr) 340px;
     border-top: 1px solid var(--line);
+  }
+  .drawing {
+    display: grid;
+    grid-template: minmax(0, 1fr) auto / minmax(0, 1fr);
+  }
+  p {
+    display: flex;
+    flex-wrap: wrap;
+    align-items: center;
+    gap: 8px;
+    padding: 4px 12px 8px;
+    font-size: 12px;
+    color: var(--soft);
   }
   section {
     padding: 16px;
     border-left: 1px solid var(--line);
     overflow: auto;
   }
-  .actions {
-    display: flex;
-    flex-wrap: wrap;
-    gap: 6px;
-    margin: 12px 0;
-    font-size: 13px;
-  }
-  li a {
-    display: block;
-    padding: 8px 0;
-    border-top: 1px solid var(--line);
-    text-decoration: none;
-  }
-  li a:hover {
-    background: var(--hover);
-  }
   @media (max-width: 900px) {
     .beside {
       flex: none;
-      grid-template: 440px auto / minmax(0, 1fr);
+      grid-template: 480px auto / minmax(0, 1fr);
     }
     section {
       border-left: 0;

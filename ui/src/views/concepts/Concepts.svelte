@@ -1,16 +1,24 @@
 <!-- @component The map of all topics, or the graph around the one that the address names, and a search for one. -->
 <script lang="ts">
-  import { call } from '../../lib/api';
   import { keys } from '../../lib/keys.svelte';
   import { load } from '../../lib/load.svelte';
   import { address, route } from '../../lib/route.svelte';
   import { figure } from '../../lib/words';
   import Around from './Around.svelte';
   import Overview from './Overview.svelte';
+  import { askTopics } from './topics';
 
+  /** The pause in typing after which the server is asked. */
+  const PAUSE_MS = 150;
+  let typed = $state('');
   let search = $state('');
+  $effect(() => {
+    const text = typed.trim();
+    const timer = setTimeout(() => (search = text), PAUSE_MS);
+    return () => clearTimeout(timer);
+  });
   let field: HTMLInputElement;
-  const found = load(async () => (search ? call('topics', { search }) : undefined));
+  const found = load(async () => (search ? askTopics({ search }) : undefined));
   const topics = $derived(found.value?.topics ?? []);
   const more = $derived((found.value?.total ?? 0) - topics.length);
 
@@ -18,16 +26,15 @@
 </script>
 
 <div class="concepts">
-  <header class="top">
+  <header>
     <h1>What belongs together</h1>
-    <p class="lead">Choose a circle to read its memories. A bigger one has more.</p>
     <div class="starts">
       <input
         type="search"
         aria-label="Find a topic"
         placeholder="Find a topic"
         bind:this={field}
-        bind:value={search}
+        bind:value={typed}
         onkeydown={({ key }) => key === 'Escape' && field.blur()}
       />
       {#if route.id}<a class="chip" href={address('concepts')}>The whole map</a>{/if}
@@ -40,6 +47,7 @@
           <small role="status">
             No topic has this in its name. <a href={address('memories', '', { q: search })}>Search the memories</a>
           </small>
+        {:else}<small class="hint">Choose a circle or a line to read its memories.</small>
         {/if}
       {/each}
       {#if more}<small>and {figure(more)} more</small>{/if}
@@ -57,12 +65,27 @@
     flex-direction: column;
     height: 100%;
   }
+  header {
+    display: flex;
+    flex-wrap: wrap;
+    align-items: center;
+    gap: 0 20px;
+    padding: 8px 24px;
+  }
+  h1 {
+    font-size: 18px;
+  }
+  .hint {
+    margin-left: 6px;
+    white-space: normal;
+  }
   .starts {
+    flex: 1 1 300px;
     display: flex;
     align-items: center;
     gap: 6px;
     margin-inline: -4px;
-    padding: 8px 4px 14px;
+    padding: 4px;
     overflow-x: auto;
     white-space: nowrap;
   }
@@ -74,6 +97,14 @@
     border: 1px solid var(--edge);
     border-radius: 6px;
     background: none;
+  }
+  @media (max-width: 720px) {
+    header {
+      padding-inline: 16px;
+    }
+    .starts {
+      flex-wrap: wrap;
+    }
   }
   bdi {
     max-width: 22ch;

@@ -1,41 +1,50 @@
 // What `topics` answers, and the graph that several answers make.
 
-import type { Answer, Item } from '../../lib/api';
-import type { GraphEdge, GraphNode } from '../../graph/layout';
+import { pairOf, type GraphEdge, type GraphNode } from '../../graph/elements';
+import { call, type Answer, type Item } from '../../lib/api';
 import { count } from '../../lib/words';
 
 /** The number of neighbours that one click adds. */
 export const STEP = 9;
 
-export const GROUPS = { entity: 'Person, place or thing', concept: 'Subject', word: 'Frequent word' };
-
-/** In pixels, so that a circle's area follows its number of memories. */
-export const radiusOf = (memories: number, most: number) => 5 + 13 * Math.sqrt(memories / most);
-
-type Topic = Item<Topics['topics']>;
+const GROUPS: Record<string, string> = { person: 'Person', entity: 'Tag', concept: 'Tag', name: 'Name', word: 'Word' };
 
 export type Topics = Answer<'topics'>;
+type Topic = Item<Topics['topics']>;
 
-/** Join the neighbourhoods of the opened topics. */
-export function graphOf(opened: Topics[]): { nodes: GraphNode[]; edges: GraphEdge[] } {
+export const askTopics = (inputs: object) => call('topics', { ...inputs, mentions: true });
+
+/** Draw a map, or join the neighbourhoods of the opened topics. */
+export function graphOf(answers: Topics[]): { nodes: GraphNode[]; edges: GraphEdge[] } {
+  // Two answers can spell a word differently. The first spelling stays.
   const shown = new Map<string, Topic>();
   const edges = new Map<string, GraphEdge>();
-  for (const { centre, topics = [] } of opened) {
-    if (!centre) continue;
-    shown.set(centre.name, centre);
-    for (const topic of topics) {
-      const [from, to] = [centre.name, topic.name].sort();
-      shown.set(topic.name, topic);
-      edges.set(JSON.stringify([from, to]), { from, to, width: Math.min(4, Math.sqrt(topic.shared)) });
-    }
+
+  function add(topic: Topic): string {
+    const key = topic.name.toLowerCase();
+    const { name, kind } = shown.get(key) ?? topic;
+    shown.set(key, { ...topic, name, kind });
+    return name;
+  }
+  function join(from: string, to: string, shared: number) {
+    const id = pairOf({ from, to });
+    const description = `${from} and ${to}, ${count(shared, 'memory', 'memories')} in common`;
+    edges.set(id, { id, from, to, description, width: Math.min(3, 1 + Math.log10(shared)) });
+  }
+
+  for (const { centre, topics = [], links = [] } of answers) {
+    const hub = centre && add(centre);
+    const names = topics.map(add);
+    if (hub) topics.forEach(({ shared }, place) => join(hub, names[place], shared));
+    else links.forEach(({ first, second, shared }) => join(names[first], names[second], shared));
   }
   const most = Math.max(1, ...[...shown.values()].map(({ memories }) => memories));
   const nodes = [...shown.values()].map(({ name, kind, memories }) => ({
     id: name,
     label: name,
     description: `${name}, ${count(memories, 'memory', 'memories')}`,
-    radius: radiusOf(memories, most),
-    group: kind === 'entity' ? GROUPS.entity : GROUPS.concept,
+    radius: 5 + 15 * Math.sqrt(memories / most),
+    group: GROUPS[kind],
   }));
   return { nodes, edges: [...edges.values()] };
 }
