@@ -29,48 +29,67 @@ CELL_CHARACTERS: Final = 4_000
 TABLE_CHARACTERS: Final = 1_000_000
 """What the console shows of a result. An export has all of it."""
 
-NODES_MAX: Final = 300
-RELATIONSHIPS_MAX: Final = 900
-"""What the console can draw. It starts with a part, since drawing more must not run the statement again."""
+NODES_MAX: Final = 1_000
+RELATIONSHIPS_MAX: Final = 3_000
+"""What the console draws of a result."""
+
+GRAPH_ROWS_MAX: Final = 10_000
+GRAPH_VALUES_MAX: Final = 200_000
+"""Rows, and values in them, that are searched for elements. An undirected pattern returns each relationship twice."""
+
+_CELL_ITEMS: Final = CELL_CHARACTERS // 2
+"""More list items than these cannot fit into a cell."""
 
 
 def shown(result: StatementResult) -> dict[str, Any]:
-    """Return the first rows as text, the graph that they contain, and the summary."""
+    """Return the first rows as text, the graph that the result contains, and the summary."""
     rows: list[list[str | None]] = []
-    graph, room, numeric = Graph(), TABLE_CHARACTERS, set(range(len(result.columns)))
-    beside: dict[int, dict[str, str]] = {}
-    is_clipped = False
+    room, numeric = TABLE_CHARACTERS, set(range(len(result.columns)))
     for row in islice(result.rows(), ROWS_MAX):
         check_cancelled()
-        if (node := next((value for value in row if isinstance(value, Node)), None)) is not None:
-            numbers = zip(result.columns, row, strict=True)
-            beside.setdefault(node.id, {name: cell(one) for name, one in numbers if type(one) in (int, float)})
-        budgets = [iter(range(CELL_CHARACTERS // 2)) for _ in row]
-        values = list(map(_clipped, row, budgets))
-        is_clipped |= any(next(budget, None) is None for budget in budgets)
-        graph.add(values)
+        values = [_clipped(value, iter(range(_CELL_ITEMS))) for value in row]
         numeric = {i for i in numeric if row[i] is None or type(row[i]) in (int, float)}
         rows.append([None if value is None else truncated(cell(value), CELL_CHARACTERS) for value in values])
         if (room := room - sum(map(len, filter(None, rows[-1])))) < 0:
             break
-    nodes, edges = drawable(graph, NODES_MAX, RELATIONSHIPS_MAX)
-    keys = caption_keys(nodes.values())
     return {
         "columns": [{"name": name, "numeric": i in numeric} for i, name in enumerate(result.columns)],
         "rows": rows,
-        "graph": {
-            "nodes": [_node(node, keys[id]) | {"columns": beside.get(id, {})} for id, node in nodes.items()],
-            "edges": [{"id": str(e.id), "from": str(e.start), "to": str(e.end), "label": e.type} for e in edges],
-            "total_nodes": len(graph.nodes),
-            "total_edges": len(graph.relationships),
-            "is_clipped": is_clipped,
-        },
+        "graph": _graph(result, len(rows)),
         "summary": summary_value(result),
     }
 
 
+def _graph(result: StatementResult, table_rows: int) -> dict[str, Any]:
+    """Return the first elements of a result. Rows beyond the table are searched only if the table has elements."""
+    graph, budget = Graph(), iter(range(GRAPH_VALUES_MAX))
+    beside: dict[int, dict[str, str]] = {}
+    searched, is_clipped = 0, False
+    for row in islice(result.rows(), GRAPH_ROWS_MAX):
+        check_cancelled()
+        node = next((value for value in row if isinstance(value, Node)), None)
+        if node is not None and node.id not in beside:
+            numbers = zip(result.columns, row, strict=True)
+            beside[node.id] = {name: cell(one) for name, one in numbers if type(one) in (int, float)}
+        graph.add([_clipped(list(row), budget)])
+        searched += 1
+        is_clipped = next(budget, None) is None
+        if is_clipped or (searched >= table_rows and not graph.nodes):
+            break
+    nodes, edges = drawable(graph, NODES_MAX, RELATIONSHIPS_MAX)
+    keys = caption_keys(nodes.values())
+    return {
+        "nodes": [_node(node, keys[id]) | {"columns": beside.get(id, {})} for id, node in nodes.items()],
+        "edges": list(map(_edge, edges)),
+        "rows": searched,
+        "total_nodes": len(graph.nodes),
+        "total_edges": len(graph.relationships),
+        "is_clipped": is_clipped,
+    }
+
+
 def _clipped(value: Value, budget: Iterator[int]) -> Value:
-    """Drop what cannot fit into a cell, to save formatting it. Each list item and map entry uses up some budget."""
+    """Drop what cannot fit into a cell, to save formatting it. Each item, entry and element uses up some budget."""
     if isinstance(value, (str, bytes)):
         return value[: CELL_CHARACTERS + 1]
     if isinstance(value, list):
@@ -78,24 +97,34 @@ def _clipped(value: Value, budget: Iterator[int]) -> Value:
     if isinstance(value, dict):
         return {key: _clipped(value[key], budget) for key, _ in zip(value, budget, strict=False)}
     if isinstance(value, (Node, Relationship)):
+        next(budget, None)
         texts = {key: _clipped(item, budget) for key, item in value.properties.items() if isinstance(item, str)}
         return replace(value, properties=value.properties | texts)
     if isinstance(value, Path):
-        return Path(tuple(_clipped(node, budget) for node in value.nodes), value.relationships)
+        nodes = tuple(_clipped(node, budget) for node in value.nodes)
+        return Path(nodes, tuple(_clipped(edge, budget) for edge in value.relationships))
     return value
 
 
-def _node(node: Node, caption_key: str | None) -> dict[str, Any]:
+def _literals(element: Node | Relationship) -> Iterator[tuple[str, str]]:
+    """Yield the key of each property, and the start of its value as a statement writes it."""
     check_cancelled()
-    texts = {key: truncated(property_notation(one, key), PREVIEW_CHARACTERS) for key, one in node.properties.items()}
+    for key, value in element.properties.items():
+        yield key, printable(truncated(property_notation(value, key), PREVIEW_CHARACTERS))
+
+
+def _edge(edge: Relationship) -> dict[str, Any]:
+    endpoints = {"from": str(edge.start), "to": str(edge.end)}
+    return {"id": str(edge.id), **endpoints, "label": edge.type, "properties": list(_literals(edge))}
+
+
+def _node(node: Node, caption_key: str | None) -> dict[str, Any]:
     return {
         "id": str(node.id),
         "label": truncated(caption(node, caption_key), PREVIEW_CHARACTERS),
         "key": caption_key,
         "group": ":".join(node.labels) or "No label",
-        "properties": [
-            [key, printable(text), truncated(caption(node, key), PREVIEW_CHARACTERS)] for key, text in texts.items()
-        ],
+        "properties": [[key, text, truncated(caption(node, key), PREVIEW_CHARACTERS)] for key, text in _literals(node)],
     }
 
 

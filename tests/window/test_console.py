@@ -4,24 +4,13 @@ import csv
 import json
 
 import pytest
-from playwright.sync_api import Locator, Page, expect
+from playwright.sync_api import expect
+
+from tests.window.console import button, editor, run
 
 pytestmark = pytest.mark.slow
 
 PEOPLE = "CREATE (:Person {name: 'Ada'})-[:KNOWS]->(:Person {name: '<img src=x>'})"
-
-
-def button(page: Page, name: str) -> Locator:
-    return page.get_by_role("button", name=name, exact=True)
-
-
-def editor(page: Page) -> Locator:
-    return page.get_by_role("textbox", name="Query")
-
-
-def run(page: Page, text: str) -> None:
-    editor(page).fill(text)
-    page.keyboard.press("Control+Enter")
 
 
 @pytest.fixture
@@ -80,8 +69,9 @@ def test_a_graph_grows_in_steps_and_a_statement_can_be_cancelled(db, window, axe
     button(page, "Graph").click()
     expect(page.locator(".edges path")).to_have_count(1)  # its loop is among the result's nodes
     button(page, "Hub").press("Enter")
+    expect(page.get_by_text("26 of 2,000 relationships shown")).to_be_visible()
     button(page, "Show more").click()
-    expect(page.get_by_text("19 of 2,000 relationships shown")).to_be_visible()
+    expect(page.get_by_text("51 of 2,000 relationships shown")).to_be_visible()
     axe(page)
     button(page, "Hide what it opened").click()
     expect(button(page, "Leaf")).to_have_count(0)
@@ -142,15 +132,17 @@ def test_a_graph_is_coloured_and_sized_by_the_results_of_algorithms(db, window, 
     page = window("console")
     ranked = "CALL gds.pageRank.stream('g') YIELD nodeId, score WITH gds.util.asNode(nodeId) AS n, score"
     run(page, f"{ranked} OPTIONAL MATCH (n)-[r]->(m) RETURN n, score, r, m")
+    button(page, "Settings").click()
     page.get_by_role("combobox", name="Colour by").select_option("part")
     expect(page.get_by_role("combobox", name="Size by").get_by_role("option")).to_have_text(
-        ["Nothing", "score", "part"]
+        ["Relationships", "score", "part"]
     )
     page.get_by_role("combobox", name="Size by").select_option("score")
     a, a1, b = (button(page, name).locator("circle[fill]") for name in ("a", "a1", "b"))
     expect(a1).to_have_attribute("r", "5")
     assert a.get_attribute("fill") == a1.get_attribute("fill") != b.get_attribute("fill")
     axe(page)
+    button(page, "Close").click()
     a.click()
     expect(page.get_by_text("2 of 2 relationships shown")).to_be_visible()
     expect(a).to_have_attribute("r", "18")
@@ -168,7 +160,9 @@ def test_an_ordinary_graph_has_a_diagram_captions_a_full_screen_and_charts(db, w
     button(page, "Show examples").click()
     expect(button(page, "Firm 1")).to_be_visible()
     button(page, "Full screen").click()
+    button(page, "Settings").click()
     page.get_by_role("combobox", name="Customer").select_option("City")
+    button(page, "Close").click()
     expect(button(page, "<b>1")).to_be_visible()
     box = page.get_by_role("group", name="The result as a graph").bounding_box()
     assert box["width"] * box["height"] > 0.7 * width * 900
@@ -193,8 +187,8 @@ def test_an_ordinary_graph_has_a_diagram_captions_a_full_screen_and_charts(db, w
 
 
 AIRPORTS = """
-UNWIND range(0, 349) AS i CREATE (a:Airport {id: i, country: 'SE', code: 'A' + i})
-WITH collect(a) AS airports UNWIND range(1, 349) AS i
+UNWIND range(0, 1049) AS i CREATE (a:Airport {id: i, country: 'SE', code: 'A' + i})
+WITH collect(a) AS airports UNWIND range(1, 1049) AS i
 WITH airports[(i - 1) / 3] AS a, airports[i] AS b CREATE (a)-[:ROUTE]->(b)
 """
 
@@ -205,20 +199,19 @@ def test_returned_nodes_are_connected_counted_and_fit_a_laptop(db, window) -> No
     page.set_viewport_size({"width": 1366, "height": 768})
     run(page, "MATCH (n:Airport) WHERE n.closed IS NULL RETURN n ORDER BY n.id")
     drawn, lines = page.locator(".drawn"), page.locator(".edges path")
-    expect(drawn).to_contain_text("100 of 350 nodes drawn, with 99 relationships.")
-    expect(lines).to_have_count(99)
+    expect(drawn).to_contain_text("1,000 of 1,050 nodes drawn, with 999 relationships. To see others")
+    expect(lines).to_have_count(999)
     expect(button(page, "A7")).to_be_visible()
     expect(page.locator(".problem")).to_contain_text("closed")
     box = page.get_by_role("group", name="The result as a graph").bounding_box()
     assert 700 < box["y"] + box["height"] <= 768
-    button(page, "Draw more").click()
-    button(page, "Draw more").click()
-    expect(drawn).to_contain_text("300 of 350 nodes drawn, with 299 relationships. To see others")
+    button(page, "Settings").click()
     page.get_by_role("checkbox", name="Connect").uncheck()
     expect(lines).to_have_count(0)
 
     run(page, "MATCH (n:Airport) WHERE n.id < 4 OPTIONAL MATCH (n)-[r]->({id: 1}) RETURN n, r")
     expect(lines).to_have_count(1)
+    button(page, "Settings").click()
     page.get_by_role("checkbox", name="Connect").check()
     expect(lines).to_have_count(3)
 

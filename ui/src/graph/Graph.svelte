@@ -1,256 +1,355 @@
-<!-- @component A graph of up to some hundred nodes, filling its parent. To grow it, pass more nodes after `onchoose`. -->
+<!-- @component A graph of up to about 1,500 nodes, filling its parent. Nodes keep their places when others are added. -->
 <script lang="ts">
-  import { curve, layout, OTHERS, part, type GraphEdge, type GraphNode, type Point } from './layout';
+  import type { Snippet } from 'svelte';
+  import Icon from '../lib/Icon.svelte';
+  import { arrange, captionsAround, contains, EDGE_FONT_PIXELS, NODE_FONT_PIXELS, shorten } from './captions';
+  import { coloursOf, PALETTE } from './colours';
+  import { OTHERS, touches, type GraphEdge, type GraphNode } from './elements';
+  import Find from './Find.svelte';
+  import { savePicture } from './saving';
+  import { nodeAt, Scene } from './scene.svelte';
+  import { nearestEdge, nearestNode, path } from './shapes';
 
   interface Props {
     /** What the graph shows, for screen readers. */
     label: string;
     nodes: GraphNode[];
-    /** Both ends of each must be among the nodes. */
+    /** Both endpoints of each must be among the nodes. */
     edges: GraphEdge[];
     chosen?: string;
+    chosenEdge?: string;
     directed?: boolean;
     onchoose: (id: string) => void;
+    /** Without it, edges cannot be chosen. */
+    onchooseedge?: (edge: GraphEdge) => void;
+    /** A double click or Enter on a node. */
+    onexpand?: (id: string) => void;
+    /** A click on the background. Only a choice that can be cleared dims the rest of the graph. */
+    onclear?: () => void;
+    /** Further buttons for the toolbar. */
+    tools?: Snippet;
   }
-  let { label, nodes, edges, chosen, directed = false, onchoose }: Props = $props();
+  let { label, nodes, edges, chosen, chosenEdge, directed, onchoose, onchooseedge, onexpand, onclear, tools }: Props =
+    $props();
 
-  const COLOURS = [
-    '#4e79a7',
-    '#d9771a',
-    '#59a14f',
-    '#e15759',
-    '#b07aa1',
-    '#4a9b95',
-    '#9c755f',
-    '#c9a400',
-    '#e377c2',
-    '#8a8f98',
-  ];
-  const CHARACTER_PIXELS = 7.4;
-  /** More nodes than this find no room for their labels anyway. */
-  const PARTED_MAX = 60;
-  const FITTED = { x: 0, y: 0, zoom: 1 };
-  const arrow = $props.id();
+  /** More edges than these are drawn paler, until the user zooms in. */
+  const PLAIN_EDGES_MAX = 300;
+  const LEGEND_MAX = 12;
+  const DESCRIPTION_CHARACTERS = 300;
+  const NUDGES: Record<string, [number, number]> = {
+    ArrowLeft: [-20, 0],
+    ArrowRight: [20, 0],
+    ArrowUp: [0, -20],
+    ArrowDown: [0, 20],
+  };
 
-  let width = $state(0);
-  let height = $state(0);
-  let camera = $state.raw(FITTED);
-  let pointer: Point | undefined;
-  let previous = new Map<string, Point>();
+  const scene = new Scene(() => ({ nodes, edges }));
+  let svg: SVGSVGElement;
+  let matches = $state.raw<string[]>();
+  let pointedNode = $state<string>();
+  let pointedEdge = $state.raw<GraphEdge>();
+  /** The node whose edges follow it in the tab order. It stays while one of them is chosen, which has the focus. */
+  let lastChosen: string | undefined;
+  const anchor = $derived((lastChosen = chosen ?? lastChosen));
 
-  const places = $derived((previous = layout(nodes, edges, previous)));
-  const labelLength = $derived(width * camera.zoom < 480 ? 14 : 20);
-  const groups = $derived([...new Set(nodes.flatMap((node) => node.group ?? []))]);
-  const colour = (group = '') => (group === OTHERS ? 'gray' : COLOURS[groups.indexOf(group) % COLOURS.length]);
-  const legend = $derived(
-    groups.toSorted((a, b) => +(a === OTHERS) - +(b === OTHERS) || a.localeCompare(b, 'en', { numeric: true })),
+  const groupColours = $derived(
+    coloursOf(nodes.flatMap(({ group, colour }) => (group && !colour ? group : [])).sort()),
   );
-  const isNear = (edge: GraphEdge) => edge.from === chosen || edge.to === chosen;
+  const colourOf = ({ colour, group = '' }: GraphNode) => colour ?? groupColours.get(group) ?? PALETTE[0];
+  const legend = $derived(
+    [...new Map(nodes.filter(({ group }) => group).map((node) => [node.group!, colourOf(node)]))].sort(
+      ([a], [b]) => +(a === OTHERS) - +(b === OTHERS) || a.localeCompare(b, 'en', { numeric: true }),
+    ),
+  );
 
-  /** Return a function from places to pixels along one axis. Zooming spreads the nodes; text keeps its size. */
-  function fit(axis: 'x' | 'y', room: number, scaleMax: number) {
-    const values = [...places.values()].map((place) => place[axis]);
-    const [low, high] = [Math.min(...values), Math.max(...values)];
-    const scale = Math.min(scaleMax, Math.max(room, 1) / (high - low)) * camera.zoom;
-    return (id: string) => (places.get(id)![axis] - (low + high) / 2) * scale;
-  }
-
-  const circles = $derived.by(() => {
-    const [x, y] = [
-      fit('x', width - labelLength * CHARACTER_PIXELS, Math.max(190, width / 3)),
-      fit('y', height - 110, Math.max(130, height / 3)),
-    ];
-    const boxes = nodes.map((node) => {
-      const radius = node.radius ?? (nodes.length > 50 ? 6 : 9);
-      const halfWidth = Math.max(radius, (CHARACTER_PIXELS * short(node.label).length) / 2) + 3;
-      return { ...node, radius, halfWidth, halfHeight: radius + 13, x: x(node.id), y: y(node.id) };
-    });
-    if (width && boxes.length <= PARTED_MAX) part(boxes, { x: width * camera.zoom, y: (height - 60) * camera.zoom });
-    return new Map(boxes.map((box) => [box.id, box]));
+  const isChosen = (edge: GraphEdge) => chosenEdge !== undefined && edge.id === chosenEdge;
+  const isNear = (edge: GraphEdge) => touches(edge, chosen) || isChosen(edge);
+  /** The nodes that stand out: those found, or else what is chosen with its neighbours. */
+  const lit = $derived.by(() => {
+    const near = onclear ? edges.filter(isNear).flatMap(({ from, to }) => [from, to]) : [];
+    return matches || near.length ? new Set(matches ?? near) : undefined;
   });
+  const isDim = (id?: string) => id !== undefined && id !== chosen && lit?.has(id) === false;
+  const arrowLength = $derived(directed ? 7 * scene.detail : 0);
 
-  const lines = $derived.by(() => {
-    const drawn = new Map<string, number>();
-    return edges.map((edge) => {
-      const pair = [edge.from, edge.to].sort().join();
-      drawn.set(pair, (drawn.get(pair) ?? -1) + 1);
-      return { ...edge, ...curve(circles.get(edge.from)!, circles.get(edge.to)!, drawn.get(pair)!) };
-    });
+  const arranged = $derived.by(() => {
+    const priority = ({ id }: GraphNode) => (id === chosen ? 0 : isDim(id) ? 2 : 1);
+    const circles = [...scene.circles.values()].sort((a, b) => priority(a.node) - priority(b.node));
+    return arrange(circles, lit ? scene.lines.filter(({ edge }) => isNear(edge)) : scene.lines, scene.view);
   });
-
-  /** The nodes and edges whose label would cover something. Zooming in reveals it, as does pointing at a node. */
-  const crowded = $derived.by(() => {
-    const all = [...circles.values()].sort((a, b) => Number(b.id === chosen) - Number(a.id === chosen));
-    const taken = all.map(({ x, y, radius }) => ({ x, y, half: radius }));
-    function claim(x: number, y: number, text = '') {
-      const half = (CHARACTER_PIXELS * short(text).length) / 2;
-      const isFree = taken.every((box) => Math.abs(box.x - x) > box.half + half || Math.abs(box.y - y) > 13);
-      if (isFree) taken.push({ x, y, half });
-      return isFree;
-    }
-    const hidden = all.filter((node) => !claim(node.x, node.y + node.radius + 13, node.label) && node.id !== chosen);
-    return new Set([...hidden, ...lines.filter((line) => !claim(line.x, line.y, line.label))]);
+  const captions = $derived.by(() => {
+    const pointed = scene.circles.get(pointedNode!);
+    if (!pointed || arranged.some(({ node }) => node === pointedNode)) return arranged;
+    return [...arranged, captionsAround(pointed)[0]];
   });
-
-  function short(text: string) {
-    const characters = [...text.slice(0, 4 * labelLength)];
-    return characters.length > labelLength ? `${characters.slice(0, labelLength - 1).join('')}…` : text;
-  }
 
   /** Return a node's accessible name. It must contain the visible label, by which voice control finds it. */
-  const name = ({ label, description = label }: GraphNode) => description.replace(label, () => short(label));
+  const nodeName = ({ label, description = label }: GraphNode) =>
+    description.replace(label, () => shorten(label)).trim() || 'No caption';
 
-  function zoom(factor: number) {
-    camera = { x: camera.x * factor, y: camera.y * factor, zoom: camera.zoom * factor };
+  function edgeName({ from, to, label = '–', description }: GraphEdge) {
+    const [start, end] = [from, to].map((id) => shorten(scene.circles.get(id)?.node.label ?? ''));
+    return shorten(description ?? `${start} ${label} ${end}`, DESCRIPTION_CHARACTERS);
   }
 
-  function pan({ x, y, buttons }: PointerEvent) {
-    if (pointer && buttons) camera = { ...camera, x: camera.x + x - pointer.x, y: camera.y + y - pointer.y };
-    pointer = pointer && buttons ? { x, y } : undefined;
+  /** Return the node that the pointer means: by its circle, its caption, or nearness to a small circle. */
+  function nodeNear(event: MouseEvent): string | undefined {
+    const point = scene.pointOf(event);
+    const caption = arranged.find((caption) => contains(caption, point));
+    return nodeAt(event) ?? caption?.node ?? nearestNode(scene.circles.values(), point);
   }
 
-  function press(event: KeyboardEvent, id: string) {
-    if (event.key !== 'Enter' && event.key !== ' ') return;
+  const edgeNear = (event: MouseEvent) => onchooseedge && nearestEdge(scene.lines, scene.pointOf(event));
+
+  function onpointermove(event: PointerEvent) {
+    if (event.buttons) return;
+    pointedNode = nodeNear(event);
+    pointedEdge = pointedNode === undefined ? edgeNear(event) : undefined;
+  }
+
+  function onclick(event: MouseEvent) {
+    if (event.detail > 1 && chosen !== undefined && onexpand) return onexpand(chosen);
+    const id = nodeNear(event);
+    if (id !== undefined) return onchoose(id);
+    const edge = edgeNear(event);
+    if (edge) onchooseedge?.(edge);
+    else onclear?.();
+  }
+
+  function pressNode(event: KeyboardEvent, id: string) {
+    if (event.ctrlKey || event.metaKey || event.altKey) return;
+    if (event.key in NUDGES) scene.nudge(id, ...NUDGES[event.key]);
+    else if (event.key === 'Enter' || event.key === ' ') onchoose(id);
+    else return;
     event.preventDefault();
-    onchoose(id);
+    if (event.key === 'Enter') onexpand?.(id);
   }
 
-  function reveal({ x, y }: Point) {
-    if (Math.abs(x + camera.x) > width / 2 || Math.abs(y + camera.y) > height / 2) camera = { ...camera, x: -x, y: -y };
+  function pressEdge(event: KeyboardEvent | MouseEvent, edge: GraphEdge) {
+    if ('key' in event && event.key !== 'Enter' && event.key !== ' ') return;
+    event.preventDefault();
+    event.stopPropagation();
+    onchooseedge?.(edge);
+  }
+
+  function show(id: string) {
+    pointedNode = id;
+    scene.reveal(id);
+  }
+
+  function chooseMatch(id: string) {
+    show(id);
+    onchoose(id);
   }
 </script>
 
-<div class="graph" bind:clientWidth={width} bind:clientHeight={height}>
-  <svg
-    role="group"
-    aria-label={label}
-    class={{ zoomed: camera.zoom > 1 }}
-    onpointerdown={({ x, y }) => (pointer = { x, y })}
-    onpointermove={pan}
-  >
-    <marker id={arrow} markerWidth="7" markerHeight="6" refX="7" refY="3" orient="auto">
-      <path d="M0 0L7 3L0 6z" />
-    </marker>
-    <g transform="translate({width / 2 + camera.x} {height / 2 + camera.y})">
-      <g class="edges" aria-hidden="true" marker-end={directed ? `url(#${arrow})` : undefined}>
-        {#each lines as line}
-          <path d={line.path} stroke-width={line.width} class={{ near: isNear(line) }} />
-          {#if line.label && !crowded.has(line)}
-            <text x={line.x} y={line.y + 3}>{short(line.label)}</text>
+<div class="graph" aria-busy={!scene.isReady}>
+  <div class="tools">
+    <Find {nodes} onmatch={(ids) => (matches = ids)} onchoose={chooseMatch} />
+    <button class="quiet" aria-label="Zoom in" title="Zoom in" onclick={() => scene.zoomBy(1.5)}>+</button>
+    <button class="quiet" aria-label="Zoom out" title="Zoom out" onclick={() => scene.zoomBy(1 / 1.5)}>−</button>
+    <button class="quiet" onclick={() => scene.showAll()}>Fit</button>
+    <button class="quiet only" aria-label="Save picture" title="Save picture" onclick={() => savePicture(svg, legend)}>
+      <Icon name="save" />
+    </button>
+    {@render tools?.()}
+  </div>
+  <div class="drawing" bind:clientWidth={scene.width} bind:clientHeight={scene.height}>
+    <!-- svelte-ignore a11y_click_events_have_key_events, a11y_no_noninteractive_element_interactions (its buttons take the keys) -->
+    <svg
+      bind:this={svg}
+      role="group"
+      aria-label={label}
+      class={{ zoomed: scene.camera.k > 1, pointing: pointedEdge || pointedNode }}
+      {onclick}
+      {onpointermove}
+      onpointerleave={() => (pointedNode = pointedEdge = undefined)}
+      {@attach scene.attach}
+    >
+      <g transform="translate({scene.camera.x} {scene.camera.y})">
+        <g
+          class="edges"
+          aria-hidden="true"
+          stroke-opacity={(lit ? 0.25 : 0.6) * Math.min(1, Math.sqrt(PLAIN_EDGES_MAX / edges.length) * scene.camera.k)}
+        >
+          {#each scene.lines as { edge, curve }}
+            <path d={path(curve, arrowLength)} stroke-width={edge.width} class={{ near: isNear(edge) }} />
+          {/each}
+        </g>
+        <g class="marked" aria-hidden="true">
+          {#each scene.lines.filter(({ edge }) => edge === pointedEdge || isChosen(edge)) as { edge, curve }}
+            <path d={path(curve, arrowLength)} stroke-width={(edge.width ?? 1) + 1.5} />
+          {/each}
+        </g>
+        {#each scene.isReady ? nodes : [] as node (node.id)}
+          {const { x, y, radius } = $derived(scene.circles.get(node.id)!)}
+          <g
+            class={{ node: true, dim: isDim(node.id) }}
+            data-node={node.id}
+            transform="translate({x} {y})"
+            role="button"
+            tabindex="0"
+            aria-label={nodeName(node)}
+            aria-pressed={node.id === chosen}
+            onkeydown={(event) => pressNode(event, node.id)}
+            onfocus={() => show(node.id)}
+          >
+            <title>{shorten(node.description ?? node.label, DESCRIPTION_CHARACTERS)}</title>
+            <circle class="ring" r={radius + 1 + 2 * scene.detail} />
+            <circle r={radius} fill={colourOf(node)} />
+          </g>
+          {#if onchooseedge && node.id === anchor}
+            {#each scene.lines.filter(({ edge }) => touches(edge, anchor)) as { edge, curve }}
+              <path
+                class="edge"
+                d={path(curve, arrowLength)}
+                role="button"
+                tabindex="0"
+                aria-label={edgeName(edge)}
+                aria-pressed={isChosen(edge)}
+                onclick={(event) => pressEdge(event, edge)}
+                onkeydown={(event) => pressEdge(event, edge)}
+              />
+            {/each}
           {/if}
         {/each}
-      </g>
-      {#each circles.values() as node (node.id)}
-        <g
-          class={{ node: true, crowded: crowded.has(node) }}
-          transform="translate({node.x} {node.y})"
-          role="button"
-          tabindex="0"
-          aria-label={name(node)}
-          aria-pressed={node.id === chosen}
-          onclick={() => onchoose(node.id)}
-          onkeydown={(event) => press(event, node.id)}
-          onfocus={() => reveal(node)}
-        >
-          <title>{node.description ?? node.label}</title>
-          <circle class="ring" r={node.radius + 4} />
-          <circle r={node.radius} fill={colour(node.group)} />
-          <text y={node.radius + 17}>{short(node.label)}</text>
+        <g class="captions" aria-hidden="true">
+          {#each captions as { x, y, text, node }}
+            {const isType = $derived(node === undefined)}
+            <text
+              {x}
+              y={y + 4}
+              font-size={isType ? EDGE_FONT_PIXELS : NODE_FONT_PIXELS}
+              class={{ type: isType, faint: isDim(node) }}
+            >
+              {text}
+            </text>
+          {/each}
         </g>
-      {/each}
-    </g>
-  </svg>
-  <div class="legend">
-    {#each legend as group}<span><i style:background={colour(group)}></i> {group.slice(0, 40)}</span>{/each}
+      </g>
+    </svg>
+    {#if pointedEdge}<small class="tip" aria-hidden="true">{edgeName(pointedEdge)}</small>{/if}
   </div>
-  <div class="zoom">
-    <button aria-label="Zoom in" onclick={() => zoom(1.5)}>+</button>
-    <button aria-label="Zoom out" onclick={() => zoom(1 / 1.5)}>−</button>
-    <button onclick={() => (camera = FITTED)}>Fit</button>
+  <div class="legend">
+    {#each legend.slice(0, LEGEND_MAX) as [group, colour]}
+      <span><i style:background={colour}></i> <bdi>{shorten(group, 40)}</bdi></span>
+    {/each}
+    {#if legend.length > LEGEND_MAX}<span>and {legend.length - LEGEND_MAX} more</span>{/if}
   </div>
 </div>
 
 <style>
   .graph {
-    position: relative;
+    display: flex;
     flex: 1;
+    flex-direction: column;
     height: 100%;
     min-height: var(--graph-height, 380px);
     min-width: 0;
+  }
+  .tools {
+    display: flex;
+    flex-wrap: wrap;
+    align-items: center;
+    justify-content: end;
+    padding: 6px 6px 0 8px;
+  }
+  .drawing {
+    position: relative;
+    flex: 1;
   }
   svg {
     position: absolute;
     width: 100%;
     height: 100%;
-    fill: var(--edge);
     cursor: grab;
     user-select: none;
+    touch-action: pan-y;
   }
   .zoomed {
     touch-action: none;
   }
-  text {
-    fill: var(--ink);
-    font: 13px var(--serif);
-    text-anchor: middle;
-    stroke: var(--paper);
-    stroke-width: 3;
-    stroke-linejoin: round;
-    paint-order: stroke;
+  .pointing {
+    cursor: pointer;
   }
-  .edges path {
+  path {
     fill: none;
-    stroke: var(--edge);
-    stroke-opacity: 0.45;
   }
-  .edges .near {
-    stroke: var(--soft);
+  .edges {
+    stroke: var(--edge);
+  }
+  .near {
     stroke-opacity: 1;
   }
-  .edges text {
-    fill: var(--faint);
-    font: 10px var(--sans);
+  .marked {
+    stroke: var(--link);
   }
-  .node {
-    cursor: pointer;
+  .marked,
+  .captions,
+  .edge,
+  .tip {
+    pointer-events: none;
+  }
+  .node,
+  .edge {
     outline: none;
   }
+  .dim {
+    fill-opacity: 0.3;
+  }
   .ring {
-    fill: transparent;
+    fill: none;
     stroke-width: 2;
+    pointer-events: fill;
   }
   .node:hover .ring,
   [aria-pressed='true'] .ring {
     stroke: var(--ink);
   }
-  .node:focus-visible .ring {
+  .node:focus-visible .ring,
+  .edge:focus-visible {
     stroke: var(--link);
-    stroke-width: 3;
+    stroke-width: 4;
   }
-  .crowded:not(:hover, :focus) text {
-    display: none;
+  text {
+    fill: var(--ink);
+    font-family: var(--serif);
+    text-anchor: middle;
+    unicode-bidi: plaintext;
+    stroke: var(--paper);
+    stroke-width: 4;
+    stroke-linejoin: round;
+    paint-order: stroke;
+  }
+  .type {
+    font-family: var(--sans);
+  }
+  .type,
+  .faint {
+    fill: var(--faint);
+  }
+  .tip {
+    position: absolute;
+    bottom: 0;
+    left: 6px;
+    padding: 2px 6px;
+    border-radius: 4px;
+    background: var(--current);
+    color: var(--ink);
   }
   .legend {
-    position: absolute;
-    inset: 10px 140px auto 12px;
     display: flex;
     flex-wrap: wrap;
+    min-height: 26px;
     gap: 0 12px;
+    padding: 2px 12px 6px;
     font-size: 12px;
     color: var(--soft);
-    pointer-events: none;
   }
   i {
     display: inline-block;
     width: 9px;
     height: 9px;
     border-radius: 50%;
-  }
-  .zoom {
-    position: absolute;
-    top: 8px;
-    right: 8px;
-    display: flex;
-    gap: 4px;
   }
 </style>

@@ -6,18 +6,17 @@
   import Chart from './Chart.svelte';
   import Explorer from './Explorer.svelte';
   import Plan from './Plan.svelte';
-  import { download, type Result } from './requests';
+  import { download, isGraph, type Result } from './requests';
   import Table from './Table.svelte';
 
   let { result, parameters }: { result: Result; parameters: string } = $props();
 
-  const { text, columns, rows, graph, summary } = $derived(result);
+  const { text, columns, rows, summary } = $derived(result);
   const changes = $derived(
     Object.entries(summary.counters).map(([name, n]) => `${name.replaceAll('_', ' ')}: ${figure(n)}`),
   );
   const canExport = $derived(summary.query_type === 'r' && rows.length > 0);
-  const isGraph = $derived(graph.edges.length > 0 || (columns.length === 1 && graph.nodes.length > 1));
-  let tab = $derived(summary.plan_tree ? 'Plan' : isGraph ? 'Graph' : 'Table');
+  let tab = $derived(summary.plan_tree ? 'Plan' : isGraph(result) ? 'Graph' : 'Table');
   let exporting = $state(false);
 
   async function save(format: string) {
@@ -65,7 +64,7 @@
 <style>
   .tabs {
     flex-wrap: wrap;
-    padding: 8px 0;
+    padding: 4px 0;
   }
   .tabs small {
     margin-right: 8px;

@@ -11,10 +11,13 @@
   import { Editor } from './editor';
   import { draft, history, isSame, saved } from './kept.svelte';
   import Library from './Library.svelte';
-  import { run, schema, type Problem, type Query, type Result } from './requests';
+  import { isGraph, run, schema, type Problem, type Query, type Result } from './requests';
 
   const CHECK_AFTER_MS = 600;
   const CANCELLED = 'Cancelled. What was already committed stays.';
+  /** The hubs, each with a neighbour in case they do not link to each other. The first limit bounds the work. */
+  const OVERVIEW = `MATCH (n) WITH n LIMIT 99999 WITH n ORDER BY COUNT {(n)--()} DESC LIMIT 45
+RETURN [n] + COLLECT { MATCH (n)--(m) RETURN m LIMIT 1 } AS hubs`;
 
   let text = $state(draft.queries[0]?.text ?? '');
   let parameters = $state(draft.queries[0]?.parameters ?? '');
@@ -24,10 +27,13 @@
   let running = $state.raw<AbortController>();
   let editor = $state.raw<Editor>();
   let diagram = $state<HTMLElement>();
+  /** Whether the user has opened or closed the sidebar. Otherwise it gives way to a graph. */
+  let wantsLibrary = $state<boolean>();
   let host: HTMLElement;
 
   const names = load(schema);
   const query = $derived({ text, parameters });
+  const showsLibrary = $derived(wantsLibrary ?? !answer?.results.some(isGraph));
   const isSaved = $derived(saved.queries.some((other) => isSame(other, query)));
 
   onMount(() => {
@@ -54,7 +60,7 @@
     if (!route.params.overview) return;
     untrack(() => {
       go('console', '', {}, true);
-      open({ text: 'MATCH (a) OPTIONAL MATCH (a)-[r]->(b) RETURN a, r, b LIMIT 100', parameters: '' });
+      open({ text: OVERVIEW, parameters: '' });
       start();
     });
   });
@@ -101,6 +107,12 @@
     start();
   }
 
+  /** Run a query of the sidebar, which stays open for the next. */
+  function browse(text: string) {
+    wantsLibrary = true;
+    onrun(text);
+  }
+
   async function ondiagram() {
     answer = undefined;
     await tick();
@@ -132,31 +144,38 @@
   {/each}
 {/snippet}
 
-<div class="console">
+<div class={{ console: true, wide: !showsLibrary }}>
   <div class="work">
-    <h1>Console</h1>
-    <p class="lead">
+    <h1 class={{ hidden: answer }}>Console</h1>
+    <p class={{ lead: true, hidden: answer }}>
       Ask the graph in MemQL.
       {#if store.about?.writes}Statements can also change it, and have no Undo here.{/if}
     </p>
-    <div class="field" bind:this={host}></div>
-    {#if showsParameters}
-      <textarea
-        class="field"
-        aria-label="Parameters"
-        spellcheck="false"
-        bind:value={parameters}
-        placeholder={"{name: 'Ada', since: date('2020-01-01')}"}></textarea>
-    {/if}
-    <div class="actions">
-      <button class="main" onclick={start}>{running ? 'Running…' : 'Run'} <kbd>Ctrl Enter</kbd></button>
-      <button class="quiet" aria-expanded={showsParameters} onclick={() => (showsParameters = !showsParameters)}>
-        Parameters
-      </button>
-      <button class="quiet" disabled={isSaved || !text.trim()} onclick={() => saved.add(query)}>
-        {isSaved ? 'Query saved' : 'Save'}
-      </button>
-      {#if running}<button onclick={() => running?.abort()}>Cancel <kbd>Esc</kbd></button>{/if}
+    <div class="ask">
+      <div class="inputs">
+        <div class="field" bind:this={host}></div>
+        {#if showsParameters}
+          <textarea
+            class="field"
+            aria-label="Parameters"
+            spellcheck="false"
+            bind:value={parameters}
+            placeholder={"{name: 'Ada', since: date('2020-01-01')}"}></textarea>
+        {/if}
+      </div>
+      <div class="actions">
+        <button class="main" onclick={start}>{running ? 'Running…' : 'Run'} <kbd>Ctrl Enter</kbd></button>
+        <button class="quiet" aria-expanded={showsParameters} onclick={() => (showsParameters = !showsParameters)}>
+          Parameters
+        </button>
+        <button class="quiet" disabled={isSaved || !text.trim()} onclick={() => saved.add(query)}>
+          {isSaved ? 'Query saved' : 'Save'}
+        </button>
+        <button class="quiet" aria-expanded={showsLibrary} onclick={() => (wantsLibrary = !showsLibrary)}>
+          Sidebar
+        </button>
+        {#if running}<button onclick={() => running?.abort()}>Cancel <kbd>Esc</kbd></button>{/if}
+      </div>
     </div>
     {#if answer}
       {const notes = $derived(answer.problems.filter(({ severity }) => severity !== 'error'))}
@@ -170,11 +189,11 @@
           <Answer {result} parameters={answer.parameters} />
         </div>
       {/each}
-    {:else}
+    {:else if !running}
       <div class="answer" bind:this={diagram}><Diagram {onrun} /></div>
     {/if}
   </div>
-  <Library names={names.value} onopen={open} {onrun} {ondiagram} />
+  {#if showsLibrary}<Library names={names.value} onopen={open} onrun={browse} {ondiagram} />{/if}
 </div>
 
 <style>
@@ -183,14 +202,30 @@
     grid-template: 100% / minmax(0, 1fr) 250px;
     height: 100%;
   }
+  .wide {
+    grid-template-columns: minmax(0, 1fr);
+  }
+  h1 {
+    margin-top: 20px;
+  }
+  .ask {
+    display: flex;
+    flex-wrap: wrap;
+    align-items: start;
+    gap: 0 10px;
+  }
+  .inputs {
+    flex: 1 1 560px;
+    min-width: 0;
+  }
   .work {
+    position: relative;
     display: flex;
     flex-direction: column;
-    padding: 22px 24px;
+    padding: 2px 24px 12px;
     overflow: auto;
   }
   .field {
-    flex: none;
     margin-top: 10px;
     border: 1px solid var(--edge);
     border-radius: 6px;
@@ -226,9 +261,12 @@
     flex-direction: column;
   }
   .answer {
+    margin-top: 4px;
+    container-type: inline-size;
+  }
+  .answer + .answer {
     margin-top: 16px;
     border-top: 1px solid var(--line);
-    container-type: inline-size;
   }
   .answer > code {
     display: block;
@@ -243,7 +281,8 @@
       display: block;
     }
     .work {
-      padding: 16px;
+      padding: 0 16px 16px;
+      overflow: visible;
     }
     .work:has(:global(.frame)) {
       min-height: 100%;

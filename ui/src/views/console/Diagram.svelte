@@ -1,6 +1,7 @@
 <!-- @component The schema as a picture: a circle for each label, and an arrow for each type between two labels. -->
 <script lang="ts">
   import { MediaQuery } from 'svelte/reactivity';
+  import { coloursOf } from '../../graph/colours';
   import Graph from '../../graph/Graph.svelte';
   import { load } from '../../lib/load.svelte';
   import { count } from '../../lib/words';
@@ -17,14 +18,18 @@
   const labels = $derived(schema.value?.labels ?? []);
   const label = $derived(labels.find(({ name }) => name === chosen));
   const most = $derived(Math.max(1, ...labels.map(({ total }) => total)));
+  const colours = $derived(coloursOf(labels.map(({ name }) => name)));
   const nodes = $derived(
     labels.map(({ name, total }) => ({
       id: name,
       label: name,
+      colour: colours.get(name),
       description: `${name}, ${count(total, 'node')}`,
       radius: 9 + 13 * Math.sqrt(total / most),
     })),
   );
+  const onchoose = (id?: string) => (chosen = id);
+  const onclear = () => onchoose();
 </script>
 
 {#snippet details()}
@@ -43,24 +48,17 @@
   <p class="error" role="alert">{schema.error.message}</p>
 {:else if schema.value && nodes.length}
   {const { edges, partial } = $derived(schema.value)}
-  <h2>Schema</h2>
+  <h2>Schema <small>Choose a label to see its properties and examples.</small></h2>
   {#if partial}<p class="lead">Only the largest labels and types are drawn.</p>{/if}
   {#if isNarrow.current}
-    <Tree label="The schema as a diagram" {nodes} {edges} {chosen} {details} onchoose={(id) => (chosen = id)} />
+    <Tree label="The schema as a diagram" {nodes} {edges} {chosen} {details} {onchoose} />
   {:else}
-    <Frame label="Chosen label">
-      {#snippet picture()}
-        <Graph label="The schema as a diagram" {nodes} {edges} {chosen} directed onchoose={(id) => (chosen = id)} />
+    <Frame label={label && 'Chosen label'} title={label?.name} onclose={onclear}>
+      {#snippet picture(tools)}
+        <Graph label="The schema as a diagram" {nodes} {edges} {chosen} directed {onchoose} {onclear} {tools} />
       {/snippet}
-      {#snippet panel()}
-        {#if label}
-          <b>{label.name}</b>
-          <p role="status">{count(label.total, 'node')}</p>
-          {@render details()}
-        {:else}
-          <p>Choose a label to see its properties and examples.</p>
-        {/if}
-      {/snippet}
+      <p role="status">{count(label?.total ?? 0, 'node')}</p>
+      {@render details()}
     </Frame>
   {/if}
 {:else if schema.value}
@@ -73,5 +71,8 @@
   h2 {
     padding: 10px 0 8px;
     font-size: 15px;
+  }
+  small {
+    margin-left: 6px;
   }
 </style>

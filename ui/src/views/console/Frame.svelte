@@ -1,50 +1,116 @@
-<!-- @component A picture with a panel beside it. Both can fill the screen. -->
+<!-- @component A picture that can fill the screen, with a panel over it for what is chosen. -->
 <script lang="ts">
-  import { tick, type Snippet } from 'svelte';
+  import type { Snippet } from 'svelte';
+  import { shorten } from '../../graph/captions';
+  import Icon from '../../lib/Icon.svelte';
 
-  let { label, picture, panel }: { label: string; picture: Snippet; panel: Snippet } = $props();
-
-  let isFull = $state(false);
-  let opener = $state<HTMLElement>();
-
-  async function close() {
-    isFull = false;
-    await tick();
-    opener?.focus();
+  interface Props {
+    /** The panel's name for screen readers. Without it, the panel is closed. */
+    label?: string;
+    title?: string;
+    onclose: () => void;
+    picture: Snippet<[fullScreenButton: Snippet]>;
+    /** The panel's content. */
+    children: Snippet;
   }
+  let { label, title = '', onclose, picture, children }: Props = $props();
+
+  /** The panel's width with its margins. */
+  const PANEL_PIXELS = 310;
+  let isFull = $state(false);
+  let isPanelLeft = $state(false);
+  let toggle = $state<HTMLElement>();
+  let panel = $state<HTMLElement>();
+  let frame: HTMLElement;
+  let dialog: HTMLDialogElement;
+  /** The element of the picture that had the focus last. */
+  let opener: HTMLElement | undefined;
+
+  // The frame is moved and not rendered again, so that the picture stays as the user arranged it.
+  function enter() {
+    isFull = true;
+    dialog.append(frame);
+    dialog.showModal();
+    toggle?.focus();
+  }
+
+  function leave() {
+    isFull = false;
+    dialog.before(frame);
+    toggle?.focus();
+  }
+
+  /** Keep the panel off the element that the user works with. */
+  function avoid(event: MouseEvent | FocusEvent) {
+    const target = event.target as HTMLElement;
+    if (target.closest('.panel')) return;
+    if (event.type === 'focusin') opener = target;
+    const x = 'clientX' in event ? event.clientX : target.getBoundingClientRect().right;
+    isPanelLeft = !!target.closest('.drawing') && x > frame.getBoundingClientRect().right - PANEL_PIXELS;
+  }
+
+  function close() {
+    onclose();
+    opener?.focus({ preventScroll: true });
+  }
+
+  /** The panel follows all nodes in the tab order, so P leads there and Escape back. */
+  function press(event: KeyboardEvent) {
+    const target = event.target as Element;
+    if (event.key === 'Escape' && panel?.contains(target)) close();
+    else if (event.key === 'p' && !event.ctrlKey && !event.metaKey && target.closest('.drawing')) panel?.focus();
+    else return;
+    event.preventDefault();
+  }
+
+  $effect(() => {
+    if (!label || !panel) return;
+    if (opener?.ariaExpanded === 'true') panel.focus({ preventScroll: true });
+    // On a narrow screen, the panel would otherwise cover the part of the picture that is in sight.
+    if (getComputedStyle(panel).position === 'sticky') frame.scrollIntoView({ block: 'start' });
+  });
 </script>
 
-{#snippet content()}
-  <div class="frame">
-    {@render picture()}
-    <!-- svelte-ignore a11y_no_noninteractive_tabindex (the keyboard must be able to scroll it) -->
-    <div class="panel" role="group" aria-label={label} tabindex="0">
-      {#if isFull}
-        <button class="size" onclick={close}>Leave full screen <kbd>Esc</kbd></button>
-      {:else}
-        <button class="size" bind:this={opener} onclick={() => (isFull = true)}>Full screen</button>
-      {/if}
-      {@render panel()}
-    </div>
-  </div>
+{#snippet fullScreenButton()}
+  <button class="quiet" bind:this={toggle} onclick={() => (isFull ? dialog.close() : enter())}>
+    {isFull ? 'Leave full screen' : 'Full screen'}
+  </button>
 {/snippet}
 
-{#if isFull}
-  <dialog aria-label="The picture in full screen" onclose={close} {@attach (dialog) => dialog.showModal()}>
-    {@render content()}
-  </dialog>
-{:else}
-  {@render content()}
-{/if}
+<div class="home">
+  <div
+    class={{ frame: true, full: isFull }}
+    onkeydowncapture={press}
+    bind:this={frame}
+    onclickcapture={avoid}
+    onfocusin={avoid}
+  >
+    {@render picture(fullScreenButton)}
+    <span class="hidden" aria-live="polite">{label ?? ''}</span>
+    {#if label}
+      <!-- svelte-ignore a11y_no_noninteractive_tabindex (the keyboard must be able to scroll it) -->
+      <div class={{ panel: true, left: isPanelLeft }} role="group" aria-label={label} tabindex="0" bind:this={panel}>
+        <div class="head">
+          <b dir="auto">{shorten(title, 80)}</b>
+          <button class="quiet only" aria-label="Close" onclick={close}><Icon name="close" /></button>
+        </div>
+        {@render children()}
+      </div>
+    {/if}
+  </div>
+  <dialog bind:this={dialog} aria-label="The picture in full screen" onclose={leave}></dialog>
+</div>
 
 <style>
+  .home {
+    display: contents;
+  }
   .frame {
-    --graph-height: 260px;
+    --graph-height: 340px;
+    position: relative;
     display: grid;
     flex: 1 0 var(--graph-height);
-    min-height: 0;
-    contain: size; /* it takes the room that is left, however long the panel is */
-    grid-template: minmax(0, 1fr) / minmax(0, 1fr) 220px;
+    grid-template: minmax(0, 1fr) / minmax(0, 1fr);
     border: 1px solid var(--line);
     border-radius: 10px;
   }
@@ -61,19 +127,30 @@
     color: inherit;
     container-type: inline-size;
   }
-  dialog .frame {
+  .full {
     height: 100dvh;
     border: 0;
   }
-  .size {
+  .head {
     display: flex;
-    width: 100%;
-    justify-content: center;
-    margin-bottom: 10px;
+    align-items: center;
+    justify-content: space-between;
+    margin-right: -8px;
+  }
+  .panel.left {
+    left: 8px;
   }
   .panel {
-    padding: 8px 12px 12px;
-    border-left: 1px solid var(--line);
+    position: absolute;
+    top: 44px;
+    right: 8px;
+    width: 280px;
+    max-height: calc(100% - 76px);
+    padding: 4px 12px 12px;
+    border: 1px solid var(--line);
+    border-radius: 8px;
+    background: var(--paper);
+    box-shadow: 0 4px 16px rgb(0 0 0 / 0.12);
     overflow: auto;
     overflow-wrap: anywhere;
   }
@@ -94,15 +171,16 @@
   @container (width < 640px) {
     .frame {
       flex: none;
-      contain: none;
-      grid-template: 380px auto / minmax(0, 1fr);
+      grid-template-rows: max(380px, 58dvh) auto;
     }
-    dialog .frame {
-      grid-template-rows: max(380px, 75dvh) 25dvh;
+    .full {
+      grid-template-rows: minmax(0, 1fr) auto;
     }
     .panel {
-      border-left: 0;
-      border-top: 1px solid var(--line);
+      position: sticky;
+      inset: auto 0 0;
+      width: auto;
+      max-height: 28dvh;
     }
   }
 </style>

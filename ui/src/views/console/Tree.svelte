@@ -1,7 +1,7 @@
 <!-- @component The schema for a narrow screen: one label below the other, each with the arrows that leave it. -->
 <script lang="ts">
   import type { Snippet } from 'svelte';
-  import type { GraphEdge, GraphNode } from '../../graph/layout';
+  import type { GraphEdge, GraphNode } from '../../graph/elements';
 
   interface Props {
     label: string;

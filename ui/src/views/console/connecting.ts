@@ -8,16 +8,18 @@ export interface Connections {
   total: number;
 }
 
+/** As many as the server sends of a result. */
+const EDGES_MAX = 3_000;
 const AMONG = 'MATCH (a)-[r]->(b) WHERE id(a) IN $ids AND id(b) IN $ids AND NOT id(r) IN $known';
-const SCRIPT = `${AMONG} RETURN count(r); ${AMONG} RETURN id(r), id(a), id(b), type(r) LIMIT $limit`;
+const SCRIPT = `${AMONG} RETURN count(r); ${AMONG} RETURN r LIMIT $limit`;
 
 /** Whether a statement's nodes may be those of another database or time, whose relationships are not today's. */
 export const mayReadElsewhere = (statement: string) => /\b(USE|AS\s+OF)\s/i.test(statement);
 
-/** Return up to `limit` relationships among the nodes `ids`, other than those that are `known`. */
-export async function connect(ids: string[], known: string[], limit: number, signal: AbortSignal) {
-  const parameters = `{"ids": [${ids}], "known": [${known}], "limit": ${limit}}`;
+/** Return the relationships among a result's nodes that the result lacks, as far as the picture has room. */
+export async function connect({ nodes, edges }: Elements, signal: AbortSignal): Promise<Connections> {
+  const [ids, known] = [nodes, edges].map((elements) => elements.map(({ id }) => id));
+  const parameters = `{"ids": [${ids}], "known": [${known}], "limit": ${EDGES_MAX - edges.length}}`;
   const [counted, listed] = await results({ text: SCRIPT, parameters }, signal);
-  const edges = (listed.rows as string[][]).map(([id, from, to, label]) => ({ id, from, to, label }));
-  return { edges, total: Number(counted.rows[0][0]) } satisfies Connections;
+  return { edges: listed.graph.edges, total: Number(counted.rows[0][0]) };
 }

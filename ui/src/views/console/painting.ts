@@ -1,6 +1,7 @@
 // Colour and size a result's nodes by a column or a property, such as a community and a rank.
 
-import { OTHERS, type GraphNode } from '../../graph/layout';
+import { PALETTE } from '../../graph/colours';
+import { OTHERS, type GraphNode } from '../../graph/elements';
 import type { Elements } from './requests';
 
 type Nodes = Elements['nodes'];
@@ -36,6 +37,7 @@ export function painted(nodes: Nodes, colourBy: string, sizeBy: string): GraphNo
     return {
       ...node,
       group: !counts.size ? node.group : common.includes(groups[i]!) ? `${colourBy} ${groups[i]}` : OTHERS,
+      colour: PALETTE[common.indexOf(groups[i]!)],
       radius: high >= low ? Math.sqrt(RADIUS_MIN ** 2 + share * (RADIUS_MAX ** 2 - RADIUS_MIN ** 2)) : undefined,
     };
   });

@@ -1,7 +1,8 @@
 // The console's requests, which server/http/console.py answers.
 
-import type { GraphEdge, GraphNode } from '../../graph/layout';
+import type { GraphEdge, GraphNode } from '../../graph/elements';
 import { post } from '../../lib/api';
+import { saveFile } from '../../lib/files';
 
 export interface Query {
   text: string;
@@ -30,8 +31,10 @@ export interface Elements {
     /** The numbers of the first row whose first node it is. */
     columns: Record<string, string>;
   })[];
-  edges: (GraphEdge & { id: string })[];
-  /** The elements in the rows that were sent. `nodes` and `edges` have the first ones. */
+  edges: (GraphEdge & { id: string; properties: [key: string, literal: string][] })[];
+  /** How many rows were searched for elements. */
+  rows: number;
+  /** The elements in those rows. `nodes` and `edges` have the first ones. */
   total_nodes: number;
   total_edges: number;
   /** Whether a long list was cut, whose further elements are not counted. */
@@ -63,6 +66,10 @@ export interface Result {
     plan_tree?: Operator;
   };
 }
+
+/** Whether a result is best shown as a graph. */
+export const isGraph = ({ graph, columns }: Result) =>
+  graph.edges.length > 0 || (columns.length === 1 && graph.nodes.length > 1);
 
 export interface Names {
   labels: [string, number][];
@@ -100,7 +107,5 @@ export async function results(query: Query, signal?: AbortSignal): Promise<Resul
 export async function download(query: Query, format: string): Promise<void> {
   const text = await post(`console/${format}`, JSON.stringify(query));
   const mark = format === 'csv' ? '\ufeff' : ''; // spreadsheets recognise UTF-8 by it
-  const href = URL.createObjectURL(new Blob([mark, text]));
-  Object.assign(document.createElement('a'), { href, download: `result.${format}` }).click();
-  URL.revokeObjectURL(href);
+  saveFile(`result.${format}`, mark + text);
 }

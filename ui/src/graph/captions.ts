@@ -1,0 +1,75 @@
+// Choose the captions that have room, and where each stands. Zooming in makes room for more.
+
+import type { Point, Size } from './elements';
+import { pointAt, type Circle, type Line } from './shapes';
+
+/** A rectangle around a point. */
+export type Box = Point & Size;
+
+export interface Caption extends Box {
+  text: string;
+  /** The id of its node. An edge's caption has none. */
+  node?: string;
+}
+
+const CHARACTERS_MAX = 20;
+/** More captions than these hide the graph's shape. */
+const [NODE_CAPTIONS_MAX, EDGE_CAPTIONS_MAX] = [120, 40];
+/** So many of the first nodes may cover later ones with their captions. Hubs stand where it is most crowded. */
+const HUBS = 25;
+export const [NODE_FONT_PIXELS, EDGE_FONT_PIXELS] = [13, 10];
+
+const graphemes = new Intl.Segmenter();
+const ruler = document.createElement('canvas').getContext('2d')!;
+ruler.font = `${NODE_FONT_PIXELS}px ${getComputedStyle(document.documentElement).getPropertyValue('--serif')}`;
+
+/** Cut a text between two characters as a reader sees them. */
+export function shorten(text: string, length = CHARACTERS_MAX): string {
+  if (text.length <= length) return text;
+  const characters = Array.from(graphemes.segment(text.slice(0, 8 * length)), ({ segment }) => segment);
+  return characters.length > length ? `${characters.slice(0, length - 1).join('')}…` : characters.join('');
+}
+
+/** Return the pixels that a text takes as a node's caption. */
+export const widthOf = (text: string) => ruler.measureText(text).width;
+
+const overlap = (a: Box, b: Box) =>
+  2 * Math.abs(a.x - b.x) < a.width + b.width && 2 * Math.abs(a.y - b.y) < a.height + b.height;
+
+export const contains = (view: Box, { x, y, width = 0, height = 0 }: Point & Partial<Size>) =>
+  2 * Math.abs(view.x - x) <= view.width - width && 2 * Math.abs(view.y - y) <= view.height - height;
+
+/** Return the places for a node's caption, best first: below, above, right and left. */
+export function captionsAround({ x, y, radius, node }: Circle): Caption[] {
+  const text = shorten(node.label);
+  const [width, height] = [widthOf(text) + 6, NODE_FONT_PIXELS + 3];
+  const [dx, dy] = [radius + 3 + width / 2, radius + 4 + height / 2];
+  const moves = [{ y: y + dy }, { y: y - dy }, { x: x + dx }, { x: x - dx }];
+  return moves.map((move) => ({ x, y, width, height, text, node: node.id, ...move }));
+}
+
+/** Return captions inside `view` that do not cover each other. `circles` are in order of importance. */
+export function arrange(circles: Circle[], lines: Line[], view: Box): Caption[] {
+  const visible = circles.filter((circle) => contains(view, circle));
+  const discs = visible.map(({ x, y, radius }) => ({ x, y, width: 2 * radius, height: 2 * radius }));
+  const captions: Caption[] = [];
+  const avoids = (boxes: Box[]) => (box: Box) => contains(view, box) && !boxes.some((other) => overlap(box, other));
+
+  for (const [rank, circle] of visible.slice(0, NODE_CAPTIONS_MAX).entries()) {
+    const places = captionsAround(circle).filter(avoids(captions));
+    let found = places.find(avoids(discs));
+    if (rank < HUBS) found ??= places.find(avoids(discs.slice(0, rank)));
+    if (found) captions.push(found);
+  }
+
+  const labelled = lines.filter(({ edge, curve }) => edge.label && contains(view, pointAt(curve, 0.5)));
+  if (labelled.length > EDGE_CAPTIONS_MAX && visible.length > HUBS) return captions;
+  for (const { edge, curve } of labelled.slice(0, EDGE_CAPTIONS_MAX)) {
+    const text = shorten(edge.label!);
+    const size = { width: (widthOf(text) * EDGE_FONT_PIXELS) / NODE_FONT_PIXELS + 6, height: EDGE_FONT_PIXELS + 3 };
+    const places = [0.5, 0.35, 0.65].map((t) => ({ ...pointAt(curve, t), ...size, text }));
+    const found = places.filter(avoids(captions)).find(avoids(discs));
+    if (found) captions.push(found);
+  }
+  return captions;
+}

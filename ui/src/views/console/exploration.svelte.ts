@@ -1,0 +1,84 @@
+// What is drawn of a result: its own elements, the relationships among them, and the neighbours that the user opened.
+
+import { SvelteMap, SvelteSet } from 'svelte/reactivity';
+import { touches } from '../../graph/elements';
+import type { Connections } from './connecting';
+import { results, type Elements } from './requests';
+
+/** Relationships that one expansion adds. */
+const STEP = 25;
+/** Leaves room to expand the largest result that the server sends. */
+const NODES_MAX = 1_500;
+const DEGREE = 'MATCH (n) WHERE id(n) = $id RETURN COUNT { (n)--() }';
+const NEIGHBOURS = `
+  MATCH (n)-[r]-(m) WHERE id(n) = $id AND NOT id(r) IN $shown RETURN n, r, m LIMIT ${STEP}`;
+
+const distinct = <T extends { id: string }>(items: T[]) => [...new Map(items.map((item) => [item.id, item])).values()];
+
+export class Exploration {
+  connections = $state.raw<Connections>();
+  readonly hidden = new SvelteSet<string>();
+  /** The number of relationships in the database, for the nodes that were chosen. */
+  readonly degrees = new SvelteMap<string, number>();
+
+  #result: Elements;
+  #expansions = $state.raw<(Elements & { by: string })[]>([]);
+
+  constructor(result: Elements) {
+    this.#result = result;
+  }
+
+  readonly nodes = $derived.by(() => {
+    const returned = new Map(this.#result.nodes.map((node) => [node.id, node]));
+    // Neighbours take the caption of the result's nodes with their labels.
+    const groupKeys = new Map(this.#result.nodes.map(({ group, key }) => [group, key]));
+    return distinct([this.#result, ...this.#expansions].flatMap((part) => part.nodes))
+      .filter(({ id }) => !this.hidden.has(id))
+      .map((node) => {
+        const first = returned.get(node.id);
+        return { ...node, columns: first?.columns ?? {}, key: first?.key ?? groupKeys.get(node.group) ?? node.key };
+      });
+  });
+
+  readonly edges = $derived.by(() => {
+    const all = [this.#result, this.connections, ...this.#expansions].flatMap((part) => part?.edges ?? []);
+    return distinct(all).filter(({ from, to }) => !this.hidden.has(from) && !this.hidden.has(to));
+  });
+
+  edgesOf = (id: string) => this.edges.filter((edge) => touches(edge, id));
+  isExpanded = (id: string) => this.#expansions.some(({ by }) => by === id);
+
+  /** Return the neighbours that are drawn with no other node than this one. */
+  leavesOf(id: string): string[] {
+    const leaves = new Set(this.edgesOf(id).flatMap(({ from, to }) => [from, to]));
+    leaves.delete(id);
+    for (const edge of this.edges) {
+      if (touches(edge, id)) continue;
+      leaves.delete(edge.from);
+      leaves.delete(edge.to);
+    }
+    return [...leaves];
+  }
+
+  async countRelationships(id: string) {
+    const [{ rows }] = await results({ text: DEGREE, parameters: `{"id": ${id}}` });
+    if (!rows.length) throw new Error('This node no longer exists.');
+    this.degrees.set(id, Number(rows[0][0]));
+  }
+
+  async expand(id: string) {
+    if (this.nodes.length >= NODES_MAX) throw new Error('The picture is full. Hide something to see more.');
+    const shown = this.edgesOf(id).map((edge) => edge.id);
+    const [{ graph }] = await results({ text: NEIGHBOURS, parameters: `{"id": ${id}, "shown": [${shown}]}` });
+    for (const node of graph.nodes) this.hidden.delete(node.id);
+    if (graph.edges.length) this.#expansions = [...this.#expansions, { ...graph, by: id }];
+  }
+
+  collapse(id: string) {
+    this.#expansions = this.#expansions.filter(({ by }) => by !== id);
+  }
+
+  hide(ids: string[]) {
+    for (const id of ids) this.hidden.add(id);
+  }
+}
