@@ -44,7 +44,7 @@ from bench.small.run import MEASURES, cell_name
 from bench.small.table import STATEMENTS, TIMED_CONDITIONS
 from bench.tabular import run as tabular
 
-from . import busy, changes, corrected, corrections, pages
+from . import busy, changes, corrected, corrections, drawings, pages
 from .contexts import coverage
 from .decisions import load_tasks, outcomes
 from .everyday import ENGLISH, load_users, percentages
@@ -264,6 +264,7 @@ def main() -> None:
         "starts": lambda: starts(options.stores),
         "busy": busy.table,
         "years": lambda: years(options.stores),
+        "drawings": lambda: drawings.table(clone("beam"), options.stores),
         "public": public,
         "queries": queries,
         "ldbc": ldbc.table,
