@@ -1,6 +1,6 @@
 """An embedded graph driver for Graphiti.
 
-It runs the statements that Graphiti writes for Neo4j, unchanged. Those use no vector index, so ``_IndexedSearch`` has
+It runs the statements that Graphiti writes for Neo4j, unchanged. Those use no vector index, so ``_Search`` has
 a statement of its own.
 
 A search with a ``SearchFilters`` condition compares every candidate, as on Neo4j. Graphiti's breadth-first searches
@@ -21,6 +21,7 @@ from typing import Any, Final, NamedTuple
 import memoradb
 from memoradb.core.extras import extra_hint
 from memoradb.core.temporal_python import PythonLike
+from memoradb.storage.text.tokens import tokens
 
 try:
     import tenacity
@@ -89,8 +90,8 @@ class MemoraDBDriver(GraphDriver):
         self.db = memoradb.open(database) if database is None or isinstance(database, (str, os.PathLike)) else database
         self._owns_db = self.db is not database
         self._indexes = dict(_INDEXES)
+        self.search_interface = _Search(has_vector_indexes=dimensions is not None)
         if dimensions is not None:
-            self.search_interface = _IndexedSearch()
             options = f"OPTIONS {{indexConfig: {{`vector.dimensions`: {dimensions:d}}}}}"
             for name, target in _VECTOR_INDEXES.items():
                 self._indexes[name] = f"CREATE VECTOR INDEX {name} IF NOT EXISTS FOR {target} {options}"
@@ -135,11 +136,13 @@ class MemoraDBDriver(GraphDriver):
             self.db.execute("CALL db.awaitIndex($name)", {"name": name})
 
 
-class _IndexedSearch(SearchInterface):
+class _Search(SearchInterface):
     """Searches vector indexes if groups are the only filter, and leaves all other searches to Graphiti."""
 
+    has_vector_indexes: bool
+
     async def node_similarity_search(self, driver: Any, vector: list[float], filters: Any, *scope: Any) -> list[Any]:
-        if filters.model_dump(exclude_none=True):
+        if not self.has_vector_indexes or filters.model_dump(exclude_none=True):
             return await search_utils.node_similarity_search(_basic(driver), vector, filters, *scope)
         columns = nodes.get_entity_node_return_query(driver.provider)
         found = await _nearest(driver, "(n:Entity)", "n", "graphiti_names", columns, vector, *scope)
@@ -148,20 +151,28 @@ class _IndexedSearch(SearchInterface):
     async def edge_similarity_search(
         self, driver: Any, vector: list[float], source: str | None, target: str | None, filters: Any, *scope: Any
     ) -> list[Any]:
-        if source or target or filters.model_dump(exclude_none=True):
+        if not self.has_vector_indexes or source or target or filters.model_dump(exclude_none=True):
             return await search_utils.edge_similarity_search(_basic(driver), vector, source, target, filters, *scope)
         pattern, columns = "(n:Entity)-[e:RELATES_TO]->(m:Entity)", edges.get_entity_edge_return_query(driver.provider)
         found = await _nearest(driver, pattern, "e", "graphiti_facts", columns, vector, *scope)
         return [edges.get_entity_edge_from_record(record, driver.provider) for record in found]
 
     async def node_fulltext_search(self, driver: Any, *arguments: Any) -> list[Any]:
-        return await search_utils.node_fulltext_search(_basic(driver), *arguments)
+        return await _by_words(search_utils.node_fulltext_search, driver, *arguments)
 
     async def edge_fulltext_search(self, driver: Any, *arguments: Any) -> list[Any]:
-        return await search_utils.edge_fulltext_search(_basic(driver), *arguments)
+        return await _by_words(search_utils.edge_fulltext_search, driver, *arguments)
 
     async def episode_fulltext_search(self, driver: Any, *arguments: Any) -> list[Any]:
-        return await search_utils.episode_fulltext_search(_basic(driver), *arguments)
+        return await _by_words(search_utils.episode_fulltext_search, driver, *arguments)
+
+    async def community_fulltext_search(self, driver: Any, *arguments: Any) -> list[Any]:
+        return await _by_words(search_utils.community_fulltext_search, driver, *arguments)
+
+
+async def _by_words(search: Callable[..., Awaitable[list[Any]]], driver: Any, text: str, *scope: Any) -> list[Any]:
+    """Run a full-text search. Without a word, only Graphiti's clause for the group would be left, and match it all."""
+    return await search(_basic(driver), text, *scope) if tokens(text) else []
 
 
 def _basic(driver: GraphDriver) -> GraphDriver:
