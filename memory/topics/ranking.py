@@ -26,7 +26,7 @@ from ..model.headings import is_note
 from .members import Members
 from .words import Word
 
-RATED_MIN: Final = 400
+RATED_MIN: Final = 300
 RATED_MAX: Final = 2_500
 RATING_WORK: Final = 30_000_000
 """The most used words are rated: as many, within these bounds, as this divided by the number of memories."""
@@ -83,6 +83,7 @@ class Spread:
         self._conversation, self._genre = cells >> 32, cells & 0xFFFFFFFF
         self._cell = np.full(version.count, -1)
         self._cell[rows] = cells.searchsorted(pairs)
+        self._is_counted = self._cell >= 0
         lengths = np.bincount(self._cell[rows], version.lengths[0][rows] + 1.0)
         self._share = lengths / np.bincount(self._genre, lengths)[self._genre]
 
@@ -90,9 +91,10 @@ class Spread:
         """Return how the rarest of a name's terms is spread."""
         reader = self._members.reader
         corpus = reader.corpus()
-        rows = min((postings.rows for postings in corpus.postings(terms)), key=lambda rows: len(corpus.among(rows)))
-        rows = rows[self._cell[rows] >= 0]
-        cells = self._cell[rows[run_starts(reader.version.slots[rows])]] if len(rows) else rows
+        # Not by ``postings``, which would weigh them and displace those of recall from the cache.
+        rows = min((corpus.containing(corpus.bounds(corpus.tokens([term])))[1] for term in terms), key=len)
+        rows = rows.compress(self._is_counted.take(rows))
+        cells = self._cell.take(rows.take(run_starts(reader.version.slots.take(rows)))) if len(rows) else rows
         if not len(cells):
             return Usage()
         by_genre = np.bincount(self._genre[cells], minlength=self._genre.max() + 1)

@@ -22,11 +22,11 @@ from memoradb.storage.view import Element
 from ..model.headings import listed_heading, own_text
 from .members import PLURAL_FROM, Members, topic_key
 
-SAMPLE_MAX: Final = 2_000
+SAMPLE_MAX: Final = 1_600
 """Number of memories that are read."""
 RUN: Final = 12
 """Number of consecutive memories in the sample. Single ones would load every stored piece of text."""
-TEXT_MAX: Final = 500
+TEXT_MAX: Final = 300
 """Leading characters that are read of each."""
 LENGTHS: Final = range(3, 31)
 """Letters of a word."""
@@ -41,7 +41,7 @@ _NO_WORD: Final = re.compile(r"^[a-z]{2,}[A-Z]|[./\\@<=_'\u2019]")
 _STOP_WORDS: Final = frozenset(" ".join(STOP_LISTS.values()).split())
 
 
-class Word(Struct):
+class Word(Struct, gc=False):
     """A word, or a name of several, as a sample uses it."""
 
     spelling: str

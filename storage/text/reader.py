@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
+from itertools import product
 from typing import Final
 
 import numpy as np
@@ -161,11 +162,16 @@ class TextReader:
         return list(zip(map(self.settings.fields.__getitem__, paced(fields)), starts, stops, strict=True))
 
     def rows_with_words(self, words: Sequence[str]) -> IntArray:
-        """Return the rows whose first field has any of some words in exactly that form. Rows may repeat."""
-        from .patterns import Patterns  # recall and most searches do not need it
-
-        patterns = Patterns(self.corpus(), self.settings, self._written(), [0])
-        return self.corpus().among(np.concatenate([rows for word in words for rows, _ in patterns.word(word)]))
+        """Return the rows whose first field has any of some written words. Rows may repeat."""
+        found = [np.zeros(0, np.int64)]
+        for stream, stop in self._written():
+            known = stream.vocabulary.numbers([word for word in words if word in stream.vocabulary])
+            for token, segment in product((known * stream.fields).tolist(), stream.segments):
+                lists = segment.inverted()
+                begin, end = lists.offsets.take(lists.keys.searchsorted(np.array([token, token + 1], np.int32)))
+                rows = lists.rows[begin:end]
+                found.append(rows.compress(rows < stop))
+        return self.corpus().among(np.concatenate(found))
 
     def _written(self) -> list[tuple[Stream, int]]:
         """Return ``WrittenWords.searched`` for this state."""
