@@ -97,7 +97,8 @@ def table(beam_clone: str, kept: str) -> Table:
         store = build(Path(kept or folder), [MESSAGES], turns(beam_clone))[MESSAGES]
         with copied(store) as copy, memoradb.open(copy) as database:
             for page in _pages(browser, database, "memories"):
-                with _timed(times[f"open Topics on {MESSAGES:,} messages"], page, ".node"):
+                action = f"open Topics on {MESSAGES:,} messages, with the first topic's memories"
+                with _timed(times[action], page, "[aria-label='The chosen topic'] li"):
                     page.evaluate("location.hash = '#/concepts'")
     rows = [[action, first, statistics.median(later)] for action, (first, *later) in times.items()]
     return [["", "First time, ms", "Later, ms"], *rows]

@@ -6,7 +6,7 @@ import csv
 import io
 from collections.abc import Iterable, Iterator
 from itertools import chain, islice
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
 from msgspec.structs import replace
 
@@ -40,6 +40,8 @@ GRAPH_VALUES_MAX: Final = 200_000
 _CELL_ITEMS: Final = CELL_CHARACTERS // 2
 """More list items than these cannot fit into a cell."""
 
+_Element = TypeVar("_Element", bound=Node | Relationship)
+
 
 def shown(result: StatementResult) -> dict[str, Any]:
     """Return the first rows as text, the graph that the result contains, and the summary."""
@@ -71,16 +73,17 @@ def _graph(result: StatementResult, table_rows: int) -> dict[str, Any]:
         if node is not None and node.id not in beside:
             numbers = zip(result.columns, row, strict=True)
             beside[node.id] = {name: cell(one) for name, one in numbers if type(one) in (int, float)}
-        graph.add([_clipped(list(row), budget)])
+        graph.add(_elements(row, budget))
         searched += 1
         is_clipped = next(budget, None) is None
         if is_clipped or (searched >= table_rows and not graph.nodes):
             break
     nodes, edges = drawable(graph, NODES_MAX, RELATIONSHIPS_MAX)
+    nodes = {id: _with_short_texts(node) for id, node in nodes.items()}
     keys = caption_keys(nodes.values())
     return {
         "nodes": [_node(node, keys[id]) | {"columns": beside.get(id, {})} for id, node in nodes.items()],
-        "edges": list(map(_edge, edges)),
+        "edges": [_edge(_with_short_texts(edge)) for edge in edges],
         "rows": searched,
         "total_nodes": len(graph.nodes),
         "total_edges": len(graph.relationships),
@@ -88,8 +91,25 @@ def _graph(result: StatementResult, table_rows: int) -> dict[str, Any]:
     }
 
 
+def _elements(values: Iterable[Value], budget: Iterator[int]) -> Iterator[Node | Relationship]:
+    """Yield the elements in some values, without reading their properties. Each value uses up some budget."""
+    for value, _ in zip(values, budget, strict=False):
+        if isinstance(value, (Node, Relationship)):
+            yield value
+        elif isinstance(value, Path):
+            yield from _elements((*value.nodes, *value.relationships), budget)
+        elif isinstance(value, (list, dict)):
+            yield from _elements(value.values() if isinstance(value, dict) else value, budget)
+
+
+def _with_short_texts(element: _Element) -> _Element:
+    properties = element.properties
+    texts = {key: value[: CELL_CHARACTERS + 1] for key, value in properties.items() if isinstance(value, str)}
+    return replace(element, properties=properties | texts)
+
+
 def _clipped(value: Value, budget: Iterator[int]) -> Value:
-    """Drop what cannot fit into a cell, to save formatting it. Each item, entry and element uses up some budget."""
+    """Drop what cannot fit into a cell, to save formatting it. Each list item and map entry uses up some budget."""
     if isinstance(value, (str, bytes)):
         return value[: CELL_CHARACTERS + 1]
     if isinstance(value, list):
@@ -97,12 +117,9 @@ def _clipped(value: Value, budget: Iterator[int]) -> Value:
     if isinstance(value, dict):
         return {key: _clipped(value[key], budget) for key, _ in zip(value, budget, strict=False)}
     if isinstance(value, (Node, Relationship)):
-        next(budget, None)
-        texts = {key: _clipped(item, budget) for key, item in value.properties.items() if isinstance(item, str)}
-        return replace(value, properties=value.properties | texts)
+        return _with_short_texts(value)
     if isinstance(value, Path):
-        nodes = tuple(_clipped(node, budget) for node in value.nodes)
-        return Path(nodes, tuple(_clipped(edge, budget) for edge in value.relationships))
+        return Path(tuple(_clipped(node, budget) for node in value.nodes), value.relationships)
     return value
 
 

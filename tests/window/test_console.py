@@ -230,3 +230,12 @@ def test_captions_tell_nodes_apart(ask, properties, key) -> None:
     for written in (properties, ", ".join(reversed(properties.split(", ")))):
         (result,) = ask("run", f"UNWIND range(1, 5) AS i CREATE (n:Thing {{{written}}}) RETURN n").json()["results"]
         assert {node["key"] for node in result["graph"]["nodes"]} == {key}
+
+
+def test_a_graph_comes_from_more_rows_than_the_table_and_its_search_is_bounded(db, ask) -> None:
+    db.execute("CREATE (a), (b) WITH a, b UNWIND range(1, 1200) AS i CREATE (a)-[:R {i: i}]->(b)")
+    script = "MATCH p = ()-[r]->() RETURN {path: [p]} ORDER BY r.i; MATCH (n) RETURN n, range(1, 300000)"
+    paths, lists = ask("run", script).json()["results"]
+    assert len(paths["rows"]) == 1000
+    assert [edge["properties"] for edge in paths["graph"]["edges"]] == [[["i", str(i)]] for i in range(1, 1201)]
+    assert [(one["graph"]["rows"], one["graph"]["is_clipped"]) for one in (paths, lists)] == [(1200, False), (1, True)]

@@ -79,8 +79,9 @@
   });
   const captions = $derived.by(() => {
     const pointed = scene.circles.get(pointedNode!);
-    if (!pointed || arranged.some(({ node }) => node === pointedNode)) return arranged;
-    return [...arranged, captionsAround(pointed)[0]];
+    if (!pointed || !contains(scene.view, pointed) || arranged.some(({ node }) => node === pointedNode))
+      return arranged;
+    return [...arranged, captionsAround(pointed, scene.view)[0]];
   });
 
   /** Return a node's accessible name. It must contain the visible label, by which voice control finds it. */

@@ -1,7 +1,7 @@
 // Choose the captions that have room, and where each stands. Zooming in makes room for more.
 
 import type { Point, Size } from './elements';
-import { pointAt, type Circle, type Line } from './shapes';
+import { clamp, pointAt, type Circle, type Line } from './shapes';
 
 /** A rectangle around a point. */
 export type Box = Point & Size;
@@ -40,11 +40,13 @@ export const contains = (view: Box, { x, y, width = 0, height = 0 }: Point & Par
   2 * Math.abs(view.x - x) <= view.width - width && 2 * Math.abs(view.y - y) <= view.height - height;
 
 /** Return the places for a node's caption, best first: below, above, right and left. */
-export function captionsAround({ x, y, radius, node }: Circle): Caption[] {
+export function captionsAround({ x, y, radius, node }: Circle, view: Box): Caption[] {
   const text = shorten(node.label);
   const [width, height] = [widthOf(text) + 6, NODE_FONT_PIXELS + 3];
   const [dx, dy] = [radius + 3 + width / 2, radius + 4 + height / 2];
-  const moves = [{ y: y + dy }, { y: y - dy }, { x: x + dx }, { x: x - dx }];
+  const slack = (view.width - width) / 2 - 1;
+  const inside = clamp(x, view.x - slack, view.x + slack);
+  const moves = [{ x: inside, y: y + dy }, { x: inside, y: y - dy }, { x: x + dx }, { x: x - dx }];
   return moves.map((move) => ({ x, y, width, height, text, node: node.id, ...move }));
 }
 
@@ -56,7 +58,7 @@ export function arrange(circles: Circle[], lines: Line[], view: Box): Caption[] 
   const avoids = (boxes: Box[]) => (box: Box) => contains(view, box) && !boxes.some((other) => overlap(box, other));
 
   for (const [rank, circle] of visible.slice(0, NODE_CAPTIONS_MAX).entries()) {
-    const places = captionsAround(circle).filter(avoids(captions));
+    const places = captionsAround(circle, view).filter(avoids(captions));
     let found = places.find(avoids(discs));
     if (rank < HUBS) found ??= places.find(avoids(discs.slice(0, rank)));
     if (found) captions.push(found);

@@ -6,13 +6,15 @@ import { pairOf, type GraphEdge, type Point } from './elements';
 
 type Body = SimulationNodeDatum & { id: string; radius: number };
 
-/** Nodes times steps. Small graphs get D3's usual 300 steps, and 1,000 nodes get 80. */
-const WORK_MAX = 80_000;
+/** Nodes times steps. Small graphs get D3's usual 300 steps, and 1,000 nodes get 60. */
+const WORK_MAX = 60_000;
 const STEPS_MAX = 300;
 /** Pixels around a circle that stay free for its caption. */
 const CLEARANCE = 22;
 const EDGE_LENGTH = 80;
 const REPULSION = 320;
+/** Barnes and Hut's threshold. Repulsion takes most of the time, so it is coarser than D3's default of 0.9. */
+const THETA = 1.4;
 const GRAVITY = 0.06;
 
 /** Return each node's place, in a shape of about `aspect`, width by height. Nodes placed `before` stay there. */
@@ -46,11 +48,11 @@ export function place(nodes: Body[], edges: GraphEdge[], before: Map<string, Poi
   simulation
     .alphaDecay(1 - simulation.alphaMin() ** (1 / steps))
     .force('springs', springs.distance(EDGE_LENGTH))
-    .force('repulsion', forceManyBody().strength(-REPULSION))
+    .force('repulsion', forceManyBody().strength(-REPULSION).theta(THETA))
     .force('x', horizontal)
     .force('y', vertical)
-    .tick(Math.ceil((2 * steps) / 3))
+    .tick(Math.ceil((3 * steps) / 4))
     .force('collisions', collisions) // only now, since nodes must pass each other to untangle
-    .tick(Math.ceil(steps / 3));
+    .tick(Math.ceil(steps / 4));
   return new Map(bodies.map(({ id, x, y }) => [id, { x: x!, y: y! }]));
 }

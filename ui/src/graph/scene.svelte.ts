@@ -7,7 +7,7 @@ import { untrack } from 'svelte';
 import { contains } from './captions';
 import type { GraphEdge, GraphNode, Point } from './elements';
 import { place } from './forces';
-import { bends, clamp, curve, fit, type Circle } from './shapes';
+import { bends, clamp, curve, fit, type Circle, type Line } from './shapes';
 
 /** Pixels that the pointer may slip during a click. */
 const CLICK_SLIP = 4;
@@ -25,6 +25,9 @@ export class Scene {
   #svg!: SVGSVGElement;
   #zoom = zoom<SVGSVGElement, unknown>().scaleExtent([0.2, 40]).clickDistance(CLICK_SLIP);
   #placed = new Map<string, Point>();
+  /** Unchanged shapes keep their identity, so that a drag renders only one node and its lines again. */
+  #lastCircles = new Map<string, Circle>();
+  #lastLines: (Line & { from: Circle; to: Circle; bend: number })[] = [];
   /** The places that fill the drawing, from the user's first gesture on. Until then, all places do. */
   #framed = $state.raw<Point[]>();
 
@@ -82,17 +85,21 @@ export class Scene {
     for (const { id, node, radius } of this.#ranked) {
       const x = k * (this.width / 2 + (places.get(id)!.x - middle.x) * scale.x);
       const y = k * (this.height / 2 + (places.get(id)!.y - middle.y) * scale.y);
-      circles.set(id, { node, x, y, radius: radius * this.detail });
+      const [circle, last] = [{ node, x, y, radius: radius * this.detail }, this.#lastCircles.get(id)];
+      const isSame = last?.node === node && last.x === x && last.y === y && last.radius === circle.radius;
+      circles.set(id, isSame ? last : circle);
     }
-    return circles;
+    return (this.#lastCircles = circles);
   });
 
   readonly lines = $derived.by(() => {
     const [circles, bends, detail] = [this.circles, this.#bends, this.detail];
-    return this.#edges.map((edge, i) => ({
-      edge,
-      curve: curve(circles.get(edge.from)!, circles.get(edge.to)!, bends[i] * detail),
-    }));
+    this.#lastLines = this.#edges.map((edge, i) => {
+      const [from, to, bend, last] = [circles.get(edge.from)!, circles.get(edge.to)!, bends[i], this.#lastLines[i]];
+      const isSame = last?.edge === edge && last.from === from && last.to === to && last.bend === bend;
+      return isSame ? last : { edge, from, to, bend, curve: curve(from, to, bend * detail) };
+    });
+    return this.#lastLines;
   });
 
   /** The visible part, in the coordinates of the circles. */
