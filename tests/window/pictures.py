@@ -16,7 +16,7 @@ from ui import build
 
 IMAGES = build.UI.parent / "docs" / "images"
 
-QUERY = "MATCH path = (:Entity {name: 'Ines'})<-[:ABOUT]-(:Memory)-[:ABOUT]->(:Concept)\nRETURN path"
+QUERY = "MATCH path = (:Entity {name: 'Ines'})<-[:ABOUT]-(:Memory)-->(:Concept)\nRETURN path"
 
 
 def draw(page: Page, name: str) -> None:

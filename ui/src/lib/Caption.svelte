@@ -75,6 +75,7 @@ already. Unless it is `whole`, the line is shortened to fit.
     color: var(--ink);
   }
   time {
+    white-space: nowrap;
     flex: none;
   }
   span::before,
