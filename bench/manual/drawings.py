@@ -98,7 +98,7 @@ def table(beam_clone: str, kept: str) -> Table:
         with copied(store) as copy, memoradb.open(copy) as database:
             for page in _pages(browser, database, "memories"):
                 action = f"open Topics on {MESSAGES:,} messages, with the first topic's memories"
-                with _timed(times[action], page, "[aria-label='The chosen topic'] li"):
+                with _timed(times[action], page, "[aria-label='The chosen topic'] li:is(main:has(.node) *)"):
                     page.evaluate("location.hash = '#/concepts'")
     rows = [[action, first, statistics.median(later)] for action, (first, *later) in times.items()]
     return [["", "First time, ms", "Later, ms"], *rows]

@@ -46,6 +46,7 @@ def test_a_window_outlasts_its_server_and_keeps_what_was_typed(db, context) -> N
         expect(page.get_by_text("leaves at ten")).to_be_visible()
         assert "token" not in page.url and page.evaluate("document.cookie") == ""
         eventually(lambda: page.evaluate(PRELOADED))  # or the browser reports the files that it was still fetching
+        expect(page.locator("link[href*='/Drawing-']")).to_have_count(0)  # only a view that draws fetches D3
     expect(page.get_by_text("No connection")).to_be_visible()
     page.get_by_role("searchbox").fill("ferry")
     db.memory.store("The ferry leaves at nine")
