@@ -1,7 +1,7 @@
 """Choose the topics to show: people and tags, then the names and words that set some conversations apart.
 
 A subject returns within a conversation, while a habit of speech is scattered over all texts of its genre. So a word
-is rated by how many fewer conversations have it than chance would give: the residual IDF of Church and Gale.
+is rated by how many fewer conversations have it than chance would give: its residual IDF.
 """
 
 from __future__ import annotations
@@ -44,6 +44,8 @@ LINKED_MAX: Final = 200
 """Number of a page's topics that get lines, since all pairs are compared."""
 LINES_EACH: Final = 2
 """Number of lines that each topic contributes to a map."""
+LINE_SHARE_MIN: Final = 0.25
+"""A line weaker than this share of its topic's strongest is left out: a stray word would join unrelated chats."""
 
 
 class Usage(Struct):
@@ -173,9 +175,12 @@ def lines(topics: list[BitMap]) -> list[tuple[int, int]]:
     for first, second in combinations(range(min(len(topics), LINKED_MAX)), 2):
         check_cancelled()
         if cosine := _cosine(topics[first], topics[second]):
-            near[first].append((-cosine, second))
-            near[second].append((-cosine, first))
+            near[first].append((cosine, second))
+            near[second].append((cosine, first))
     found: set[tuple[int, int]] = set()
     for place, others in enumerate(near):
-        found.update((min(place, other), max(place, other)) for _, other in sorted(others)[:LINES_EACH])
+        others.sort(key=lambda pair: -pair[0])
+        for cosine, other in others[:LINES_EACH]:
+            if cosine >= LINE_SHARE_MIN * others[0][0]:
+                found.add((min(place, other), max(place, other)))
     return sorted(found)

@@ -29,6 +29,7 @@
           <a href={address('memories', memory.id)}>
             <Caption id={memory.id} />
             <span class="clamp"><Stored text={ownText(memory)} search={names.join(' ')} excerpt /></span>
+            {#if memory.stale}<span class="tag waiting">Stale</span>{/if}
           </a>
         </li>
       {/each}

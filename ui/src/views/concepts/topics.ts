@@ -7,7 +7,7 @@ import { count } from '../../lib/words';
 /** The number of neighbours that one click adds. */
 export const STEP = 9;
 
-const GROUPS: Record<string, string> = { person: 'Person', entity: 'Tag', concept: 'Tag', name: 'Name', word: 'Word' };
+const GROUPS: Record<string, string> = { person: 'Person', entity: 'Name', concept: 'Tag', name: 'Name', word: 'Word' };
 
 export type Topics = Answer<'topics'>;
 type Topic = Item<Topics['topics']>;
