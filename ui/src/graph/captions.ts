@@ -47,7 +47,7 @@ export function captionsAround({ x, y, radius, node }: Circle, view: Box): Capti
   const slack = (view.width - width) / 2 - 1;
   const inside = clamp(x, view.x - slack, view.x + slack);
   const moves = [{ x: inside, y: y + dy }, { x: inside, y: y - dy }, { x: x + dx }, { x: x - dx }];
-  return moves.map((move) => ({ x, y, width, height, text, node: node.id, ...move }));
+  return moves.map((move) => ({ y, width, height, text, node: node.id, ...move }));
 }
 
 /** Return captions inside `view` that do not cover each other. `circles` are in order of importance. */
