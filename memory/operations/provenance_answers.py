@@ -72,6 +72,8 @@ def explain(call: Call, start: int, limit: int) -> list[Explained]:
     placed = zip(links.source_position.tolist(), episodes, strict=True)
     for place, (_, raw, text, at, speaker, source) in sorted(placed, key=lambda pair: not pair[1][1]):
         if isinstance(text, str) and len(shown := rows[place].episodes) < limit:
+            if rows[place].via and not evidence.may_quote_raw(slots.item(place), text):
+                continue
             shown.append(Episode(text, bool(raw), _if(DateTime, at), _if(str, speaker), _if(str, source)))
     links = view.expand(slots, ("DECIDED",), Direction.IN)
     for place, step in zip(links.source_position.tolist(), links.node.tolist(), strict=True):

@@ -65,6 +65,10 @@ class Evidence:
         masked = Former().corrected(source, str(self._item(latest(self._call, slot), "content")), 0).texts
         return excerpt(masked[0] if masked else str(source["content"]))
 
+    def may_quote_raw(self, slot: int, text: str) -> bool:
+        """Return whether to show a raw text behind a source. Hiding and correcting leave that text as it is."""
+        return not (self._item(slot, "hidden") or self._corrector.has_removed_secret(text))
+
     def compare(self, slot: int, dependant: str) -> Comparison:
         """Return both texts of a memory's direct source, or neither if it is unchanged or may not be quoted."""
         is_edited = self._item(slot, "version") is not None

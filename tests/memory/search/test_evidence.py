@@ -101,7 +101,7 @@ def test_long_texts_are_cut_around_their_difference(db):
 @pytest.mark.parametrize("how", ["erased", "hidden"])
 @pytest.mark.parametrize("is_edited", [True, False])
 def test_erased_and_hidden_evidence_stays_out(db, how, is_edited):
-    source, decision = decide(db)
+    source, decision = decide(db, episode=f"Timetable: {OLD}")
     if is_edited:
         db.memory.update(source, NEW)
     assert OLD in as_json(db, decision)
@@ -115,7 +115,7 @@ def test_erased_and_hidden_evidence_stays_out(db, how, is_edited):
 @pytest.mark.parametrize("how", ["edited", "replaced", "edited twice"])
 @pytest.mark.parametrize("text", ["The password is plumtree88", "Log in with plumtree88"])
 def test_a_removed_secret_stays_out(db, how, text):
-    source, decision = decide(db, text, keep_secrets=True)
+    source, decision = decide(db, text, episode=f"Ada wrote: {text}", keep_secrets=True)
     if how == "replaced":
         db.memory.store("The password is in the vault", supersedes=[source])
     else:
