@@ -77,7 +77,10 @@ def explain(call: Call, start: int, limit: int) -> list[Explained]:
             shown.append(Episode(text, bool(raw), _if(DateTime, at), _if(str, speaker), _if(str, source)))
     links = view.expand(slots, ("DECIDED",), Direction.IN)
     for place, step in zip(links.source_position.tolist(), links.node.tolist(), strict=True):
-        rows[place].steps = [*rows[place].steps, *_steps(call, step)][-limit:]
+        steps = _steps(call, step)
+        if rows[place].via:
+            steps = [one for one in steps if evidence.may_quote_raw(slots.item(place), _text_of(one))]
+        rows[place].steps = [*rows[place].steps, *steps][-limit:]
     return rows
 
 
@@ -112,6 +115,10 @@ def _steps(call: Call, last: int) -> Iterator[Step]:
             for *used, ok in calls or [[None] * 4]:
                 texts: list[Any] = [_if(str, text) for text in (task, view.item(_NODE, step, "thought"), *used)]
                 yield Step(*texts, ok=_if(bool, ok))
+
+
+def _text_of(step: Step) -> str:
+    return "\n".join(filter(None, (step.task, step.thought, step.arguments, step.result)))
 
 
 def stale_memories(

@@ -23,7 +23,7 @@ from ..schema import CURRENT, RESTS_ON
 from ..text.secrets import safe_to_quote
 
 HIDDEN: Final = "[hidden]"
-"""Stands for the text of a source that a person did not want kept."""
+"""Stands for the text of a source that a person did not want kept, or that repeats a removed secret."""
 _PASSAGES_MAX: Final = 50
 """New passages under one heading that are compared with a passage which the note has lost."""
 
@@ -63,10 +63,11 @@ class Evidence:
             return HIDDEN
         source = {key: self._item(slot, key) for key in ("content", "predicate", "object")}
         masked = Former().corrected(source, str(self._item(latest(self._call, slot), "content")), 0).texts
-        return excerpt(masked[0] if masked else str(source["content"]))
+        text = masked[0] if masked else str(source["content"])
+        return HIDDEN if self._corrector.has_removed_secret(text) else excerpt(text)
 
     def may_quote_raw(self, slot: int, text: str) -> bool:
-        """Return whether to show a raw text behind a source. Hiding and correcting leave that text as it is."""
+        """Return whether to show a raw text or step of a source. Hiding and correcting leave that text as it is."""
         return not (self._item(slot, "hidden") or self._corrector.has_removed_secret(text))
 
     def compare(self, slot: int, dependant: str) -> Comparison:

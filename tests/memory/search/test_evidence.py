@@ -125,6 +125,20 @@ def test_a_removed_secret_stays_out(db, how, text):
     assert "plumtree88" not in as_json(db, decision)
 
 
+def test_a_removed_secret_stays_out_of_other_sources_and_their_steps(db):
+    text = "The password is plumtree88"
+    steps = [{"tool": "read", "result": text}, {"tool": "ask", "result": "Ada agrees"}]
+    _, decision = decide(db, "Ada signs in with plumtree88", steps=steps, keep_secrets=True)
+    db.memory.update(db.memory.store(text, keep_secrets=True).id, "The password is in the vault")
+    assert "plumtree88" not in as_json(db, decision) and "Ada agrees" in as_json(db, decision)
+
+
+def test_the_steps_of_a_hidden_source_stay_out(db):
+    source, decision = decide(db, steps=[{"tool": "read", "result": OLD}])
+    db.memory.forget(source, "hide")
+    assert OLD not in as_json(db, decision)
+
+
 @pytest.mark.parametrize("change", ["m.space = 'other'", "m.withheld = true, m.hidden = true"])
 def test_a_successor_that_is_hidden_or_in_another_space_stays_out(db, change):
     source, decision = decide(db)
