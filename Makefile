@@ -331,7 +331,7 @@ $(VENV)/.base: $(INSTALLED_FROM)
 $(VENV)/.run: $(VENV)/.base $(WINDOW)
 	@echo "Building the web UI (half a minute the first time)"
 	@$(PROVIDE_NODE)
-	@npm_config_loglevel=error $(BIN)/python ui/build.py >/dev/null
+	@npm_config_update_notifier=false $(BIN)/python ui/build.py >/dev/null
 	@touch $@
 
 $(VENV)/.test: $(INSTALLED_FROM)

@@ -145,7 +145,10 @@ def _summary(tables: dict[str, Table]) -> Table:
                 *served("1 client", "Server CPU, ms"),
             ],
             ["The same through HTTP's `/query`", *served("1 client", "Server CPU, ms", "`/query`")],
-            ["The wire with 64 clients: 99th percentile of latency", *served("64 clients", "99th percentile, ms")],
+            [
+                "The mixed load with 64 clients (wire protocol): 99th percentile of latency",
+                *served("64 clients", "99th percentile, ms"),
+            ],
         ]
     return summary
 

@@ -352,11 +352,6 @@ def announcement(config: ServerConfig, data: str, contents: Contents, place: str
     if not (config.tls_certificate or is_loopback(config.host)):
         lines.append("TLS is off: tokens, passwords and data cross the network unencrypted. See --tls-certificate.")
     is_sample = "Module" in contents.labels
-    if config.http_port:
-        with suppress(StorageError):  # a full disk must not keep the server from starting
-            query = "" if needs_token else f"?token={ensure_key(data)}"  # a protected server's log holds no secret
-            view = "#/console?overview=1" if is_sample else ""
-            lines.append(f"See it in your browser: {config.http_url()}{'/db/NAME' * has_several}/{query}{view}")
     examples = example_lines(config, sample=is_sample, needs_token=needs_token)
     if has_several:
         lines.append("Make one with CREATE DATABASE NAME, and put /db/NAME after the port of any address.")
@@ -364,5 +359,10 @@ def announcement(config: ServerConfig, data: str, contents: Contents, place: str
         lines += ["Try:", *(f"  {line}" for line in examples)]
         if config.tls_certificate:
             lines.append("With a certificate of your own, set MEMORADB_CA_FILE and CURL_CA_BUNDLE to its file first.")
+    if config.http_port:
+        with suppress(StorageError):  # a full disk must not keep the server from starting
+            query = "" if needs_token else f"?token={ensure_key(data)}"  # a protected server's log holds no secret
+            view = "#/console?overview=1" if is_sample else ""
+            lines.append(f"See it in your browser: {config.http_url()}{'/db/NAME' * has_several}/{query}{view}")
     lines.append("Ctrl-C stops the server.")
     return lines
