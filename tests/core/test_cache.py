@@ -105,11 +105,12 @@ def test_a_sketch_never_counts_too_little_before_it_ages(keys: list[int]) -> Non
 
 def test_a_sketch_forgets_what_is_asked_for_no_more() -> None:
     sketch = FrequencySketch(64)
+    old = 1_000  # not a string, whose hash, and thus its collisions, differ in each process
     for _ in range(12):
-        sketch.add("old")
+        sketch.add(old)
     for i in range(64 * FrequencySketch.SAMPLES * 4):
-        sketch.add(("new", i % 20))
-    assert sketch.count("old") <= 3
+        sketch.add(i % 20)
+    assert sketch.count(old) <= 3
 
 
 def zipf(rng: random.Random, keys: int, count: int) -> list[int]:
