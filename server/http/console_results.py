@@ -130,9 +130,24 @@ def _literals(element: Node | Relationship) -> Iterator[tuple[str, str]]:
         yield key, printable(truncated(property_notation(value, key), PREVIEW_CHARACTERS))
 
 
+def _texts(element: Node | Relationship) -> list[tuple[str, str]]:
+    """Return the key and the start of each string, without quotes. A blank one can only be seen as a literal."""
+    return [
+        (key, printable(truncated(value, PREVIEW_CHARACTERS), keep="\r\n\t"))
+        for key, value in element.properties.items()
+        if isinstance(value, str) and value.strip()
+    ]
+
+
 def _edge(edge: Relationship) -> dict[str, Any]:
-    endpoints = {"from": str(edge.start), "to": str(edge.end)}
-    return {"id": str(edge.id), **endpoints, "label": edge.type, "properties": list(_literals(edge))}
+    return {
+        "id": str(edge.id),
+        "from": str(edge.start),
+        "to": str(edge.end),
+        "label": edge.type,
+        "properties": list(_literals(edge)),
+        "texts": _texts(edge),
+    }
 
 
 def _node(node: Node, caption_key: str | None) -> dict[str, Any]:
@@ -142,6 +157,7 @@ def _node(node: Node, caption_key: str | None) -> dict[str, Any]:
         "key": caption_key,
         "group": ":".join(node.labels) or "No label",
         "properties": [[key, text, truncated(caption(node, key), PREVIEW_CHARACTERS)] for key, text in _literals(node)],
+        "texts": _texts(node),
     }
 
 

@@ -1,6 +1,7 @@
 """The drawing of a graph, handled with the mouse, fingers and the keyboard."""
 
 import math
+from collections.abc import Callable
 from itertools import combinations
 from urllib.parse import urlsplit
 from xml.etree import ElementTree
@@ -8,10 +9,11 @@ from xml.etree import ElementTree
 import pytest
 from playwright.sync_api import Locator, Page, expect
 
-from tests.window.console import button, centre, drag, run
+from tests.window.console import button, centre, drag, editor, run
 
 pytestmark = pytest.mark.slow
 
+FRAMES_MAX = 1_000
 PATHS = "MATCH p = ()-->() RETURN p"
 FILM = """
 CREATE (a:Person {name: 'Ada'})-[:ACTED {n: 1}]->(f:Film {name: 'Tide'}), (a)-[:WROTE {n: 2}]->(f),
@@ -27,19 +29,18 @@ def drawing(page: Page) -> Locator:
     return page.get_by_role("group", name="The result as a graph")
 
 
+def until(page: Page, condition: Callable[[], bool]) -> None:
+    """Let the page render until a condition holds."""
+    for _ in range(FRAMES_MAX):
+        if condition():
+            return
+        page.evaluate("new Promise(requestAnimationFrame)")
+    pytest.fail("The drawing did not change as expected.")
+
+
 def until_apart(page: Page, pixels: float) -> None:
-    """Wait until the first two nodes are further apart than ``pixels``."""
-    page.evaluate(
-        """async pixels => {
-            for (let frame = 0; frame < 3600; frame++) {
-                const [a, b] = [...document.querySelectorAll('.node')].map(node => node.getScreenCTM());
-                if (Math.hypot(a.e - b.e, a.f - b.f) > pixels) return;
-                await new Promise(requestAnimationFrame);
-            }
-            throw new Error('The drawing did not zoom.');
-        }""",
-        pixels,
-    )
+    """Wait until the two nodes are further apart than ``pixels``."""
+    until(page, lambda: math.dist(*map(centre, page.locator(".node").all())) > pixels)
 
 
 def test_the_mouse_chooses_drags_and_zooms_and_the_keyboard_does_too(db, context, window, axe) -> None:
@@ -63,10 +64,11 @@ def test_the_mouse_chooses_drags_and_zooms_and_the_keyboard_does_too(db, context
     assert sorted(values) == list("12345")
 
     drag(page, ada, -90, 40)
-    assert (*centre(ada), *centre(tide)) == pytest.approx((x - 90, y + 40, *still), abs=1)
+    until(page, lambda: centre(ada) == pytest.approx((x - 90, y + 40), abs=1))
+    assert centre(tide) == pytest.approx(still, abs=1)
     expect(ada).to_have_attribute("aria-pressed", "false")
     ada.press("ArrowRight")
-    assert centre(ada) == pytest.approx((x - 70, y + 40), abs=1)
+    until(page, lambda: centre(ada) == pytest.approx((x - 70, y + 40), abs=1))
     apart = math.dist(centre(ada), still)
     page.mouse.wheel(0, -300)
     until_apart(page, 1.2 * apart)
@@ -94,6 +96,28 @@ def test_a_finger_chooses_and_two_zoom(db, browser, link) -> None:
             fingers = [{"x": 195 - spread, "y": y}, {"x": 195 + spread, "y": y}]
             screen.send("Input.dispatchTouchEvent", {"type": kind, "touchPoints": fingers})
         until_apart(page, 1.4 * apart)
+
+
+def test_the_overview_survives_a_reload_and_a_found_node_is_shown_beside_its_text(db, window) -> None:
+    db.execute(r"UNWIND range(10, 39) AS i CREATE (:Stop {name: 'Stop ' + i, note: 'It\'s\nhere'})")
+    page = window("console?overview=1")
+    nodes, panel = page.locator(".node"), page.get_by_role("group", name="Chosen node")
+    expect(nodes).to_have_count(30)
+    page.reload()
+    expect(nodes).to_have_count(30)
+    expect(page.get_by_text("no Undo")).to_be_in_viewport()
+
+    rightmost = max(nodes.all(), key=centre)
+    name = rightmost.get_attribute("aria-label")
+    page.get_by_role("searchbox", name="Find in the drawing").fill(name)
+    page.keyboard.press("Enter")
+    expect(panel.get_by_role("definition")).to_have_text([name, "It's here"])
+    rightmost.hover()  # fails if the panel covers it
+
+    editor(page).fill("RETURN 1")
+    page.wait_for_url("**/console")
+    page.reload()
+    expect(editor(page)).to_have_text("RETURN 1")
 
 
 def test_a_label_keeps_its_colour_in_other_results_and_after_a_reload(db, window) -> None:
@@ -136,10 +160,10 @@ def test_text_stays_text_on_the_page_and_in_a_saved_picture(db, window, axe) -> 
     whole = ["</text><script>", "]]>&amp;<img src=x>", "שלום עולם!", "知识图谱"]
     db.execute(
         "CREATE (h:`<a>\x01`) WITH h UNWIND $names AS name CREATE (h)-[:`<b>` {name: name}]->(:T {name: name})",
-        {"names": [*whole, "w" * 10_000, "\x00\uffff", " ", ""]},
+        {"names": [*whole, "i" * 10_000, "\x00\uffff", " ", ""]},
     )
     run(page, PATHS)
-    cut = "w" * 19 + "…"
+    cut = "i" * 39 + "…"
     with page.expect_download() as download:
         button(page, cut).wait_for()
         button(page, "Save picture").click()

@@ -19,6 +19,8 @@
     chosen?: string;
     chosenEdge?: string;
     directed?: boolean;
+    /** False on a page that has a search of its own. */
+    searchable?: boolean;
     onchoose: (id: string) => void;
     /** Without it, edges cannot be chosen. */
     onchooseedge?: (edge: GraphEdge) => void;
@@ -29,8 +31,20 @@
     /** Further buttons for the toolbar. */
     tools?: Snippet;
   }
-  let { label, nodes, edges, chosen, chosenEdge, directed, onchoose, onchooseedge, onexpand, onclear, tools }: Props =
-    $props();
+  let {
+    label,
+    nodes,
+    edges,
+    chosen,
+    chosenEdge,
+    directed,
+    searchable = true,
+    onchoose,
+    onchooseedge,
+    onexpand,
+    onclear,
+    tools,
+  }: Props = $props();
 
   /** More edges than these are drawn paler, until the user zooms in. */
   const PLAIN_EDGES_MAX = 300;
@@ -146,7 +160,7 @@
 
 <div class="graph" aria-busy={!scene.isReady}>
   <div class="tools">
-    <Find {nodes} onmatch={(ids) => (matches = ids)} onchoose={chooseMatch} />
+    {#if searchable}<Find {nodes} onmatch={(ids) => (matches = ids)} onchoose={chooseMatch} />{/if}
     <button class="quiet" aria-label="Zoom in" title="Zoom in" onclick={() => scene.zoomBy(1.5)}>+</button>
     <button class="quiet" aria-label="Zoom out" title="Zoom out" onclick={() => scene.zoomBy(1 / 1.5)}>−</button>
     <button class="quiet" onclick={() => scene.showAll()}>Fit</button>
@@ -233,7 +247,7 @@
   </div>
   <div class="legend">
     {#each legend.slice(0, LEGEND_MAX) as [group, colour]}
-      <span><i style:background={colour}></i> <bdi>{shorten(group, 40)}</bdi></span>
+      <span><i style:background={colour}></i> <bdi>{shorten(group)}</bdi></span>
     {/each}
     {#if legend.length > LEGEND_MAX}<span>and {legend.length - LEGEND_MAX} more</span>{/if}
   </div>

@@ -40,7 +40,7 @@
   {onkeydown}
 />
 <small aria-live="polite">
-  {#if matches}{position >= 0 ? `${position + 1} of ` : ''}{figure(matches.length)} found{/if}
+  {#if matches}{matches[position] !== undefined ? `${position + 1} of ` : ''}{figure(matches.length)} found{/if}
 </small>
 
 <style>
@@ -57,6 +57,6 @@
     text-overflow: ellipsis;
   }
   small {
-    margin-inline: 4px auto;
+    margin-inline: 10px auto;
   }
 </style>

@@ -1,4 +1,11 @@
 <!-- @component A `Drawing` that is fetched when it is first shown. All views are preloaded, and D3 should not be. -->
+<script module lang="ts">
+  const fetchDrawing = () => import('./Drawing.svelte');
+
+  /** For a view that still waits for its data. A failure is reported when the graph is shown. */
+  export const prefetchDrawing = () => void fetchDrawing().catch(() => {});
+</script>
+
 <script lang="ts">
   import type { ComponentProps } from 'svelte';
   import Loading from '../lib/Loading.svelte';
@@ -7,7 +14,7 @@
   let props: ComponentProps<typeof Drawing> = $props();
 </script>
 
-{#await import('./Drawing.svelte')}
+{#await fetchDrawing()}
   <div><Loading /></div>
 {:then loaded}
   <loaded.default {...props} />

@@ -34,7 +34,7 @@ export function savePicture(drawing: SVGSVGElement, legend: [group: string, colo
 
   let [x, y] = [0, height + LEGEND_LINE_PIXELS];
   for (const [group, colour] of legend) {
-    const text = shorten(group, 40);
+    const text = shorten(group);
     const room = widthOf(text) + 32;
     if (x + room > width) [x, y] = [0, y + LEGEND_LINE_PIXELS];
     const entry = file.append('g').attr('transform', `translate(${x} ${y})`);

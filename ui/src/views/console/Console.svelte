@@ -1,6 +1,7 @@
 <!-- @component Write and run MemQL. A query from the address is only shown, so that following a link changes nothing. -->
 <script lang="ts">
   import { getAbortSignal, onMount, tick, untrack } from 'svelte';
+  import { prefetchDrawing } from '../../graph/Graph.svelte';
   import { inBackground, type Failure } from '../../lib/api';
   import { keys } from '../../lib/keys.svelte';
   import { load } from '../../lib/load.svelte';
@@ -15,9 +16,11 @@
 
   const CHECK_AFTER_MS = 600;
   const CANCELLED = 'Cancelled. What was already committed stays.';
-  /** The hubs, each with a neighbour in case they do not link to each other. The first limit bounds the work. */
-  const OVERVIEW = `MATCH (n) WITH n LIMIT 99999 WITH n ORDER BY COUNT {(n)--()} DESC LIMIT 45
-RETURN [n] + COLLECT { MATCH (n)--(m) RETURN m LIMIT 1 } AS hubs`;
+  /** The neighbours are for hubs that do not link to each other. The first limit bounds the work. */
+  const OVERVIEW = `// The 45 best-connected of the first 100,000 nodes, each with a neighbour
+MATCH (hub) WITH hub LIMIT 100000
+WITH hub ORDER BY COUNT { (hub)--() } DESC LIMIT 45
+RETURN [hub, COLLECT { MATCH (hub)--(other) RETURN other LIMIT 1 }] AS pair`;
 
   let text = $state(draft.queries[0]?.text ?? '');
   let parameters = $state(draft.queries[0]?.parameters ?? '');
@@ -37,6 +40,7 @@ RETURN [n] + COLLECT { MATCH (n)--(m) RETURN m LIMIT 1 } AS hubs`;
   const isSaved = $derived(saved.queries.some((other) => isSame(other, query)));
 
   onMount(() => {
+    prefetchDrawing();
     editor = new Editor(host, { parameters: () => parameters, onchange: (typed) => (text = typed) });
     return () => {
       running?.abort();
@@ -59,10 +63,14 @@ RETURN [n] + COLLECT { MATCH (n)--(m) RETURN m LIMIT 1 } AS hubs`;
   $effect(() => {
     if (!route.params.overview) return;
     untrack(() => {
-      go('console', '', {}, true);
       open({ text: OVERVIEW, parameters: '' });
       start();
     });
+  });
+  // A reload draws the overview again, until there is a draft to show instead.
+  $effect(() => {
+    if (text === OVERVIEW) return;
+    untrack(() => route.params.overview && go('console', '', {}, true));
   });
 
   // When typing pauses, the server plans the query without running it, to find its problems.
@@ -147,10 +155,7 @@ RETURN [n] + COLLECT { MATCH (n)--(m) RETURN m LIMIT 1 } AS hubs`;
 <div class={{ console: true, wide: !showsLibrary }}>
   <div class="work">
     <h1 class={{ hidden: answer }}>Console</h1>
-    <p class={{ lead: true, hidden: answer }}>
-      Ask the graph in MemQL.
-      {#if store.about?.writes}Statements can also change it, and have no Undo here.{/if}
-    </p>
+    <p class={{ lead: true, hidden: answer }}>Ask the graph in MemQL.</p>
     <div class="ask">
       <div class="inputs">
         <div class="field" bind:this={host}></div>
@@ -175,6 +180,7 @@ RETURN [n] + COLLECT { MATCH (n)--(m) RETURN m LIMIT 1 } AS hubs`;
           Sidebar
         </button>
         {#if running}<button onclick={() => running?.abort()}>Cancel <kbd>Esc</kbd></button>{/if}
+        {#if store.about?.writes}<small>Statements can change the graph, with no Undo.</small>{/if}
       </div>
     </div>
     {#if answer}
@@ -185,7 +191,9 @@ RETURN [n] + COLLECT { MATCH (n)--(m) RETURN m LIMIT 1 } AS hubs`;
         </details>{:else}{@render list(notes)}{/if}
       {#each answer.results as result (result)}
         <div class="answer">
-          {#if result.text !== answer.text.trim()}<code>{result.text.slice(0, 300)}</code>{/if}
+          {#if answer.results.length > 1 || !answer.text.trim().endsWith(result.text)}<code>
+              {result.text.slice(0, 300)}
+            </code>{/if}
           <Answer {result} parameters={answer.parameters} />
         </div>
       {/each}
@@ -250,6 +258,11 @@ RETURN [n] + COLLECT { MATCH (n)--(m) RETURN m LIMIT 1 } AS hubs`;
     flex-wrap: wrap;
     gap: 4px;
     margin-top: 10px;
+  }
+  /* A line of its own, which does not widen the row of buttons. */
+  .actions small {
+    width: 0;
+    min-width: 100%;
   }
   .problem {
     margin: 10px 0 0;

@@ -48,7 +48,7 @@
   <p class="error" role="alert">{schema.error.message}</p>
 {:else if schema.value && nodes.length}
   {const { edges, partial } = $derived(schema.value)}
-  <h2>Schema <small>Choose a label to see its properties and examples.</small></h2>
+  <h2>Schema of the whole graph <small>Choose a label to see its properties and examples.</small></h2>
   {#if partial}<p class="lead">Only the largest labels and types are drawn.</p>{/if}
   {#if isNarrow.current}
     <Tree label="The schema as a diagram" {nodes} {edges} {chosen} {details} {onchoose} />

@@ -9,7 +9,7 @@
   import Frame from './Frame.svelte';
   import { captionKey } from './kept.svelte';
   import { painted } from './painting';
-  import type { Result } from './requests';
+  import type { Result, Texts } from './requests';
   import Settings from './Settings.svelte';
 
   let { result }: { result: Result } = $props();
@@ -69,16 +69,23 @@
   const clear = () => (chosen = {});
 </script>
 
-{#snippet properties(entries: string[][])}
+{#snippet properties(element: { properties: string[][]; texts: Texts; columns?: Record<string, string> })}
+  {const texts = $derived(new Map(element.texts))}
   <dl>
-    {#each entries as [key, text]}<dt>{key}</dt>
-      <dd dir="auto">{text}</dd>{/each}
+    {#each Object.entries(element.columns ?? {}) as [name, number]}
+      <dt>{name}</dt>
+      <dd>{number}</dd>
+    {/each}
+    {#each element.properties as [key, literal]}
+      <dt>{key}</dt>
+      <dd dir="auto" class={{ text: texts.has(key) }}>{texts.get(key) ?? literal}</dd>
+    {/each}
   </dl>
-  {#if !entries.length}<p>No properties.</p>{/if}
+  {#if !element.properties.length}<p>No properties.</p>{/if}
 {/snippet}
 
 {#snippet endpoint(id: string)}
-  <button class="link" onclick={() => choose(id)}><bdi>{shorten(nodeOf(id)!.label.trim() || id, 40)}</bdi></button>
+  <button class="link" onclick={() => choose(id)}><bdi>{shorten(nodeOf(id)!.label.trim() || id)}</bdi></button>
 {/snippet}
 
 {#if graph.nodes.length}
@@ -145,10 +152,10 @@
         {/if}
         <button onclick={() => drawn.hide([node.id])}>Hide node</button>
       </div>
-      {@render properties([...Object.entries(node.columns), ...node.properties])}
+      {@render properties(node)}
     {:else if edge}
       <p role="status">From {@render endpoint(edge.from)} to {@render endpoint(edge.to)}</p>
-      {@render properties(edge.properties)}
+      {@render properties(edge)}
     {:else}
       {#if canConnect}
         <label><input type="checkbox" bind:checked={connects} /> Connect the result's nodes</label>
@@ -169,6 +176,10 @@
     gap: 4px;
     margin-top: 8px;
     font-size: 13px;
+  }
+  dd.text {
+    font: 14px/1.4 var(--serif);
+    white-space: pre-wrap;
   }
   .drawn {
     margin-bottom: 8px;

@@ -49,6 +49,19 @@
     isPanelLeft = !!target.closest('.drawing') && x > frame.getBoundingClientRect().right - PANEL_PIXELS;
   }
 
+  /** After a search, take the side that leaves the chosen node free, or else more of those found. */
+  function avoidFound({ target }: KeyboardEvent) {
+    if (!(target as Element).matches('[type=search]')) return;
+    const { left, right } = frame.getBoundingClientRect();
+    function surplusOnRight(selector: string) {
+      const boxes = [...frame.querySelectorAll(selector)].map((node) => node.getBoundingClientRect());
+      const onRight = boxes.filter((box) => box.right > right - PANEL_PIXELS);
+      const onLeft = boxes.filter((box) => box.left < left + PANEL_PIXELS);
+      return onRight.length - onLeft.length;
+    }
+    isPanelLeft = (surplusOnRight('.node[aria-pressed=true]') || surplusOnRight('.node:not(.dim)')) > 0;
+  }
+
   function close() {
     onclose();
     opener?.focus({ preventScroll: true });
@@ -81,6 +94,7 @@
   <div
     class={{ frame: true, full: isFull }}
     onkeydowncapture={press}
+    onkeyupcapture={avoidFound}
     bind:this={frame}
     onclickcapture={avoid}
     onfocusin={avoid}
@@ -164,7 +178,7 @@
       color: var(--faint);
       font-size: 12px;
     }
-    dd {
+    :where(dd) {
       font: 12px/1.5 var(--mono);
     }
   }

@@ -22,16 +22,20 @@ export interface Problem {
   place?: Place | null;
 }
 
+/** The string properties, without quotes and escapes. */
+export type Texts = [key: string, text: string][];
+
 export interface Elements {
   nodes: (GraphNode & {
     group: string;
     /** The property that the label shows. */
     key: string | null;
     properties: [key: string, literal: string, caption: string][];
+    texts: Texts;
     /** The numbers of the first row whose first node it is. */
     columns: Record<string, string>;
   })[];
-  edges: (GraphEdge & { id: string; properties: [key: string, literal: string][] })[];
+  edges: (GraphEdge & { id: string; properties: [key: string, literal: string][]; texts: Texts })[];
   /** How many rows were searched for elements. */
   rows: number;
   /** The elements in those rows. `nodes` and `edges` have the first ones. */
