@@ -8,7 +8,7 @@ from typing import Any, Final
 from memoradb.memory.graph.membership import LABEL, document_id, entries_of, source_in
 from memoradb.memory.graph.titles import OPENING, Rows, heading_in, session_titles, source_title
 from memoradb.memory.model.conversation import Author, Kind, Part, author_of, part_of
-from memoradb.memory.schema import MemoryType
+from memoradb.memory.schema import IS_MEMORY, RESTS_ON, MemoryType
 
 from ..session import Access
 
@@ -19,6 +19,9 @@ UNWIND $ids AS id MATCH (m:Memory {{id: id}}) OPTIONAL MATCH (m)-[:IN_SESSION]->
 RETURN {{id: id, {", ".join(f"{name}: toStringOrNull(m.{name})" for name in _TEXTS)}, sources: m.sources,
   labels: labels(m), session: toStringOrNull(s.id), session_node: id(s), session_kind: s.kind}},
   {OPENING}"""
+_STALE: Final = f"""\
+UNWIND $ids AS id MATCH (m:Memory {{id: id}}) WHERE {IS_MEMORY} AND EXISTS {{ (m)-[:{"|".join(RESTS_ON)}]->() }}
+CALL memory.get(id) YIELD stale RETURN id, stale"""
 _SOURCES: Final = f"""\
 MATCH (s:{LABEL}) WHERE s.id IN $ids RETURN s.id, coalesce(toStringOrNull(s.name), s.id), toStringOrNull(s.path)"""
 _NAMED: Final = "UNWIND $ids AS id MATCH (s:Session {id: id}) RETURN id, min(id(s))"
@@ -34,11 +37,13 @@ def captions(ids: Sequence[str], access: Access) -> dict[str, dict[str, str]]:
     titles = session_titles(rows, {memory["session_node"] for memory, *_ in memories} - {None})
     imports = {source_in(entry) for memory, *_ in memories for entry in entries_of(memory)}
     sources = {id: source_title(name, path) for id, name, path in rows(_SOURCES, ids=list(imports))}
+    stale = dict(rows(_STALE, ids=ids))
     found: dict[str, dict[str, str]] = {}
     for memory, *opening in memories:
         caption = {name: memory[name] for name in ("client", "space", "project", "at")}
         caption["author"] = _author(memory)
         caption["type"] = _type(memory)
+        caption["stale"] = stale.get(memory["id"])
         caption["speaker"] = None if str(memory["speaker"]).casefold() in _ROLES else memory["speaker"]
         caption["heading"] = heading_in(opening, memory["session"])
         caption["title"] = titles.get(memory["session_node"])

@@ -51,6 +51,7 @@ def test_a_wrong_decision_is_traced_to_its_source_and_becomes_stale(db, context,
         page.locator("textarea").fill(FERRY.replace("21:40", "20:10"))
         page.keyboard.press("Control+Enter")
         expect(page.locator("textarea")).to_have_count(0)
+        expect(page.get_by_role("list", name="What rests on it").locator(".tag")).to_have_text(["Stale", "Stale"])
         assistant.submit(talk, address, sees_the_correction).result()
 
         page.get_by_role("link", name="Review").click()

@@ -31,6 +31,7 @@ already. Unless it is `whole`, the line is shortened to fit.
 <small class={['caption', { whole }]}>
   {#if caption}
     {#if caption.type}<i class="type">{caption.type[0].toUpperCase() + caption.type.slice(1)}</i>{/if}
+    {#if caption.stale}<i class="tag waiting" title={caption.stale}>Stale</i>{/if}
     <b><bdi>{whoSaid(caption)}</bdi></b>
     {#if where.length}<span title={where.join(' · ')}><bdi>{where.map(shortened).join(' · ')}</bdi></span>{/if}
     {#if caption.at}
@@ -64,14 +65,17 @@ already. Unless it is `whole`, the line is shortened to fit.
     font-weight: 600;
     color: var(--soft);
   }
-  .type {
+  i {
     flex: none;
     margin-right: 6px;
+    border: 0;
+    font-style: normal;
+  }
+  .type {
     padding: 0 6px;
     border-radius: 4px;
     box-shadow: inset 0 0 0 1px var(--line);
     background: var(--hover);
-    font-style: normal;
     color: var(--ink);
   }
   time {

@@ -8,6 +8,8 @@ export interface Caption {
   author?: 'user' | 'assistant' | 'notes' | 'instructions' | 'other';
   /** Absent for plain messages and imported passages. */
   type?: string;
+  /** Says which of its evidence has changed. */
+  stale?: string;
   speaker?: string;
   client?: string;
   /** The heading path of a note's item. */

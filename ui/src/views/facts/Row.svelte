@@ -36,7 +36,6 @@
     {:else if fact.status !== 'active'}
       <a class="tag waiting" href={address('review', fact.id)}>{STATES[fact.status]}</a>
     {/if}
-    {#if fact.stale}<span class="tag waiting" title={fact.stale}>Stale</span>{/if}
   </p>
   <small>
     {#if fact.known_from}Learned {moment(fact.known_from)}.{/if}

@@ -46,7 +46,6 @@
       {#if memory.status !== 'active'}<span class={['tag', { waiting: isWaiting(memory) }]}>
           {stateWords(memory)}
         </span>{/if}
-      {#if memory.stale}<span class="tag waiting" title={memory.stale}>Stale</span>{/if}
       {#if memory.pinned}<span role="img" title="Pinned"><Icon name="pin" /></span>{/if}
       {#if memory.locked}<span role="img" title="Locked"><Icon name="lock" /></span>{/if}
     </span>
