@@ -73,6 +73,8 @@ class TopicPage(Struct):
     total: Annotated[int, "Number of memories on all pages."]
     facts: Annotated[int, "How many of them are facts, preferences or decisions. These come first."]
     tagged: Annotated[int, "How many of them are tagged with one of the names."]
+    tags: Annotated[dict[str, int], "That number for each tag, which may be a name's plural."]
+    said: Annotated[int, "How many of them were said by a person of one of the names."]
     first: Annotated[DateTime | None, "When the earliest was said."]
     last: Annotated[DateTime | None, "When the latest was said."]
     periods: Annotated[list[int], "Number of memories in each of 30 equal periods from `first` to `last`."]
@@ -148,4 +150,5 @@ def topic(
     memories = [listed(call, row) for row in call.rows(_LISTED, nodes=nodes)]
     for node, memory in zip(nodes, memories, strict=True):
         memory.content = reading.excerpt(node, memory.content)
-    return TopicPage(memories, len(reading.nodes), reading.facts, len(reading.tagged), *reading.history())
+    counts = len(reading.nodes), reading.facts, len(reading.tagged), reading.tags, len(reading.said)
+    return TopicPage(memories, *counts, *reading.history())

@@ -7,7 +7,7 @@ from typing import Final
 from memoradb.core.pieces import paced
 
 from . import ranking
-from .members import Members, topic_key
+from .members import Members, plurals, topic_key
 from .words import words_in
 
 WORDS_MAX: Final = 60
@@ -32,9 +32,9 @@ class Choice:
         people, tags = ranking.declared(members, self.memories)
         keys = ranking.mixed(people, tags, self._occurring(ranking.telling(members, self._words)))
         if self.centre is None:
-            return keys
+            return self._each_once(keys)
         mentioned = self._occurring([key for key in self._words if key in members.declared])
-        keys = [key for key in dict.fromkeys([*keys, *mentioned]) if key != self.centre]
+        keys = self._each_once([*keys, *mentioned])
         nearest = sorted(keys[:COMPARED_MAX], key=self._closeness, reverse=True)
         return nearest + keys[COMPARED_MAX:]
 
@@ -52,22 +52,36 @@ class Choice:
                 sizes[key] = len((topic.said | topic.tagged) & self.memories)
         words = ranking.most_first({key: word.uses for key, word in self._words.items() if matches(key)})
         keys = [*self._occurring([exact]), *ranking.most_first(sizes), *self._occurring(words)]
-        return [key for key in dict.fromkeys(keys) if key != self.centre]
+        return self._each_once(keys)
 
     def described(self, key: str) -> tuple[str, str]:
         """Return a topic's name and kind."""
         if declared := self._members.declared.get(key):
             return declared.name, declared.kind
         if word := self._words.get(key):
-            return word.name, "name" if word.is_name else "word"
+            tags = self._members.tags(key)
+            return word.name, tags[0].kind if tags else "name" if word.is_name else "word"
         return (self._typed.get(key) or key).strip(), "word"
+
+    def _each_once(self, keys: list[str]) -> list[str]:
+        """Replace plurals with their singulars, and drop repetitions and the centre."""
+        centre = self.centre and self._singular(self.centre)
+        return [key for key in dict.fromkeys(map(self._singular, paced(keys))) if key != centre]
+
+    def _singular(self, key: str) -> str:
+        """Return "space" for "spaces", if that common noun or tag has all its memories. "news" stays as it is."""
+        members, singular = self._members, key[:-1]
+        if key not in plurals(singular) or (key in self._words and self._words[key].is_name):
+            return key
+        word, tag = self._words.get(singular), members.declared.get(singular)
+        is_common = tag.is_common if tag else word is not None and word.is_noun and not word.is_name
+        return singular if is_common and members.of(key) <= members.of(singular) else key
 
     def _closeness(self, key: str) -> float:
         """Rate a neighbour by its shared memories. Mere mentions count little if most of them are elsewhere."""
         memories = self._members.of(key)
         shared = memories.intersection_cardinality(self.memories)
-        declared = self._members.declared.get(key)
-        tagged = declared.tagged.intersection_cardinality(self.memories) if declared else 0
+        tagged = sum(tag.tagged.intersection_cardinality(self.memories) for tag in self._members.tags(key))
         return max(tagged, shared * (shared / len(memories)) ** 2)
 
     def _occurring(self, keys: list[str]) -> list[str]:

@@ -19,6 +19,7 @@ from memoradb.core.arrays import slots_of
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import IntArray
 from memoradb.core.pieces import checked, paced, slices
+from memoradb.memql.kernels.grouping import group_rows, rows_by_code
 from memoradb.storage.graph.bitmaps import bitmap_of
 from memoradb.storage.text.analysis import is_unspaced
 from memoradb.storage.text.tokens import fold, normalized
@@ -34,9 +35,8 @@ from ..schema import CAPTURED
 PLURAL_FROM: Final = 3
 """Letters from which a name is also mentioned with an s at its end. "Al" is not mentioned by "als"."""
 
-_CURRENT: Final = """\
-MATCH (m:Memory) WHERE m.id IS NOT NULL AND {}
-RETURN m.speaker, m.role, m.project IS NOT NULL, collect(id(m)), min(id(m)) AS first ORDER BY first"""
+_NOT_CURRENT: Final = "MATCH (m:Memory) WHERE m.id IS NULL OR NOT coalesce({}, false) RETURN collect(id(m))"
+"""Most memories are current, so the others are quicker to list."""
 _TAGS: Final = """\
 MATCH (t:(Concept|Entity)&!Memory) WHERE t.name IS :: STRING NOT NULL
 RETURN id(t), t.name, t:Entity, t.aliases ORDER BY id(t)"""
@@ -51,6 +51,11 @@ def topic_key(name: str) -> str:
     return " ".join(fold(normalized(name)).split())
 
 
+def plurals(name: str) -> list[str]:
+    """Return the plural that counts for a name, if it has one."""
+    return [f"{name}s"] if len(name) >= PLURAL_FROM and name[-1].isalpha() else []
+
+
 class Declared(Struct):
     """A topic that memories have as their speaker or as a tag."""
 
@@ -59,6 +64,11 @@ class Declared(Struct):
     said: BitMap = field(default_factory=BitMap)
     tagged: BitMap = field(default_factory=BitMap)
 
+    @property
+    def is_common(self) -> bool:
+        """Whether it is no proper name. Andreas is not the plural of Andrea."""
+        return self.kind == "concept" or (self.kind == "entity" and self.name.islower())
+
 
 class Members:
     """The topics of one view. Memories are given as slots, and topics as the results of ``key``."""
@@ -66,7 +76,7 @@ class Members:
     def __init__(self, call: Call) -> None:
         self.view = call.context.view
         self.reader = text_reader(self.view, call.state, MEMORY_TEXT)
-        self.current = BitMap()
+        self.current = self._read_current(call)
         self.genres = np.zeros(self.view.nodes_top, np.int64)
         """For each current memory, a number for its kind of text: who speaks, and whether in a project."""
         self.declared: dict[str, Declared] = {}
@@ -76,7 +86,7 @@ class Members:
         for _, name, _, aliases in paced(tags):
             if isinstance(aliases, list):
                 self._join([name, *(alias for alias in aliases if isinstance(alias, str))])
-        self._read_speakers(call.rows(_CURRENT.format(has_status(call))))
+        self._read_speakers()
         self._read_tags(tags)
 
     def key(self, name: str) -> str:
@@ -90,11 +100,22 @@ class Members:
     def of(self, key: str) -> BitMap:
         """Return a topic's memories. Do not modify them."""
         if key not in self._found:
-            found = BitMap.union(*map(self._mentioning, self.names(key)))
-            if declared := self.declared.get(key):
-                found = found | declared.said | declared.tagged
-            self._found[key] = found
+            mentions = BitMap.union(*map(self._mentioning, self.names(key)))
+            self._found[key] = mentions.union(self.said(key), *(tag.tagged for tag in self.tags(key)))
         return self._found[key]
+
+    def said(self, key: str) -> BitMap:
+        """Return the memories that a topic has as their speaker."""
+        return self.declared[key].said if key in self.declared else BitMap()
+
+    def tags(self, key: str) -> list[Declared]:
+        """Return a topic's tag and that of its plural."""
+        found = [self.declared[key]] if key in self.declared else []
+        for plural in plurals(key):
+            tag = self.declared.get(plural)
+            if tag and tag.is_common:
+                found.append(tag)
+        return found
 
     @cached_property
     def conversations(self) -> IntArray:
@@ -111,16 +132,23 @@ class Members:
     def _slots(self, nodes: list[int]) -> IntArray:
         return self.view.slots_of_ids(Element.NODE, np.array(nodes, np.int64))
 
-    def _read_speakers(self, groups: list[Any]) -> None:
-        genres: dict[tuple[str, bool], int] = {}
+    def _read_current(self, call: Call) -> BitMap:
         # The index knows which nodes have a text. Asking the graph would load all texts.
         with_text = bitmap_of(self.reader.version.slots.take(self.reader.corpus().rows()))
-        for speaker, role, has_project, nodes, _ in checked(groups):
-            slots = self._slots(nodes)
-            memories = bitmap_of(slots) & with_text
-            if not memories:
-                continue
-            self.current |= memories
+        others: Any = call.rows(_NOT_CURRENT.format(has_status(call)))[0][0]
+        return (with_text & self.view.nodes_with_label("Memory")) - bitmap_of(self._slots(others))
+
+    def _read_speakers(self) -> None:
+        if not self.current:
+            return
+        current = slots_of(self.current)
+        columns: list[Any] = [self.view.property(Element.NODE, current, key) for key in ("speaker", "role", "project")]
+        codes, _ = group_rows(columns, None, len(current))
+        groups, _ = rows_by_code(codes)
+        genres: dict[tuple[str, bool], int] = {}
+        for rows in checked(groups):
+            speaker, role, project = (column.item(int(rows[0])) for column in columns)
+            slots = current[rows]
             if not (isinstance(speaker, str) and speaker.strip()):
                 voice = "none"
             elif role_of(speaker, role) == "assistant":
@@ -129,8 +157,8 @@ class Members:
                 voice = "user"
             else:
                 voice = "person"
-                self.declared.setdefault(self.key(speaker), Declared(speaker, "person")).said |= memories
-            self.genres[slots] = genres.setdefault((voice, has_project), len(genres))
+                self.declared.setdefault(self.key(speaker), Declared(speaker, "person")).said |= bitmap_of(slots)
+            self.genres[slots] = genres.setdefault((voice, project is not None), len(genres))
 
     def _read_tags(self, tags: list[Any]) -> None:
         links = self.view.expand(self._slots([node for node, *_ in tags]), ["ABOUT"], Direction.IN)
@@ -145,13 +173,12 @@ class Members:
         """Return the memories whose text has a name. One of stop words only, such as "Will", is never mentioned."""
         check_cancelled()
         reader, corpus = self.reader, self.reader.corpus()
-        forms = [name, f"{name}s"] if len(name) >= PLURAL_FROM and name[-1].isalpha() else [name]
         terms = reader.settings.analyze.phrase(name)
         if not terms:
             return BitMap()
         # Stems would give Tim every "time". They serve only while an earlier release's index gets its written words.
         if name.isalnum() and not is_unspaced(name) and not reader.version.written.is_lacking:
-            rows = reader.rows_with_words(forms)
+            rows = reader.rows_with_words([name, *plurals(name)])
         else:
             rows = (corpus.phrase(terms, [0]) if len(terms) > 1 else corpus.postings(terms)[0]).rows
         found = bitmap_of(reader.version.slots.take(corpus.among(rows))) & self.current

@@ -38,14 +38,12 @@ RATED_CONVERSATIONS: Final = 1_000
 """Number of conversations from which only a part of them is counted."""
 RESIDUAL_MIN: Final = 0.2
 """The residual IDF below which a word is a habit of speech. In LoCoMo, "amazing" has 0.1, and "pottery" 0.7."""
-HEADS_MIN: Final = 0.25
-"""The share of a word's uses that must end a phrase. At a half, "pottery" and "adoption" are lost from LoCoMo."""
 LINKED_MAX: Final = 200
 """Number of a page's topics that get lines, since all pairs are compared."""
 LINES_EACH: Final = 2
 """Number of lines that each topic contributes to a map."""
 LINE_SHARE_MIN: Final = 0.25
-"""A line weaker than this share of its topic's strongest is left out: a stray word would join unrelated chats."""
+"""A topic's second line needs this share of the strongest at either end, or a stray word would join unrelated chats."""
 
 
 class Usage(Struct):
@@ -120,7 +118,7 @@ def telling(members: Members, words: dict[str, Word]) -> list[str]:
     by_stem: dict[tuple[str, ...], str] = {}
     for key in checked(sorted(words, key=lambda key: (-words[key].uses, key))):
         word = words[key]
-        is_noun = " " not in key and (word.heads >= HEADS_MIN * word.uses or not spread.is_telling)
+        is_noun = " " not in key and (word.is_noun or not spread.is_telling)
         if len(by_stem) < count and word.uses > 1 and (is_noun or word.is_name) and (terms := analyze.phrase(key)):
             by_stem.setdefault(tuple(terms), key)
 
@@ -178,9 +176,11 @@ def lines(topics: list[BitMap]) -> list[tuple[int, int]]:
             near[first].append((cosine, second))
             near[second].append((cosine, first))
     found: set[tuple[int, int]] = set()
-    for place, others in enumerate(near):
+    for others in near:
         others.sort(key=lambda pair: -pair[0])
+    strongest = [others[0][0] if others else 0 for others in near]
+    for place, others in enumerate(near):
         for cosine, other in others[:LINES_EACH]:
-            if cosine >= LINE_SHARE_MIN * others[0][0]:
+            if cosine == strongest[place] or cosine >= LINE_SHARE_MIN * max(strongest[place], strongest[other]):
                 found.add((min(place, other), max(place, other)))
     return sorted(found)

@@ -24,6 +24,11 @@ LEAD: Final = 40
 """Characters before a mention with which an excerpt begins."""
 
 _FACT_LABELS: Final = ("Fact", "Preference", "Decision")
+_NOT_IN_WORD: Final = r"(?!(?<=[a-z0-9])[a-z0-9])"
+_ENCLOSED: Final = re.compile(r"\*\*(\S[^\n]*?)\*\*|`([^`\n]+)`|\[([^\[\]\n]+)\]\([^\s)]+\)|\[\[([^\[\]\n]+)\]\]")
+"""Bold text, code and links."""
+_LINE_SIGNS: Final = re.compile(r"^ *(?:```.*|#+ |\|[-:| ]+$|\| )| \|$", re.MULTILINE)
+"""Fences, the signs of headings, and the borders of tables."""
 
 
 class Reading:
@@ -32,10 +37,13 @@ class Reading:
     def __init__(self, members: Members, names: list[str]) -> None:
         self._view = members.view
         keys = [members.key(name) for name in names]
-        self._mention = re.compile("|".join(re.escape(name) for key in keys for name in members.names(key)), re.I)
+        written = "|".join(re.escape(name) for key in keys for name in members.names(key))
+        self._mention = re.compile(f"{_NOT_IN_WORD}(?:{written})s?{_NOT_IN_WORD}", re.I)
         memories = members.current.intersection(*map(members.of, keys)) if keys else BitMap()
-        declared = [members.declared[key] for key in keys if key in members.declared]
-        self.tagged = BitMap().union(*(topic.tagged for topic in declared)) & memories
+        tags = {tag.name: tag.tagged & memories for key in keys for tag in members.tags(key)}
+        self.tags = {name: len(tagged) for name, tagged in tags.items() if tagged}
+        self.tagged = BitMap().union(*tags.values())
+        self.said = BitMap().union(*map(members.said, keys)) & memories
         self._slots = slots_of(memories)
         self._times = self._view.property(Element.NODE, self._slots, "at")
         self._seconds = _seconds(self._times)
@@ -54,14 +62,20 @@ class Reading:
         return first, last, np.bincount(periods.astype(np.int64), minlength=PERIODS).tolist()
 
     def excerpt(self, node: int, start: str) -> str:
-        """Return the ``start`` of a memory's text or, if the first mention comes later, as much text around that."""
+        """Return the ``start`` of a memory's text or, if the first mention comes late, as much text around that."""
         text = str(self._view.item(Element.NODE, self._view.slot_of_id(Element.NODE, node), "content"))
         found = self._mention.search(text)
-        if found is None or found.end() <= len(start) or found.start() < LEAD:
+        if found is None or text == start or found.end() <= len(start) // 2:
             return start
-        begin = found.start() - LEAD
-        begin = max(begin, text.find(" ", begin, found.start()) + 1)
-        return f"…{text[begin : begin + len(start)]}"
+        reach = 2 * len(start)
+        around = text[max(0, found.start() - reach) : found.end() + reach]
+        plain = _without_markdown(around)
+        found = self._mention.search(plain)
+        if found is None:  # it was in a link's address
+            return start
+        begin = max(0, found.start() - LEAD)
+        begin = max(begin, plain.find(" ", begin, found.start()) + 1)
+        return f"…{plain[begin : begin + len(start)]}"
 
     def _are_facts(self) -> BoolArray:
         """Mark those with a fact's type or a subject, and those that were stored about the topic outside a session."""
@@ -71,6 +85,18 @@ class Reading:
             found |= view.has_label(slots, label)
         lacking = view.property(Element.NODE, slots, "subject").nulls()
         return found | (True if lacking is None else ~lacking)
+
+
+def _without_markdown(text: str) -> str:
+    r"""Drop the signs that could not be rendered once the text is cut.
+
+    >>> _without_markdown("## Plan\n| **Use `uv`** | [docs](a.md) |")
+    'Plan Use uv · docs'
+    """
+    text = _LINE_SIGNS.sub("", text).replace(" | ", " · ")
+    while _ENCLOSED.search(text):
+        text = _ENCLOSED.sub(r"\1\2\3\4", text)
+    return " ".join(text.split())
 
 
 def _seconds(times: Column) -> FloatArray:

@@ -20,7 +20,7 @@ from memoradb.storage.text.unspaced import UNSPACED, grams, topic_grams
 from memoradb.storage.view import Element
 
 from ..model.headings import listed_heading, own_text
-from .members import PLURAL_FROM, Members, topic_key
+from .members import Members, plurals, topic_key
 
 SAMPLE_MAX: Final = 1_600
 """Number of memories that are read."""
@@ -31,6 +31,8 @@ TEXT_MAX: Final = 300
 LENGTHS: Final = range(3, 31)
 """Letters of a word."""
 NAME_WORDS_MAX: Final = 3
+HEADS_MIN: Final = 0.25
+"""The share of a word's uses that must end a phrase. At a half, "pottery" and "adoption" are lost from LoCoMo."""
 
 _GOLDEN: Final = (5**0.5 - 1) / 2
 _NO_PROSE: Final = re.compile(r"```.*?(?:```|$)|`[^`\n]*`|\|[^\n]*\|", re.DOTALL)
@@ -59,6 +61,11 @@ class Word(Struct, gc=False):
         return self.capitals > 2 * self.lower and 4 * self.capitals >= self.uses
 
     @property
+    def is_noun(self) -> bool:
+        """Whether it ends phrases as often as a noun does."""
+        return self.heads >= HEADS_MIN * self.uses
+
+    @property
     def name(self) -> str:
         """The spelling to show."""
         return self.spelling.lower() if self.lower and not self.is_name else self.spelling
@@ -80,7 +87,7 @@ def words_in(members: Members, memories: BitMap) -> dict[str, Word]:
     found: dict[str, Word] = {}
     for word in paced(sorted(written.values(), key=lambda word: (len(word.spelling), -word.uses))):
         key = topic_key(word.spelling)
-        singular = found.get(key[:-1]) if key.endswith("s") and len(key) > PLURAL_FROM else None
+        singular = found.get(key[:-1]) if key in plurals(key[:-1]) else None
         if singular and (word.lower or not word.capitals or singular.capitals):  # "Jones" is no plural
             key = key[:-1]
         total = found.setdefault(members.names(key)[0], Word(word.spelling))

@@ -1,6 +1,9 @@
 """The map of topics, in a browser."""
 
+import pytest
 from playwright.sync_api import expect
+
+pytestmark = pytest.mark.slow
 
 
 def test_a_circle_its_list_and_the_search_agree_and_a_line_shows_what_is_shared(db, window, axe):
@@ -30,3 +33,8 @@ def test_a_circle_its_list_and_the_search_agree_and_a_line_shows_what_is_shared(
     expect(panel.get_by_role("heading", level=2)).to_have_text("Ingrid and lamp")
     expect(panel.get_by_role("listitem")).to_contain_text(["3 lamp", "2 lamp", "1 lamp"])
     expect(panel.get_by_role("listitem")).to_have_count(3)
+
+    db.memory.store("Good morning", speaker="Ingrid")
+    page.get_by_role("searchbox").fill("ingri")
+    page.keyboard.press("Enter")
+    expect(panel).to_contain_text("26 memories · 1 said by Ingrid · 1 tagged")

@@ -35,3 +35,16 @@ def test_a_name_keeps_its_place_on_the_map_when_it_becomes_a_rare_tag():
         db.memory.store_all([{"content": f"No. {n} is for Ingrid", "concepts": f"tag {n // 2}"} for n in range(20)])
         db.memory.store("She likes tea", about="Ingrid")
         assert "Ingrid" in [topic.name for topic in db.memory.topics(mentions=True, limit=3).topics]
+
+
+def test_a_tag_in_the_plural_is_offered_once_with_its_singular():
+    with memoradb.open() as db:
+        memory = db.memory
+        memory.store_all([{"content": f"Andrea has new ideas for the space, {n}"} for n in range(3)])
+        memory.store("Keep them apart", about=["spaces", "news", "Andreas"])
+        sizes = {topic.name: topic.memories for topic in memory.topics(mentions=True, limit=100).topics}
+        assert (sizes["space"], sizes["news"], sizes["Andreas"]) == (4, 1, 1) and "spaces" not in sizes
+        for search in ("spa", "space", "spaces"):
+            assert [topic.name for topic in memory.topics(mentions=True, search=search).topics] == ["space"]
+        page = memory.topic("space")
+        assert (page.total, page.tags, memory.topic("Andrea").total) == (4, {"spaces": 1}, 3)

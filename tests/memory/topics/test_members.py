@@ -110,10 +110,10 @@ def test_current_facts_come_first_and_a_late_mention_is_shown():
         for city, at in (("Oslo", "2020-01-01"), ("Lund", "2021-01-01")):
             db.memory.store(f"Ingrid lives in {city}", subject="Ingrid", predicate="lives_in", object=city, at=at)
         db.memory.store("Hello", speaker="Ingrid", session="chat", at="2022-01-01")
-        db.memory.store(f"{'Well, ' * 100}ask Ingrid", session="chat", at="2023-01-01")
+        db.memory.store(f"Ingridsson: **{'Well, ' * 60}ask Ingrid**", session="chat", at="2023-01-01")
         page = db.memory.topic("Ingrid")
         assert [memory.content.split()[-1] for memory in page.memories] == ["Lund", "Ingrid", "Hello"]
-        assert (page.facts, page.tagged, page.periods[0], page.periods[-1]) == (1, 1, 1, 1)
+        assert (page.facts, page.tagged, page.said, page.periods[0], page.periods[-1]) == (1, 1, 1, 1, 1)
         assert db.memory.topic("Ingrid", skip=1, limit=1).memories == page.memories[1:2]
 
 

@@ -883,6 +883,8 @@ export interface Answers {
     total: number;
     facts: number;
     tagged: number;
+    tags?: Record<string, any>;
+    said: number;
     first?: string;
     last?: string;
     periods?: number[];

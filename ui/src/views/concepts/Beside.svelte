@@ -19,20 +19,29 @@
   let line = $state.raw<GraphEdge>();
   const name = $derived(line?.from ?? chosen);
 
+  let beside: HTMLElement;
+
+  /** On a narrow screen the memories are below the graph, so the page scrolls until both are in sight. */
+  function read(edge?: GraphEdge) {
+    line = edge;
+    beside.scrollIntoView({ block: 'start' });
+  }
+
   function choose(topic: string) {
-    line = undefined;
+    read();
     onchoose(topic);
   }
 </script>
 
-<div class="beside">
+<div class="beside" bind:this={beside}>
   <div class="drawing">
     <Graph
       {...graph}
+      searchable={false}
       chosen={line ? undefined : chosen}
       chosenEdge={line?.id}
       onchoose={choose}
-      onchooseedge={(edge) => (line = edge)}
+      onchooseedge={read}
       onclear={line && (() => (line = undefined))}
     />
     <p>{@render note()}</p>
@@ -70,8 +79,9 @@
   }
   @media (max-width: 900px) {
     .beside {
+      --graph-height: clamp(340px, 50dvh, 440px);
       flex: none;
-      grid-template: 480px auto / minmax(0, 1fr);
+      grid-template: auto minmax(50dvh, auto) / minmax(0, 1fr);
     }
     section {
       border-left: 0;

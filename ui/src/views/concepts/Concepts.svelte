@@ -1,8 +1,9 @@
 <!-- @component The map of all topics, or the graph around the one that the address names, and a search for one. -->
 <script lang="ts">
+  import { prefetchDrawing } from '../../graph/Graph.svelte';
   import { keys } from '../../lib/keys.svelte';
   import { load } from '../../lib/load.svelte';
-  import { address, route } from '../../lib/route.svelte';
+  import { address, go, route } from '../../lib/route.svelte';
   import { figure } from '../../lib/words';
   import Around from './Around.svelte';
   import Overview from './Overview.svelte';
@@ -18,10 +19,25 @@
     return () => clearTimeout(timer);
   });
   let field: HTMLInputElement;
-  const found = load(async () => (search ? askTopics({ search }) : undefined));
+  const found = load(async () => (search ? { search, ...(await askTopics({ search })) } : undefined));
   const topics = $derived(found.value?.topics ?? []);
   const more = $derived((found.value?.total ?? 0) - topics.length);
 
+  /** The text on which Enter was pressed, until its matches are there. */
+  let entered = $state<string>();
+  $effect(() => {
+    if (!entered || found.value?.search !== entered) return;
+    entered = undefined;
+    if (topics.length) go('concepts', topics[0].name);
+  });
+
+  function onkeydown({ key, isComposing }: KeyboardEvent) {
+    if (isComposing) return;
+    if (key === 'Enter') entered = search = typed.trim();
+    else if (key === 'Escape') field.blur();
+  }
+
+  prefetchDrawing();
   keys('Topics', () => ({ '/': ['Find a topic', () => field.select()] }));
 </script>
 
@@ -35,7 +51,7 @@
         placeholder="Find a topic"
         bind:this={field}
         bind:value={typed}
-        onkeydown={({ key }) => key === 'Escape' && field.blur()}
+        {onkeydown}
       />
       {#if route.id}<a class="chip" href={address('concepts')}>The whole map</a>{/if}
       {#each topics as { name, memories }}

@@ -29,7 +29,6 @@
           <a href={address('memories', memory.id)}>
             <Caption id={memory.id} />
             <span class="clamp"><Stored text={ownText(memory)} search={names.join(' ')} excerpt /></span>
-            {#if memory.stale}<span class="tag waiting">Stale</span>{/if}
           </a>
         </li>
       {/each}
@@ -43,18 +42,26 @@
 </h2>
 {#if page.error?.status}<p class="error" role="alert">{page.error.message}</p>{/if}
 {#if page.value}
-  {const { total, tagged, facts, first, last, periods, memories = [] } = $derived(page.value)}
+  {const { total, said, tags = {}, facts, first, last, periods, memories = [] } = $derived(page.value)}
+  {const [firstTag] = $derived(Object.keys(tags))}
   <p class="lead">
     {count(total, 'memory', 'memories')}
     {#if other}in common
-    {:else if tagged}· <a href={address('memories', '', { about: name })}>{figure(tagged)} tagged</a>{/if}
+    {:else}
+      {#if said}· {figure(said)} said by <bdi>{name}</bdi>{/if}
+      {#each Object.entries(tags) as [about, tagged]}
+        {' · '}<a href={address('memories', '', { about })}>
+          {figure(tagged)} tagged {#if about !== name}<bdi>“{about}”</bdi>{/if}
+        </a>
+      {/each}
+    {/if}
   </p>
   {#if first && last && periods}<History {first} {last} {periods} />{/if}
   {#if !other}
     <div class="actions">
       {@render actions?.()}
-      {#if tagged}
-        <button title="Summarise the tagged memories" onclick={() => summarise({ topic: name })}>Summarise</button>
+      {#if firstTag}
+        <button title="Summarise the tagged memories" onclick={() => summarise({ topic: firstTag })}>Summarise</button>
       {/if}
     </div>
   {/if}

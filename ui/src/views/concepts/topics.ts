@@ -8,6 +8,11 @@ import { count } from '../../lib/words';
 export const STEP = 9;
 
 const GROUPS: Record<string, string> = { person: 'Person', entity: 'Name', concept: 'Tag', name: 'Name', word: 'Word' };
+const LOWER_CASE_WORD = /(^| )\p{Ll}/u;
+
+/** Imports store the titles of notes as entities, so only an entity that is written as a name is called one. */
+const groupOf = (kind: string, name: string) =>
+  kind === 'entity' && LOWER_CASE_WORD.test(name) ? GROUPS.concept : GROUPS[kind];
 
 export type Topics = Answer<'topics'>;
 type Topic = Item<Topics['topics']>;
@@ -44,7 +49,7 @@ export function graphOf(answers: Topics[]): { nodes: GraphNode[]; edges: GraphEd
     label: name,
     description: `${name}, ${count(memories, 'memory', 'memories')}`,
     radius: 5 + 15 * Math.sqrt(memories / most),
-    group: GROUPS[kind],
+    group: groupOf(kind, name),
   }));
   return { nodes, edges: [...edges.values()] };
 }
