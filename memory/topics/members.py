@@ -63,11 +63,8 @@ class Declared(Struct):
     kind: str
     said: BitMap = field(default_factory=BitMap)
     tagged: BitMap = field(default_factory=BitMap)
-
-    @property
-    def is_common(self) -> bool:
-        """Whether it is no proper name. Andreas is not the plural of Andrea."""
-        return self.kind == "concept" or (self.kind == "entity" and self.name.islower())
+    is_common: bool = False
+    """Whether any of its tags is no proper name. Andreas is not the plural of Andrea."""
 
 
 class Members:
@@ -167,7 +164,9 @@ class Members:
             memories = bitmap_of(links.node[starts[place] : starts[place + 1]]) & self.current
             if memories and name != CAPTURED:
                 new = Declared(name, "entity" if is_entity else "concept")
-                self.declared.setdefault(self.key(name), new).tagged |= memories
+                topic = self.declared.setdefault(self.key(name), new)
+                topic.tagged |= memories
+                topic.is_common |= not is_entity or name.islower()
 
     def _mentioning(self, name: str) -> BitMap:
         """Return the memories whose text has a name. One of stop words only, such as "Will", is never mentioned."""

@@ -76,6 +76,15 @@ def test_count_list_and_search_agree_and_tagging_never_shortens_a_list(seed):
             assert listed(db, topic.name) == ids | {tagged.id}
 
 
+def test_a_name_that_is_spelled_like_a_plural_tag_does_not_shorten_the_singulars_list():
+    with memoradb.open() as db:
+        db.memory.forget(db.memory.store("A band", about="Lamps").id)
+        tagged = db.memory.store("It needs a bulb", concepts="lamps").id
+        assert tagged in listed(db, "lamp")
+        db.memory.store("They play tonight", about="Lamps")
+        assert tagged in listed(db, "lamp")
+
+
 def answers(db) -> list:
     found = [db.memory.topics(mentions=True, limit=100)]
     for name in (*SPELLINGS, "secret", "e"):
