@@ -44,7 +44,7 @@ from bench.small.run import MEASURES, cell_name
 from bench.small.table import STATEMENTS, TIMED_CONDITIONS
 from bench.tabular import run as tabular
 
-from . import busy, changes, corrected, corrections, drawings, pages
+from . import busy, changes, corrected, corrections, pages
 from .contexts import coverage
 from .decisions import load_tasks, outcomes
 from .everyday import ENGLISH, load_users, percentages
@@ -230,6 +230,13 @@ def years(kept: str) -> Table:
     return [["", "150,000 memories", "3,000 memories", "Unit"], *reversed(table)]
 
 
+def drawings(kept: str) -> Table:
+    """Measure the web UI's drawings."""
+    from .drawings import table  # needs Playwright, which the peers' environment gets only for this table
+
+    return table(clone("beam"), kept)
+
+
 def small() -> Table:
     """Measure short statements, as the ratio of each hard case to its easy one."""
     rows = _rows_of("small", ["small", "--only", ",".join(TIMED_CONDITIONS)])
@@ -264,7 +271,7 @@ def main() -> None:
         "starts": lambda: starts(options.stores),
         "busy": busy.table,
         "years": lambda: years(options.stores),
-        "drawings": lambda: drawings.table(clone("beam"), options.stores),
+        "drawings": lambda: drawings(options.stores),
         "public": public,
         "queries": queries,
         "ldbc": ldbc.table,
@@ -296,7 +303,8 @@ def main() -> None:
     if not set(names) <= measures.keys():
         parser.error(f"The tables are {', '.join(measures)}.")
     peers = sorted({package for name in names for package in PEERS.get(name, ())})
-    require_peers(peers, *peers, "huggingface_hub", "tokenizers")
+    browser = ("playwright", "pytest") if "drawings" in names else ()
+    require_peers(peers, *peers, *browser, "huggingface_hub", "tokenizers")
     for name in names:
         table = pages.show(measures[name]())
         versions = {package: version(package) for package in PEERS.get(name, ())}
