@@ -6,10 +6,10 @@ import contextlib
 import http.client
 import time
 from base64 import b64encode
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from datetime import datetime
 from functools import partial
-from typing import Any, Final, cast
+from typing import Any, Final, TypeVar, cast
 from urllib.parse import quote
 
 import msgspec
@@ -29,6 +29,8 @@ from .connections import is_dropped
 from .http_errors import BAD_GATEWAY, answer_error
 from .remote import FeedPage
 from .routing import PAUSE_SECONDS, Credential, Dial, RoutingBackend
+
+T = TypeVar("T")
 
 _TRANSACTIONS: Final = "/api/v1/transactions"
 
@@ -114,7 +116,8 @@ class HttpBackend(RoutingBackend):
 
     def post(self, path: str, body: Mapping[str, Any]) -> Any:
         """Send JSON to any route, and return the decoded response."""
-        return self._routed(lambda terms: self._json("POST", path, body, terms), writes=True)
+        # Without a greeting: a hook connects for each request, and its user is waiting.
+        return super()._routed(lambda terms: self._json("POST", path, body, terms), writes=True)
 
     def _json(self, method: str, path: str, body: Any, terms: RequestOptions | None) -> Any:
         """Send a JSON request and return the decoded response."""
@@ -155,20 +158,18 @@ class HttpBackend(RoutingBackend):
         if self._standing is None and (error := answer_error(status, answer)).detail == BAD_GATEWAY:
             raise error
 
-    def _run(
-        self, query: str, parameters: Mapping[str, Any] | None, options: Options, read: str | None
-    ) -> StatementResult:
-        # A lone address may be a cluster's load balancer. Find out first, or the first write could not be repeated.
+    def _routed(self, send: Callable[[RequestOptions | None], T], read: str | None = None, writes: bool = False) -> T:
+        # A lone address may be a cluster's load balancer. Find out first, or the first request could not be repeated.
         end = time.monotonic() + self._retry_seconds
         while self._must_greet and self._standing is None:
             try:
-                self._routed(self._ask_standing)
+                super()._routed(self._ask_standing)
                 self._must_greet = False
             except ConnectionLost as error:
                 if error.detail != BAD_GATEWAY or time.monotonic() >= end:
                     raise
                 time.sleep(PAUSE_SECONDS)
-        return super()._run(query, parameters, options, read)
+        return super()._routed(send, read, writes)
 
     def _connect(self) -> None:
         if self._connection.sock is None or is_dropped(self._connection.sock):
