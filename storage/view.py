@@ -19,7 +19,7 @@ from msgspec import Struct
 from numpy.typing import NDArray
 from pyroaring import BitMap
 
-from memoradb.core.arrays import run_starts
+from memoradb.core.arrays import distinct, run_starts
 from memoradb.core.codec import digest
 from memoradb.core.columns import BoolArray, Column, FloatArray, IntArray
 from memoradb.core.counters import Counters as Counters
@@ -820,6 +820,15 @@ class LinkReads(Protocol):
     ) -> None: ...
 
     def covered(self) -> AbstractContextManager[None]: ...
+
+
+def has_type(view: GraphView, relationships: IntArray, types: Sequence[str]) -> BoolArray:
+    """Return a mask of the relationships that have one of ``types``."""
+    codes, names = view.coded_types(relationships)
+    is_wanted = np.zeros(len(names), np.bool_)
+    for code in distinct(codes.take(run_starts(codes))).tolist():
+        is_wanted[code] = names[code] in types
+    return is_wanted.take(codes)
 
 
 def reads_of(view: GraphView) -> LinkReads | None:

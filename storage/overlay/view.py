@@ -57,6 +57,7 @@ from ..view import (
     RangeBound,
     Statistics,
     VectorHits,
+    has_type,
     part_of,
     schema_number,
     sums_of,
@@ -357,8 +358,7 @@ class OverlayView(TextSearches, VectorSearches):
         """Return the start and end nodes of the relationships of ``types`` that were deleted here."""
         slots = slots_of(self.changes.dead_relationships)
         if types is not None:
-            codes, names = self.coded_types(slots)
-            slots = slots.compress(np.array([name in types for name in names], np.bool_).take(codes))
+            slots = slots.compress(has_type(self, slots, types))
         return self.endpoints(slots)
 
     def _deleted_ends(self, types: Sequence[str] | None, direction: Direction) -> IntArray:

@@ -3,6 +3,7 @@
 Calls show the loops in Python. The peak of allocated bytes shows arrays and lists as long as the graph or its names.
 """
 
+import math
 import time
 from functools import partial
 
@@ -10,6 +11,7 @@ import pytest
 
 import memoradb
 from bench.small.table import CONDITIONS, RATIO_MAX, STATEMENTS, Databases
+from memoradb.memql.compiled import runner
 from memoradb.memql.exec.runtime import sparse_array
 from tests.memql.work import calls, peak_bytes
 
@@ -57,6 +59,8 @@ def test_a_short_statement_costs_only_what_it_touches(tmp_path, monkeypatch):
     # Both graphs are so small that a search would zero an array for all nodes. test_search_work.py has larger ones.
     monkeypatch.setattr(sparse_array, "FREE_BYTES", 0)
     monkeypatch.setattr(sparse_array, "BYTES_PER_KEY", 0)
+    # Disturbed runs are repeated, so one case could otherwise become hot and be compared with the other's batches.
+    monkeypatch.setattr(runner, "HOT_RUNS", math.inf)
     with Databases(tmp_path, PEOPLE) as databases:
         found, suspects = [], []
         for name in STATEMENTS:

@@ -10,13 +10,13 @@ from collections.abc import Iterator
 
 import numpy as np
 
-from memoradb.core.arrays import distinct, is_run, run_starts
+from memoradb.core.arrays import distinct, is_run
 from memoradb.core.batch import Batch
-from memoradb.core.columns import BoolArray, IntArray, TypedColumn, node_column, ragged_positions, relationship_column
+from memoradb.core.columns import IntArray, TypedColumn, node_column, ragged_positions, relationship_column
 from memoradb.core.pieces import spend
 from memoradb.core.values import NodeRef, RelationshipRef, Value
 from memoradb.core.weights import multiplied
-from memoradb.storage.view import Direction, Neighbours
+from memoradb.storage.view import Direction, Neighbours, has_type
 
 from ...plan.pattern import Length
 from ..runtime.context import Context
@@ -117,14 +117,6 @@ class Expand(Operator):
         most = context.view.degree_max(self.types or None, self.direction)
         return most is not None and sources * most <= context.expand_rows_max
 
-    def _has_type(self, relationships: IntArray, context: Context) -> BoolArray:
-        """Return a mask of the relationships that have one of ``types``."""
-        codes, names = context.view.coded_types(relationships)
-        is_wanted = np.zeros(len(names), np.bool_)
-        for code in distinct(codes.take(run_starts(codes))).tolist():
-            is_wanted[code] = names[code] in self.types
-        return is_wanted.take(codes)
-
     def _taken(self, batch: Batch, sources: IntArray, context: Context) -> IntArray:
         """Count, per row, the distinct relationships in ``unique`` that this expansion would traverse again.
 
@@ -145,7 +137,7 @@ class Expand(Operator):
             else:
                 counts = (starts if self.direction is Direction.OUT else ends) == sources
             if self.types:
-                counts &= self._has_type(slots, context)
+                counts &= has_type(context.view, slots, self.types)
             for label in self.target_labels:
                 counts &= view.has_label(far, label)
             spend(len(slots) * len(before) >> 8)
