@@ -20,6 +20,8 @@ from ..text.secrets import safe_to_quote
 
 _NAMED_MAX: Final = 5
 """Stale memories that a note names. It counts the others."""
+_ID_LISTS: Final = ("ids", "ended", "retracted")
+"""The fields in which results list the memories that they have changed."""
 
 
 def note_stale(call: Call, results: Sequence[Any]) -> None:
@@ -28,7 +30,7 @@ def note_stale(call: Call, results: Sequence[Any]) -> None:
     for result in results:
         if not hasattr(result, "note"):
             continue
-        named = [getattr(result, "id", ""), *getattr(result, "ids", ()), *getattr(result, "ended", ())]
+        named = [getattr(result, "id", ""), *(id for field in _ID_LISTS for id in getattr(result, field, ()))]
         if changed := [id for id in named if id in revised]:
             result.note = joined_notes(result.note, _note(call, changed))
 

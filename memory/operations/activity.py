@@ -191,6 +191,7 @@ class UndoneSince(Written):
 
     undone: Annotated[list[int], "Numbers of the reverted transactions, newest first."]
     ids: Annotated[list[str], "Ids of the affected memories."]
+    note: Annotated[str | None, "The memories that are now stale."] = None
 
 
 @operation(writes=True, rearranges=True)

@@ -126,6 +126,7 @@ def stale_memories(
 ) -> list[Stale]:
     """Return the newest stale memories of some types that are current, in some spaces or in all."""
     view, found = call.context.view, list[Stale]()
+    evidence = Evidence(call)
     typed = BitMap().union(*(view.nodes_with_label(type.capitalize()) for type in types))
     left: IntArray = np.array((typed & view.nodes_with_label("Memory")).to_array(), np.int64)[::-1]
     size = 4 * count if since is None else len(left)
@@ -141,7 +142,7 @@ def stale_memories(
             for cause in islice(staleness.causes(slot), CAUSES_MAX):
                 id, content, source, trust = _shown(call, cause.slot)
                 if content and not call.is_by_model:
-                    content = Evidence(call).quote(cause.slot)
+                    content = evidence.quote(cause.slot)
                 successor = _if(str, view.item(_NODE, cause.slot, "ended_by"))
                 because.append(Changed(id, content, cause.problem, successor, source, trust))
             id, content, source, trust = _shown(call, slot)

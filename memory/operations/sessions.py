@@ -149,6 +149,7 @@ class UndoneSession(Written):
     retracted: Annotated[list[str], "Ids of the session's memories that were retracted."]
     restored: Annotated[list[str], "Ids of the memories that are current again."]
     kept: Annotated[list[str], "Ids of those that stay, being locked, held or repeated by another session."]
+    note: Annotated[str | None, "The memories that are now stale."] = None
 
 
 @operation(writes=True, rearranges=True)

@@ -72,6 +72,21 @@ def test_an_undo_names_the_decision_that_it_makes_stale(db):
     assert decision in db.memory.undo(redone.transaction).note
 
 
+def test_an_undo_of_several_changes_names_the_decision_that_it_makes_stale(db):
+    source, decision = decide(db)
+    update = db.memory.update(source, NEW)
+    db.memory.mark_checked([decision])
+    db.memory.undo(update.transaction)
+    repair = db.memory.update(source, NEW)
+    db.memory.mark_checked([decision])
+    assert decision in db.memory.undo_since(repair.transaction).note
+
+
+def test_an_undone_session_names_the_decision_that_rested_on_it(db):
+    _, decision = decide(db, session="trip")
+    assert decision in db.memory.undo_session("trip").note
+
+
 @pytest.mark.parametrize("mode", ["archive", "retract"])
 def test_removed_evidence_says_nothing_now(db, mode):
     source, decision = decide(db)
@@ -144,3 +159,15 @@ def test_a_successor_that_is_hidden_or_in_another_space_stays_out(db, change):
     source, decision = decide(db)
     db.execute(f"MATCH (m:Memory {{id: $id}}) SET {change}", {"id": db.memory.store(NEW, supersedes=[source]).id})
     assert NEW not in as_json(db, decision)
+
+
+def test_a_later_text_does_not_stand_in_for_one_that_has_expired(tmp_path):
+    with memoradb.open(tmp_path, history="1B") as db:
+        source, decision = decide(db)
+        for text in (NEW, NEWER, NEW, NEWER):
+            db.memory.update(source, text)
+            db.storage._log.begin_segment()
+            db.checkpoint()
+        assert db.storage.history.horizon > 0
+        assert compared(db, decision) == []
+        assert db.memory.why(decision)[0].stale
