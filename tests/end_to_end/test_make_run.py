@@ -68,6 +68,8 @@ def test_make_run_serves_the_sample_and_what_it_prints_can_be_pasted(tmp_path: P
     with running(start(ports), cwd=checkout, env=clean_environment()) as server:
         server.wait_for(READY, 500)
         assert "Collecting" not in server.output
+        steps = ("Creating a Python environment", "Installing MemoraDB", "Building the web UI", "Building the sample")
+        assert sorted(steps, key=server.output.index) == list(steps)
         for tenth in range(11):
             assert sum(f"Loading the sample: {tenth * 10} %" in line for line in server.lines) <= 1
         assert sum("Loading the sample: " in line for line in server.lines) > 5

@@ -252,7 +252,8 @@ def sample(name: str, data: str, tests: bool) -> None:
 
     `python` is this interpreter's standard library: its packages, modules, classes, functions and parameters, linked by
     containment, imports, inheritance, calls and raised exceptions. `people` is the manual's small graph. `memories` are
-    those of a made-up person; `python` includes them, unless the database has memories already.
+    those of a made-up person; `python` includes them, unless the database has memories already. It also has a few
+    items with edges and vectors, for the REST routes.
     """
     from .samples import load_sample
 
