@@ -54,3 +54,14 @@ def test_a_terminal_has_one_line_that_is_cleared_at_the_end(capsys, monkeypatch)
     monkeypatch.setattr(sys.stderr, "isatty", lambda: True)
     batch_progress._print(iter(["9", "10"]))
     assert capsys.readouterr().err == "9\r10\r  \r"
+
+
+@pytest.mark.parametrize("command", [["query", "-"], ["shell"]], ids=lambda command: command[0])
+def test_ctrl_c_says_that_committed_batches_stay(command, tmp_path, monkeypatch):
+    def interrupt(run, context):
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr(BatchedRun, "_rest", interrupt)
+    done = CliRunner().invoke(commands, [*command, "--data", str(tmp_path)], f"{LOAD} ON ERROR CONTINUE;\n")
+    assert done.exit_code == 1
+    assert "already committed stay" in done.stderr

@@ -5,6 +5,7 @@ A thread polls ``SHOW TRANSACTIONS``, which works alike for a directory, another
 
 from __future__ import annotations
 
+import re
 import sys
 import time
 from collections.abc import Iterator
@@ -24,6 +25,7 @@ POLL_SECONDS: Final = 1.0
 LINE_SECONDS: Final = 5.0
 """The time between reports without a terminal, where each takes a line."""
 
+_BATCHED: Final = re.compile(r"\b(?:IN|CONCURRENT)\s+TRANSACTIONS\b", re.IGNORECASE)
 _RUNNING: Final = """\
 SHOW TRANSACTIONS YIELD currentQuery, currentQueryProgress AS done, elapsedTime
 WHERE currentQuery = $text AND done IS NOT NULL
@@ -33,7 +35,7 @@ RETURN elapsedTime.milliseconds / 1000.0, done.rows, done.transactions"""
 @contextmanager
 def batch_progress(target: Target, text: str) -> Iterator[None]:
     """Report on standard error while the block runs the statement ``text``."""
-    if "TRANSACTIONS" not in text.upper():  # saves other statements a thread and a connection
+    if not _BATCHED.search(text):  # saves other statements a thread and a connection
         yield
         return
     ended = Event()
@@ -42,10 +44,14 @@ def batch_progress(target: Target, text: str) -> Iterator[None]:
     reporter = Thread(target=copy_context().run, args=(_print, reports), daemon=True)
     reporter.start()
     try:
-        yield
-    finally:
-        ended.set()
-        reporter.join(POLL_SECONDS)  # a server that hangs must not hold up Ctrl-C
+        try:
+            yield
+        finally:
+            ended.set()
+            reporter.join(POLL_SECONDS)  # a server that hangs must not hold up Ctrl-C
+    except KeyboardInterrupt:
+        print("\nBatches that were already committed stay in the database.", file=sys.stderr)
+        raise
 
 
 def _reports(target: Target, text: str, started: float, ended: Event) -> Iterator[str]:
