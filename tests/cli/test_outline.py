@@ -65,3 +65,12 @@ def test_why_names_a_session_only_if_there_is_one():
         db.memory.store("Ada drinks tea")
         db.memory.store("Bo likes tea", session="talk")
         assert {one.session: "session" in one.why for one in db.memory.recall("tea")} == {None: False, "talk": True}
+
+
+def test_why_puts_the_earlier_text_above_the_present_one(tmp_path):
+    with package.open(tmp_path) as db:
+        fact = db.memory.store("The budget is 5000").id
+        decision = db.memory.store("Hire a cook", type="decision", based_on=fact).id
+        db.memory.update(fact, "The budget is 500")
+    lines = memoradb("memory", "why", decision, "--data", tmp_path).stdout.splitlines()
+    assert lines[-2:] == ["  Said then: The budget is 5000", "  Says now:  The budget is 500"]

@@ -136,10 +136,11 @@ def _show_answer(
     if operation.name in VIEWS:
         return VIEWS[operation.name](operation.answer(rows))
     from .memory_sources import SOURCE_VIEWS
+    from .memory_topics import TOPIC_VIEWS
     from .outline import show_outline
 
-    if operation.name in SOURCE_VIEWS:
-        return SOURCE_VIEWS[operation.name](operation.answer(rows), inputs)
+    if view := (SOURCE_VIEWS | TOPIC_VIEWS).get(operation.name):
+        return view(operation.answer(rows), inputs)
     return show_outline(operation, rows)
 
 

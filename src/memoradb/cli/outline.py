@@ -36,6 +36,9 @@ def show_outline(operation: Operation[..., Any], rows: Sequence[Mapping[str, Any
             _record(row, "", status_of=str)
         elif operation.name == "explore":
             say_parts([_end(row["source"]), f"-{row['relation']}->", _end(row["target"])])
+        elif operation.name == "why" and row.get("said"):
+            now = f"\nSays now:  {row['now']}" if row["now"] else ""
+            _record({**row, "content": f"Said then: {row['said']}{now}", "said": None, "now": None}, "")
         elif operation.is_list or _text_field(row):
             _record(row, "")
         else:
