@@ -24,6 +24,7 @@ QUOTE_MIN: Final = 16
 """The fewest characters of a text that others do not repeat by chance."""
 KEY_MIN: Final = 10
 """The fewest characters of a text that a hash does not contain by chance."""
+RESTS_ON_IT: Final = "rests on it"
 SELECTED: Final = "selected"
 REPEATS_IT: Final = "repeats it"
 ITS_TURN: Final = "the turn that stored it"
@@ -230,7 +231,7 @@ class Choice:
         for node in memories:
             replies = (after for after in node.ends("NEXT", outgoing=True) if after.last("role") == "assistant")
             found |= dict.fromkeys(replies, "the assistant's next message")
-            found |= dict.fromkeys(node.ends(*RESTS_ON, outgoing=False), "rests on it")
+            found |= dict.fromkeys(node.ends(*RESTS_ON, outgoing=False), RESTS_ON_IT)
             found |= dict.fromkeys(node.ends("COPIED_FROM", outgoing=True), "the original of this copy")
             if "distilled" in node.values or "Summary" in node.labels:
                 found |= dict.fromkeys(node.ends(*RESTS_ON, outgoing=True), "its source")

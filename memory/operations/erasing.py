@@ -96,7 +96,7 @@ def erase(
     """
     from memoradb.storage.erasure.receipts import files_note
 
-    from ..erasing.choosing import SELECTED, Choice  # loads NumPy
+    from ..erasing.choosing import RESTS_ON_IT, SELECTED, Choice  # loads NumPy
     from ..erasing.leftovers import in_other_spaces, mentioning, of_other_programs
     from ..erasing.past import Past
     from ..erasing.removing import remove, remove_questions
@@ -172,7 +172,10 @@ def erase(
         return [Affected(str(n.last("id")), why, excerpt(str(n.last("content"))), n.space or None) for n, why in first]
 
     alike = _alike(call, choice) if ids and len(memories) <= _COMPARED_MAX else {}
-    going, related = listed(choice.going), listed(alike | choice.related() | mentions)
+    linked = choice.related()
+    if RESTS_ON_IT in linked.values():
+        notes.append("What rests on an erased memory loses that evidence, and is not marked as stale for it. Check it.")
+    going, related = listed(choice.going), listed(alike | linked | mentions)
     erasure = remove(call, choice, reason) if gone and not dry_run else None
     if others.total() and not (gone or dry_run):
         erasure = remove_questions(call, choice, reason)

@@ -171,3 +171,9 @@ def test_a_later_text_does_not_stand_in_for_one_that_has_expired(tmp_path):
         assert db.storage.history.horizon > 0
         assert compared(db, decision) == []
         assert db.memory.why(decision)[0].stale
+
+
+def test_erasing_evidence_warns_that_its_decision_will_not_be_stale(db):
+    source, decision = decide(db)
+    assert any("stale" in note for note in db.memory.erase([source], dry_run=True).notes)
+    assert not any("stale" in note for note in db.memory.erase([decision], dry_run=True).notes)
