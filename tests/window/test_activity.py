@@ -124,6 +124,15 @@ def test_a_memory_is_erased_by_keys_after_a_question(db, window) -> None:
     expect(page.get_by_role("article", name="One memory")).to_have_count(0)
 
 
+def test_an_erased_question_is_not_offered_again(db, window) -> None:
+    kept = db.memory.store("The staging database uses port 5433.").id
+    client(db, "Phone").recall("staging database of Quokka")
+    db.memory.erase(text="Quokka")
+    page = window(f"memories/{kept}")
+    expect(page.get_by_text("the request has been erased")).to_be_visible()
+    expect(page.get_by_role("button", name="Ask again")).to_have_count(0)
+
+
 def test_the_trail_is_filtered_paged_saved_and_undone(db, window) -> None:
     mail = client(db, "Mail")
     texts = ["=1+1", '<img src=x onerror=alert(1)>, "a"\nb', "שלום עולם", *(f"Note {n}" for n in range(29))]

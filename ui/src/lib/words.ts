@@ -38,3 +38,6 @@ export const moment = (at = '') =>
 export const day = (at = '') => nearDay(at) ?? (isRecent(at) ? weekday : date)(at);
 /** For a heading in a long list: "Today", "November 2021". */
 export const group = (at = '') => nearDay(at) ?? month(at);
+
+/** What stands for a question whose wording and inputs have gone with an erasure. It cannot be asked again. */
+export const ERASED = '(erased)';

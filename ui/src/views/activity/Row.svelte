@@ -6,7 +6,7 @@
   import Icon from '../../lib/Icon.svelte';
   import { load } from '../../lib/load.svelte';
   import Stored from '../../lib/Stored.svelte';
-  import { clock, exact, figure } from '../../lib/words';
+  import { clock, ERASED, exact, figure } from '../../lib/words';
   import Mentions from './Mentions.svelte';
   import { verb, type Entry, type Mentioned } from './trail';
 
@@ -66,7 +66,7 @@
     </div>
   </div>
   <div class="actions">
-    {#if isSearch}
+    {#if isSearch && entry.question !== ERASED}
       <button class="quiet" aria-expanded={isAskedAgain} onclick={() => (isAskedAgain = !isAskedAgain)}>
         Ask again
       </button>

@@ -3,7 +3,7 @@
   import { call } from '../../lib/api';
   import { who } from '../../lib/captions';
   import { load } from '../../lib/load.svelte';
-  import { exact, when } from '../../lib/words';
+  import { ERASED, exact, when } from '../../lib/words';
   import Mentions from '../activity/Mentions.svelte';
 
   let { id }: { id: string } = $props();
@@ -22,13 +22,14 @@
       <p>
         <bdi>{who(client)}</bdi>
         {#if operation === 'briefing'}was briefed with it
+        {:else if question === ERASED}was given it; the request has been erased
         {:else if question}{operation === 'remind' ? 'was given it when you wrote or ran' : 'asked'}
           <q dir="auto">{question}</q>
         {:else}listed memories{/if}
       </p>
       <small>
         Number {place} of {total}{#if then?.now}, which then read <q dir="auto">{then.content}</q>{:else}.{/if}
-        {#if operation !== 'query' && operation !== 'resource'}
+        {#if operation !== 'query' && operation !== 'resource' && question !== ERASED}
           <button
             class="link"
             aria-expanded={repeated === number}
