@@ -30,8 +30,10 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
+import numpy as np
+from numpy.typing import NDArray
+
 from memoradb.core.garbage import collection_deferred
-from memoradb.core.values import Value
 from memoradb.database import Database
 from memoradb.memory.embed.hashed import embed_many
 
@@ -212,10 +214,10 @@ def _functions(modules: list[ModuleSource]) -> dict[str, FunctionSource]:
     return {f.qualified_name: f for m in modules for f in m.functions if f.qualified_name not in classes}
 
 
-def _embeddings(docs: list[str | None]) -> list[Value]:
+def _embeddings(docs: list[str | None]) -> list[NDArray[np.float32] | None]:
     """Embed each docstring, giving None for missing ones."""
     texts = [d for d in docs if d]
-    vectors = iter(embed_many(texts).tolist()) if texts else iter(())
+    vectors = iter(embed_many(texts))
     return [next(vectors) if d else None for d in docs]
 
 
