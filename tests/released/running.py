@@ -24,6 +24,8 @@ RELEASE_0_4 = "145c3a2"
 """The last release that wrote directory format 3, and marked the messages that repeat a correction."""
 RELEASE_0_3 = "0b76467"
 """The last release that wrote the old forms which the upgrades of 0.4.0 bring up to date."""
+_CACHE = os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache")
+"""Where releases keep their parsers' tables. Each test that sets HOME would otherwise generate them again."""
 _SERVE = """
 import json, sys, memoradb
 with memoradb.open("old") as db:
@@ -34,7 +36,7 @@ with memoradb.open("old") as db:
 
 def release_environment(release):
     """Return the environment in which Python imports a release."""
-    return os.environ | {"PYTHONPATH": os.path.join(_unpacked(release), "src")}
+    return os.environ | {"PYTHONPATH": os.path.join(_unpacked(release), "src"), "XDG_CACHE_HOME": _CACHE}
 
 
 @cache
