@@ -35,7 +35,7 @@ def test_a_quick_campaign_finds_nothing():
 
 @campaigns.SAMPLED
 def test_the_same_seed_gives_the_same_campaign():
-    reports = [stress(Settings(iterations=campaigns.count(sample=25, soak=25), seed=seed)) for seed in (7, 7, 8)]
+    reports = [stress(Settings(iterations=campaigns.count(sample=10, soak=25), seed=seed)) for seed in (7, 7, 8)]
     first, again, other = (dataclasses.replace(r, seconds=0.0).text() for r in reports)
     assert first == again != other
 

@@ -15,7 +15,7 @@ def test_every_switch_has_queries_that_make_it_fire() -> None:
     assert set(BIASED) == set(switches())
 
 
-@campaigns.seeds(quick=50, long=50, soak=1_000)
+@campaigns.seeds(quick=50, soak=1_000)
 @pytest.mark.parametrize("name", [name for name in switches() if not name.startswith(KERNEL)])
 def test_a_rule_changes_no_answer(name: str, seeds: range, monkeypatch: pytest.MonkeyPatch) -> None:
     check_switch(name, seeds, monkeypatch)

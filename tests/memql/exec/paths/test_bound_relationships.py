@@ -4,12 +4,15 @@ import itertools
 
 import pytest
 
+from tests import campaigns
+
 GRAPH = "CREATE ({n: 1})-[:R {k: 1}]->({n: 2})-[:R {k: 2}]->(c:C {n: 3})-[:S {k: 1}]->(c)"
 ARROWS = ["-[{}]->", "<-[{}]-", "-[{}]-"]
+LISTS = list(itertools.product(ARROWS, ARROWS, ["*2", "*0..1", ":R*", "* {k: 1}"]))
 
 
-@pytest.mark.parametrize(("first", "second"), list(itertools.product(ARROWS, ARROWS)))
-@pytest.mark.parametrize("detail", ["*2", "*0..1", ":R*", "* {k: 1}"])
+@campaigns.SAMPLED
+@pytest.mark.parametrize(("first", "second", "detail"), campaigns.sample(LISTS, every=3))
 def test_a_bound_list_matches_like_an_equal_new_one(agreed_rows, first, second, detail):
     start = f"MATCH (x){first.format('r*0..')}() MATCH (a)"
     end = "RETURN x.n, a.n, b.n, size(r) ORDER BY x.n, a.n, b.n, size(r)"
