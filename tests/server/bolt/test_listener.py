@@ -115,8 +115,11 @@ def test_each_generated_message_is_answered_or_ends_the_connection(served, seeds
     answers = set()
     for rng in map(random.Random, seeds):
         with closing(Client(served, OPENING if rng.random() < 0.8 else HANDSHAKE)) as client:
-            for _ in range(12):
-                client.send(some_message(rng))
+            messages = [some_message(rng) for _ in range(12)]
+            if rng.random() < 0.3:  # by chance alone, hundreds of connections may never reach a record
+                messages.insert(0, message(0x10, "UNWIND range(1, 40) AS i RETURN i", {}, {}))
+            for sent in messages:
+                client.send(sent)
                 while (answer := client.receive()) and answer[1] == RECORD:
                     answers.add(RECORD)
                 assert b"its log says why" not in answer
