@@ -3,6 +3,7 @@
 import os
 from contextlib import suppress
 from itertools import count
+from threading import RLock
 from unittest.mock import patch
 
 from memoradb.backup.folder import Folder
@@ -16,6 +17,7 @@ def unplug_during(work, folder, step, is_mount_point):
         Whether ``work`` got as far as that call.
     """
     away, calls = folder.with_name("unplugged"), count()
+    one_at_a_time = RLock()  # Windows cannot rename a folder while another thread writes in it
 
     def before_call():
         if next(calls) == step:
@@ -25,8 +27,9 @@ def unplug_during(work, folder, step, is_mount_point):
 
     def preceded(method):
         def call(*arguments, **options):
-            before_call()
-            return method(*arguments, **options)
+            with one_at_a_time:
+                before_call()
+                return method(*arguments, **options)
 
         return call
 
