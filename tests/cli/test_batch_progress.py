@@ -56,12 +56,26 @@ def test_a_terminal_has_one_line_that_is_cleared_at_the_end(capsys, monkeypatch)
     assert capsys.readouterr().err == "9\r10\r  \r"
 
 
-@pytest.mark.parametrize("command", [["query", "-"], ["shell"]], ids=lambda command: command[0])
-def test_ctrl_c_says_that_committed_batches_stay(command, tmp_path, monkeypatch):
+@pytest.fixture
+def interrupted(monkeypatch):
     def interrupt(run, context):
         raise KeyboardInterrupt
 
     monkeypatch.setattr(BatchedRun, "_rest", interrupt)
+
+
+@pytest.mark.usefixtures("interrupted")
+@pytest.mark.parametrize("separator", [" ", "\n"])
+def test_ctrl_c_ends_a_script(separator, tmp_path):
+    script = f"{LOAD} ON ERROR CONTINUE;{separator}RETURN 'afterwards';\n"
+    done = CliRunner().invoke(commands, ["shell", "--data", str(tmp_path)], script)
+    assert "Line 1: Cancelled." in done.stderr
+    assert "afterwards" not in done.output
+
+
+@pytest.mark.usefixtures("interrupted")
+@pytest.mark.parametrize("command", [["query", "-"], ["shell"]], ids=lambda command: command[0])
+def test_ctrl_c_says_that_committed_batches_stay(command, tmp_path):
     done = CliRunner().invoke(commands, [*command, "--data", str(tmp_path)], f"{LOAD} ON ERROR CONTINUE;\n")
     assert done.exit_code == 1
     assert "already committed stay" in done.stderr

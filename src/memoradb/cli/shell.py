@@ -95,14 +95,21 @@ class Shell:
         for item in items:
             if self._has_stopped:
                 return
-            if self._run_item(item):
-                continue
+            is_cancelled = False
+            try:
+                if self._run_item(item):
+                    continue
+            except KeyboardInterrupt:
+                self._report("Cancelled.", item.line)
+                is_cancelled = True
             if is_script:
                 self._fail_block(item)
             elif self._transaction is None:
                 self._block_line = None  # a typed ``:begin`` has failed
-            if self._fail_fast:
+            if self._fail_fast or (is_cancelled and not self._interactive):
                 self._has_stopped = True
+            if is_cancelled:  # what follows in a script may rely on this statement
+                return
 
     def _run_item(self, item: Item) -> bool:
         """Run or skip an item. Report any error, and return whether there was none."""
@@ -123,8 +130,6 @@ class Shell:
                 self._tell_rolled_back(block_line)
         except click.UsageError as error:
             self._report(printable(error.message), item.line)
-        except KeyboardInterrupt:
-            self._report("Cancelled.", item.line)
         else:
             return True
         return False
