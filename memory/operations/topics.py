@@ -88,7 +88,7 @@ def topics(
     search: Annotated[str | None, "Only those whose name contains this text."] = None,
     limit: Limit = 9,
     skip: Skip = 0,
-    mentions: Annotated[bool, "Count as `topic` does, not only tags, and add speakers and distinctive words."] = False,
+    mentions: Annotated[bool, "Count as `topic` does, and mix speakers and distinctive words into the list."] = False,
 ) -> Topics:
     """List the topics, people and things of all spaces, those with the most shared memories first."""
     if mentions:

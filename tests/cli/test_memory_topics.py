@@ -27,6 +27,8 @@ def test_the_pages_of_a_topic_add_up_to_its_count(printed):
     assert sorted(text.endswith("…") for text in texts) == [False, False, True]
     assert "\x1b" not in first + rest
     assert printed("topic", "sailing") == "No current memory is about that.\n"
+    assert "all of these at once" in printed("topic", "pottery", "sailing")
+    assert "This page is empty" in printed("topic", "pottery", "--skip", "3")
 
 
 def test_a_list_of_topics_says_if_it_counts_only_tags(printed):

@@ -26,7 +26,8 @@ def _show_topics(found: Topics, inputs: dict[str, Any]) -> None:
 
 def _show_topic(page: TopicPage, inputs: dict[str, Any]) -> None:
     if not page.total:
-        say("No current memory is about that.")
+        subject = "all of these at once" if len(inputs["names"]) > 1 else "that"
+        say(f"No current memory is about {subject}.")
         return
     period = f", from {str(page.first)[:10]} to {str(page.last)[:10]}" if page.first else ""
     facts = f" Facts, which come first: {page.facts:,}." if page.facts else ""
@@ -42,7 +43,9 @@ def _show_topic(page: TopicPage, inputs: dict[str, Any]) -> None:
 
 def _say_more(count: int, total: int, inputs: dict[str, Any]) -> None:
     end = (inputs.get("skip") or 0) + count
-    if end < total:
+    if total and not count:
+        say(f"This page is empty. The whole list has {total:,}.")
+    elif end < total:
         say(f"\nFor {total - end:,} more, add --skip {end}.")
 
 
