@@ -928,16 +928,19 @@ export interface Answers {
     retracted?: string[];
     restored?: string[];
     kept?: string[];
+    note?: string;
   };
   undoSince: {
     transaction?: number;
     undone?: number[];
     ids?: string[];
+    note?: string;
   };
   undoSpan: {
     transaction?: number;
     undone?: number[];
     ids?: string[];
+    note?: string;
   };
   update: {
     transaction?: number;
