@@ -22,7 +22,8 @@ from tests.storage import documents
 
 pytestmark = [SOAK, pytest.mark.skipif(not SOAK_SEED, reason="starts nine servers, so only `make soak` runs it")]
 
-LAST_FORMAT = 6
+UNFINALIZED_FORMAT = 6
+"""The cluster begins in the format before the latest, so that finalizing changes its checkpoints."""
 COUNT = 1_200
 """Enough for stored index segments, and for several files of texts."""
 
@@ -68,7 +69,7 @@ def test_a_cluster_upgrades_under_writes_and_can_go_back_until_it_is_finalized(t
     new = {"PYTHONPATH": str(Path(memoradb.__file__).parents[1])}
 
     def init_with_the_release(data, peer, format):
-        program = f"from memoradb.cluster.management.bootstrap import init; init({data!r}, {peer!r})"
+        program = f"from memoradb.cluster.management.bootstrap import init; init({data!r}, {peer!r}, format={format})"
         subprocess.run([sys.executable, "-c", program], env=release_environment(LAST_RELEASE), check=True)
 
     def restart(member, release):
@@ -85,7 +86,7 @@ def test_a_cluster_upgrades_under_writes_and_can_go_back_until_it_is_finalized(t
     monkeypatch.setattr("memoradb.cluster.local.init", init_with_the_release)
     choice = random.Random(0)
     model = {id: documents.document(id, choice, (20, 3_000)) for id in range(COUNT)}
-    with LocalCluster(tmp_path, port=free_port, format=LAST_FORMAT, environment=old) as cluster:
+    with LocalCluster(tmp_path, port=free_port, format=UNFINALIZED_FORMAT, environment=old) as cluster:
         with connected(*cluster.members) as db:
             db.execute(documents.CREATE, {"rows": list(model.values())})
             for statement in documents.INDEXES.values():

@@ -1,4 +1,4 @@
-"""The names that programs written against a release may use still exist. Each `*-surface.txt` lists one release's."""
+"""The names that programs written against a release may use still exist. `names.txt` has those of all releases."""
 
 import inspect
 import re
@@ -11,7 +11,7 @@ from memoradb.cli.main import commands
 from memoradb.server.mcp.catalogue import tools_of
 from memoradb.server.mcp.relay import Client
 
-PROMISED = {line for path in Path(__file__).parent.glob("*-surface.txt") for line in path.read_text().splitlines()}
+PROMISED = set(Path(__file__).with_name("names.txt").read_text("utf-8").splitlines())
 
 
 def python_names(db):
@@ -53,4 +53,4 @@ def test_no_name_of_a_release_is_lost():
     with memoradb.open() as db:
         present = {*python_names(db), *memql_names(db), *tool_names()}
     present |= {line for line in PROMISED if line.startswith("command ") and is_command(line)}
-    assert len(PROMISED) > 5_000 and sorted(PROMISED - present) == []
+    assert len(PROMISED) >= 5_725 and sorted(PROMISED - present) == []

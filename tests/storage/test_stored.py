@@ -17,7 +17,14 @@ from tests.end_to_end.processes import Ports, served
 from tests.ports import free_port
 from tests.released.running import RELEASES
 from tests.storage.archives import about, ask, unpack
-from tests.storage.stored import sample_aged, sample_bounded, sample_documents, sample_types, sample_users
+from tests.storage.stored import (
+    sample_aged,
+    sample_bounded,
+    sample_documents,
+    sample_thinned,
+    sample_types,
+    sample_users,
+)
 from tests.storage.stored.sample_database import dump
 from tests.storage.stored.sample_memories import KEY
 from tests.traces import traces
@@ -46,6 +53,7 @@ def test_a_database_of_an_earlier_version_has_all_that_it_had(name, tmp_path):
         ("split-aged", sample_aged),
         (sample_documents.NAME, sample_documents),
         (sample_bounded.NAME, sample_bounded),
+        (sample_thinned.NAME, sample_thinned),
     ],
 )
 def test_a_graph_with_a_long_history_has_every_state_that_it_had(name, sample, tmp_path):
