@@ -7,9 +7,9 @@ from functools import partial
 from msgspec import structs
 
 from memoradb.core.caller import Caller, Need
-from memoradb.core.errors import ConfigurationError, ProcedureError
+from memoradb.core.errors import ConfigurationError
 from memoradb.core.origin import Origin
-from memoradb.memql.administration.changes import CALL, check_finalized
+from memoradb.memql.administration.changes import CALL
 from memoradb.memql.administration.statements import admit, lowered, show
 from memoradb.memql.result import StatementResult
 from memoradb.memql.syntax.administration import Command
@@ -47,11 +47,7 @@ async def administer(
     trusted = structs.replace(caller, is_read_only=False, lacks=Need.NOTHING, spaces=None)
     origin = request.origin and Origin(request=request.origin.request)
     call = Request(CALL, parameters, origin=origin, options=request.options)
-    try:
-        result = answer(await system.route.run(trusted, call, task, lambda called: called))
-    except ProcedureError:  # a leader of an earlier release lacks the procedure
-        check_finalized(system.core.database.storage.is_finalized())
-        raise
+    result = answer(await system.route.run(trusted, call, task, lambda called: called))
     if system is endpoint:
         await system.route.freshen(request.options, task)  # so that this member enforces what it has confirmed
     else:

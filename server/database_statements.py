@@ -67,8 +67,7 @@ async def _change(session: Session, command: Command, request: Request) -> State
     options = session.options_of(request)
     if "replaces" in command.fields:
         await session.ask_owner(_apply, "drop_database", name, options=options, writes=True, about=name)
-    # An owner of an earlier release takes no third argument.
-    arguments = (command.kind, name, True) if "destroys" in command.fields else (command.kind, name)
+    arguments = (command.kind, name, "destroys" in command.fields)
     (has_changed,) = await session.ask_owner(_apply, *arguments, options=options, writes=True, about=name)
     if command.kind == "drop_database":
         if not has_changed and "if_exists" not in command.fields:

@@ -40,8 +40,6 @@ STALE_SECONDS: Final = 5.0
 """Age at which the voter's last status no longer counts."""
 COMMAND_SECONDS: Final = 20.0
 """Time to wait for the voter, whose own limit for a command is shorter."""
-SALT_FORMAT: Final = 3
-"""The first format in which the join token can be changed."""
 VERIFY_SECONDS: Final = 600.0
 """Time to wait for the members' state hashes."""
 
@@ -154,7 +152,7 @@ class Operator:
         """Replace the join token."""
         if reason := self.status(check)["problem"]:
             raise ConsensusError(f"Changing the join token needs a leader. {reason}")
-        if self._status.membership.roster.format < SALT_FORMAT:  # older members would drop the salt
+        if not self._member.is_finalized():
             return Outcome("Upgrade all members and run `memoradb cluster finalize` first.", "TOO_OLD")
         outcome = self.run(Command("rotate", salt=(salt := secrets.token_hex(16))), check)
         if not outcome.refusal:

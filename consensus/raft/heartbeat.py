@@ -20,7 +20,8 @@ if TYPE_CHECKING:
     from .core import RaftCore
 
 QUIET_FORMAT: Final = 2
-"""The first message format with quiescence. Older members would mistake it for a leader failure."""
+"""The first message format with quiescence. A member that runs with ``--cluster-format 1`` would
+mistake a quiet leader for a failed one."""
 
 
 def send(core: RaftCore) -> None:

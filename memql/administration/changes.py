@@ -33,15 +33,10 @@ def procedures() -> Iterable[Procedure]:
     return [make_procedure("access.change", inputs, outputs, _change, "WRITE", "", True, action=Action.ADMINISTER)]
 
 
-def check_finalized(is_finalized: bool) -> None:
-    """Refuse users during a cluster's upgrade: an older member would let clients in without asking who they are."""
-    if not is_finalized:
-        raise ConfigurationError("Users need all members upgraded.", hint="Then run `memoradb cluster finalize`.")
-
-
 def _change(context: Context, kind: str, encoded: str) -> Rows:
     storage = cast("QueryEngine", context.engine).storage
-    check_finalized(storage.is_finalized())
+    if not storage.is_finalized():  # an older member would let clients in without asking who they are
+        raise ConfigurationError("Users need all members upgraded.", hint="Then run `memoradb cluster finalize`.")
     if not storage.writer_lock.keep():  # commits do not validate notes, so a concurrent revocation could be lost
         raise WriteConflict("Another writer came first.")
     catalogue = Catalogue(storage.store.notes)

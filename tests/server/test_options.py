@@ -286,14 +286,10 @@ def test_a_group_waits_for_as_many_writes_as_the_last_one_had() -> None:
     asyncio.run(scenario())
 
 
-def test_users_wait_for_finalize_also_under_a_leader_of_an_earlier_release(monkeypatch: pytest.MonkeyPatch) -> None:
-    async def earlier_leader(*arguments: object) -> None:
-        raise errors.ProcedureError("There is no procedure `access.change`.")
-
+def test_a_client_cannot_create_users_before_finalize() -> None:
     config = ServerConfig(http_port=free_port(), wire_port=0, mcp_port=0, token="the token of a test")
-    with memoradb.open(None) as database, running(database, config) as server:
+    with memoradb.open(None) as database, running(database, config):
         database.storage.is_finalized = lambda: False
         with memoradb.connect(config.http_url(), token=config.token) as client:
-            monkeypatch.setattr(type(server.endpoint.route), "run", earlier_leader)
             with pytest.raises(errors.ConfigurationError, match="cluster finalize"):
                 client.execute("CREATE USER ada")

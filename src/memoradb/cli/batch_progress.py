@@ -57,7 +57,7 @@ def batch_progress(target: Target, text: str) -> Iterator[None]:
 def _reports(target: Target, text: str, started: float, ended: Event) -> Iterator[str]:
     if ended.wait(POLL_SECONDS):
         return
-    # An older server lacks the column, and a full one refuses the connection. The statement goes on regardless.
+    # A full server refuses the connection. The statement goes on regardless.
     with suppress(MemoraDBError), concurrent_reader(target) as read:
         while not ended.is_set():
             running = read(_RUNNING, {"text": text}).rows
