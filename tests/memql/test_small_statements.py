@@ -18,6 +18,12 @@ from tests.memql.work import calls, peak_bytes
 PEOPLE = 4_000
 BYTES_IGNORED = 16_000
 """Less than half of a mask of the large graph. The shortest statements allocate so little that a ratio says nothing."""
+AT_A_HUB = ("degree of a tag", "five neighbours of a tag")
+"""The compiled functions that use up their budget of rows at a hub. That adds a constant to their cost."""
+CALLS_AT_A_HUB = 400
+"""About one run in batches, to which a function gives way."""
+BYTES_AT_A_HUB = 24_000
+"""The lists of a function's 300 rows. An array of the hub's neighbours has over six times as much."""
 RUNS_MAX = 100
 WAKING_NS = 20_000
 """The processor time from which other threads count as having run. Two readings of their time differ by less."""
@@ -54,21 +60,25 @@ def excesses(databases, name, measure, ignored):
     ]
 
 
-@pytest.mark.slow
-def test_a_short_statement_costs_only_what_it_touches(tmp_path, monkeypatch):
+@pytest.mark.gate
+@pytest.mark.parametrize("hot_runs", [math.inf, 0], ids=["batches", "compiled"])
+def test_a_short_statement_costs_only_what_it_touches(hot_runs, tmp_path, monkeypatch):
     # Both graphs are so small that a search would zero an array for all nodes. test_search_work.py has larger ones.
     monkeypatch.setattr(sparse_array, "FREE_BYTES", 0)
     monkeypatch.setattr(sparse_array, "BYTES_PER_KEY", 0)
-    # Disturbed runs are repeated, so one case could otherwise become hot and be compared with the other's batches.
-    monkeypatch.setattr(runner, "HOT_RUNS", math.inf)
+    # Disturbed runs are repeated, so with the usual limit one case could become hot while the other stays in batches.
+    monkeypatch.setattr(runner, "HOT_RUNS", hot_runs)
     with Databases(tmp_path, PEOPLE) as databases:
         found, suspects = [], []
         for name in STATEMENTS:
-            found += excesses(databases, name, calls, 0)
-            if excesses(databases, name, peak_bytes, BYTES_IGNORED):
-                suspects.append(name)
+            uses_budget = hot_runs == 0 and name in AT_A_HUB
+            found += excesses(databases, name, calls, CALLS_AT_A_HUB if uses_budget else 0)
+            ignored = BYTES_AT_A_HUB if uses_budget else BYTES_IGNORED
+            if excesses(databases, name, peak_bytes, ignored):
+                suspects.append((name, ignored))
         # Background work can outlast RUNS_MAX runs, so an excess counts if it comes again later.
-        found += [line for name in suspects for line in excesses(databases, name, peak_bytes, BYTES_IGNORED)]
+        for name, ignored in suspects:
+            found += excesses(databases, name, peak_bytes, ignored)
     assert not found, "\n".join(found)
 
 
