@@ -17,7 +17,9 @@ A command marked "Takes a store or server" has these options too:"""
 
 
 def commands_page(note: str) -> str:
-    root = click.Context(commands, info_name="memoradb", terminal_width=100, max_content_width=100)
+    # Click caches each command's help option, so a context without the group's settings would lose `-h` for good.
+    settings = commands.context_settings
+    root = click.Context(commands, info_name="memoradb", terminal_width=100, max_content_width=100, **settings)
     root.meta[SHOWS_ALL] = True
     query = commands.commands["query"]
     formatter = root.make_formatter()
