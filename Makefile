@@ -15,6 +15,7 @@ ENGINES ?= ladybug,duckdb,sqlite,memoradb
 ROUNDS ?= 5
 COMMIT ?= HEAD
 SCALE ?= 1
+SLICE ?= all
 MEMORIES ?= 100000
 COUNT ?= 60
 SERVERS ?= .cache/servers
@@ -28,7 +29,7 @@ export HNSWLIB_NO_NATIVE := 1
 unexport PYTHONDONTWRITEBYTECODE
 
 PIP := $(BIN)/python -m pip install -q --disable-pip-version-check
-# tests/conftest.py orders the files. The workers use all processors, so more BLAS threads would only spin.
+# tests/harness/plugin.py orders the files. The workers use all processors, so more BLAS threads would only spin.
 TEST_PYTHON := OPENBLAS_NUM_THREADS=1 $(BIN)/python
 PARALLEL = -q -n $(WORKERS) --dist loadfile --no-loadscope-reorder
 PYTEST = $(TEST_PYTHON) -m pytest $(PARALLEL)
@@ -37,7 +38,7 @@ BENCHMARKS := $(patsubst bench/%/run.py,bench-%,$(wildcard bench/*/run.py))
 .PHONY: $(BENCHMARKS) run demo-cluster demo-gossip demo-memory docs test test-all test-changed lint types unit soak \
 	check-release mutants test-graphiti test-clients test-langgraph test-conformance test-assistants test-objects \
 	test-spark test-windows bundle check-wheels test-cognee test-memory-kit test-embed test-model pictures sweep \
-	sweep-storage sweep-sharing windows-sample data test-tck bench-servers figures clean help
+	sweep-storage sweep-sharing costs generate data test-tck bench-servers figures clean help
 
 # These tests get an environment of their own, with the packages listed here. RUN is its Python.
 packages.test-cognee := -e '.[cognee,test]' pytest-asyncio
@@ -78,33 +79,29 @@ data: ## Clone the openCypher TCK, the Raft traces and the benchmark data into .
 
 test-tck: $(VENV)/.test ## Clone the openCypher TCK, and run all its scenarios
 	@$(MAKE) --no-print-directory data ONLY=tck
-	$(TEST_PYTHON) -m pytest -v -m walk tests/kit/test_kit.py
+	$(TEST_PYTHON) -m pytest -v -m gate tests/kit/test_kit.py
 
 # Tests wait for disks, servers and browsers, so one more worker keeps the processors busy.
-test unit test-changed: WORKERS := 3
+test unit test-changed costs: WORKERS := 3
 
 test: $(VENV)/.test ## Lint, and test the main job with a walk through the other parts; takes minutes
 	$(BIN)/ruff check .
 	$(BIN)/ruff format --check .
-	$(PYTEST) -m 'walk or not slow' --quick --remember --processor-time @tests/main.txt
+	$(PYTEST) -m 'gate or not slow' --remember --processor-time @tests/main.txt
 
 # The other checks keep at most one processor busy, so they run one after another beside the tests.
-# TEST_THIRD chooses among the rotating suites; see tests/harness/rotation.py.
-test-all: $(VENV)/.all ## Run all that CI runs, apart from what has passed for this tree; MAP=1 records the coverage map
-	@$(MAKE) --no-print-directory -j2 $(addprefix timed-,unit lint types windows-sample)
+test-all: $(VENV)/.all ## Run all checks and tests that have not passed for this tree; SLICE takes one slice, as CI does
+	@$(MAKE) --no-print-directory -j2 $(addprefix timed-,unit lint types)
 
 timed-%:
 	@bash -c 'TIMEFORMAT="Processor time of make $*: %0U s user, %0S s system, in %0R s"; time "$$@"' bash \
 		$(MAKE) --no-print-directory $*
 
-windows-sample: SAMPLE := tests/storage/disk/test_vfs.py tests/storage/erasure/test_emptied_column.py \
-	tests/storage/opening/test_directory.py tests/sharing/test_joined.py tests/cli/test_memory_erase.py
-windows-sample: ## Run the tests of test-all that need Wine, if they are in this run's third
-	@suites=$$($(PYTHON) tests/harness/rotation.py) && if ! echo "$$suites" | grep -qw wine; \
-		then echo "The sample of tests for Windows is not in this run's third."; \
-		elif [ -n "$$CI" ] || command -v wine >/dev/null; \
-		then $(MAKE) --no-print-directory test-windows WORKERS=1 ONLY='$(SAMPLE)'; \
-		else echo "The sample of tests for Windows could not run: it needs Wine."; fi
+# The second command renews the files that have passed, and fails if there are others.
+costs: MEASURED = $(or $(ONLY),--unmeasured tests)
+costs: $(VENV)/.all ## Run the test files that have changed, and record their costs; ONLY names others, such as tests
+	-$(PYTEST) --resume --continue-on-collection-errors $(MEASURED)
+	$(TEST_PYTHON) -m pytest -qqq --collect-only --renew-costs $(MEASURED)
 
 test-changed: $(VENV)/.all ## Run the tests, slow ones too, that cover what has changed since COMMIT
 	$(TEST_PYTHON) -m tests.harness.changed '$(COMMIT)' $(PARALLEL) --remember
@@ -124,9 +121,9 @@ lint: $(VENV)/.all ## Check style, formatting and the import contracts
 types: $(VENV)/.all ## Check the types
 	PATH="$(CURDIR)/$(BIN):$$PATH" $(BIN)/basedpyright
 
-unit: $(VENV)/.all ## Run the Python tests of test-all, with those of the browser and of installing
-	$(if $(MAP),$(TEST_PYTHON) -m tests.harness.coverage_map $(PARALLEL) --remember,$(PYTEST) --quick --resume --rotate --processor-time) \
-		--durations=25
+unit: $(VENV)/.all ## Run the Python tests of test-all; MAP=1 records the coverage map
+	$(if $(MAP),$(TEST_PYTHON) -m tests.harness.coverage_map $(PARALLEL) --remember,$(PYTEST) --resume --processor-time) \
+		--slice $(SLICE) --durations=25
 
 ##@ Search for bugs at length
 
@@ -296,6 +293,14 @@ figures: ## Write the saved benchmark results into README.md and docs/performanc
 	@$(PYTHON) -m bench manual pages
 
 ##@ Build
+
+# The pages come first, since their examples run with the others. The tests that write a file also check it.
+generate: DECLARED := tests/docs/test_reference.py tests/test_window_types.py tests/assistants/clients/test_registry.py
+generate: RECORDED = $(shell grep -rlE --include='test_*.py' 'REWRITE_GOLDEN|tests\.golden|tests import golden' tests)
+generate: $(VENV)/.all figures ## Regenerate pages, types, plugins, example outputs and golden files; ONLY names tests
+	$(BIN)/python plugins/generate.py
+	$(TEST_PYTHON) -m pytest -q --rewrite-golden $(DECLARED)
+	$(PYTEST) --dist load --rewrite-golden $(or $(ONLY),$(filter-out $(DECLARED),$(RECORDED)))
 
 docs: $(VENV)/.docs ## Build the manual into build/site
 	@$(BIN)/python docs/build_site.py

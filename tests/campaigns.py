@@ -1,6 +1,6 @@
 """Divide a campaign's seeds among the three tiers of tests.
 
-``make test`` and ``make test-all`` take a fixed count of fixed seeds, so their verdict does not depend on the machine.
+The quick and the long tier take a fixed count of fixed seeds, so their verdict does not depend on the machine.
 ``make soak`` takes new ones from ``MEMORADB_CAMPAIGN_SEED`` on; ``MEMORADB_CAMPAIGN_SCALE`` multiplies their count,
 but never to fewer than another tier takes, since tests also judge shares of their cases.
 A test whose cases are not seeds is ``SAMPLED``: the soak takes all of them, and ``make test-all`` a fixed part.
@@ -17,8 +17,8 @@ import pytest
 SOAK_SEED = int(os.environ.get("MEMORADB_CAMPAIGN_SEED", "0"))
 SOAK_SCALE = float(os.environ.get("MEMORADB_CAMPAIGN_SCALE", "1"))
 SOAK = pytest.mark.soak
-SAMPLED = SOAK if SOAK_SEED else pytest.mark.slow
-"""The mark of a slow test that takes all of its cases only in the soak."""
+SAMPLED = SOAK if SOAK_SEED else pytest.mark.sampled
+"""The mark of a test that takes all of its cases only in the soak."""
 
 Case = TypeVar("Case")
 
@@ -27,7 +27,7 @@ def seeds(*, quick: int, long: int = 0, soak: int) -> pytest.MarkDecorator:
     """Call a test with ``seeds``, a range of the given length, in each tier."""
     tiers = [pytest.param(range(quick), id="quick")] if quick else []
     if long:
-        tiers.append(pytest.param(range(quick, quick + long), id="long", marks=pytest.mark.slow))
+        tiers.append(pytest.param(range(quick, quick + long), id="long"))
     if SOAK_SEED:
         new = range(SOAK_SEED, SOAK_SEED + count(sample=max(quick, long), soak=soak))
         tiers = [pytest.param(new, id="soak", marks=SOAK)]

@@ -1,10 +1,9 @@
-"""Settings for all tests: Hypothesis profiles, garbage collection, tiers, file order and ``--rewrite-golden``."""
+"""Settings for all tests: Hypothesis profiles, garbage collection, time limits and ``--rewrite-golden``."""
 
 import gc
 import os
 import signal
 import tarfile
-from collections import Counter
 
 import pytest
 from hypothesis import HealthCheck, settings
@@ -36,45 +35,9 @@ tarfile.TarFile.extraction_filter = staticmethod(getattr(tarfile, "data_filter",
 # At Python's default threshold, the collector takes a fifth of the time rescanning modules and collected tests.
 gc.set_threshold(20_000)
 
-LONG_FILES = (
-    "tests/windows/test_walk.py",
-    "tests/end_to_end/test_versions.py",
-    "tests/kit/test_kit.py",
-    "tests/end_to_end/test_packaging.py",
-    "tests/fuzz/test_campaign.py",
-    "tests/end_to_end/test_make_run.py",
-    "tests/fuzz/simulator/test_campaign.py",
-    "tests/memql/test_campaign.py",
-    "tests/memql/optimize/test_scrambled.py",
-    "tests/fuzz/oracles/reference/test_kit.py",
-    "tests/storage/test_state_machine.py",
-    "tests/window/test_every_view.py",
-    "tests/cluster/management/test_life_cycle.py",
-    "tests/fuzz/processes/test_fleet.py",
-    "tests/memql/lower/test_kit.py",
-    "tests/storage/test_corruption.py",
-    "tests/storage/test_guard.py",
-    "tests/server/test_two_stores.py",
-    "tests/server/test_withheld_stores.py",
-    "tests/server/bolt/test_load.py",
-    "tests/server/bolt/test_javascript.py",
-    "tests/server/bolt/test_failover.py",
-    "tests/released/test_sync.py",
-    "tests/cli/test_mcp_side_by_side.py",
-    "tests/window/test_manual.py",
-    "tests/window/test_lifecycle.py",
-    "tests/window/test_provenance.py",
-    "tests/window/test_sources.py",
-    "tests/assistants/test_correcting.py",
-    "tests/fuzz/oracles/test_one_by_one.py",
-    "tests/memql/test_small_statements.py",
-)
-"""Files that a parallel run starts with, so that the workers finish together."""
-
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--rewrite-golden", action="store_true", help="regenerate the golden files; review the diff")
-    parser.addoption("--quick", action="store_true", help="fail tests that are too slow to lack the mark `slow`")
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -96,40 +59,14 @@ def pytest_make_collect_report(collector: pytest.Collector):
         return (yield)
 
 
-SLOW_SECONDS_MAX = 600
-"""The time after which a slow test counts as hung. Beside the other checks on a slow machine, 11 s have become 120."""
-
-
-def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Set the time limits. In a parallel run, put ``LONG_FILES`` first, then the files with the most tests."""
+def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+    """Give the soak's tests no time limit."""
     for item in items:
         if item.get_closest_marker("soak"):
             item.add_marker(pytest.mark.timeout(0), append=False)  # before the limit of the test's shorter tiers
-        elif any(map(item.get_closest_marker, ("slow", "walk"))) and not item.get_closest_marker("timeout"):
-            item.add_marker(pytest.mark.timeout(SLOW_SECONDS_MAX))
-    if hasattr(config, "workerinput"):
-        rank = {config.rootpath / name: number for number, name in enumerate(LONG_FILES)}
-        tests = Counter(item.path for item in items)
-        items.sort(key=lambda item: (rank.get(item.path, len(rank)), -tests[item.path]))
 
 
 def pytest_collection_finish() -> None:
     """Hide the modules and collected tests from the garbage collector, since they live until the end."""
     gc.collect()
     gc.freeze()
-
-
-QUICK_SECONDS_MAX = 30
-"""Processor seconds at which an unmarked test fails. The margin is for slow machines and modules not yet compiled."""
-
-
-@pytest.hookimpl(wrapper=True)
-def pytest_runtest_call(item: pytest.Item):
-    """Keep the tests without the mark ``slow`` quick. Processes that the test has waited for count too."""
-    before = sum(os.times()[:4])
-    result = yield
-    used = sum(os.times()[:4]) - before
-    is_quick = item.config.getoption("--quick") and not any(map(item.get_closest_marker, ("slow", "walk")))
-    if is_quick and used > QUICK_SECONDS_MAX:
-        pytest.fail(f"This test used {used:.0f} s of processor time. Shorten it, or mark it `slow`.", pytrace=False)
-    return result

@@ -22,7 +22,6 @@ def test_the_makefile_names_only_programs_that_exist():
     assert named and {tuple(words.split()) for words in named} <= set(programs())
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="several benchmarks need Linux")
 @pytest.mark.parametrize("name", sorted(map(" ".join, programs())))
 def test_a_program_loads_and_describes_itself(name):

@@ -70,7 +70,6 @@ def test_the_readme_leads_with_the_means_and_says_if_a_query_is_left_out():
     assert "1 of 2 reads | 0.25 times" in lines[3]
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(
     not all(map(datasets.is_cloned, ("bi", "interactive", "interactive-2"))),
     reason="needs `make data ONLY=bi,interactive,interactive-2`",

@@ -8,7 +8,6 @@ from bench.manual import pages
 from bench.saved import load
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="it reads the clocks of other processes")
 def test_the_mix_runs_on_each_protocol_and_fills_the_headline(tmp_path, monkeypatch):
     from bench.mixed import run

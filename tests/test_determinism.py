@@ -292,7 +292,6 @@ def findings(text: str) -> list[tuple[int, str, str]]:
     return finder.found
 
 
-@pytest.mark.slow
 def test_the_deterministic_parts_ask_for_nothing_but_their_arguments() -> None:
     wrong: list[str] = []
     used: set[tuple[str, str]] = set()

@@ -71,7 +71,6 @@ finally:
 """
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(sys.platform == "win32", reason="needs faulthandler.register")
 def test_a_program_keeps_its_collector_switch_interval_and_signal_handlers(tmp_path):
     run(sys.executable, "-c", HOST, JOINER, cwd=tmp_path, env=environment())

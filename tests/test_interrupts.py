@@ -62,7 +62,6 @@ STEPS = {point_statement: 1, statement: 5, transaction: 5, procedure: 5, bulk_im
 STEPS |= {batches: 17, remember: 61, checkpoint: 199}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("work", "step"), STEPS.items())
 def test_a_signal_anywhere_leaves_the_database_whole(tmp_path, work, step):
     with memoradb.open(tmp_path / "db") as db:
@@ -96,7 +95,6 @@ def killed(tmp_path):
         return copy_as_if_killed(tmp_path / "live", tmp_path / "killed")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("nodes", [0, 2], ids=["new", "killed"])
 def test_a_signal_while_opening_releases_the_directory_and_loses_nothing(tmp_path, killed, nodes):
     opened = {}

@@ -220,7 +220,6 @@ def test_the_program_makes_every_public_call():
     assert {*public_names(Database), *public_names(Transaction)} - WITHOUT_VALUES == set(CALLS)
 
 
-@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore::memoradb.core.errors.QueryWarning")
 @pytest.mark.parametrize("mode", ["cold", "compiled", "transaction", "compiled transaction"])
 def test_editing_arguments_and_answers_changes_neither_the_state_nor_a_later_answer(mode, monkeypatch):
@@ -254,7 +253,6 @@ def memory_calls():
     return calls
 
 
-@pytest.mark.slow
 def test_no_memory_operation_shares_its_inputs_or_its_answer(memory_calls):
     assert {operation.name for operation, _ in memory_calls} == set(OPERATIONS)
     with steady_database() as db:

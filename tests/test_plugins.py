@@ -7,7 +7,6 @@ import subprocess
 import sysconfig
 from pathlib import Path
 
-import pytest
 from mcp.client.stdio import StdioServerParameters
 
 from tests.server.mcp.programs import needs_programs, run
@@ -19,11 +18,10 @@ DECLARED = runpy.run_path(str(ROOT / "plugins/generate.py"))
 
 def test_the_manifests_are_current():
     files = DECLARED["FILES"]
-    assert {name: (ROOT / name).read_text("utf-8") for name in files} == files, "run plugins/generate.py"
+    assert {name: (ROOT / name).read_text("utf-8") for name in files} == files, "Run `make generate`."
     assert {path.relative_to(ROOT).as_posix() for path in (ROOT / "plugins").rglob("*.json")} <= set(files)
 
 
-@pytest.mark.slow
 def test_the_plugins_start_remember_and_remind(tmp_path):
     path = os.pathsep.join((sysconfig.get_path("scripts"), os.defpath))
     env = os.environ | {"PATH": path, "PYTHONPATH": str(ROOT / "src"), "MEMORADB_DATA": str(tmp_path / "data")}

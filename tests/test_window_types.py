@@ -1,4 +1,4 @@
-"""Check that the window's types follow the operations' output schemas; ``--rewrite-golden`` regenerates them.
+"""Check that the window's types follow the operations' output schemas; ``make generate`` regenerates them.
 
 The file is committed, because the window is built at install time, when MemoraDB cannot be imported yet.
 """
@@ -10,7 +10,7 @@ from pathlib import Path
 from memoradb.memory.memory import OPERATIONS
 
 ANSWERS = Path(__file__).parent.parent / "ui/src/lib/answers.ts"
-COMMAND = "pytest --rewrite-golden tests/test_window_types.py"
+COMMAND = "make generate"
 HEAD = f"""\
 // Made from the operations' output schemas by `{COMMAND}`: do not edit.
 

@@ -33,9 +33,9 @@ jobs:
           "$CONDA/bin/conda" create -q -y -p "$RUNNER_TEMP/tools" --override-channels -c conda-forge docker-compose seaweedfs=4.18
           echo "$RUNNER_TEMP/tools/bin" >> "$GITHUB_PATH"
       - run: make data ONLY=tck,raft
+      - if: github.ref_type != 'tag' # a release takes all slices
+        run: echo "SLICE=$(python -m tests.harness.rotation)" >> "$GITHUB_ENV"
       - run: make lint types unit
-        env:
-          TEST_THIRD: ${{ github.ref_type == 'tag' && 'all' || '' }} # a release takes all rotating suites
 
   systems:
     name: ${{ matrix.system }}, Python ${{ matrix.python }}

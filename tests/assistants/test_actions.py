@@ -108,7 +108,6 @@ def test_a_session_that_is_switched_off_gets_and_leaves_nothing(home, monkeypatc
     assert home.said() == ["Never run npm"] and not home.db.memory.questions()
 
 
-@pytest.mark.slow
 def test_a_server_that_is_switched_off_has_no_tools_and_no_store(tmp_path):
     async def work(client):
         assert not (await client.list_tools()).tools

@@ -81,7 +81,6 @@ def recalled(db, question):
     return [db.memory.context(question).text, *map(str, rows)]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("language", LANGUAGES)
 def test_the_wrong_value_is_absent_or_followed_by_its_correction(home, language, monkeypatch):  # noqa: F811
     monkeypatch.setenv("MEMORADB_SYNC", "manual")

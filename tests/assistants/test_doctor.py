@@ -32,7 +32,6 @@ def replace(path, old, new):
     put(path, path.read_text("utf-8").replace(old, new))
 
 
-@pytest.mark.slow
 @not_under_wine("it has neither PowerShell nor sh")
 def test_every_client_is_checked_without_a_trace_in_its_last_calls(home):
     known, store = clients(LAUNCH), home / "my store"
@@ -104,7 +103,6 @@ def test_the_first_release_is_told_to_install_again_with_its_options(home):
     assert "earlier version. Run `memoradb install claude-code --capture`." in checked(1)
 
 
-@pytest.mark.slow
 def test_a_server_that_fails_is_quoted(home):
     install("zed", "--yes", "--data", put(home / "store/memoradb.json", "damaged").parent)
     assert "The server fails" in (report := checked(1)) and "memoradb.json" in report
@@ -117,7 +115,6 @@ def test_a_holder_of_another_version_has_to_be_restarted(home, monkeypatch):
         assert "Restart that program" in checked(1)
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="Windows and macOS hide that a process is stopped")
 def test_a_suspended_holder_is_named(home):
     install("zed", "--yes", "--data", home / "store")
@@ -173,7 +170,6 @@ def test_a_key_that_only_the_terminal_has_is_a_problem_even_beside_a_holder(home
         assert "without this terminal's variables" in (report := checked(1)) and "no key was given" in report
 
 
-@pytest.mark.slow
 def test_a_key_command_is_found_without_the_terminal(home):
     script(home, "vaultkey", "ab" * 32)
     memoradb.open(home / "store").close()

@@ -72,7 +72,6 @@ def machine(home, monkeypatch):
         yield machine
 
 
-@pytest.mark.slow
 def test_files_are_followed_only_with_a_consent_of_its_own(machine, terminal):
     rules = put(machine.home / ".claude/CLAUDE.md", TABS)
     assert "--follow" in machine.install("--import")
@@ -91,7 +90,6 @@ def test_files_are_followed_only_with_a_consent_of_its_own(machine, terminal):
         put(rules, JEST)
 
 
-@pytest.mark.slow
 def test_a_followed_file_reaches_other_clients_and_its_lines_end_with_it(machine):
     machine.install("--follow", "--capture", "--except", machine.home / "secret")
     assert not machine.current() and not machine.readings
@@ -120,7 +118,6 @@ def test_a_followed_file_reaches_other_clients_and_its_lines_end_with_it(machine
     assert machine.current() == {TABS}
 
 
-@pytest.mark.slow
 def test_an_included_file_is_followed_too(machine):
     rules = put(machine.home / ".claude/CLAUDE.md", f"{TABS}\n\n@style.md")
     machine.install("--follow")

@@ -208,7 +208,6 @@ def old(tmp_path_factory):
     return folder
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("way", ["opened", "exported", "synced"])
 def test_what_an_earlier_release_stored_is_read_as_if_it_came_today(place, old, way, monkeypatch):
     monkeypatch.setenv("MEMORADB_SYNC", "manual")
@@ -240,7 +239,6 @@ def test_what_an_earlier_release_stored_is_read_as_if_it_came_today(place, old, 
     assert not place.db.execute("MATCH (s:Session) WHERE s.id STARTS WITH 'notes/' RETURN count(s.inferred)").value()
 
 
-@pytest.mark.slow
 def test_a_holder_of_the_last_release_takes_an_import(tmp_path):
     with release_process(LAST_RELEASE, tmp_path) as evaluate:
         done = cli("memory", "import", str(write(tmp_path / "files", FOREIGN)), "--data", str(tmp_path / "old"))
@@ -250,7 +248,6 @@ def test_a_holder_of_the_last_release_takes_an_import(tmp_path):
         ]
 
 
-@pytest.mark.slow
 def test_the_client_of_an_earlier_release_imports_into_a_holder_of_today(place, old):
     command = [sys.executable, "-m", "memoradb", "memory", "import", str(old / "files"), "--data", place.store]
     subprocess.run(command, env=release_environment(RELEASE_0_3), check=True, capture_output=True)
@@ -281,7 +278,6 @@ print([name for name in sys.modules if name.startswith("memoradb.memory.upgrades
 """
 
 
-@pytest.mark.slow
 def test_a_new_store_never_loads_the_upgrades(place):
     session = Client(place, place.repository("alpha"))
     session.turn("Why is the sum of the invoices wrong?", "The invoices were rounded twice.")

@@ -61,7 +61,6 @@ def test_enter_on_a_first_run_takes_capture_and_nothing_that_needs_a_yes(home):
     assert capture_of("claude-code") == ["--capture"] and known_clients()["claude-code"].lacks_permission
 
 
-@pytest.mark.slow
 def test_after_enter_at_every_question_todays_session_is_known_to_tomorrows(home):
     answering("claude-code", "--data", home / "store")
     hooks = json.loads((home / ".claude/settings.json").read_bytes())["hooks"]

@@ -57,7 +57,6 @@ for request in map(json.loads, sys.stdin):
 """
 
 pytestmark = [
-    pytest.mark.slow,
     pytest.mark.timeout(900),
     pytest.mark.skipif(not PROGRAMS, reason="run `make test-assistants`, which Windows cannot"),
 ]

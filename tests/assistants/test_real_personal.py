@@ -24,7 +24,6 @@ SAID, ANSWER = "My sister Ines cannot eat hazelnuts, they make her ill.", "I wil
 ASKED, STORED = "What can Ines eat? Plan a cake for my sister.", "The user keeps bees"
 
 pytestmark = [
-    pytest.mark.slow,
     pytest.mark.timeout(900),
     pytest.mark.skipif(not PROGRAMS, reason="run `make test-assistants`, which Windows cannot"),
 ]

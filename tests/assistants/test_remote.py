@@ -86,7 +86,6 @@ def test_the_hook_reaches_one_of_several_databases_over_tls(home, tmp_path, monk
         assert FACT in hook("ada", *trusted)
 
 
-@pytest.mark.slow
 def test_the_hook_reads_the_transcript_and_the_project_on_its_own_machine(served, repository, tmp_path):
     path = transcript(tmp_path, {"type": "user", "message": {"content": "We deploy on Fridays."}})
     event = {"hook_event_name": "Stop", "session_id": "s", "transcript_path": path, "cwd": repository}
@@ -98,7 +97,6 @@ def test_the_hook_reads_the_transcript_and_the_project_on_its_own_machine(served
     eventually(lambda: os.path.exists(f"{own_store()}-remote/memoradb.json"))  # so that it can be dismissed
 
 
-@pytest.mark.slow
 def test_a_model_stores_on_the_server_in_the_project_of_its_folder(served, options, repository):
     from mcp import ClientSession, StdioServerParameters, stdio_client
 
@@ -121,7 +119,6 @@ def test_a_model_stores_on_the_server_in_the_project_of_its_folder(served, optio
     assert served.server.core.served.by_protocol.keys() == {"mcp"}
 
 
-@pytest.mark.slow
 def test_an_installation_for_a_server_works_and_holds_no_token(options, home):
     assert cli("install", "claude-code", "--yes", "--capture", *options).exit_code == 0
     written = (home / ".claude.json").read_text() + (home / ".claude/settings.json").read_text()

@@ -14,8 +14,6 @@ from tests.server.served import Served
 
 from .claude_sessions import Client, home  # noqa: F401 - a fixture
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture
 def tool(home):  # noqa: F811

@@ -461,7 +461,6 @@ def test_a_member_that_adopts_a_checkpoint_starts_another_stretch(tmp_path):
         restore(store, f"{tmp_path}/no", to=first + 5)
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(not hasattr(os, "fork"), reason="Windows has no fork")
 def test_a_sample_of_the_campaign():
     command = [sys.executable, "-m", "bench", "copies", "campaign", "8", "3"]

@@ -293,7 +293,6 @@ def test_salvage_gives_the_latest_state_or_names_the_latest_that_is_left(segment
         restore(site.store, f"{tmp_path}/no", salvage=True)
 
 
-@pytest.mark.slow
 def test_no_piece_of_the_log_costs_a_personal_store_its_memories(tmp_path):
     store, data = Store(), f"{tmp_path}/data"
     for run in range(4):

@@ -75,7 +75,6 @@ def test_a_folder_that_is_full_or_vanishes_keeps_no_part(tmp_path):
     fails(TargetUnavailable, "disappeared", lambda: folder.create("manifests/2", b""))
 
 
-@pytest.mark.slow
 def test_an_encrypted_backup_in_moto_is_restored(tmp_path):
     with moto() as port, patch.dict(os.environ, environment(port), clear=True):
         check_promises(bucket())

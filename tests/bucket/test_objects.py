@@ -19,7 +19,6 @@ from tests.bucket.served import client
 from tests.end_to_end import processes
 from tests.waiting import eventually
 
-pytestmark = pytest.mark.slow
 WEED = os.environ.get("SEAWEEDFS")
 
 

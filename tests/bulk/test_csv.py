@@ -313,7 +313,6 @@ lines = st.lists(cells, min_size=1, max_size=3).map(",".join)
 files = st.lists(lines | st.just(""), max_size=12)
 
 
-@pytest.mark.slow
 @settings(max_examples=150)
 @given(
     files,

@@ -54,7 +54,6 @@ def graph(engine: Engine) -> tuple[Counter[Any], Counter[Any]]:
     return labels, Counter((x[a], x[b]) for a, b in zip(starts.tolist(), ends.tolist(), strict=True))
 
 
-@pytest.mark.slow
 def test_an_import_that_crashes_at_any_operation_is_resumed_to_the_same_graph(files: list[str]) -> None:
     whole = MemoryVfs()
     engine = opened(whole)

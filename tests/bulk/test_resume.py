@@ -212,7 +212,6 @@ with memoradb.open(data) as db:
 """
 
 
-@pytest.mark.slow
 def test_kill_9_at_any_moment_loses_and_doubles_no_row(tmp_path):
     nodes, edges, bad = tmp_path / "n.csv", tmp_path / "r.csv", tmp_path / "bad.csv"
     count = 1500

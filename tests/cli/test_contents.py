@@ -101,7 +101,6 @@ def test_the_lists_of_commands_load_no_engine():
     subprocess.run([sys.executable, "-c", code], check=True, capture_output=True, env=environment())
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux" or not shutil.which("bash"), reason="Windows and macOS lack bash 4.4")
 def test_bash_completes_after_the_line_that_the_command_gives(tmp_path):
     install = memoradb("completion").stdout.partition("bash:\n")[2].splitlines()[0]

@@ -19,7 +19,6 @@ def run(*arguments):
     return CliRunner().invoke(commands, ["fuzz", *map(str, arguments)])
 
 
-@pytest.mark.slow
 def test_a_stress_campaign_prints_what_occurred():
     result = run("stress", "--iterations", 30, "--seed", 5, "--min-size", 2, "--max-size", 4)
     assert result.exit_code == 0, result.output
@@ -116,7 +115,6 @@ main.main()
 """
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(sys.platform == "win32", reason="Windows cannot handle a request to terminate")
 def test_a_case_that_never_ends_holds_up_neither_progress_in_a_pipe_nor_the_tally(tmp_path):
     (tmp_path / "one.mql").write_text(SCRIPT, "utf-8")

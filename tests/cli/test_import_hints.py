@@ -251,7 +251,6 @@ def test_following_a_hint_gives_the_graph_that_it_promises(name):
     assert column(data, hint.query) == hint.expected
 
 
-@pytest.mark.slow
 def test_every_option_that_a_message_names_is_followed_above(tmp_path, monkeypatch):
     spellings = {
         spelling: option.opts[0]

@@ -105,7 +105,6 @@ def test_the_old_place_of_a_moved_vault_keeps_no_deleted_note(db):
     assert list(current(db)) == ["B\nTwo"]
 
 
-@pytest.mark.slow
 def test_deleted_notes_end_on_a_server(db):
     ports = {"http": free_port(), "memoradb": free_port()}
     with running(db, ServerConfig(http_port=ports["http"], wire_port=ports["memoradb"], mcp_port=0)):

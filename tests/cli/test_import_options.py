@@ -189,7 +189,6 @@ def test_the_table_has_every_option_and_format():
     assert {form for form, _ in INPUTS.values()} == set(FORMATS) == set(file_groups.FORMATS.values())
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("kind", INPUTS)
 def test_every_option_is_obeyed_or_gets_a_warning(kind, monkeypatch):
     form, write = INPUTS[kind]

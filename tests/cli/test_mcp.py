@@ -38,7 +38,7 @@ def assistants(tmp_path: Path) -> Iterator[Any]:
         yield start
 
 
-@pytest.mark.walk
+@pytest.mark.gate
 def test_assistants_share_a_store_and_outlive_each_other(assistants: Any) -> None:
     first = assistants()
     assert first.greet()["serverInfo"]["name"] == "memoradb"
@@ -66,7 +66,6 @@ def test_assistants_share_a_store_and_outlive_each_other(assistants: Any) -> Non
     assert second.process.wait(30) == 0
 
 
-@pytest.mark.slow
 def test_what_was_asked_before_the_end_of_input_is_answered(tmp_path: Path) -> None:
     assistant = Assistant(tmp_path / "store")
     ids = [
@@ -86,7 +85,6 @@ def test_a_directory_of_something_else_is_refused(tmp_path: Path) -> None:
     assert [path.name for path in tmp_path.iterdir()] == ["letter.txt"]
 
 
-@pytest.mark.slow
 def test_a_successor_opens_the_store_although_its_own_client_is_silent(tmp_path: Path) -> None:
     patient = "from memoradb.cli import main, mcp_holder; mcp_holder.OPENING_SECONDS = None; main.main()"
     with memoradb.open(tmp_path) as first, closing(Assistant(tmp_path, program=("-c", patient))) as successor:
@@ -97,7 +95,6 @@ def test_a_successor_opens_the_store_although_its_own_client_is_silent(tmp_path:
             assert joined.execute("RETURN 1").value() == 1
 
 
-@pytest.mark.slow
 def test_a_server_that_holds_the_store_warms_it_up_unasked(tmp_path: Path) -> None:
     sign = tmp_path / "warm"
     watched = (
@@ -127,7 +124,6 @@ def test_joiners_prepare_one_at_a_time_and_the_prepared_go_first(tmp_path: Path,
     assert delays[0] > delays[1] > standby.delay == 0
 
 
-@pytest.mark.slow
 def test_a_rehearsal_loads_all_that_storing_and_recalling_need(tmp_path: Path) -> None:
     program = """if True:
         import sys, memoradb.cli.mcp
@@ -152,7 +148,6 @@ def test_the_protocol_is_not_read_from_descriptor_0(tmp_path: Path) -> None:
     subprocess.run([sys.executable, "-c", program, tmp_path], input=b"request", env=environment, check=True)
 
 
-@pytest.mark.slow
 def test_a_server_that_is_bound_to_spaces_reads_and_writes_only_there(tmp_path):
     with memoradb.open(tmp_path) as database:
         for space in ("team", "bo"):
@@ -166,7 +161,6 @@ def test_a_server_that_is_bound_to_spaces_reads_and_writes_only_there(tmp_path):
         assert database.memory.get(id).space == "ada"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("module", ["memoradb.server.mcp.stream", "memoradb.sharing.open"])
 def test_a_holder_that_cannot_load_its_code_ends_and_frees_the_store(tmp_path: Path, module: str) -> None:
     program = f"import runpy, sys; sys.modules[{module!r}] = None; runpy.run_module('memoradb', run_name='__main__')"

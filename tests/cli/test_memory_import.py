@@ -165,7 +165,6 @@ def test_encodings_are_recognised_or_asked_for(db):
         assert list(current(db)) == [f"A\n{text}"]
 
 
-@pytest.mark.slow
 def test_an_export_is_lossless_even_if_it_first_arrives_cut(db, monkeypatch):
     bring(write("c.json", [CHATGPT]), write("Ada.md", NOTE), write("m.jsonl", SERVER_MEMORY))
     for city in ("Paris", "Rome", "Rome"):

@@ -15,7 +15,6 @@ from memoradb.clients.registry import ASSISTANT_VARIABLES
 TEXT = {"content": "I take the ferry"}
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(sys.platform == "win32", reason="Windows has no pseudo-terminals")
 def test_only_a_command_of_an_interactive_shell_is_the_persons(tmp_path):
     store = f"{shlex.quote(sys.executable)} -m memoradb memory store --data {shlex.quote(str(tmp_path / 'store'))}"

@@ -123,7 +123,6 @@ def test_a_small_context_keeps_its_budget_and_says_what_is_partial(db, words):
     assert not context.text or "partial" in context.text or all(item in context.text for item in DOUGH + TOPPING)
 
 
-@pytest.mark.slow
 def test_a_section_of_5_000_items_is_bounded_and_can_be_read_on(db):
     Path("Attic.md").write_text("## Inventory\n" + "".join(f"- crate {number}\n" for number in range(5_000)))
     bring("Attic.md")

@@ -29,7 +29,6 @@ def width(request, monkeypatch, tmp_path):
     return request.param
 
 
-@pytest.mark.slow
 def test_reads_of_the_sample_fit(width, tmp_path):
     memoradb("sample", "memories", "--data", tmp_path)
     with package.open(tmp_path, durability="relaxed") as db:
@@ -39,7 +38,6 @@ def test_reads_of_the_sample_fit(width, tmp_path):
                 check(store, line, width)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("width", [60], indirect=True)
 @pytest.mark.parametrize("line", [line for line in LINES if line.split()[0] in WRITING], ids=lambda x: x.split()[0])
 def test_writes_fit(width, tmp_path, line):

@@ -33,7 +33,6 @@ def test_an_address_before_the_subcommand_is_not_silently_dropped():
     assert "after `drain`" in memoradb("servers", "--url", f"http://127.0.0.1:{free_port()}", "drain", "a:1").output
 
 
-@pytest.mark.slow
 def test_servers_are_listed_drained_resumed_and_leave(tmp_path):
     names, ports = sorted(f"127.0.0.1:{free_port()}" for _ in range(2)), [free_port(), free_port()]
     url = f"memoradb://127.0.0.1:{ports[0]}"

@@ -15,7 +15,6 @@ from tests.ports import free_port
 from tests.waiting import eventually
 
 
-@pytest.mark.slow
 def test_all_members_follow_a_new_join_token_and_a_revoked_right(tmp_path: Path) -> None:
     with LocalCluster(tmp_path, size=2, port=free_port) as cluster:
         change_the_join_token(cluster)

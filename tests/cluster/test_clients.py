@@ -19,8 +19,6 @@ from memoradb.core import errors
 from memoradb.sharing import bulk
 from tests.waiting import eventually
 
-pytestmark = pytest.mark.slow
-
 ENDLESS = "UNWIND range(1, 100000) AS a UNWIND range(1, 100000) AS b WITH sum(a % b) AS n CREATE (:Endless)"
 PATIENT = {"MemoraDB-Hold-Ms": "60000", "User-Agent": "ada"}
 
@@ -205,7 +203,7 @@ def test_no_plain_request_fails_in_a_transfer(cluster: LocalCluster) -> None:
         assert sum(written) == count(cluster.leader(), "(:Moved)")
 
 
-@pytest.mark.walk
+@pytest.mark.gate
 def test_clients_leave_a_frozen_leader_and_their_writes_count_once(cluster: LocalCluster) -> None:
     clients = [connect(*cluster.members, protocol=protocol) for protocol in ("wire", "http")]
     for client in clients:

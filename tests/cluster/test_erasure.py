@@ -250,7 +250,6 @@ def waiting(data: Path) -> list[str]:
         return db.execute("CALL db.erasures() YIELD waiting_for RETURN waiting_for", read="linearizable").value()
 
 
-@pytest.mark.slow
 def test_real_members_wait_for_one_that_is_down_and_for_each_others_backups(tmp_path: Path) -> None:
     with LocalCluster(tmp_path / "members", port=free_port) as cluster:
         leader, (asked, down) = cluster.leader(), cluster.followers()
@@ -274,7 +273,6 @@ def test_real_members_wait_for_one_that_is_down_and_for_each_others_backups(tmp_
             assert db.execute("MATCH (n) RETURN labels(n)").value() == ["Other"]
 
 
-@pytest.mark.slow
 def test_erasing_is_refused_before_finalize(tmp_path: Path) -> None:
     with LocalCluster(tmp_path, size=1, port=free_port, format=2) as cluster, memoradb.open(cluster[1].data) as db:
         db.execute("CREATE (:Secret)")
@@ -282,7 +280,6 @@ def test_erasing_is_refused_before_finalize(tmp_path: Path) -> None:
             db.execute(ERASE)
 
 
-@pytest.mark.slow
 def test_recorded_questions_go_on_every_member(tmp_path: Path) -> None:
     with LocalCluster(tmp_path, port=free_port) as cluster:
         leader, followers = cluster.leader(), cluster.followers()

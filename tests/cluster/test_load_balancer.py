@@ -16,10 +16,7 @@ from memoradb.cluster.local import wait_for
 from tests.campaigns import count
 from tests.ports import free_port
 
-pytestmark = [
-    pytest.mark.slow,
-    pytest.mark.skipif(not (shutil.which("nginx") or os.environ.get("CI")), reason="needs nginx"),
-]
+pytestmark = pytest.mark.skipif(not (shutil.which("nginx") or os.environ.get("CI")), reason="needs nginx")
 MANUAL = Path(__file__).parents[2] / "docs/operations/cluster.md"
 WRITE = "CREATE (:Balanced {key: $key})"
 

@@ -62,7 +62,6 @@ def test_an_invalid_pattern_is_an_error(text):
         Pattern(text)
 
 
-@pytest.mark.slow
 def test_the_other_engines_agree_with_re(monkeypatch, capfd):
     monkeypatch.setattr(pattern, "_SHORT", 1 << 20)
     chance = random.Random(1)

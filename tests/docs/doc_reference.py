@@ -1,6 +1,6 @@
 """Generate the reference pages from the code: functions, procedures, errors, limits and keywords.
 
-``pytest --rewrite-golden tests/docs`` writes them, along with the optimizer and memory pages.
+``make generate`` writes them, along with the optimizer and memory pages.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from tests.docs.doc_optimizer import optimizer_page
 from tests.docs.doc_rendering import result_text
 from tests.docs.doc_runner import PEOPLE, ROOT, steady_database
 
-NOTE = "<!-- Made from the code's declarations by `pytest --rewrite-golden tests/docs`: do not edit. -->"
+NOTE = "<!-- Made from the code's declarations by `make generate`: do not edit. -->"
 
 FAMILIES = {
     "aggregate": (

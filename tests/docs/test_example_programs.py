@@ -39,7 +39,6 @@ def test_every_program_is_run() -> None:
     assert {p.name for p in EXAMPLES.glob("*.py")} == {*EXPECTED, "chatbot.py", "gossip.py"}  # run elsewhere
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", EXPECTED)
 def test_a_program_prints_what_it_should(
     name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]

@@ -1,4 +1,4 @@
-"""Run every documented example and check its output; ``--rewrite-golden`` updates the pages."""
+"""Run every documented example and check its output; ``make generate`` updates the pages."""
 
 import os
 from codeop import compile_command
@@ -19,13 +19,9 @@ NOT_RUN_MAX = 10
 """Maximum number of skipped examples."""
 
 
-def page_names() -> list:
-    """Pages with shell examples are slow, since each command starts a process."""
-    has_shell = {page: page.name != "README.md" and "```bash" in page.read_text("utf-8") for page in PAGES}
-    return [pytest.param(str(page.relative_to(ROOT)), marks=[pytest.mark.slow] * has_shell[page]) for page in PAGES]
-
-
-@pytest.mark.parametrize("name", page_names())
+# A gate, since it also runs the pages of the last release's manual that have not changed.
+@pytest.mark.gate
+@pytest.mark.parametrize("name", [str(page.relative_to(ROOT)) for page in PAGES])
 def test_the_examples_of_a_page_print_what_it_shows(name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     page = read_page(ROOT / name)
     monkeypatch.chdir(tmp_path)

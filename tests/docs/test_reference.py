@@ -1,4 +1,4 @@
-"""Check that the generated pages are current; ``--rewrite-golden`` regenerates them."""
+"""Check that the generated pages are current; ``make generate`` regenerates them."""
 
 import os
 from pathlib import Path
@@ -13,16 +13,13 @@ from tests.docs.doc_runner import ROOT, steady_database
 PAGES = pages()
 
 
-@pytest.mark.parametrize(
-    "page",
-    [pytest.param(page, marks=[pytest.mark.slow] * (page.name == "optimizer.md")) for page in PAGES],
-    ids=lambda p: str(p.relative_to(ROOT)),
-)
+@pytest.mark.gate
+@pytest.mark.parametrize("page", PAGES, ids=lambda p: str(p.relative_to(ROOT)))
 def test_a_page_says_what_the_code_declares(page: Path) -> None:
     made = PAGES[page]()
     if os.environ.get("MEMORADB_REWRITE_GOLDEN"):
         page.write_text(made, "utf-8")
-    assert page.is_file() and page.read_text("utf-8") == made, "run pytest --rewrite-golden tests/docs"
+    assert page.is_file() and page.read_text("utf-8") == made, "Run `make generate`."
 
 
 def test_every_kind_of_notification_is_on_its_page() -> None:

@@ -42,8 +42,6 @@ def test_compose_has_no_default_for_a_secret(missing: str, tmp_path: Path) -> No
     assert missing in config.stderr
 
 
-@pytest.mark.slow
-@pytest.mark.rotating("deployment")
 def test_the_image_serves_its_volume_and_its_health_check_follows_tls_and_the_port(tmp_path: Path) -> None:
     request = "req -x509 -newkey rsa:2048 -nodes -subj /CN=memoradb -keyout key.pem -out cert.pem"
     run(program("openssl"), *request.split(), cwd=tmp_path)
@@ -63,8 +61,6 @@ def test_the_image_serves_its_volume_and_its_health_check_follows_tls_and_the_po
     assert any((tmp_path / "data").iterdir())
 
 
-@pytest.mark.slow
-@pytest.mark.rotating("deployment")
 def test_the_three_servers_of_the_compose_file_are_one_service(tmp_path: Path) -> None:
     config = compose_config(SECRETS | {"MEMORADB_EMBEDDING_MODEL": ""}, tmp_path)  # a model would be a download
     assert (config.returncode, config.stderr) == (0, "")

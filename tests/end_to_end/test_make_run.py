@@ -13,15 +13,11 @@ import sys
 from pathlib import Path
 from urllib.request import urlopen
 
-import pytest
-
 import memoradb
 from tests.docs.doc_blocks import read_page
 from tests.docs.doc_rendering import agrees, result_text
 from tests.end_to_end.checkout import clean_environment, copy_checkout
 from tests.end_to_end.processes import READY, Ports, Process, running
-
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]  # allows for a busy machine and an empty pip cache
 
 
 def start(ports: Ports) -> list[str | Path]:

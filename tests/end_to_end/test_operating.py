@@ -62,7 +62,6 @@ def test_a_server_reports_recovery_and_the_loss_of_its_directory(tmp_path: Path,
     assert not data.exists()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("role", ["proxy", "member"])
 def test_a_proxy_and_a_member_speak_tls(tmp_path: Path, role: str) -> None:
     data, ports, (chain, key) = tmp_path / "data", Ports(), certify(tmp_path).values()

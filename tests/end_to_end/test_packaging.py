@@ -19,7 +19,6 @@ import memoradb
 from tests.end_to_end.checkout import ROOT, clean_environment, copy_checkout, run
 
 # All are in one tier, since each tier would install again. The timeout allows for a busy machine and an empty cache.
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 
 FOLDERS = sorted(p.parent.name for p in ROOT.glob("*/__init__.py") if p.parent.name not in ("tests", "bench"))
 
@@ -145,7 +144,6 @@ def test_the_help_of_a_command_loads_no_engine(installed: Environment, tmp_path:
     assert run(installed.python, "-c", code, cwd=tmp_path).stdout.strip() == "[]"
 
 
-@pytest.mark.rotating("installers")
 def test_an_editable_install_runs_the_checkout(installed: Environment, checkout: Path, tmp_path: Path) -> None:
     environment = Environment.make(tmp_path / "editable")
     pip(installed, "--python", environment.python, "install", "--no-deps", "-e", ".", cwd=checkout)
@@ -195,7 +193,6 @@ def test_a_wheel_built_from_the_sdist_is_installed_elsewhere(
     run_main_job(environment, tmp_path)
 
 
-@pytest.mark.rotating("installers")
 def test_uv_installs_from_a_git_address_and_the_hint_adds_an_extra(checkout: Path, tmp_path: Path) -> None:
     repository = tmp_path / "repository.git"
     run("git", "init", "--bare", repository, cwd=tmp_path)

@@ -68,7 +68,6 @@ def test_it_says_what_it_serves_where_and_to_whom(tmp_path: Path) -> None:
         assert "Authentication is off: only this machine can connect." in server.output
 
 
-@pytest.mark.slow
 def test_http_answers_before_mcp_has_loaded(tmp_path: Path) -> None:
     ports = Ports(mcp=True)
     with served(tmp_path / "data", ports):
@@ -109,7 +108,6 @@ def test_what_needs_the_directory_itself_is_told_who_has_it(tmp_path: Path) -> N
         assert f"process {server.pid}" in said
 
 
-@pytest.mark.slow
 def test_a_store_that_is_open_elsewhere_is_served_all_the_same(tmp_path: Path) -> None:
     ports = Ports(mcp=True, bolt=True)
 
@@ -210,7 +208,7 @@ class Writer(threading.Thread):
             return
 
 
-@pytest.mark.walk
+@pytest.mark.gate
 @pytest.mark.parametrize("durability", ["strict", "group"])
 def test_kill_9_loses_nothing_that_was_acknowledged(tmp_path: Path, durability: str) -> None:
     data = tmp_path / "data"
@@ -237,7 +235,6 @@ def test_kill_9_loses_nothing_that_was_acknowledged(tmp_path: Path, durability: 
                 counts[name] = len(found)
 
 
-@pytest.mark.slow
 def test_an_interrupted_first_fill_leaves_nothing_half_full(tmp_path: Path) -> None:
     data = tmp_path / "data"
     command = memoradb_command("serve", "--data", data, "--sample", "python", *Ports(http=False).options)

@@ -10,9 +10,8 @@ import pytest
 from tests import campaigns
 from tests.end_to_end.checkout import ROOT, clean_environment, run
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
+pytestmark = pytest.mark.timeout(900)
 
-OTHER_PYTHONS = pytest.mark.rotating("other-pythons")
 UV = (sys.executable, "-m", "uv", "--quiet")
 OF_THE_INTERPRETER = (
     "tests/test_display.py",
@@ -54,14 +53,9 @@ def interpreter(version: str) -> str | Path:
 @pytest.mark.parametrize(
     ("version", "resolution", "tests"),
     [
-        pytest.param(
-            "3.11",
-            "lowest-direct",
-            OF_THE_LIBRARIES,
-            marks=[campaigns.SAMPLED, pytest.mark.rotating("lowest-versions")],
-        ),
-        pytest.param("3.12", "highest", OF_THE_INTERPRETER, marks=OTHER_PYTHONS),
-        pytest.param("3.13", "highest", OF_THE_INTERPRETER, marks=OTHER_PYTHONS),
+        pytest.param("3.11", "lowest-direct", OF_THE_LIBRARIES, marks=campaigns.SAMPLED),
+        ("3.12", "highest", OF_THE_INTERPRETER),
+        ("3.13", "highest", OF_THE_INTERPRETER),
     ],
     ids=["lowest", "3.12", "3.13"],
 )
@@ -79,7 +73,6 @@ def test_other_versions_pass(version, resolution, tests, tmp_path):
     run(python, "-m", "pytest", *options, *chosen, cwd=ROOT, env=env, seconds=7_200)
 
 
-@OTHER_PYTHONS
 @pytest.mark.parametrize("platform", ["x86_64-manylinux_2_28", "aarch64-apple-darwin", "x86_64-pc-windows-msvc"])
 @pytest.mark.parametrize("version", ["3.11", "3.14"])
 def test_every_dependency_has_a_wheel(version, platform):

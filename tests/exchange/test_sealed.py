@@ -53,7 +53,6 @@ def test_format_1_opens(tmp_path):
     assert read(tmp_path / "a") == b"sample"
 
 
-@pytest.mark.slow
 def test_one_space_travels_encrypted(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     Path("key").write_text("right\n", "utf-8")

@@ -140,12 +140,10 @@ def test_two_machines_end_with_what_one_import_leaves_in_any_order(store, tmp_pa
             check_any_order(random.Random(seed), alone, (a, b), folder)
 
 
-@pytest.mark.slow
 def test_a_note_that_another_machine_has_removed_keeps_the_name_of_its_session(store, tmp_path):
     test_two_machines_end_with_what_one_import_leaves_in_any_order(store, tmp_path, [20261238])
 
 
-@pytest.mark.slow
 def test_two_machines_that_both_import_every_format_have_each_memory_once(pair, files, copies):
     for name in SOURCES:
         for machine, folder in zip(pair, (files, copies), strict=True):
@@ -334,7 +332,6 @@ def test_what_was_erased_does_not_return_through_another_machine(pair, store, fi
     assert in_use(a) == in_use(b) == in_use(late) == left
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("commit", "is_removed_first"), [*((commit, False) for commit in IMPORTED), ("14e83bd", True)])
 def test_importing_again_what_a_release_imported_doubles_and_revives_nothing(
     db, store, copies, tmp_path, commit, is_removed_first

@@ -25,7 +25,6 @@ def test_a_stress_campaign_finds_nothing(seeds):
     assert tally.spilled >= len(seeds) // 20
 
 
-@pytest.mark.slow
 def test_a_quick_campaign_finds_nothing():
     report = quick(Settings(iterations=30))
     assert not report.findings, report.text()
@@ -85,7 +84,6 @@ def broken(monkeypatch):
     monkeypatch.setattr(Bench, "engine", engine)
 
 
-@pytest.mark.slow
 def test_a_finding_is_shrunk_and_saved_as_a_script(broken, monkeypatch, tmp_path):
     monkeypatch.setattr(campaign, "FINDINGS_MAX", 1)
     report = stress(Settings(iterations=200, seed=2, save_dir=tmp_path))
@@ -98,7 +96,6 @@ def test_a_finding_is_shrunk_and_saved_as_a_script(broken, monkeypatch, tmp_path
     assert "// --- expected" in path.read_text("utf-8")
 
 
-@pytest.mark.slow
 def test_a_bug_behind_a_threshold_is_found_only_with_tiny_ones_and_replays_with_its_record(monkeypatch, tmp_path):
     right = materialise._element_values
 
@@ -147,7 +144,6 @@ def test_a_finding_is_announced_and_saved_at_once_and_the_time_limit_ends_its_sh
     assert [path.read_text("utf-8") for path in scripts_in(tmp_path)] == [script.text()]
 
 
-@pytest.mark.slow
 def test_a_case_from_hypothesis_is_shrunk_too(broken, tmp_path):
     report = quick(Settings(iterations=100, largest=4, save_dir=tmp_path, modes=("reference",)))
     (path,) = report.saved
@@ -174,7 +170,6 @@ def test_an_exception_of_another_kind_is_a_finding(monkeypatch, tmp_path):
     assert "KeyError" in finding.found
 
 
-@pytest.mark.slow
 def test_every_mode_can_run_alone():
     for mode in MODES:
         assert not stress(Settings(iterations=8, modes=(mode,), seed=3)).findings

@@ -34,7 +34,6 @@ def in_shell(script, directory):
     return re.sub(r" in [\d.]+ ms", "", result.stdout)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("plant", "seed"),
     [
@@ -70,7 +69,6 @@ def test_any_seed_finds_a_planted_bug(plant, seeds, monkeypatch):
         assert stress(Settings(iterations=1_000, seed=seed)).findings, seed
 
 
-@pytest.mark.slow
 def test_the_generator_reaches_each_sharing_rule():
     wanted = {"memoize", "shared_join", "shared_hops"}
     with closing(Bench(generate_graph(RandomDraw("sharing"), 4, 4).statement())) as bench:

@@ -19,17 +19,14 @@ def test_stores_become_equal_and_lose_nothing(seeds):
         assert not faults, "\n".join([f"seed {seed}", *faults])
 
 
-@pytest.mark.slow
 def test_a_session_follows_a_deletion_from_before_the_group():
     assert not run(1798400121)
 
 
-@pytest.mark.slow
 def test_an_old_copy_of_a_memory_whose_successor_was_deleted_is_outdated():
     assert not run(1305, steps=0)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "seed",
     [
@@ -71,7 +68,6 @@ SHORT = {
 """Seeds and steps of histories that show a fault early. If a change of the generator spoils one, longer ones follow."""
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("fault", PLANTED)
 def test_a_planted_bug_is_found(fault, monkeypatch):
     name, bug = PLANTED[fault]

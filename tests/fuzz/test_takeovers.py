@@ -9,7 +9,6 @@ from memoradb.fuzz.takeovers import run
 from tests.campaigns import seeds
 
 
-@pytest.mark.slow
 def test_a_seed_repeats_its_run():
     assert run(1, takeovers=3) == run(1, takeovers=3)
 
@@ -41,7 +40,6 @@ PLANTED = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("bug", PLANTED)
 def test_a_planted_bug_is_found(bug, monkeypatch):
     monkeypatch.setattr("memoradb.backup.repository.EPOCH_MANIFESTS", 2)

@@ -1,6 +1,8 @@
-"""A plugin of pytest that prints the processor time of each test file.
+"""A plugin of pytest that measures the processor time of each test, and can print that of each file.
 
-The time includes fixtures, and the processes that have ended and were waited for. It leaves out collection.
+The time includes the test's child processes, also those that go on running, such as a browser that a file shares. The
+tests of a file that use a shared fixture divide the time of its set-up among them, since each would pay it if it ran
+alone. Collection is left out, and so are processes that have detached themselves; see ``reaping``.
 """
 
 from __future__ import annotations
@@ -8,8 +10,11 @@ from __future__ import annotations
 import os
 from collections import defaultdict
 from collections.abc import Generator
+from contextlib import suppress
+from pathlib import Path
 from typing import Any, Final
 
+import psutil
 import pytest
 
 SHOWN_SECONDS_MIN: Final = 1.0
@@ -17,26 +22,79 @@ SHOWN_SECONDS_MIN: Final = 1.0
 
 
 def used_seconds() -> float:
-    """Return the processor time of this process, and of the children that it has waited for."""
-    return sum(os.times()[:4])
+    """Return the processor time of this process and its descendants, whether they have ended or still run."""
+    seconds = sum(os.times()[:4])
+    if _may_have_children():
+        for process in psutil.Process().children(recursive=True):
+            with suppress(psutil.Error):  # it has just ended
+                seconds += sum(process.cpu_times()[:4])
+    return seconds
+
+
+def _may_have_children() -> bool:
+    """Ask the system where that is cheap. psutil reads every process of the machine, which outlasts most tests."""
+    if hasattr(os, "waitid"):
+        try:
+            os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOHANG | os.WNOWAIT)
+        except ChildProcessError:
+            return False
+    return True
 
 
 class ProcessorTime:
-    """Measures in the process that runs a test, and adds up in the one that receives the reports."""
+    """Gives each test's last report the attribute ``processor_seconds``, which a worker sends along with it."""
 
     def __init__(self) -> None:
         self._began = 0.0
-        self._seconds_by_file = defaultdict[str, float](float)
+        self._unpaid = defaultdict[str, float](float)
+        """The seconds of shared fixtures that no test has been charged yet, by the fixture's name."""
+        self._waiting = defaultdict[Path, list[pytest.Item]](list)
+        """The tests of each file that have not ended."""
 
-    def pytest_runtest_logstart(self) -> None:
+    def pytest_collection_finish(self, session: pytest.Session) -> None:
+        for item in session.items:
+            self._waiting[item.path].append(item)
         self._began = used_seconds()
 
     @pytest.hookimpl(wrapper=True)
-    def pytest_runtest_makereport(self) -> Generator[None, Any, Any]:
+    def pytest_fixture_setup(self, fixturedef: Any) -> Generator[None, Any, Any]:
+        if fixturedef.scope == "function":
+            return (yield)
+        own_seconds = used_seconds() - self._began
+        try:
+            return (yield)
+        finally:
+            now = used_seconds()
+            self._unpaid[fixturedef.argname] += now - self._began - own_seconds
+            self._began = now - own_seconds
+
+    @pytest.hookimpl(wrapper=True)
+    def pytest_runtest_makereport(self, item: pytest.Item) -> Generator[None, Any, Any]:
         report = yield
         if report.when == "teardown":
-            report.processor_seconds = used_seconds() - self._began  # a worker sends a report's attributes along
+            began, self._began = self._began, used_seconds()
+            # A process that detaches itself takes its time away.
+            report.processor_seconds = max(0.0, self._began - began + self._charge_shared(item))
         return report
+
+    def _charge_shared(self, item: pytest.Item) -> float:
+        """Return a test's share of the fixtures that it has used."""
+        waiting, seconds = self._waiting[item.path], 0.0
+        if item in waiting:
+            waiting.remove(item)
+        for name in self._unpaid.keys() & getattr(item, "fixturenames", ()):
+            later_users = sum(name in getattr(later, "fixturenames", ()) for later in waiting)
+            share = self._unpaid[name] / (1 + later_users)
+            self._unpaid[name] -= share
+            seconds += share
+        return seconds
+
+
+class TimeByFile:
+    """Adds up the processor time in the process that receives the reports, and prints it."""
+
+    def __init__(self) -> None:
+        self._seconds_by_file = defaultdict[str, float](float)
 
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
         self._seconds_by_file[report.nodeid.partition("::")[0]] += getattr(report, "processor_seconds", 0.0)

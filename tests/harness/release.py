@@ -33,7 +33,7 @@ class Suite(NamedTuple):
 
 
 SUITES: Final = (
-    Suite("test-all", programs=("chromium", "wine", "micromamba"), arguments=("MAP=", "TEST_THIRD=all")),
+    Suite("test-all", programs=("chromium", "wine", "micromamba"), arguments=("MAP=", "SLICE=all")),
     Suite("docs"),
     Suite("check-wheels"),
     Suite("test-assistants", programs=("npm", "unshare", "ip")),

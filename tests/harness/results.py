@@ -1,7 +1,8 @@
 """Remember what has passed for exactly this tree, so that an interrupted run goes on where it stopped.
 
-A record is a text file with one name and its seconds on each line. With ``CI`` set, nothing is remembered, unless
-``TEST_RESULTS_FOLDER`` names a folder: ``.ci/run`` gives a new one, so that its steps run no test twice.
+A record is a text file with one name on each line, and its seconds or its outcome. With ``CI`` set, nothing is
+remembered, unless ``TEST_RESULTS_FOLDER`` names a folder: ``.ci/run`` gives a new one, so that its steps run no test
+twice.
 """
 
 from __future__ import annotations
@@ -42,23 +43,34 @@ class Record:
 
     def passed(self) -> set[str]:
         """Return the names that have passed, and have not failed since."""
-        names: set[str] = set()
-        text = self.path.read_text("utf-8", errors="replace") if self.path.exists() else ""
-        for line in text.split("\n"):
-            name, _, seconds = line.rpartition("\t")
-            if seconds.endswith(" s"):  # a killed process may have left half a line
-                names.add(name)
-            else:
-                names.discard(name)
-        return names
+        return set(self.seconds())
+
+    def seconds(self) -> dict[str, float]:
+        """Return the seconds of each name that has passed."""
+        # A killed process may have left half a line, which then lacks the unit.
+        return {name: float(text[:-2]) for name, text in self._outcomes().items() if text.endswith(" s")}
+
+    def skipped(self) -> set[str]:
+        """Return the names that could not run."""
+        return {name for name, text in self._outcomes().items() if text == "skipped"}
 
     def add(self, name: str, seconds: float) -> None:
         """Note that something has passed."""
         self._append(f"{name}\t{seconds:.2f} s")
 
+    def skip(self, name: str) -> None:
+        """Note that something could not run."""
+        self._append(f"{name}\tskipped")
+
     def discard(self, name: str) -> None:
         """Note that something has failed, whatever it did before."""
         self._append(f"{name}\tfailed")
+
+    def _outcomes(self) -> dict[str, str]:
+        """Return what follows each name on its last line."""
+        text = self.path.read_text("utf-8", errors="replace") if self.path.exists() else ""
+        lines = (line.rpartition("\t") for line in text.split("\n"))
+        return {name: outcome for name, _, outcome in lines}
 
     def _append(self, line: str) -> None:
         self.path.parent.mkdir(parents=True, exist_ok=True)

@@ -10,8 +10,6 @@ from tests.harness.folders import Folders, nearness
 from tests.harness.projects import SUMS, make_project, write
 from tests.harness.tree import ROOT
 
-pytestmark = pytest.mark.slow
-
 DOUBLE, CAPPED = "tests/far/test_far.py::test_double", "tests/sums/test_limits.py::test_capped"
 NEAR = "tests/sums/test_limits.py"
 

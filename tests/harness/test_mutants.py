@@ -13,8 +13,6 @@ from tests.harness.mutants import Ranking, changed_lines, draw
 from tests.harness.projects import SUMS, make_project, write
 from tests.harness.tree import git, tree_id
 
-pytestmark = pytest.mark.slow
-
 PATH = "sums/basic.py"
 SEARCH = """\
 def first_even(numbers, limit):

@@ -5,8 +5,6 @@ import pytest
 from tests.harness.projects import FILES, make_project, run_pytest, write
 from tests.harness.results import FOLDER_VARIABLE, Record
 
-pytestmark = pytest.mark.slow
-
 STEPS = """\
 import os, pytest
 

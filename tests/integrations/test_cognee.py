@@ -16,7 +16,6 @@ from tests.integrations.cognee_kit.offline import environment
 
 pytestmark = [
     pytest.mark.skipif(not find_spec("cognee"), reason="needs Cognee: run `make test-cognee`"),
-    pytest.mark.timeout(600),
 ]
 GRAPHS = "system/databases/memoradb"
 

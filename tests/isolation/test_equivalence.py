@@ -70,7 +70,6 @@ def answer(runner: memoradb.Database | Transaction, text: str) -> Any:
         return type(error)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", [*range(40 * SCALE), 110])  # 110: a label that was there already, set again
 def test_a_schedule_is_equivalent_to_its_commits_in_order(
     pair: tuple[memoradb.Database, memoradb.Database], seed: int

@@ -45,7 +45,6 @@ def commits(tx: Transaction) -> bool:
     return True
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("query", QUERIES)
 def test_a_transaction_whose_answer_is_no_longer_true_does_not_commit(db: memoradb.Database, query: str) -> None:
     needless, changed = 0, 0

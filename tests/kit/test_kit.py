@@ -22,7 +22,7 @@ OPTIONS = ["batch_1", "batch_2", "batch_3", "rules_off", "kernels_off", "kernels
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize(
     ("names", "every"),
-    [pytest.param(["plain"], 1, marks=pytest.mark.walk), pytest.param(OPTIONS, len(OPTIONS), marks=campaigns.SAMPLED)],
+    [pytest.param(["plain"], 1, marks=pytest.mark.gate), pytest.param(OPTIONS, len(OPTIONS), marks=campaigns.SAMPLED)],
     ids=["plain", "options"],
 )
 def test_every_scenario_passes_strictly(names, every):

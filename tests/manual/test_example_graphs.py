@@ -1,12 +1,8 @@
 """The loading scripts of Neo4j's example graphs run whole."""
 
-import pytest
-
 import memoradb
 from tests.cli.command import memoradb as cli
 from tests.external import MOVIES, NORTHWIND
-
-pytestmark = pytest.mark.slow
 
 
 def loaded(script, folder, *options):

@@ -1,7 +1,5 @@
 """No example of the manuals of Cypher and APOC gives another result than the printed one, but for a known reason."""
 
-import pytest
-
 from tests.external import APOC_MANUAL, CYPHER_MANUAL
 from tests.manual import apoc
 from tests.manual.examples import DIFFERENT, SAME, known_differences, pages, run_page
@@ -11,7 +9,6 @@ SAME_MIN = 506
 
 
 @CYPHER_MANUAL.required
-@pytest.mark.slow
 def test_the_examples_give_the_printed_results():
     examples = [example for page in pages() for example in run_page(page)]
     different = {example.name: example.detail for example in examples if example.verdict == DIFFERENT}
@@ -20,7 +17,6 @@ def test_the_examples_give_the_printed_results():
 
 
 @APOC_MANUAL.required
-@pytest.mark.slow
 def test_the_examples_of_apoc_give_the_printed_results():
     examples = apoc.examples()
     different = {example.name: example.detail for example in examples if example.detail}

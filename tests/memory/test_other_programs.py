@@ -76,7 +76,6 @@ def db():
         yield db
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("spaces", [[None], [None, "work"]])
 def test_their_nodes_change_nothing_that_the_memory_says(db, spaces):
     for space in spaces:

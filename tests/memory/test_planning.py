@@ -5,8 +5,6 @@ import tracemalloc
 import weakref
 from types import FunctionType, ModuleType
 
-import pytest
-
 import memoradb
 from memoradb.core.spaces import Spaces
 from memoradb.memql import shared_plans
@@ -91,7 +89,6 @@ def test_shared_plans_keep_no_value_and_no_database(monkeypatch):
     assert texts and not [text for text in texts if word in text or stored.id in text or "id(m) IN [" in text]
 
 
-@pytest.mark.slow
 def test_what_is_kept_for_many_users_stays_near_one_bound(monkeypatch):
     bound = 300_000
     monkeypatch.setattr("memoradb.core.limits.SPACES_CACHE_BYTES", bound)

@@ -65,7 +65,6 @@ def test_capturing_and_importing_it_again_adds_nothing(store, tmp_path):
     assert texts == [text for _, text, *_ in RECORDED["memories"]]
 
 
-@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore:No node or relationship has the property")
 @pytest.mark.parametrize("name", [write_rules.NAME, write_rewritten.NAME])
 def test_rules_imports_and_rewritten_messages_are_all_there_with_their_history(name, tmp_path):

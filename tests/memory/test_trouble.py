@@ -65,7 +65,6 @@ def test_half_a_character_is_refused():
         db.memory.store("broken \ud83d")
 
 
-@pytest.mark.slow
 def test_a_text_of_ten_megabytes_is_stored_whole():
     text = "nothing of note, " * 620_000
     with memoradb.open(None) as db:

@@ -112,7 +112,6 @@ CHAINS = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("chain", CHAINS)
 def test_a_long_chain_runs_or_is_refused_with_a_place(database: memoradb.Database, chain: str) -> None:
     found = outcome(database, CHAINS[chain])

@@ -103,7 +103,6 @@ def test_batches_do_what_one_transaction_does(text):
     assert found == found[:1] * 4
 
 
-@pytest.mark.slow
 def test_generated_updates_do_the_same_in_batches():
     def outcome(graph, text):
         with memoradb.open(None, clock=ManualClock()) as db:

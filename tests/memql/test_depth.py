@@ -41,7 +41,6 @@ def db():
     assert sys.getrecursionlimit() == usual
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(HAS_SHORT_C_STACK, reason="this Python has a lower limit")
 @pytest.mark.parametrize("shape", SHAPES)
 def test_five_hundred_clauses_or_terms_run(db, shape):

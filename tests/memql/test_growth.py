@@ -52,7 +52,6 @@ def _closed_afterwards():
     run.close()
 
 
-@pytest.mark.slow
 def test_a_form_that_shares_work_stays_near_its_quickest_equivalent():
     small = [work(pair, pair.form, 1_000) for pair in sharing.pairs(1_000)]
     for pair, before in zip(sharing.pairs(10_000), small, strict=True):

@@ -42,7 +42,6 @@ def work(db, text):
     return calls, max(gap, calls - last)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("shape", WIDE)
 def test_a_wide_statement_takes_linear_work_with_regular_checks(db, shape):
     work(db, WIDE[shape](2))

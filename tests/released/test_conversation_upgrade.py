@@ -19,8 +19,6 @@ from memoradb.memql.options import Options
 from memoradb.storage.engine import Engine
 from tests.released.running import LAST_RELEASE, RELEASE_0_3, RELEASE_0_4, release_environment, release_process
 
-pytestmark = pytest.mark.slow
-
 QUESTION, PLAN = "How should the invoice export round its totals?", "I will round the totals of the export half up."
 REFUSAL = "No. The ledger needs half down. I check that every Tuesday."
 CHAT = [{"role": "user", "content": QUESTION}, {"role": "assistant", "content": PLAN}]

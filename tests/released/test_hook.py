@@ -20,7 +20,6 @@ def url(tmp_path, monkeypatch):
         yield f"http://127.0.0.1:{ports.http}"
 
 
-@pytest.mark.slow
 def test_a_session_is_briefed_reminded_and_corrected(url, tmp_path, monkeypatch):
     monkeypatch.setenv("HOME", str(tmp_path))
     monkeypatch.setattr(command, "ANSWER_SECONDS", 60)

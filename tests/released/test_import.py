@@ -5,14 +5,11 @@ import inspect
 import pyarrow
 import pyarrow.feather
 import pyarrow.parquet
-import pytest
 
 from memoradb import open as open_database
 from memoradb.database import Database
 from tests.cli.command import memoradb
 from tests.released.running import LAST_RELEASE, release_process
-
-pytestmark = pytest.mark.slow
 
 
 def test_each_format_is_imported(tmp_path):

@@ -1,7 +1,5 @@
 """Importing an instruction file again repairs what 0.4.0 stored of it, and undoes nothing that a person did."""
 
-import pytest
-
 import memoradb
 from memoradb.exchange.importing import import_source
 from tests.assistants.installing import put
@@ -47,7 +45,6 @@ IMPORT = "__import__('memoradb.exchange.importing').exchange.importing.import_so
 ID = "db.execute('MATCH (m:Memory) WHERE m.content ENDS WITH \"{}\" RETURN m.id').value()"
 
 
-@pytest.mark.slow
 def test_importing_again_repairs_lists_and_keeps_corrections_removals_and_erasures(tmp_path, monkeypatch):
     monkeypatch.setenv("CLAUDE_CONFIG_DIR", str(tmp_path / "claude"))
     path = put(tmp_path / "claude/CLAUDE.md", RULES)

@@ -60,8 +60,8 @@ def pages_to_run():
         if has_changed(release, name):
             distinct[name, tuple(examples(parse_page(PAGES[release, name], ROOT / name)))] = release, name
     earlier = sorted(page for page in distinct.values() if page[0] != RELEASES[-1])
-    rotating = [pytest.param(*page, marks=pytest.mark.rotating("old-releases")) for page in earlier]
-    return [page for page in distinct.values() if page not in earlier] + campaigns.sample(rotating, every=4)
+    last = [pytest.param(*page, marks=pytest.mark.gate) for page in distinct.values() if page not in earlier]
+    return [*last, *campaigns.sample(earlier, every=4)]
 
 
 def with_sorted_nodes(text):

@@ -37,7 +37,6 @@ def test_each_fallback_is_listed_and_still_serves_a_supported_release():
         assert release > OLDEST_PEER, f"Delete {name}, and the version check that uses it."
 
 
-@pytest.mark.slow
 def test_the_oldest_peer_is_the_last_release(tmp_path):
     with release_process(LAST_RELEASE, tmp_path) as evaluate:
         assert evaluate("memoradb.__version__") == ".".join(map(str, OLDEST_PEER))
@@ -67,7 +66,6 @@ def home(tmp_path, monkeypatch):
     return tmp_path
 
 
-@pytest.mark.slow
 def test_an_older_holder_is_named_and_a_turn_waits_until_it_has_ended(home):
     store, transcript = str(home / "old"), home / "transcript.jsonl"
     said = {"user": "Which port does the shop use?", "assistant": "The shop listens on port 8123."}
@@ -87,7 +85,6 @@ def test_an_older_holder_is_named_and_a_turn_waits_until_it_has_ended(home):
         assert set(db.execute("MATCH (m:Memory) RETURN m.content AS text").column("text")) == set(said.values())
 
 
-@pytest.mark.slow
 def test_an_older_server_is_told_to_upgrade_before_anything_is_stored(home):
     ports = Ports()
     url = f"http://127.0.0.1:{ports.http}"
@@ -119,11 +116,7 @@ def background_holder(release, store):
             process.kill()
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    "release",
-    [*(pytest.param(release, marks=pytest.mark.rotating("old-releases")) for release in RELEASES[:-2]), *RELEASES[-2:]],
-)
+@pytest.mark.parametrize("release", RELEASES)
 def test_a_background_holder_of_every_release_makes_way_and_is_stopped(home, release, monkeypatch):
     # A release that was just unpacked first compiles its modules and grammar, which takes long on a busy machine.
     monkeypatch.setattr("memoradb.sharing.stopping.HOOK_SECONDS", 120)
@@ -137,7 +130,6 @@ def test_a_background_holder_of_every_release_makes_way_and_is_stopped(home, rel
         assert process.wait(60) == 0
 
 
-@pytest.mark.slow
 def test_the_hook_replaces_an_older_background_holder(home, monkeypatch):
     store, start, started = str(home / "old"), command.start_background, []
 

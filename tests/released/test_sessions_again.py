@@ -3,14 +3,10 @@
 import subprocess
 import sys
 
-import pytest
-
 import memoradb
 from memoradb.exchange.importing import import_source
 from tests.exchange.claude_records import REPORT, Transcript
 from tests.released.running import RELEASE_0_3, release_environment
-
-pytestmark = pytest.mark.slow
 
 PROPOSAL, RULE = "I will put the currency into the first migration.", "Never edit an applied one. Add a new one."
 _OFFERED = """\

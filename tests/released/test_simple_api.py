@@ -21,7 +21,6 @@ def comparable(answer, rank=tuple):
 
 
 @campaigns.SAMPLED
-@pytest.mark.slow
 def test_random_requests_get_the_answers_of_the_last_release(tmp_path):
     ports = Ports(wire=False)
     with served(tmp_path / "old", ports, env=release_environment(LAST_RELEASE)), serve() as new:

@@ -35,7 +35,6 @@ def settle(new, old):
     return {memory["content"]: memory for memory in memories}
 
 
-@pytest.mark.slow
 def test_both_converge_and_new_fields_pass_through_the_old_one(old, tmp_path):
     (tmp_path / "notes.md").write_text("# Ada\n\nAda lives in Lisbon.\n\n# Bo\n\nBo plays the oboe.\n")
     (tmp_path / "key").write_text("a new key")
@@ -68,7 +67,6 @@ def test_both_converge_and_new_fields_pass_through_the_old_one(old, tmp_path):
         assert settle(third, old) == settle(new, old) == second
 
 
-@pytest.mark.slow
 def test_an_old_machine_that_joins_later_keeps_out_what_was_erased(old, tmp_path):
     (tmp_path / "chat.txt").write_text(CHAT)
     (tmp_path / "Ada.md").write_text(ADA)
@@ -85,7 +83,6 @@ def test_an_old_machine_that_joins_later_keeps_out_what_was_erased(old, tmp_path
         assert settle(new, old).keys() == left
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("old", [RELEASE_0_4], indirect=True)
 def test_former_texts_pass_through_the_old_one_and_its_own_corrections_are_recovered(old):
     with memoradb.open("new") as new:

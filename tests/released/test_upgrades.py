@@ -22,8 +22,6 @@ from tests.ports import free_port
 from tests.released.running import RELEASE_0_3, release_environment, release_process
 from tests.waiting import eventually
 
-pytestmark = pytest.mark.slow
-
 DENTIST, VET = "I've got a dentist appointment on March 20", "I've got the vet on April 2"
 WRITING = f"""
 import json, memoradb

@@ -47,7 +47,6 @@ class TestDuckDB(Common):
                 engine.translated(error)
             assert next(engine.read("SELECT 1")).num_rows == 1
 
-    @pytest.mark.slow
     def test_tables_in_an_object_store_are_read(self, database):
         with running_store() as store, patch.dict(os.environ, environment(store.port), clear=True):
             database.export_tables("s3://bucket/graph")

@@ -6,7 +6,7 @@ import memoradb
 from memoradb.sample.python_library import load
 from tests.sample.queries import OVERRIDES_MOST, PARSES_DATES, QUESTIONS, REACHES_ASYNCIO
 
-pytestmark = [pytest.mark.slow, pytest.mark.xdist_group("sample")]
+pytestmark = pytest.mark.xdist_group("sample")
 
 
 @pytest.fixture(scope="module")

@@ -27,7 +27,6 @@ def shown(client):
 
 
 @both
-@pytest.mark.slow
 def test_databases_are_created_used_listed_and_dropped(tmp_path, url):
     with several(tmp_path, "ada", "bo-1.x") as served, memoradb.connect(getattr(served, url), database="ada") as ada:
         assert (owner(ada), owner(ada, "USE `bo-1.x`"), owner(ada)) == ("ada", "bo-1.x", "ada")
@@ -176,7 +175,6 @@ def test_all_databases_share_one_memory_limit(tmp_path):
         assert served.server.endpoint.databases.memory.bytes == served.database.storage.memory.graph_bytes
 
 
-@pytest.mark.slow
 def test_interleaved_tenants_on_shared_workers_see_only_their_own(tmp_path):
     names = [f"t{number}" for number in range(5)]
     with several(tmp_path, *names, open_max=3) as served:
@@ -234,7 +232,6 @@ def test_each_window_shows_its_own_database(tmp_path):
             assert [memory["content"] for memory in found["memories"]] == [f"Tea for {name}."]
 
 
-@pytest.mark.slow
 def test_a_model_works_in_the_database_of_its_address_alone(tmp_path):
     from mcp import Client
 

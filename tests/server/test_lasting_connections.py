@@ -47,7 +47,6 @@ def test_a_streamed_result_for_http_1_0_ends_with_its_connection(served, header)
     assert b"keep-alive" not in head.lower() and len(json.loads(rest)["rows"]) == 300_000
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(sys.platform == "win32", reason="Windows has no such limit")
 def test_more_idle_clients_than_open_files_are_refused_and_writes_go_on(tmp_path):
     http, wire = free_port(), free_port()

@@ -16,7 +16,6 @@ from tests.ports import free_port
 BOLT_3 = bytes.fromhex("6060b017 00000003") + bytes(12)
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="opens a pipe a second time, to fill it without blocking")
 def test_a_server_answers_and_stops_with_its_output_on_a_full_pipe(tmp_path):
     http, bolt = free_port(), free_port()

@@ -98,7 +98,6 @@ def distilling(model, **more):
     return {"distilling_model": "m", "distilling_endpoint": model.url, "distilling_tasks": "facts", **more}
 
 
-@pytest.mark.slow
 def test_one_copy_serves_all_databases_from_their_first_question(start, local, monkeypatch):
     monkeypatch.setattr(questions, "GLANCE_SECONDS", 0)
     with start(open_max=1, embedding_model=local.name) as (served, ada, bo):
@@ -110,7 +109,6 @@ def test_one_copy_serves_all_databases_from_their_first_question(start, local, m
         assert not is_failing(served)
 
 
-@pytest.mark.slow
 def test_a_server_without_the_model_says_so_keeps_the_vectors_and_recovers(start, local, caplog):
     with start(embedding_model=local.name) as (_, ada, _):
         ada.memory.store(DOG)
@@ -144,7 +142,6 @@ def test_the_setting_replaces_the_choice_of_a_database_while_the_server_runs(loc
         assert db.memory.distilling().model is None
 
 
-@pytest.mark.slow
 def test_each_database_has_a_budget_that_outlasts_its_server(start):
     with scripted.serving() as model:
         alone = threading.Lock()
@@ -166,7 +163,6 @@ def test_each_database_has_a_budget_that_outlasts_its_server(start):
                 assert len(model.requests) == 2 * budget
 
 
-@pytest.mark.slow
 def test_an_idle_database_stays_open_until_a_failing_model_has_distilled_it(start, monkeypatch):
     monkeypatch.setattr(databases, "REVIEW_SECONDS", 0.02)
     with scripted.serving() as model, start(**distilling(model)) as (served, ada, bo):
@@ -206,7 +202,6 @@ def test_a_folder_in_the_settings_file_is_relative_to_that(tmp_path):
 
 
 @downloads
-@pytest.mark.slow
 def test_the_english_model(start):
     with start(embedding_model="english") as (_, ada, _):
         ada.memory.store("My puppy is called Rex.")

@@ -290,6 +290,6 @@ def test_a_client_cannot_create_users_before_finalize() -> None:
     config = ServerConfig(http_port=free_port(), wire_port=0, mcp_port=0, token="the token of a test")
     with memoradb.open(None) as database, running(database, config):
         database.storage.is_finalized = lambda: False
-        with memoradb.connect(config.http_url(), token=config.token) as client:
-            with pytest.raises(errors.ConfigurationError, match="cluster finalize"):
-                client.execute("CREATE USER ada")
+        client = memoradb.connect(config.http_url(), token=config.token)
+        with client, pytest.raises(errors.ConfigurationError, match="cluster finalize"):
+            client.execute("CREATE USER ada")

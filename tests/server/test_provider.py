@@ -135,7 +135,6 @@ def test_keys_are_replaced_and_outlast_an_absence(issuer: Issuer, trusting: Serv
         assert status(trusting, issuer.token("second")) == expected
 
 
-@pytest.mark.slow
 def test_a_refused_mcp_client_finds_the_provider_and_uses_its_token(issuer: Issuer) -> None:
     from mcp.shared.auth import ProtectedResourceMetadata
 

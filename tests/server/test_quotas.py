@@ -127,7 +127,6 @@ def test_a_users_size_bounds_each_space_that_it_writes(tmp_path, url):
         admin.execute(f"USE ada {note}", text | {"space": "cy"})
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("has_quota", [False, True])
 def test_a_tenant_that_sends_all_it_can_leaves_its_neighbour_in_time(tmp_path, has_quota):
     done = threading.Event()

@@ -150,7 +150,6 @@ def test_drain_waits_for_what_ends_and_stops_what_does_not() -> None:
     with_core(work)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("crowd", [LONG, "CREATE (:Waiting)"])
 def test_fifty_slow_reads_or_waiting_writers_leave_room_for_short_work(crowd: str) -> None:
     async def work(session: Session, core: SessionCore) -> None:

@@ -204,7 +204,6 @@ def test_the_metadata_of_a_transaction(session):
     assert session.run("CALL tx.getMetaData()").value() == [{}]
 
 
-@pytest.mark.slow
 def test_paused_readers_leave_a_link_free(tmp_path):
     with Servers(tmp_path) as servers:
         name, front = servers.start("a", "b").create("b"), servers.served["a"]

@@ -41,7 +41,6 @@ def write_as_before(tmp_path, name="acme", server=""):
     (folder / "a").write_bytes(TEXT)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "statements", [("DROP DATABASE `a.b`", "CREATE DATABASE `a.b`"), ("CREATE OR REPLACE DATABASE `a.b`",)]
 )
@@ -107,7 +106,6 @@ def test_the_files_of_an_earlier_release_stay_with_their_database_and_reach_no_o
         assert group(served).read("segments/a") is None and not has_text(tmp_path)
 
 
-@pytest.mark.slow
 def test_all_servers_of_a_fleet_delete_their_files(tmp_path):
     with Servers(tmp_path).start("x", "y", "z", syncs=True) as servers:
         name = servers.create("x")
@@ -123,7 +121,6 @@ def test_all_servers_of_a_fleet_delete_their_files(tmp_path):
         eventually(lambda: not (tmp_path / "sync" / "z" / name).exists())
 
 
-@pytest.mark.slow
 def test_a_server_that_has_not_heard_of_a_drop_does_not_serve_the_files(tmp_path):
     with Servers(tmp_path).start("x", "y", syncs=True) as servers:
         name = servers.create("x")
@@ -133,7 +130,6 @@ def test_a_server_that_has_not_heard_of_a_drop_does_not_serve_the_files(tmp_path
         assert group(servers.served["y"], name).read("segments/a") is None and not has_text(tmp_path)
 
 
-@pytest.mark.slow
 def test_a_fleet_deletes_what_an_earlier_release_left_of_a_dropped_database(tmp_path):
     with Servers(tmp_path).start("x") as servers:
         run(servers.served["x"], "CREATE DATABASE acme", "DROP DATABASE acme")

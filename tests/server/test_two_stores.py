@@ -18,8 +18,6 @@ from memoradb.server.mcp.catalogue import RESOURCES, TEMPLATES, tools_of
 from memoradb.server.mcp.relay import Client
 from tests.server.two_stores import Pair
 
-pytestmark = pytest.mark.slow
-
 TRIES = 5
 """Sets of inputs for each declaration."""
 
@@ -42,7 +40,6 @@ def test_every_memory_operation(pair):
     assert pair.problems, "the stores differ"
 
 
-@pytest.mark.timeout(600)  # half a minute of processor time, so a busy machine passes the usual limit
 def test_every_procedure(pair):
     kinds = {"INTEGER": "integer", "FLOAT": "number", "NUMBER": "number", "BOOLEAN": "boolean", "MAP": "object"}
     engine = pair.served[0].database.query_engine

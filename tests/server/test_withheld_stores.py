@@ -21,8 +21,6 @@ from memoradb.server.mcp.catalogue import PROMPTS, RESOURCES, TEMPLATES, tools_o
 from memoradb.server.mcp.relay import Client
 from tests.server.two_stores import Pair
 
-pytestmark = pytest.mark.slow
-
 AS_MODEL = Options(origin=Origin("assistant"), caller=Caller(is_model=True))
 QUESTION = "Ada likes tea in the garden with a violin"
 WIDEST = {

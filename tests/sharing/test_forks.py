@@ -75,7 +75,6 @@ def test_an_open_transaction_stays_with_the_parent(tmp_path: Path, is_joined: bo
         leaves_the_transaction_to_its_parent(second if is_joined else first)
 
 
-@pytest.mark.slow
 def test_workers_are_forked_while_the_parent_serves_the_earlier_ones(tmp_path: Path) -> None:
     program = """
 import memoradb, multiprocessing

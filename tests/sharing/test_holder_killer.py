@@ -16,7 +16,6 @@ SCRIPT = Path(__file__).with_name("holder_killer.py")
 
 
 @pytest.mark.skipif(not hasattr(os, "fork"), reason="Windows has no fork")
-@pytest.mark.slow
 @campaigns.seeds(quick=3, soak=100)
 def test_no_call_is_lost_or_done_twice_when_holders_are_killed(seeds: range) -> None:
     environment = {**os.environ, "PYTHONPATH": str(Path(memoradb.__file__).parents[1])}

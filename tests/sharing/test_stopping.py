@@ -46,7 +46,6 @@ def test_a_program_that_holds_the_store_is_named(tmp_path):
     assert ran.exit_code == 1 and f"Still running: process {os.getpid()}" in ran.output
 
 
-@pytest.mark.slow
 def test_servers_and_hooks_end_and_nothing_is_lost(tmp_path):
     store, of_hook = tmp_path / "my store", str(tmp_path / "other")
     background = [sys.executable, "-P", "-m", "memoradb.assistants.hook.background", of_hook]

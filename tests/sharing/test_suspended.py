@@ -103,7 +103,6 @@ def test_an_export_notices(held: Held, tmp_path: Path, monkeypatch: pytest.Monke
         bulk._forward(connection, "export_jsonl", {"path": tmp_path / "graph.jsonl"}, print)
 
 
-@pytest.mark.slow
 def test_an_assistant_gets_the_reason_and_stays_connected(held: Held) -> None:
     with closing(Assistant(held.store)) as assistant:
         assistant.greet()
@@ -120,7 +119,6 @@ def test_an_assistant_gets_the_reason_and_stays_connected(held: Held) -> None:
         assert [found["content"] for found in assistant.call("list_recent_memories")["memories"]] == ["Ada likes tea."]
 
 
-@pytest.mark.slow
 def test_a_proxy_answers_its_clients_and_can_be_stopped(held: Held) -> None:
     ports = Ports()
     with served(held.store, ports) as proxy:

@@ -82,7 +82,6 @@ def holding(store: Path, then: str, package: Path | None = None) -> Iterator[int
         yield process.pid
 
 
-@pytest.mark.slow
 def test_a_holder_whose_package_was_removed_says_so(tmp_path: Path) -> None:
     package = shutil.copytree(Path(memoradb.__file__).parent, tmp_path / "site" / "memoradb")
     with holding(tmp_path / "store", "print(flush=True); sys.stdin.read()", package) as pid:
@@ -104,7 +103,6 @@ def test_a_holder_that_cannot_load_a_protocol_says_so(
         attach(str(tmp_path), protocol, lambda: None)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("loads", ["pass", "import memoradb.sharing.host"])
 def test_a_holder_that_outlives_its_main_thread_says_so(tmp_path: Path, loads: str) -> None:
     then = (

@@ -78,7 +78,6 @@ def damage(vfs: MemoryVfs) -> Iterator[tuple[str, int, bytes]]:
         yield path, 0, bytes(len(data))
 
 
-@pytest.mark.slow
 def test_a_damaged_byte_anywhere_is_an_error_or_harmless_but_never_a_wrong_answer(closed: MemoryVfs) -> None:
     right = everything(open_engine(closed.copy()))
     outcomes = {"error": 0, "harmless": 0}

@@ -60,7 +60,6 @@ def test_after_a_crash_at_any_operation_exactly_the_acknowledged_commits_are_the
         assert open_engine(after).store.state_hash() == later
 
 
-@pytest.mark.slow
 def test_a_second_crash_while_recovering_loses_nothing_either(expected: list[bytes]) -> None:
     total = operations()
     for n in range(5, total, max(1, total // 12)):
@@ -165,7 +164,6 @@ def test_with_relaxed_durability_a_crash_leaves_some_prefix(expected: list[bytes
         assert found in expected[: done + 2], n
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["sync", "append", "rename", "write"])
 def test_an_error_at_any_operation_of_a_kind_loses_nothing_acknowledged(kind: str, expected: list[bytes]) -> None:
     history = MemoryVfs()

@@ -81,7 +81,6 @@ def short_segments(monkeypatch):
     monkeypatch.setattr("memoradb.storage.log.open_segment.SEGMENT_BYTES", 2_048)
 
 
-@pytest.mark.slow
 def test_a_store_opens_and_closes_again_and_again(tmp_path, refused):
     for number in range(5):
         with memoradb.open(tmp_path) as db:
@@ -97,7 +96,6 @@ def test_closing_compresses_a_mostly_empty_segment(tmp_path):
     assert full.compressed and last.sequence == 2
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("short_segments")
 @pytest.mark.parametrize("history", ["all", "1KB"])
 def test_what_a_reader_has_mapped_is_compressed_and_removed_later(tmp_path, history, monkeypatch):
@@ -138,7 +136,6 @@ def test_a_replacement_waits_for_a_reader(tmp_path, monkeypatch):
 
 
 @pytest.mark.usefixtures("short_segments")
-@pytest.mark.slow
 @pytest.mark.parametrize("exists", [False, True])
 def test_backups_and_restores_work(tmp_path, exists):
     backup, copy = memoradb.Backup(tmp_path / "vault"), tmp_path / "copy"
@@ -271,7 +268,6 @@ def test_a_closed_store_can_be_deleted_while_its_results_and_transactions_exist(
         transaction.commit()
 
 
-@pytest.mark.slow
 def test_no_operation_of_the_memory_leaves_a_cache_that_keeps_files_mapped(tmp_path):
     examples = [example for name, example in EXAMPLES.items() if name != "erase"]  # a purge would drop the caches
     for session in (examples[:3], examples[3:]):

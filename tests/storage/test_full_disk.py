@@ -59,7 +59,6 @@ def checkpoint_unasked(engine: Engine) -> None:
         engine.checkpointer.touch()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("leaves_reserve", [True, False])
 def test_the_disk_fills_at_each_step(disk: MemoryVfs, leaves_reserve: bool) -> None:
     engine = opened(vfs := disk.copy())
@@ -84,7 +83,6 @@ def test_the_disk_fills_at_each_step(disk: MemoryVfs, leaves_reserve: bool) -> N
     assert failures > 5
 
 
-@pytest.mark.slow
 def test_a_crash_at_each_step_of_thinning_loses_no_state(disk: MemoryVfs) -> None:
     engine, images = opened(disk), []
     expected = {position: engine.history.at(position).state_hash() for position in (2, 6, 10, 14, 18, 27)}

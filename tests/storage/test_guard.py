@@ -222,6 +222,5 @@ def test_hidden_spaces_change_no_answer(seeds):
             assert list(differences(seed)) == []
 
 
-@pytest.mark.slow
 def test_they_do_change_the_owners_answers():
     assert all(any(differences(seed, is_restricted=False)) for seed in range(3))

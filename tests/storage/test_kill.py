@@ -17,7 +17,6 @@ from tests.storage.process_killer import ROOT, Killer
 pytestmark = pytest.mark.skipif(sys.platform == "win32", reason="Windows lacks these signals and limits")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("durability", ["strict", "relaxed"])
 def test_what_several_threads_were_told_is_durable_is_there_after_kills(tmp_path: Path, durability: str) -> None:
     # The process dies, not the machine: what it wrote is in the page cache, so that relaxed commits survive, too.
@@ -134,7 +133,6 @@ def small_disk(tmp_path: Path) -> Iterator[Path]:
         subprocess.run(["umount", "-l", str(folder)], check=True)
 
 
-@pytest.mark.slow
 def test_a_disk_of_64_mib_fills_up_and_takes_deletes_and_writes_again_when_there_is_room(small_disk: Path) -> None:
     ballast = small_disk / "ballast"
     ballast.write_bytes(bytes(36 << 20))  # afterwards there is room for a checkpoint, too

@@ -21,7 +21,6 @@ def run(seed: int, length: int) -> None:
     world.check()
 
 
-@pytest.mark.slow
 @settings(max_examples=25)
 @given(st.integers(0, 2**32))
 def test_the_store_is_what_a_dictionary_of_elements_would_be(seed: int) -> None:

@@ -181,4 +181,4 @@ Storage.TestCase.settings = settings(
     deadline=None,
     suppress_health_check=[HealthCheck.too_slow, HealthCheck.data_too_large],
 )
-TestStorage = pytest.mark.slow(Storage.TestCase)
+TestStorage = Storage.TestCase

@@ -43,7 +43,6 @@ def test_a_database_of_an_earlier_version_has_all_that_it_had(name, tmp_path):
     assert check(str(directory)).ok
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "sample"),
     [
@@ -78,7 +77,6 @@ def test_a_database_with_redacted_records_and_a_pending_erasure_is_purged(tmp_pa
     assert not traces(tmp_path, ["zanzib"]) and check(str(tmp_path / "sample")).ok
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["67932ab-killed", *(f"{release}-closed" for release in RELEASES)])
 def test_a_database_of_an_earlier_version_can_be_erased_from(name, tmp_path):
     unpack(name, tmp_path)
@@ -150,7 +148,6 @@ def test_a_store_is_served_with_its_users_and_restored(tmp_path):
         bo.execute("CREATE DATABASE gone")
 
 
-@pytest.mark.slow
 @WITH_MEMORIES
 def test_a_member_of_an_earlier_version_becomes_a_cluster_that_serves(release, tmp_path):
     expected = unpack(f"{release}-member", tmp_path)
@@ -162,12 +159,10 @@ def test_a_member_of_an_earlier_version_becomes_a_cluster_that_serves(release, t
     assert check(str(tmp_path / "db")).ok
 
 
-@pytest.mark.slow
 def test_a_member_with_users_keeps_their_passwords_tokens_and_spaces(tmp_path):
     check_member_with_users("bb0beb5-member", tmp_path)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("cluster_format", "checkpoint_format"), [(4, 3), (5, 4), (6, 5), (7, 6)])
 def test_a_member_of_a_later_format_keeps_them_and_its_kind_of_checkpoint(cluster_format, checkpoint_format, tmp_path):
     check_member_with_users(f"format{cluster_format}-member", tmp_path)

@@ -17,7 +17,6 @@ def segments_of_four_kilobytes(monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(f"memoradb.storage.log.open_segment.{name}", 4_096)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", [0, 1])
 def test_the_script_does_everything_that_storage_does(seed: int) -> None:
     sweep = Sweep(seed)
@@ -43,14 +42,12 @@ def test_a_crash_loses_nothing_that_was_acknowledged(seeds: range) -> None:
             assert sweep.tally.failures == [] and sweep.tally.total > 100
 
 
-@pytest.mark.slow
 def test_a_second_crash_while_recovering_loses_nothing_either() -> None:
     sweep = Sweep(3)
     sweep.crashes(every=97, images=0, doubles=1)
     assert sweep.tally.failures == [] and sweep.tally.images["double crash"] > 20
 
 
-@pytest.mark.slow
 def test_with_relaxed_durability_a_crash_leaves_a_state_that_there_was() -> None:
     sweep = Sweep(4, durability="relaxed")
     sweep.crashes(every=61, images=1)
@@ -66,14 +63,12 @@ def test_an_error_of_the_disk_loses_nothing_that_was_acknowledged(seeds: range) 
             assert sweep.tally.failures == [] and sweep.tally.total > 50
 
 
-@pytest.mark.slow
 def test_errors_while_recovering_from_an_error_lose_nothing_either() -> None:
     sweep = Sweep(6, length=40)
     sweep.errors(every=211, doubles=True)
     assert sweep.tally.failures == [] and sweep.tally.images["double error"] > 20
 
 
-@pytest.mark.slow
 def test_a_changed_byte_is_found_or_does_no_harm() -> None:
     sweep = Sweep(7, length=40)
     sweep.flips(every=311)

@@ -210,7 +210,6 @@ def test_a_reader_that_meets_the_writer_in_the_middle_of_a_step_sees_its_snapsho
     engine.close()
 
 
-@pytest.mark.slow
 def test_readers_and_a_writer_that_run_freely(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("memoradb.storage.store.graph_store.PRUNE_CHANGES", 20)
     before = sys.getswitchinterval()
@@ -258,7 +257,6 @@ def test_readers_and_a_writer_that_run_freely(monkeypatch: pytest.MonkeyPatch) -
     engine.close()
 
 
-@pytest.mark.slow
 def test_a_writer_whose_turn_comes_inside_a_step_of_the_interpreter() -> None:
     """Before Python 3.12, any allocation can run the garbage collector and so switch threads."""
     engine = open_engine(MemoryVfs())

@@ -133,7 +133,6 @@ def test_a_read_only_folder_is_followed_and_gets_the_rest_later(first, tmp_path)
         assert not notes(second) and first.memory.recall("tabs")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("tools", ["core", "all"])
 def test_a_model_hears_that_changes_may_wait_in_a_remote_target(tools):
     pytest.importorskip("moto")

@@ -203,7 +203,6 @@ def test_a_base_replaces_many_segments(pair, folder, monkeypatch):
     assert len(listing(folder / "segments")) <= 4 and len(settle(*pair)) == 8
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("step", ["read", "commit", "write", "rename", "delete", "note"])
 def test_a_kill_at_any_step_changes_nothing_or_all(pair, store, folder, step):
     a, b = pair
@@ -241,7 +240,6 @@ def test_a_kill_at_any_step_changes_nothing_or_all(pair, store, folder, step):
     assert not holds(folder, "quokka") and not list(folder.rglob("*.tmp"))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("how", ["copied", "restored", "rolled back"])
 def test_a_copied_or_restored_directory_loses_nothing(pair, store, folder, tmp_path, monkeypatch, how):
     a, b = pair
@@ -266,7 +264,6 @@ def test_a_copied_or_restored_directory_loses_nothing(pair, store, folder, tmp_p
     assert len(settle(a, twin, b)) == 3
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("first_to_look", "is_encrypted"), [(0, False), (1, True), (2, False)])
 def test_a_conflicted_copy_is_merged(store, folder, key, tmp_path, monkeypatch, first_to_look, is_encrypted):
     monkeypatch.setattr(syncer.Syncer, "_anchor", lambda _: "a cloned machine")
@@ -399,7 +396,6 @@ def test_the_commands_work_on_a_store_that_is_held(store, folder, tmp_path):
     assert texts(store("b")) == ["Ada lives in Lisbon"]
 
 
-@pytest.mark.slow
 def test_an_object_store_is_a_target(store, key):
     pytest.importorskip("moto")
     pytest.importorskip("obstore")

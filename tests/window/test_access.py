@@ -19,7 +19,7 @@ from memoradb.server.window_key import FILE
 from tests.end_to_end.processes import environment, memoradb_command, running
 from tests.window.visitor import Visitor
 
-pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("built")]
+pytestmark = pytest.mark.usefixtures("built")
 
 
 def test_the_link_gives_a_cookie_for_this_page_alone(db, link) -> None:

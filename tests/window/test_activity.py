@@ -5,7 +5,6 @@ import json
 from concurrent.futures import ThreadPoolExecutor
 
 import mcp.server  # noqa: F401 - or the client and the server would import its circular modules in two threads at once
-import pytest
 from playwright.sync_api import expect
 
 from memoradb.exchange.importing import import_source
@@ -16,8 +15,6 @@ from memoradb.server.window_key import ensure_key
 from tests.memory.operations.clients import client, current
 from tests.ports import free_port
 from tests.server.mcp.talking import talk
-
-pytestmark = pytest.mark.slow
 
 WRONG, RIGHT = "The last ferry leaves at 21:40", "The last ferry leaves at 20:10"
 QUESTION = "When does the last ferry leave?"

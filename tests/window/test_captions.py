@@ -8,8 +8,6 @@ from playwright.sync_api import expect
 from memoradb.exchange.importing import import_source
 from tests.window.visitor import Visitor
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture
 def sessions(db, tmp_path) -> None:

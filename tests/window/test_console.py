@@ -8,8 +8,6 @@ from playwright.sync_api import expect
 
 from tests.window.console import button, editor, run
 
-pytestmark = pytest.mark.slow
-
 PEOPLE = "CREATE (:Person {name: 'Ada'})-[:KNOWS]->(:Person {name: '<img src=x>'})"
 
 

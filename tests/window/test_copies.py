@@ -5,8 +5,6 @@ from playwright.sync_api import expect
 
 from memoradb.core.errors import TargetUnavailable
 
-pytestmark = pytest.mark.slow
-
 
 def test_stopped_sync_is_told_with_its_cause(db, window, tmp_path_factory):
     folder = tmp_path_factory.mktemp("drive") / "shared"

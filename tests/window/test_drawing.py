@@ -11,8 +11,6 @@ from playwright.sync_api import Locator, Page, expect
 
 from tests.window.console import button, centre, drag, editor, run
 
-pytestmark = pytest.mark.slow
-
 FRAMES_MAX = 1_000
 PATHS = "MATCH p = ()-->() RETURN p"
 FILM = """

@@ -1,13 +1,10 @@
 """Every view and dialog with markup in each field: accessible, free of errors, and no wider than the screen."""
 
-import pytest
 from playwright.sync_api import expect
 
 from tests.window.browser import upload
 from tests.window.every_view import walk
 from tests.window.notes import HOSTILE, NOTE
-
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]  # a busy machine passes the usual limit
 
 MARKUP = "<img src=x onerror=alert(1)>"
 WIDE = f"{'w' * 200}\n\n```\n{'w' * 200}\n```\n\n{'| cell ' * 40}\n{'|-' * 40}\n\n###### Deep\n[](https://example.org)"

@@ -1,11 +1,8 @@
 """Facts by time, splitting a memory, and undoing a span."""
 
-import pytest
 from playwright.sync_api import expect
 
 from tests.memory.operations.moves import lives
-
-pytestmark = pytest.mark.slow
 
 
 def test_facts_are_listed_by_time(db, window, axe) -> None:

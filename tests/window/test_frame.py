@@ -1,6 +1,5 @@
 """What all views share: keys, live changes and a lost connection."""
 
-import pytest
 from playwright.sync_api import expect
 
 import memoradb
@@ -9,8 +8,6 @@ from memoradb.server.config import ServerConfig
 from memoradb.server.window_key import ensure_key
 from tests.ports import free_port
 from tests.waiting import eventually
-
-pytestmark = pytest.mark.slow
 
 PRELOADED = """() => !!document.querySelector('link[href*="/Console-"]') &&
     [...document.querySelectorAll('link[rel=modulepreload], link[rel=stylesheet]')]

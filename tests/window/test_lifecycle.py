@@ -1,12 +1,9 @@
 """Expiry, holds, summaries and the insight page."""
 
-import pytest
 from playwright.sync_api import expect
 
 from tests.memory.operations.ageing import trip
 from tests.window.browser import more
-
-pytestmark = pytest.mark.slow
 
 
 def test_a_session_is_summarised_and_a_source_expires(db, window, axe) -> None:

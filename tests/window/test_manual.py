@@ -2,7 +2,6 @@
 
 from pathlib import PurePosixPath
 
-import pytest
 from docs.build_site import ROOT, build, navigation, pages_in
 from playwright.sync_api import expect
 
@@ -45,7 +44,6 @@ def found(page, words):
     return [PurePosixPath(path) for path in results.evaluate_all("links => links.map(link => link.pathname)")]
 
 
-@pytest.mark.slow
 def test_the_site_is_searched_without_a_network(tmp_path, context):
     first, asked = build(tmp_path), []
     context.set_offline(True)

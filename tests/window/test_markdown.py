@@ -1,11 +1,8 @@
 """Stored Markdown is rendered, stays harmless, and loses no words."""
 
-import pytest
 from playwright.sync_api import Locator, Page, expect
 
 from tests.window.notes import HOSTILE, NOTE
-
-pytestmark = pytest.mark.slow
 
 PLAIN = (
     "2 * 3 * 4",

@@ -2,13 +2,10 @@
 
 import re
 
-import pytest
 from playwright.sync_api import expect
 
 from tests.memory.distilling.sessions import typed
 from tests.window.browser import more
-
-pytestmark = pytest.mark.slow
 
 FERRY = "The last ferry leaves at 21:40."
 

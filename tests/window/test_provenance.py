@@ -2,7 +2,6 @@
 
 from concurrent.futures import ThreadPoolExecutor
 
-import pytest
 from playwright.sync_api import expect
 
 from memoradb.server.app import running
@@ -10,8 +9,6 @@ from memoradb.server.config import ServerConfig
 from memoradb.server.window_key import ensure_key
 from tests.ports import free_port
 from tests.server.mcp.talking import call, talk
-
-pytestmark = pytest.mark.slow
 
 FERRY, TABLE = "The last ferry leaves at 21:40.", "Book a table for 19:30."
 

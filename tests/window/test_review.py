@@ -2,12 +2,9 @@
 
 import re
 
-import pytest
 from playwright.sync_api import expect
 
 from memoradb.sample import memories
-
-pytestmark = pytest.mark.slow
 
 
 def test_each_case_is_decided_with_one_key_and_can_be_undone(db, window, axe):

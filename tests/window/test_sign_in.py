@@ -11,8 +11,6 @@ from memoradb.server.http.window_sessions import LIFETIME_NS, PER_USER_MAX, Brow
 from memoradb.server.tokens import add_token
 from tests.server.several_databases import several
 
-pytestmark = pytest.mark.slow
-
 PASSWORD = "grüne Äpfel & 1+1"
 
 

@@ -1,13 +1,10 @@
 """Sources: an upload is previewed, read, imported again and removed."""
 
-import pytest
 from playwright.sync_api import expect
 
 from memoradb.exchange.formats.documents import Reading
 from memoradb.exchange.importing import Import
 from tests.window.browser import upload
-
-pytestmark = pytest.mark.slow
 
 NOTE = "## Recipe\n- feldspar\n- silica &lt;b&gt;\n## Firing\n- cone six\n"
 CHAT = "02/11/2020, 09:14 - Ana: The boat is ready\n02/11/2020, 09:15 - Bo: Bring the oars\n"

@@ -4,7 +4,6 @@ import json
 import subprocess
 from urllib.parse import urlencode
 
-import pytest
 from playwright.sync_api import expect
 
 from memoradb.core.hook_folder import FAILED, HookFolder
@@ -13,8 +12,6 @@ from memoradb.server.config import ServerConfig
 from memoradb.server.tokens import add_token
 from tests.ports import free_port
 from tests.window.visitor import Visitor
-
-pytestmark = pytest.mark.slow
 
 CHAT = "21/03/2025, 10:00 - Ada: The kiln is hot\n21/03/2025, 10:01 - Bo: Mind the kiln door\n"
 

@@ -1,9 +1,6 @@
 """The map of topics, in a browser."""
 
-import pytest
 from playwright.sync_api import expect
-
-pytestmark = pytest.mark.slow
 
 
 def test_a_circle_its_list_and_the_search_agree_and_a_line_shows_what_is_shared(db, window, axe):

@@ -5,8 +5,6 @@ import os
 import re
 import sys
 
-import pytest
-
 from memoradb.clients.registry import ASSISTANTS
 from tests.docs.doc_runner import ROOT
 from tests.end_to_end.checkout import run
@@ -62,7 +60,6 @@ with memoradb.open("store") as db:
 """
 
 
-@pytest.mark.slow
 def test_one_module_and_one_line_add_an_assistant(tmp_path):
     registry = (ROOT / "src/memoradb/clients/registry.py").read_text("utf-8")
     (tmp_path / "added").mkdir()
@@ -85,7 +82,7 @@ def test_the_manuals_table_is_generated_from_the_declarations():
     page = ROOT / "docs/memory/install.md"
     if os.environ.get("MEMORADB_REWRITE_GOLDEN"):
         page.write_text(re.sub(r"\| Assistant \| Name.*\n(\|.*\n)*", table, page.read_text("utf-8"), count=1), "utf-8")
-    assert table in page.read_text("utf-8"), "run pytest --rewrite-golden tests/assistants/clients"
+    assert table in page.read_text("utf-8"), "Run `make generate`."
 
 
 def test_the_tested_versions_are_those_that_the_makefile_installs():

@@ -80,7 +80,6 @@ def test_the_command_describes_the_folders_of_spark_without_copying_them(knows):
     assert [path.name for path in Path("graph").rglob("*.*")] == ["0000000002.json"]
 
 
-@pytest.mark.slow
 def test_files_in_an_object_store_are_described():
     pytest.importorskip("moto")
     from memoradb.fuzz.processes.store import environment

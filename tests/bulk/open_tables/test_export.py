@@ -141,7 +141,6 @@ def test_a_file_ends_at_a_size_and_a_new_key_reaches_all_files(db, tmp_path, sma
     assert [row["new"] for row in rows_of(tmp_path, "A")] == [True if i == 3 else None for i in range(16)]
 
 
-@pytest.mark.slow
 def test_duckdb_polars_and_pyiceberg_read_the_tables_after_each_export(db, tmp_path, small_files, monkeypatch):
     monkeypatch.setenv("POLARS_ICEBERG_PLANNER", "pyiceberg")
     duckdb, polars = pytest.importorskip("duckdb"), pytest.importorskip("polars")
@@ -304,7 +303,6 @@ def test_the_holder_of_a_store_exports_for_another_process(tmp_path, monkeypatch
     assert len(rows_of(tmp_path / "lake", "A")) == 1
 
 
-@pytest.mark.slow
 def test_an_object_store_holds_only_the_newest_export(tmp_path):
     pytest.importorskip("moto")
     from memoradb.fuzz.processes.store import environment

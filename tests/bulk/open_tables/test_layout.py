@@ -20,7 +20,6 @@ def metadata_of(lake: Path) -> dict[str, Any]:
     return json.loads(path.read_bytes())
 
 
-@pytest.mark.slow
 def test_a_column_keeps_its_id_and_name_and_no_id_is_given_twice(db, tmp_path):
     rng, before, used = random.Random(1), dict[tuple[str, ...], tuple[str, int]](), set[int]()
     values = (None, 1, "a", [1], ["a"])
@@ -43,7 +42,6 @@ def test_a_column_keeps_its_id_and_name_and_no_id_is_given_twice(db, tmp_path):
         used.update(field_id for _, field_id in now.values())
 
 
-@pytest.mark.slow
 def test_icebergs_schema_gets_a_new_id_only_when_its_columns_change(db, tmp_path):
     seen = []
     for change in (

@@ -31,7 +31,6 @@ def test_only_azure_needs_an_account():
             public_url("az://lake/a")
 
 
-@pytest.mark.slow
 def test_icebergs_metadata_in_azure_has_addresses_that_its_readers_know(db, monkeypatch):
     pytest.importorskip("pyiceberg")
     from memoradb.bulk.open_tables import export

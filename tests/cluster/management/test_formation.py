@@ -168,7 +168,6 @@ def test_forming_needs_enough_seeds_a_token_and_an_empty_directory(tmp_path):
         form(path, Application(join=three, token=founding_token()), 3, print)
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(sys.platform == "win32", reason="clusters do not run on Windows")
 def test_three_processes_form_one_cluster_and_a_wiped_founder_joins_it(tmp_path):
     (tmp_path / "t").write_text(cli("cluster", "token", "--generate").output)

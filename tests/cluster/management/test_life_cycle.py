@@ -42,7 +42,6 @@ def last_words(member: LocalMember) -> str:
     return member.output()[-400:]
 
 
-@pytest.mark.slow
 def test_a_cluster_keeps_its_data_through_upgrade_failover_and_recovery(tmp_path, monkeypatch):
     with tarfile.open(STORED / "67932ab-killed.tar.gz") as packed:
         packed.extractall(tmp_path / "old")

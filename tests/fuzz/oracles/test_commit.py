@@ -14,7 +14,6 @@ def test_reads_are_the_same_before_and_after_the_commit(seeds):
     assert_finds_nothing(stress, Settings(iterations=len(seeds), seed=600 + seeds.start, modes=("commit",)))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "unordered"),
     [("ordered_labels", lambda labels, *_: tuple(labels)), ("ordered_by_key", lambda items, *_: items)],

@@ -11,7 +11,6 @@ from memoradb.memql.exec.writes.deferred import DeferredUpdate
 from tests import campaigns
 
 
-@pytest.mark.timeout(300)
 @campaigns.seeds(quick=15, long=20, soak=5_000)
 def test_a_wrapped_load_runs_in_batches_with_the_graph_and_counters_of_single_rows(seeds):
     for seed in seeds:
@@ -21,7 +20,6 @@ def test_a_wrapped_load_runs_in_batches_with_the_graph_and_counters_of_single_ro
         assert report.tally.queries == 1
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("owner", "method", "fault", "what"),
     [

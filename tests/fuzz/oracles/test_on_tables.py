@@ -48,7 +48,6 @@ def compare_nan_as_sql_does(monkeypatch):
     monkeypatch.setattr(comparison, "_numbers", lambda op, *terms: right(op, *(replace(t, nan=False) for t in terms)))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("plant", "seed"), [(reuse_relationships, 0), (compare_nan_as_sql_does, 122)])
 def test_a_planted_bug_is_found_and_saved(plant, seed, monkeypatch, tmp_path):
     """The seeds find their bugs early. If a change of the generator makes this slow, choose others."""
@@ -70,7 +69,6 @@ def test_a_planted_bug_is_found_and_saved(plant, seed, monkeypatch, tmp_path):
         ("MATCH (n) RETURN toUpper(n.s)", RAN),
     ],
 )
-@pytest.mark.slow
 def test_equal_answers_and_refusals_are_only_counted(text, fate):
     finding, tally = judged(text)
     assert finding is None

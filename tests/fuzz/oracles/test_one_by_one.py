@@ -1,7 +1,5 @@
 """A batch leaves the graph as its rows do one by one, and that law notices the faults that it was made for."""
 
-import pytest
-
 from memoradb.fuzz import thresholds
 from memoradb.fuzz.campaign import Settings, imports
 from memoradb.fuzz.oracles.one_by_one import one_by_one
@@ -13,7 +11,6 @@ from memoradb.memql.exec.writes.merge import SHARED_ROWS_MIN, Merge
 from tests import campaigns
 
 
-@pytest.mark.timeout(300)
 @campaigns.seeds(quick=15, long=20, soak=5_000)
 def test_a_batch_leaves_the_graph_as_its_rows_do(seeds):
     for seed in seeds:
@@ -23,7 +20,6 @@ def test_a_batch_leaves_the_graph_as_its_rows_do(seeds):
         assert report.tally.queries == 1
 
 
-@pytest.mark.timeout(300)
 @campaigns.seeds(quick=0, long=1, soak=12)
 def test_so_does_a_batch_that_the_engine_cuts(seeds):
     for seed in seeds:
@@ -40,7 +36,6 @@ def first_finding(monkeypatch):
     return script.query.text, finding
 
 
-@pytest.mark.slow
 def test_the_law_finds_arguments_that_were_evaluated_too_early(monkeypatch):
     def whole_batches(self, frame, context):
         return unweighted(context.batches(self.input, frame.whole()), context)
@@ -50,7 +45,6 @@ def test_the_law_finds_arguments_that_were_evaluated_too_early(monkeypatch):
     assert finding.oracle == "one by one" and "CALL apoc." in text
 
 
-@pytest.mark.slow
 def test_the_law_finds_a_merge_that_fails_only_with_many_keys_and_a_label_for_each(monkeypatch):
     right = Merge._matches_by_key
 

@@ -1,7 +1,5 @@
 """The oracle ``spill`` makes queries spill, and finds an order that depends on memory."""
 
-import pytest
-
 from memoradb.fuzz import campaign
 from memoradb.fuzz.campaign import Settings, stress
 from memoradb.memql.exec.runtime import arrival
@@ -14,7 +12,6 @@ def by_partition(runs, context):
             yield run.take(run.blocks[0].last)
 
 
-@pytest.mark.slow
 def test_a_campaign_finds_rows_that_come_back_by_partition(monkeypatch):
     monkeypatch.setattr(arrival, "_merged", by_partition)
     monkeypatch.setattr(campaign, "FINDINGS_MAX", 1)

@@ -10,7 +10,6 @@ from memoradb.fuzz.processes import sandbox
 from memoradb.fuzz.processes.campaign import campaign, judge
 
 
-@pytest.mark.timeout(400)
 def test_real_members_lose_nothing_and_serve_no_stale_read(tmp_path: Path) -> None:
     if reason := sandbox.obstacle():
         pytest.skip(reason)

@@ -27,7 +27,6 @@ KNOWN = {
 """Known seeds for bugs that are slow to find. If one stops working, the search continues from seed 2."""
 
 
-@pytest.mark.timeout(600)
 @pytest.mark.parametrize("name", sorted(BUGS))
 def test_a_planted_bug_is_found(name: str) -> None:
     with planted(name):

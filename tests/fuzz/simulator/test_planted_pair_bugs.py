@@ -240,7 +240,6 @@ def a_removed_member_stays_in_the_roster(plant: Plant) -> None:
     plant(Roster, "without", lambda right, self, number: self)
 
 
-@pytest.mark.timeout(300)
 @pytest.mark.parametrize("name", BUGS)
 def test_a_planted_bug_is_found(name: str, plant: Plant, monkeypatch: pytest.MonkeyPatch) -> None:
     bug, scenario = BUGS[name]

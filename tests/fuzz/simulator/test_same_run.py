@@ -45,7 +45,6 @@ def traces(hash_seed: str, host: str, *seeds: int) -> list[str]:
     return found.stdout.splitlines()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("host", "seeds"), [("memory", (1, 2, 3)), ("storage", (3,))])
 def test_the_same_seed_gives_the_same_run_in_every_process(host: str, seeds: tuple[int, ...]) -> None:
     """Messages, times and Raft events match, although the second process uses another hash seed and run order."""

@@ -104,7 +104,6 @@ def test_a_codex_that_keeps_a_tool_is_not_asked(tmp_path, monkeypatch, code, tol
 
 
 @ON_POSIX
-@pytest.mark.slow
 def test_distilling_pauses_until_a_stored_assistant_is_updated(tmp_path):
     store = str(tmp_path / "store")
     command = [program(tmp_path / "claude", "raise SystemExit(\"error: unknown option '--safe-mode'\")"), "-p"]

@@ -17,8 +17,6 @@ from tests.cli.command import memoradb as cli
 from tests.memory.distilling.scripted import fact, noting_each
 from tests.waiting import eventually
 
-pytestmark = pytest.mark.slow
-
 MOVED = "I moved to Lisbon last week"
 ANSWER = json.dumps({"memories": [fact("The user lives in Lisbon", "moved to Lisbon")]})
 FACTS = "MATCH (m:Memory)-[:BASED_ON]->(s) WHERE m.distilled IS NOT NULL RETURN s.content ORDER BY s.content"

@@ -16,7 +16,6 @@ from tests.waiting import eventually
 
 GGUF = os.environ.get("MEMORADB_TEST_GGUF")
 pytestmark = [
-    pytest.mark.slow,
     pytest.mark.timeout(1_800),
     pytest.mark.skipif(not GGUF, reason="run `make test-model`"),
 ]

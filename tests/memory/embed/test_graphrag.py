@@ -2,8 +2,6 @@
 
 import re
 
-import pytest
-
 import memoradb
 from tests.docs.doc_blocks import read_page
 from tests.docs.doc_rendering import agrees
@@ -35,7 +33,6 @@ def test_the_related_chunks_are_those_closest_to_the_question():
 
 
 @downloads
-@pytest.mark.slow
 def test_python_the_shell_mcp_and_http_find_the_passage(tmp_path, monkeypatch):
     from huggingface_hub.constants import HF_HUB_CACHE
 

@@ -109,7 +109,6 @@ def test_after_any_history_every_live_memory_can_be_erased(seeds, tmp_path):
             check_law(tmp_path / str(seed), seed)
 
 
-@pytest.mark.slow
 def test_the_law_catches_a_reused_id(tmp_path, monkeypatch):
     def run_campaign():
         for seed in range(8):

@@ -24,8 +24,6 @@ from tests.ports import free_port
 from tests.server.mcp.talking import call, talk
 from tests.traces import traces
 
-pytestmark = pytest.mark.slow
-
 WORD, NUMBER = "Zorblaxing", "7700900461"
 SECRET = f"Ada is {WORD} on {NUMBER}"
 MARKERS = ["zorblax", NUMBER]

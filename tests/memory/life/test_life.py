@@ -327,7 +327,6 @@ def life(tmp_path):
     life.teardown()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("fact", "origin", "how", "before"),
     [
@@ -347,7 +346,6 @@ def test_one_life_of_each_fact(fact, origin, how, before, life):
     life.an_unrelated_fact_is_still_given()
 
 
-@pytest.mark.slow
 def test_a_memory_that_is_replaced_here_and_archived_there_is_still_corrected(life):
     life.begin("German", "fact", ["chat"], "change")
     life.change("desktop", "outdated", 1)
@@ -356,7 +354,6 @@ def test_a_memory_that_is_replaced_here_and_archived_there_is_still_corrected(li
         assert "now true" in computer.hook(life.fact.aside.question)
 
 
-@pytest.mark.slow
 def test_one_life_with_each_change_of_a_message(life):
     life.begin("word", "fact", ["prompt"], None)
     for how, name in zip(REWRITES, (*NAMES, "laptop"), strict=True):
@@ -368,7 +365,6 @@ def test_one_life_with_each_change_of_a_message(life):
             assert computer.hook("Where do certificates come from?").count("now true") == 1
 
 
-@pytest.mark.slow
 def test_one_life_with_each_repetition_of_a_hidden_text(life):
     life.begin("word", "fact", ["prompt"], None)
     for way, other in zip(REPEATING, (*NAMES, "laptop"), strict=True):
@@ -387,7 +383,6 @@ def _keeps_its_secrets(life):
     life.an_unrelated_fact_is_still_given()
 
 
-@pytest.mark.slow
 def test_one_life_with_each_private_turn_and_erasure(life):
     life.begin("word", "fact", ["prompt"], None)
     for way in PRIVATE_WAYS:
@@ -397,7 +392,6 @@ def test_one_life_with_each_private_turn_and_erasure(life):
     _keeps_its_secrets(life)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("release", [RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6, LAST_RELEASE])
 def test_a_life_that_began_in_an_earlier_release(release, life):
     sources = write_earlier_store(release, life.folder / "laptop", FACTS["word"], private="hushed", erased="vanished")

@@ -40,7 +40,6 @@ def texts(memories: Any) -> list[str]:
     return sorted(memory.content for memory in memories)
 
 
-@pytest.mark.slow
 def test_both_times_agree_with_a_plain_model(monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setattr(facts, "FEW", 8)
     assert differences(240, 1, subjects=2, steps=60) == 0

@@ -31,7 +31,6 @@ def statuses(db, ids):
     return [db.memory.inspect(id).memory.status for id in ids]
 
 
-@pytest.mark.slow
 def test_every_verdict_ends_its_case_and_undo_brings_it_back(db):
     memories.load(db)
     before, review = cases(db), db.memory.review()

@@ -70,7 +70,6 @@ def two_stores():
         yield one, other
 
 
-@pytest.mark.slow
 @settings(max_examples=50, phases=set(Phase) - {Phase.shrink})  # shrinking such a list takes minutes
 @given(ITEMS, st.integers(0, 8))
 def test_several_at_once_are_the_same_as_one_by_one(two_stores: Any, items: list[dict[str, Any]], cut: int):

@@ -104,7 +104,6 @@ def test_imported_facts_settle_among_the_stored_ones(db, memory):
     assert places == [["Rome"], ["Bonn"], ["Oslo"], [], [], ["Graz"]]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(2))
 def test_mixed_changes_are_remembered_and_can_be_undone(seed, db, memory, clock):
     chance, ids = Random(seed), [moved(memory, "Rome", "2019").id]

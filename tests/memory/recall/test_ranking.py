@@ -304,7 +304,6 @@ CHANGES = [
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("change", CHANGES)
 def test_what_earlier_recalls_have_kept_never_changes_an_answer(change, monkeypatch):
     monkeypatch.setattr("memoradb.memory.cache.STEP_ROWS", 50)

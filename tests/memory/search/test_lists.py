@@ -14,8 +14,6 @@ from tests.assistants.installing import put
 from tests.ports import free_port
 from tests.server.mcp.talking import call, talk
 
-pytestmark = pytest.mark.slow
-
 BAN = "The following are forbidden"
 ITEMS = ["Drop the staging database", "Edit generated files", "Run `npm publish`"]
 QUESTION = "Should I drop the staging database?"

@@ -149,7 +149,7 @@ def test_subgraphs_agree_with_single_calls(monkeypatch, seed):
     check(monkeypatch, seed, statements)
 
 
-@pytest.mark.parametrize("seed", [*range(3), *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(3, 30))])
+@pytest.mark.parametrize("seed", range(30))
 def test_degrees_agree_with_single_calls(monkeypatch, seed):
     chance, statements = random.Random(seed), []
     for name in ("degree", "degree.in", "degree.out"):

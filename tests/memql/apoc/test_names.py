@@ -190,7 +190,6 @@ def test_a_name_that_is_not_built_is_refused_with_advice(people, statement, advi
     assert advice in refused.value.hint
 
 
-@pytest.mark.slow
 def test_the_names_are_loaded_on_first_use():
     program = (
         "import memoradb, sys; db = memoradb.open(); db.execute('CALL db.labels() YIELD label RETURN toUpper(label)');"

@@ -113,7 +113,6 @@ CHANGES = (
 )
 
 
-@pytest.mark.slow
 @settings(max_examples=6, deadline=None)
 @given(st.lists(st.sampled_from(CHANGES), max_size=4, unique=True), st.lists(st.sampled_from(CHANGES), max_size=3))
 def test_so_it_is_in_transactions_and_as_of_the_past(committed: list[str], own: list[str]) -> None:

@@ -69,7 +69,6 @@ def test_plans_are_told_as_in_the_golden_file() -> None:
     check(DIRECTORY / "explain" / "verbose.txt", Explained().answer)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("path", sorted((DIRECTORY / "plans").glob("*.txt")), ids=lambda path: path.stem)
 def test_every_golden_query_is_explained_in_full(path: Path) -> None:
     database: memoradb.Database | None = None

@@ -40,7 +40,6 @@ def context():
     )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("definition", SCALAR, ids=lambda f: f.name)
 @settings(max_examples=12)
 @given(given_arguments=arguments)

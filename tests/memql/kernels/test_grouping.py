@@ -82,7 +82,6 @@ def test_distinct_keeps_the_first_of_each_class(column):
     assert [repr(v) for v in column.take(first).values()] == [repr(v) for v in naive.values()]
 
 
-@pytest.mark.slow
 @given(
     st.lists(st.tuples(st.sampled_from([-3, 0, 7, 1 << 40]), st.integers(0, 3)), min_size=64, max_size=90),
     st.booleans(),

@@ -49,7 +49,6 @@ for unary in UNARY:
     BINARY.pop(unary, None)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", sorted(BINARY))
 @given(pairs)
 def test_a_binary_kernel_says_what_the_law_says(name, operands):

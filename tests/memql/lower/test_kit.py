@@ -1,7 +1,5 @@
 """On DuckDB, each reading query of the openCypher kit gives the kit's answer or is refused."""
 
-import pytest
-
 from tests.campaigns import seeds
 from tests.external import OPENCYPHER_KIT
 from tests.kit.kit_queries import kit_scenarios
@@ -10,7 +8,6 @@ from tests.memql.lower.judge import duck, run_kit
 pytestmark = OPENCYPHER_KIT.required
 
 
-@pytest.mark.slow
 def test_the_queries_about_clauses_give_the_expected_answers(tmp_path):
     counts, failures = run_kit((s for s in kit_scenarios() if s.id.startswith("clauses/")), duck(), tmp_path)
     assert not failures, "\n".join(failures)

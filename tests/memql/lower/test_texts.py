@@ -2,13 +2,9 @@
 
 import random
 
-import pytest
-
 import memoradb
 from memoradb.core.coercion import to_float, to_integer
 from tests.memql.lower.judge import duck, exported
-
-pytestmark = pytest.mark.slow
 
 PIECES_OF_NUMBERS = (
     *"0179.eE-+_xpfDa \n\xa0\u0663\uff11\xdf",

@@ -23,7 +23,6 @@ def tables(tmp_path_factory):
         yield database, exported(database, tmp_path_factory.mktemp("times"))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("question", QUESTIONS, ids=range(1, len(QUESTIONS) + 1))
 def test_a_question_about_times_has_its_expected_outcome(question, tables):
     check(question, *tables, duck())
@@ -34,7 +33,6 @@ def test_a_time_that_would_leave_the_engines_calendar_is_an_overflow(tables):
         duck().execute(tables[1], "UNWIND [2147483647] AS i MATCH (n:T) RETURN n.day + duration({days: i})")
 
 
-@pytest.mark.slow
 def test_the_sql_grows_in_proportion_to_a_chain_of_steps(tables):
     def length(steps):
         return len(lower("MATCH (n:T) RETURN n.zoned" + " + duration('P1D')" * steps, {}, tables[1], "duckdb").sql)

@@ -48,7 +48,6 @@ def plain(database, query):
     return sorted(map(repr, database.execute(query, options=Options(disabled_rules=[r.__name__ for r in RULES])).rows))
 
 
-@pytest.mark.slow
 @settings(max_examples=25)
 @given(st.lists(st.sampled_from(CHANGES), max_size=3))
 def test_a_cached_plan_gives_way_when_a_fact_is_no_longer_true(changes):

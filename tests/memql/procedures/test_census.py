@@ -68,7 +68,6 @@ def check_schema(reader, prefix=""):
     assert any(line.startswith(f"(:Order) {len(rows('MATCH (n:Order) RETURN 1'))} nodes") for line in outline)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("is_reopened", "space"), [(False, None), (True, None), (False, "ada")])
 def test_the_schema_is_that_of_the_elements_which_the_caller_sees(tmp_path, is_reopened, space):
     if is_reopened:

@@ -102,7 +102,6 @@ def test_spans_lead_back_into_the_text_as_written() -> None:
     check_places("MATCH (n) WHERE n.a STARTS WITH 'x' OR n.b ENDS \n  WITH'y' RETURN n")
 
 
-@pytest.mark.slow
 @OPENCYPHER_KIT.required
 def test_spans_lead_back_in_every_query_of_the_kit() -> None:
     for query in kit_queries()[::9]:

@@ -79,7 +79,6 @@ def expressions_in(node: Any) -> list[Any]:
     return found
 
 
-@pytest.mark.slow
 @OPENCYPHER_KIT.required
 def test_every_query_of_the_kit_survives_printing() -> None:
     parsed = 0

@@ -38,7 +38,6 @@ def test_import_memoradb_imports_neither_numpy_nor_lark() -> None:
     assert in_a_fresh_process(code).strip() == "[]"
 
 
-@pytest.mark.slow
 def test_parsing_needs_lark_only_where_no_tables_are_kept(tmp_path: Path) -> None:
     kept = tmp_path / "memoradb"
     kept.mkdir()
@@ -60,7 +59,6 @@ print(min(seconds) < 0.02, len(loaded.actions) == 0 and loaded.states > 1000)
 """
 
 
-@pytest.mark.slow
 def test_loading_takes_a_small_part_of_computing() -> None:
     # Use a fresh process, so that collecting other tests' garbage does not affect the timing.
     assert in_a_fresh_process(LOADING).split() == ["True", "True"]

@@ -2,13 +2,9 @@
 
 import shutil
 
-import pytest
-
 from tests.clients.examples import run_example
 from tests.server.bolt.javascript import need, package  # noqa: F401
 from tests.server.served import serve
-
-pytestmark = pytest.mark.slow
 
 
 def test_it_stores_and_recalls_a_memory(package):  # noqa: F811

@@ -6,14 +6,11 @@ from concurrent.futures import ThreadPoolExecutor
 from itertools import count
 
 import neo4j
-import pytest
 
 from memoradb.cluster.local import LocalCluster, LocalFleet, LocalMember
 from memoradb.fuzz.processes.paused import paused_reader
 from tests.campaigns import seeds
 from tests.ports import free_port
-
-pytestmark = pytest.mark.slow
 
 PATIENT = {"max_transaction_retry_time": 60, "initial_retry_delay": 0.05, "retry_delay_multiplier": 1.2}
 

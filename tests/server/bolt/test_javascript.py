@@ -5,8 +5,6 @@ import shutil
 import subprocess
 from pathlib import Path
 
-import pytest
-
 from tests.server.bolt.javascript import (
     need,
     package,
@@ -18,7 +16,6 @@ from tests.window.browser import CHROMIUM, chromium
 
 __all__ = ["package"]  # fixtures
 
-pytestmark = pytest.mark.slow
 
 SCRIPT = Path(__file__).with_name("javascript.js").read_text("utf-8")
 NOT_IN_PYTHON = ["datetime('2020-01-01T00:00[UTC]')", "time('00:00+01:00:30')", "date({year: -99999})"]

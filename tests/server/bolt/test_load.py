@@ -63,9 +63,7 @@ async def load(url, seconds):
     assert [count for (count,) in found.records] == added
 
 
-@pytest.mark.parametrize(
-    "seconds", [pytest.param(60, marks=SOAK) if SOAK_SEED else pytest.param(0, marks=pytest.mark.slow)]
-)
+@pytest.mark.parametrize("seconds", [pytest.param(60, marks=SOAK) if SOAK_SEED else 0])
 def test_a_mixed_load(tmp_path, seconds):
     with memoradb.open(tmp_path / "data") as database:
         database.execute("CREATE CONSTRAINT FOR (n:Item) REQUIRE n.id IS UNIQUE")

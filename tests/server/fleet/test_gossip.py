@@ -163,7 +163,6 @@ def test_addresses_that_cannot_be_used_are_refused(store):
     assert not store.list(FOLDER)
 
 
-@pytest.mark.slow
 def test_a_server_does_not_start_among_those_of_an_incompatible_release(store):
     async def run():
         with process(store, name := address(), "later"):
@@ -176,7 +175,6 @@ def test_a_server_does_not_start_among_those_of_an_incompatible_release(store):
 
 
 @posix
-@pytest.mark.slow
 @seeds(quick=1, soak=1)
 def test_a_held_interpreter_is_not_suspected_but_a_silent_server_is_dropped_until_it_returns(store, seeds):
     async def run():

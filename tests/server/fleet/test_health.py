@@ -13,7 +13,6 @@ from tests.server.fleet.servers import Servers
 from tests.waiting import eventually
 from tests.windows.skips import not_on_windows
 
-pytestmark = pytest.mark.slow
 breaks_cache = not_on_windows("it renames no folder that has open files")
 
 TOKEN = "a secret of the operator"

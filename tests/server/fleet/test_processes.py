@@ -14,7 +14,6 @@ from tests.ports import free_port
 from tests.server.served import LONG
 
 
-@pytest.mark.slow
 def test_the_demonstration_moves_databases_and_loses_nothing(tmp_path):
     shown = run(sys.executable, ROOT / "examples" / "gossip.py", cwd=tmp_path).stdout
     assert "(from " in shown and "0 are lost and 0 doubled" in shown

@@ -30,8 +30,6 @@ from tests.server.several_databases import several
 from tests.server.ways_in import every
 from tests.waiting import eventually
 
-pytestmark = pytest.mark.slow
-
 both = pytest.mark.parametrize("url", ["http_url", "wire_url"])
 TOKEN = "a secret of the operator"
 COUNT = "MATCH (n:N) RETURN count(n)"

@@ -5,7 +5,6 @@ from memoradb.server.fleet.statements import offer_servers
 from tests.server.fleet.servers import Servers
 
 
-@pytest.mark.slow
 def test_only_an_administrator_sees_and_drains_servers(tmp_path):
     with Servers(tmp_path, token="a secret of the operator").start("a", "b") as servers, servers.connect("a") as admin:
         offer_servers(servers.served["a"].server.endpoint, servers.members["a"])

@@ -77,7 +77,6 @@ def test_schemathesis_finds_no_server_error(seeds):
     assert not errors
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(not shutil.which("npm"), reason="needs Node")
 def test_the_typescript_example_compiles_against_the_description_and_runs(tmp_path):
     example = Path(__file__).parents[3] / "examples/typescript"

@@ -213,7 +213,6 @@ async def _only_reads(client: Any) -> None:
     assert "AccessMode" in await refused(client, "query", query="CALL memory.store('x')")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("flag", "settings", "work"),
     [
@@ -249,7 +248,6 @@ def test_no_notifications_of_changes_are_promised(graph: Served) -> None:
     assert not (offered.resources.subscribe or offered.resources.list_changed or offered.tools.list_changed)
 
 
-@pytest.mark.slow
 def test_the_sdks_client_asks_over_stdio(stdio: Any) -> None:
     talk(stdio, *EVERYTHING)
 
@@ -382,7 +380,6 @@ def test_a_model_is_not_told_to_create_an_index() -> None:
         talk(served.mcp_url, conversation)
 
 
-@pytest.mark.slow
 def test_a_client_that_only_reads_is_offered_no_prompt_that_writes():
     async def lists(client: Any) -> None:
         assert [prompt.name for prompt in (await client.list_prompts()).prompts] == ["memory_context"]

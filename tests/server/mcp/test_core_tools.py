@@ -123,7 +123,6 @@ def test_recall_says_when_it_had_to_do_without_the_embedder(tools):
     assert found["memories"] == [] and "only words" in found["note"]
 
 
-@pytest.mark.slow
 def test_the_server_stores_and_recalls_in_the_project_of_its_folder(tmp_path):
     ledger, shop = (a_repository(tmp_path / name, f"https://example.org/{name}") for name in ("ledger", "shop"))
     roots = [shop]

@@ -4,8 +4,6 @@ import subprocess
 import sys
 from pathlib import Path
 
-import pytest
-
 PROGRAM = """
 import sys, threading
 
@@ -25,7 +23,6 @@ print(*importers)
 """
 
 
-@pytest.mark.slow
 def test_no_thread_of_a_running_server_imports_the_sdk():
     """Two threads that enter its cyclic imports at different modules deadlock. Stopping waits for all loading."""
     root = Path(__file__).parents[3]

@@ -132,7 +132,6 @@ def test_a_client_that_does_not_sign_in_loses_its_place(served, protocol, sent, 
         eventually(lambda: not clients(served))
 
 
-@pytest.mark.slow
 def test_a_client_that_has_signed_in_stays_while_a_thousand_silent_ones_go(served, protocol, monkeypatch):
     monkeypatch.setattr(traffic, "STALL_SECONDS", 1)
     with closing(protocol(served)) as idle, closing(protocol(served)) as busy, ExitStack() as stack:
@@ -154,7 +153,6 @@ def test_a_local_process_may_take_its_time_before_hello(served, tmp_path, monkey
         assert b"MemoraDB/" in joiner.recv(1 << 16)
 
 
-@pytest.mark.slow
 def test_a_released_client_keeps_its_idle_transaction(served, tmp_path, monkeypatch):
     monkeypatch.setattr(traffic, "STALL_SECONDS", 1)
     with release_process(LAST_RELEASE, tmp_path) as evaluate:

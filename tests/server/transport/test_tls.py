@@ -91,7 +91,6 @@ def test_a_server_does_not_start_with_an_expired_or_missing_certificate(tmp_path
         tls.Certificate(str(tmp_path / "chain.pem"), str(tmp_path / "absent"))
 
 
-@pytest.mark.slow
 def test_mcp_takes_a_users_token_over_tls(tmp_path: Path) -> None:
     hello = {"protocolVersion": "2025-06-18", "capabilities": {}, "clientInfo": {"name": "a", "version": "1"}}
     body = json.dumps({"jsonrpc": "2.0", "id": 1, "method": "initialize", "params": hello})

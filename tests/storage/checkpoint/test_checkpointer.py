@@ -284,7 +284,6 @@ def test_what_is_older_than_the_history_setting_goes(monkeypatch: pytest.MonkeyP
     assert manifest_numbers(vfs, PATH) == [3, 4, 5, 6]
 
 
-@pytest.mark.slow
 def test_a_thread_writes_checkpoints_while_writers_and_readers_go_on(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -109,7 +109,6 @@ def test_an_erasure_finds_what_has_expired_but_is_still_on_the_disk():
     assert traces(engine.vfs, ["card 4111"]) == []
 
 
-@pytest.mark.slow
 def test_a_crash_during_expiry_loses_nothing():
     for operations in range(1, 1_000, 3):
         engine, clock = with_a_deleted_card()

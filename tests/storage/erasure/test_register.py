@@ -306,9 +306,7 @@ def sync(*stores):
         store.sync.run()
 
 
-@pytest.mark.parametrize(
-    "kind", [pytest.param(kind, marks=[pytest.mark.slow] if kind in (Kind.MEMBER, Kind.CACHE) else []) for kind in Kind]
-)
+@pytest.mark.parametrize("kind", Kind)
 def test_erase_status_and_the_receipt_name_each_kind_of_copy_until_it_is_clean(db, tmp_path, kind):
     """A new kind fails here until it has a function of its name."""
     with globals()[kind.name.lower()](db, tmp_path / "copy") as (db, address, place, follow):
@@ -478,7 +476,6 @@ def test_a_receipt_is_pending_while_a_machine_has_kept_what_it_erased(db, tmp_pa
         assert {*states(db), *states(laptop), *states(third)} == {"purged"} and not holds(tmp_path)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("is_given_up_first", [True, False])
 def test_giving_up_a_lost_keeper_ends_the_waiting_once_its_memories_are_erased_again(db, tmp_path, is_given_up_first):
     db.memory.store_all([{"content": f"Locker {n} opens with {MARKER}"} for n in range(12)])

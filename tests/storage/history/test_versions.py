@@ -54,7 +54,6 @@ def told(version: Version | None) -> object:
     return (sorted(version.labels), values, version.type, version.source, version.target)
 
 
-@pytest.mark.slow
 @given(histories(schema=False))
 @settings(max_examples=60)
 def test_versions_are_what_the_states_show(changesets: list[Changeset]) -> None:
@@ -96,7 +95,6 @@ def small_blocks(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("memoradb.storage.history.change_index.FILE_BLOCKS", 4)
 
 
-@pytest.mark.slow
 @given(changesets=histories(most=40, schema=False))
 @settings(max_examples=40)
 def test_blocks_name_every_element_that_they_touch(changesets: list[Changeset]) -> None:

@@ -118,7 +118,6 @@ def test_an_index_with_runs_holds_what_one_without_them_holds(script: list, code
 replacements = st.dictionaries(st.integers(0, 40), st.one_of(alike.flatmap(st.sampled_from), values), max_size=25)
 
 
-@pytest.mark.slow
 @given(changes, st.lists(replacements, max_size=3), st.booleans(), st.lists(values, max_size=5))
 def test_what_changes_together_is_what_changes_one_by_one(
     script: list, rounds: list[dict[int, Value]], coded: bool, wanted: list[Value]
@@ -143,7 +142,6 @@ def test_what_changes_together_is_what_changes_one_by_one(
             assert {s for s, v in state.items() if equals(v, value) is True} <= set(together.seek(value, position))
 
 
-@pytest.mark.slow
 @given(changes, changes, st.booleans(), values, bounds)
 def test_older_readers_get_all_that_they_may_see(
     before: list, after: list, coded: bool, wanted: Value, bound: RangeBound | None

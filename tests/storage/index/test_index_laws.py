@@ -158,7 +158,6 @@ def perform(view: Overlay, step: tuple) -> None:
             view.delete_relationships(chosen(view.relationships(), number))
 
 
-@pytest.mark.slow
 @given(
     transactions,
     st.integers(0, 3),

@@ -246,7 +246,6 @@ def test_a_half_encrypted_store_says_so_and_a_damaged_one_is_left_alone(tmp_path
     assert not damaged.exists("/db/keys")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", [f"{release}-killed" for release in ("67932ab", *RELEASES)])
 def test_a_store_of_an_earlier_release_can_be_encrypted(name, tmp_path):
     expected = unpack(name, folder := tmp_path / "stored")
@@ -297,7 +296,6 @@ def test_spill_files_are_encrypted(tmp_path):
         assert file.read(38, 12) == b"quokka sings" and b"quokka" not in file._file.read(0, 50)
 
 
-@pytest.mark.slow
 def test_a_hook_finds_the_key_without_options_or_variables(tmp_path):
     run("encrypt", "--data", path := tmp_path / "db", "--key-file", tmp_path / "key")
     fill(path)
@@ -316,7 +314,6 @@ def test_a_hook_finds_the_key_without_options_or_variables(tmp_path):
     assert not traces(path, MARKERS)
 
 
-@pytest.mark.slow
 def test_a_joining_member_gets_the_data_key_and_the_history(tmp_path, monkeypatch):
     monkeypatch.setenv("MEMORADB_KEY", KEY)
     with LocalCluster(tmp_path, 1, port=free_port, environment={"MEMORADB_KEY": KEY}) as cluster:
@@ -329,7 +326,6 @@ def test_a_joining_member_gets_the_data_key_and_the_history(tmp_path, monkeypatc
         assert check(str(member.data)).ok and not traces(member.data, MARKERS)
 
 
-@pytest.mark.slow
 def test_a_server_encrypts_each_new_database(tmp_path, monkeypatch):
     monkeypatch.setenv("MEMORADB_KEY_FILE", str(tmp_path / "key"))
     with several(tmp_path / "all", "ada", "bo", open_max=1) as served, memoradb.connect(served.wire_url) as client:
@@ -339,7 +335,6 @@ def test_a_server_encrypts_each_new_database(tmp_path, monkeypatch):
     assert not traces(tmp_path / "all", MARKERS)
 
 
-@pytest.mark.slow
 def test_a_reader_process_gets_the_data_key_from_its_server(tmp_path, monkeypatch):
     monkeypatch.setattr("memoradb.server.readers.pool.TRIAL_NS", 0)
     monkeypatch.setattr("memoradb.server.readers.reader.PATIENCE_SECONDS", 60)

@@ -69,7 +69,6 @@ def mounted(script: str, directory: Path) -> str:
     return done.stdout
 
 
-@pytest.mark.slow
 def test_commands_read_a_read_only_mount(killed: Path) -> None:
     script = """
         mount --bind store store && mount -o remount,ro,bind store
@@ -85,7 +84,6 @@ def test_commands_read_a_read_only_mount(killed: Path) -> None:
     assert "Ada likes tea." in (killed.parent / "memories.jsonl").read_text()
 
 
-@pytest.mark.slow
 def test_commands_read_a_full_disk(killed: Path) -> None:
     script = """
         mkdir disk && mount -t tmpfs -o size=4m none disk && cp -r store disk

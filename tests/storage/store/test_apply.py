@@ -81,7 +81,6 @@ properties = st.dictionaries(
 )
 
 
-@pytest.mark.slow
 @given(
     st.lists(properties, min_size=1, max_size=20),
     st.lists(st.tuples(st.integers(0, 19), st.integers(0, 19), properties), max_size=20),

@@ -182,7 +182,6 @@ rows = st.lists(
 )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["p.a IS UNIQUE", "(p.a, p.b) IS UNIQUE", "p.a IS NODE KEY", "(p.a, p.b) IS NODE KEY"])
 @given(statements=st.lists(rows, max_size=5))
 def test_new_elements_are_refused_as_a_look_at_all_of_them_says(

@@ -137,7 +137,6 @@ def test_a_checkpoint_reclaims_deleted_relationships_while_a_reader_keeps_them(t
         assert before.degrees(np.array([0]), ["T0"], Direction.OUT).tolist() == [15]
 
 
-@pytest.mark.slow
 def test_the_last_release_reads_the_checkpoint_of_a_cluster_that_is_not_finalized(tmp_path, monkeypatch):
     monkeypatch.setattr("memoradb.storage.opening.directory.FORMAT", 3)
     degrees = "MATCH (n) RETURN [COUNT { (n)-->() }, COUNT { (n)<-[:T0]-() }, [(n)-[r]-() | id(r)]] AS d"

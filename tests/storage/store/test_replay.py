@@ -163,7 +163,6 @@ def test_changesets_applied_together_are_what_they_are_one_by_one(changesets: li
     assert found.position == expected.position
 
 
-@pytest.mark.slow
 @given(histories(), st.data())
 @settings(max_examples=100)
 def test_who_reads_an_older_state_goes_on_to_see_it(changesets: list[Changeset], data: st.DataObject) -> None:

@@ -92,7 +92,9 @@ def make(folder):
 def answers(db):
     """Yield the answers to ``QUESTIONS``, and the counts before and after each deletion."""
     transactions = range(len(SCHEMA) + 2, len(SCHEMA) + 5)
-    past = [f"AS OF TRANSACTION {number} MATCH (n) RETURN labels(n), count(*), sum(n.number)" for number in transactions]
+    past = [
+        f"AS OF TRANSACTION {number} MATCH (n) RETURN labels(n), count(*), sum(n.number)" for number in transactions
+    ]
     return sample_types.digests(db, (*QUESTIONS, *past))
 
 

@@ -69,7 +69,6 @@ def compare(view: Any, chance: random.Random) -> None:
     assert best.scores.tolist() == pytest.approx(sorted(own, reverse=True)[:3])
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(2))
 def test_every_state_scores_by_the_formula(seed, tmp_path, monkeypatch):
     small = {"segment.OPEN_SIZE": 16, "segment.SIZE_MAX": 600, "scoring.SUMMED_POSTINGS": 2, "table.COPIED_ROWS": 8}

@@ -79,7 +79,6 @@ def test_patterns_find_what_a_scan_finds_in_every_state(seeds, tmp_path, monkeyp
             assert check(str(path)).problems == [], seed
 
 
-@pytest.mark.slow
 def test_an_index_of_the_last_release_gains_its_words_once_and_plain_searches_do_not_wait(tmp_path, monkeypatch):
     unpack("59da1a4-documents", tmp_path)
     search = "CALL db.index.fulltext.queryNodes('words', $q) YIELD node RETURN node.number ORDER BY node.number"

@@ -1,7 +1,5 @@
 """The reference interpreter passes every scenario of the openCypher kit."""
 
-import pytest
-
 from memoradb.fuzz.oracles.reference.interpreter import Reference
 from tests import campaigns
 from tests.external import OPENCYPHER_KIT
@@ -19,7 +17,6 @@ class ReferenceDatabase(Reference):
 
 @campaigns.SAMPLED
 @OPENCYPHER_KIT.required
-@pytest.mark.timeout(180)
 def test_every_scenario_passes_strictly():
     failed = failures(campaigns.sample(kit_scenarios(), every=3), ReferenceDatabase)
     assert not failed, "\n".join(failed[:20])

@@ -101,7 +101,6 @@ def test_whether_a_label_lies_within_reach_is_the_same_by_a_set_of_sources(graph
     )
 
 
-@pytest.mark.slow
 @few
 @given(graphs, directions, lows, highs, st.integers(0, 9))
 def test_a_hop_that_a_predicate_forbids_is_not_there(graph, direction, low, high, forbidden):
@@ -215,7 +214,6 @@ def a_graph_with_a_large_part(db):
     db.execute(link, {"pairs": pairs})
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "text",
     [

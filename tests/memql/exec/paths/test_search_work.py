@@ -69,7 +69,6 @@ def comparisons(line):
             yield cell, cell.replace("*1..10", "*"), 2
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("shape", dict.fromkeys(line.name.split()[0] for line in LINES))
 def test_a_search_costs_only_what_it_visits(shape, reads):
     chosen = [line for line in LINES if line.name.startswith(shape)]

@@ -80,7 +80,6 @@ def test_relationships_of_the_halves_that_must_differ_do(graph, one, other):
     assert found == same_at_every_bound(nested, graph, "a", "m", "s", "c")
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("table")
 @settings(max_examples=12)
 @given(graphs, directions)

@@ -67,7 +67,6 @@ def test_merging_large_groups_stays_within_the_limit(db):
     assert spilled(db, text, memory_bytes=400_000, batch_rows=1_000) == [(k, 200) for k in range(200)]
 
 
-@pytest.mark.slow
 def test_a_page_of_distinct_rows_is_right_under_the_memory_limit_of_a_database():
     text = "UNWIND range(1, 300000) AS i WITH i ORDER BY i DESC RETURN DISTINCT i, 'u' + i AS u SKIP 250000 LIMIT 2"
     with memoradb.open(None, memory_limit="40MB") as db:

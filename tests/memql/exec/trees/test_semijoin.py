@@ -47,7 +47,6 @@ def answers(database, query, **options):
     return sorted(map(repr, database.execute(query, options=Options(**options)).rows))
 
 
-@pytest.mark.slow
 @settings(max_examples=60)
 @given(graphs(), trees(), st.sampled_from((None, 1, 2, 3)))
 def test_a_set_of_nodes_says_the_same_as_looking_for_a_match_from_each(graph, tree, batch_rows):

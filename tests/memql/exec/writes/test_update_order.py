@@ -120,7 +120,6 @@ HANDLERS = [
 ]
 
 
-@pytest.mark.slow
 @settings(max_examples=30)
 @given(st.lists(st.tuples(keys, st.integers(0, 3)), max_size=8), st.sampled_from(HANDLERS), st.booleans())
 def test_a_batched_merge_is_a_merge_row_by_row(rows, handlers, two_keys):
@@ -139,7 +138,6 @@ def test_a_batched_merge_is_a_merge_row_by_row(rows, handlers, two_keys):
     assert sum(found[0][1].values()) == 3 + 3 + made
 
 
-@pytest.mark.slow
 @settings(max_examples=30)
 @given(
     st.lists(st.tuples(st.integers(1, 3), st.integers(1, 3), st.integers(0, 1)), max_size=8),
@@ -173,7 +171,6 @@ CLAUSES = [
 ]
 
 
-@pytest.mark.slow
 @settings(max_examples=50)
 @given(st.lists(st.sampled_from(CLAUSES), min_size=1, max_size=4))
 def test_sequences_of_clauses_mean_the_same_at_every_batch_size(clauses):

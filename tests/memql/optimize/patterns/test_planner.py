@@ -122,7 +122,6 @@ def test_every_way_finds_the_same_matches(graph, pattern, bound):
             assert Counter(dict(map(tuple, by_last))) == ends, way
 
 
-@pytest.mark.slow
 @settings(max_examples=30, suppress_health_check=[HealthCheck.too_slow])
 @given(graphs, patterns(), st.sampled_from([None, 1, 2, 3]), st.booleans())
 def test_every_way_begins_with_each_row_of_its_input(graph, pattern, bound, from_nodes):
