@@ -1,5 +1,6 @@
 """``python -m bench`` starts every benchmark that the Makefile names, and only those write ``bench/results``."""
 
+import json
 import re
 import sys
 from pathlib import Path
@@ -22,10 +23,36 @@ def test_the_makefile_names_only_programs_that_exist():
     assert named and {tuple(words.split()) for words in named} <= set(programs())
 
 
+DESCRIBE_ALL = """
+import contextlib, io, json, traceback
+from bench.__main__ import main, programs
+
+printed = {}
+for words in programs():
+    with contextlib.redirect_stdout(io.StringIO()) as output:
+        try:
+            main([*words, "--help"])
+            failure = None
+        except SystemExit as ended:
+            failure = ended.code
+        except Exception:
+            failure = traceback.format_exc()
+    printed[" ".join(words)] = output.getvalue(), failure
+print(json.dumps(printed))
+"""
+
+
+@pytest.fixture(scope="module")
+def helps():
+    """Ask all programs in one process, since each would spend its time on importing the same modules."""
+    return json.loads(run(sys.executable, "-c", DESCRIBE_ALL, cwd=ROOT, env=environment()).stdout)
+
+
 @pytest.mark.skipif(sys.platform != "linux", reason="several benchmarks need Linux")
 @pytest.mark.parametrize("name", sorted(map(" ".join, programs())))
-def test_a_program_loads_and_describes_itself(name):
-    assert run(sys.executable, "-m", "bench", *name.split(), "--help", cwd=ROOT, env=environment()).stdout.strip()
+def test_a_program_loads_and_describes_itself(name, helps):
+    text, failure = helps[name]
+    assert not failure and text.strip()
 
 
 @pytest.mark.parametrize("path", sorted(saved.RESULTS.glob("*.json")), ids=lambda path: path.stem)

@@ -1,20 +1,19 @@
 """Run the code of a release, which comes from git's history, in a process of its own."""
 
-import atexit
 import io
 import json
 import os
-import shutil
 import subprocess
 import sys
 import tarfile
 import tempfile
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from functools import cache
 
 import pytest
 
 from tests.docs.doc_runner import ROOT
+from tests.harness.tree import STATE
 
 LAST_RELEASE = "b323eea"
 RELEASES = ("14e83bd", "4312983", "0b76467", "145c3a2", "5c8d172", "59da1a4", LAST_RELEASE)
@@ -43,15 +42,21 @@ def release_environment(release):
 
 @cache
 def _unpacked(release):
-    """Unpack a release once, since its first run takes seconds to compile the modules and the grammar."""
-    done = subprocess.run(["git", "archive", release], cwd=ROOT, capture_output=True, check=False)
-    if done.returncode or sys.platform == "win32":
-        pytest.skip(f"needs a clone with the commit {release}, and symbolic links")
-    folder = tempfile.mkdtemp(prefix=f"memoradb-{release}-")
-    atexit.register(shutil.rmtree, folder, ignore_errors=True)
-    with tarfile.open(fileobj=io.BytesIO(done.stdout)) as archive:
-        archive.extractall(folder, filter="data")
-    return folder
+    """Unpack a release once for all workers and runs, since its first use takes seconds to compile the modules."""
+    if sys.platform == "win32":
+        pytest.skip("a release needs symbolic links")
+    folder = ROOT / STATE / "releases" / release
+    if not folder.exists():
+        done = subprocess.run(["git", "archive", release], cwd=ROOT, capture_output=True, check=False)
+        if done.returncode:
+            pytest.skip(f"needs a clone with the commit {release}")
+        folder.parent.mkdir(parents=True, exist_ok=True)
+        with tempfile.TemporaryDirectory(dir=folder.parent) as staging:
+            with tarfile.open(fileobj=io.BytesIO(done.stdout)) as archive:
+                archive.extractall(f"{staging}/whole", filter="data")
+            with suppress(OSError):  # another worker was first
+                os.rename(f"{staging}/whole", folder)
+    return str(folder)
 
 
 @contextmanager
