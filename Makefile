@@ -246,6 +246,7 @@ test-model: $(VENV)/.all ## Distil with a real model, a download of 720 MB; need
 # PACKAGES is an uncompressed Packages file of Debian, for systems whose apt has none.
 # CLONES holds the flags that `python -m bench beliefs --help` lists, such as `--atise DIR`.
 options.against = '$(COMMIT)' --only '$(ONLY)' --statements '$(STATEMENTS)' $(COMPARING)
+options.application = --only '$(ONLY)'
 options.assistants = --only '$(ONLY)' --locomo '$(LOCOMO)' --beam '$(BEAM)' --entire '$(ENTIRE)' --packmind '$(PACKMIND)' \
 	--mirror '$(MIRROR)'
 options.beliefs = --only '$(ONLY)' --memories $(MEMORIES) $(CLONES)

@@ -28,8 +28,10 @@ class Clock(Protocol):
 class SystemClock:
     """A clock backed by the operating system."""
 
-    now_ns = staticmethod(time.time_ns)
     monotonic_ns = staticmethod(time.monotonic_ns)
+
+    def now_ns(self) -> int:
+        return time.time_ns()  # looked up each time, since a program's tests may replace it, as freezegun does
 
     def sleep(self, ns: int) -> None:
         time.sleep(ns / 1e9)

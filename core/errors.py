@@ -59,6 +59,10 @@ class MemoraDBError(Exception):
         elif self.detail is not None:
             self.gqlstatus = GQLSTATUS.get((self.kind or "", self.phase or "", self.detail), self.gqlstatus)
 
+    def __reduce__(self) -> tuple[object, ...]:
+        # Exception's own calls the class with ``args``, which lack the keywords that some subclasses require.
+        return _unpickled, (type(self), self.args), vars(self)
+
     def located(self, text: str) -> Self:
         """Attach the query text that the span refers to, and return ``self``."""
         if self.span is not None and self._text is None:
@@ -106,6 +110,10 @@ class MemoraDBError(Exception):
             else {"offset": position.offset, "line": position.line, "column": position.column},
             "length": None if position is None or self.span is None else self.span.end - self.span.start,
         }
+
+
+def _unpickled(kind: type[MemoraDBError], args: tuple[object, ...]) -> MemoraDBError:
+    return Exception.__new__(kind, *args)
 
 
 # --- the query is at fault ---------------------------------------------------
@@ -198,6 +206,12 @@ class TooManyBadRows(ArgumentError):
     """An import found more bad rows than it may skip. The message shows the row that exceeded the limit."""
 
 
+class NotOneRecord(MemQLError, ValueError):
+    """``single`` or ``value`` was called on a result with no record, or with several."""
+
+    gqlstatus = "21000"
+
+
 class ArithmeticFault(MemQLError):
     """An arithmetic operation failed, for example by overflow or division by zero."""
 
@@ -251,6 +265,10 @@ class SchemaError(MemQLError):
 # --- transactions and constraints --------------------------------------------
 
 
+class TransactionWarning(UserWarning):
+    """A write through the database committed by itself, although it stood inside a transaction's block."""
+
+
 class TransactionError(MemoraDBError):
     """The transaction ended without effect."""
 
@@ -266,9 +284,12 @@ class WriteConflict(TransactionError):
     retryable = True
     turn: int | None = None
     """The argument of ``tx.awaitTurn`` with which the next attempt can queue up behind its rivals."""
+    rivals: list[int] | None = None
+    """The log positions of the commits that may have caused it, unless there are many."""
 
     def to_dict(self) -> dict[str, object]:
-        return super().to_dict() | ({} if self.turn is None else {"turn": self.turn})
+        known = {"turn": self.turn, "rivals": self.rivals}
+        return super().to_dict() | {name: value for name, value in known.items() if value is not None}
 
 
 class DuplicateRequest(TransactionError):

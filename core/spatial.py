@@ -9,6 +9,7 @@ from typing import Final
 from msgspec import Struct
 
 from .errors import ArgumentError, TypeMismatch
+from .serializable import Serializable
 from .values import Value
 
 WGS_84: Final = 4326
@@ -26,16 +27,23 @@ EARTH_RADIUS_M: Final = 6_378_140.0
 """The Earth's radius in metres, as used by Neo4j's haversine distance."""
 
 
-class Point(Struct, frozen=True, gc=False):
+class Point(Serializable, Struct, frozen=True, gc=False):
     """A spatial point. ``coordinates`` are (x, y[, z]), or (longitude, latitude[, height]) for WGS 84."""
 
     srid: int
     coordinates: tuple[float, ...]
 
     def __str__(self) -> str:
-        names = ("longitude", "latitude", "height") if self.srid in (WGS_84, WGS_84_3D) else ("x", "y", "z")
-        parts = ", ".join(f"{n}: {c}" for n, c in zip(names, self.coordinates, strict=False))
+        parts = ", ".join(f"{name}: {number}" for name, number in self._named_coordinates().items())
         return f"point({{{parts}, crs: '{CRS_NAMES[self.srid]}'}})"
+
+    def _named_coordinates(self) -> dict[str, float]:
+        names = ("longitude", "latitude", "height") if self.srid in (WGS_84, WGS_84_3D) else ("x", "y", "z")
+        return dict(zip(names, self.coordinates, strict=False))
+
+    def _for_json(self) -> dict[str, Value]:
+        """Return the map that ``point`` takes."""
+        return {**self._named_coordinates(), "crs": CRS_NAMES[self.srid]}
 
     def component(self, key: str) -> Value:
         """Return the component x, y, z, longitude, latitude, height, crs or srid; None if the point lacks it."""

@@ -8,7 +8,7 @@ maps, text and other temporal values.
 from __future__ import annotations
 
 import datetime as python_datetime
-from typing import Any, Final, Self, TypeAlias
+from typing import Any, Final, Self, TypeAlias, cast
 
 from .calendar import (
     DAY_NS,
@@ -179,6 +179,27 @@ class _Moment(PythonLike, frozen=True, gc=False):
         exact = self._exact()
         return self.text().partition("[")[0] if exact is None else exact.isoformat()
 
+    def _for_json(self) -> str:
+        return self.isoformat()
+
+    def weekday(self) -> int:
+        """Return the day of the week as Python does, with 0 for Monday."""
+        return self.isoweekday() - 1
+
+    def isoweekday(self) -> int:
+        """Return the day of the week, with 1 for Monday."""
+        return weekday(days_of(cast("Temporal", self)))
+
+    @property
+    def tzinfo(self) -> python_datetime.tzinfo | None:
+        """The time zone, or None for a local value."""
+        zone = zone_of(cast("Temporal", self))
+        if zone is None:
+            return None
+        if isinstance(zone, str):
+            return time_zone(zone)
+        return python_datetime.timezone(python_datetime.timedelta(seconds=zone))
+
     def strftime(self, format: str) -> str:
         """Format like ``datetime.strftime``."""
         return self.to_python().strftime(format)
@@ -317,6 +338,10 @@ class LocalDateTime(_Moment, frozen=True, gc=False):
         """Convert to a naive ``datetime.datetime``, truncating to microseconds."""
         return _EPOCH + python_datetime.timedelta(self.days, 0, self.ns // 1000)
 
+    def timestamp(self) -> float:
+        """Return the seconds since 1970. As in Python, the time counts as one of this machine's zone."""
+        return self.to_python().timestamp()
+
 
 class DateTime(_Moment, frozen=True, gc=False):
     """An instant, stored as local ``days`` and ``ns``, a UTC ``offset`` in seconds and an optional IANA ``zone``."""
@@ -341,6 +366,10 @@ class DateTime(_Moment, frozen=True, gc=False):
         return self.days * DAY_NS + self.ns - self.offset * SECOND_NS
 
     _magnitude = utc_ns
+
+    def timestamp(self) -> float:
+        """Return the seconds since 1970 in UTC."""
+        return self.utc_ns() / SECOND_NS
 
     def component(self, key: str) -> Value:
         """Return a date, time, zone or epoch component, or None if ``key`` is unknown."""

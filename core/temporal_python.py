@@ -9,14 +9,17 @@ from typing import Any, ClassVar
 from msgspec import Struct
 from msgspec.structs import astuple
 
+from .serializable import Serializable
 
-class PythonLike(Struct, frozen=True, gc=False):
+
+class PythonLike(Serializable, Struct, frozen=True, gc=False):
     """A value that equals and hashes like its Python counterpart, if converting it loses nothing.
 
     Two values of the same class compare as in MemQL, where one instant in two zones is two different values.
     """
 
     _COUNTERPART: ClassVar[type]
+    _JSON_TYPE = "string"
 
     def sort_key(self) -> tuple[Any, ...]:
         raise NotImplementedError
@@ -31,6 +34,9 @@ class PythonLike(Struct, frozen=True, gc=False):
     def _adopted(self, other: Any) -> Any:
         """Convert a Python value to this class, or return None if it is of another kind."""
         raise NotImplementedError
+
+    def _for_json(self) -> str:
+        return str(self)
 
     def _exact(self) -> Any:
         """Return the Python counterpart, or None if it cannot hold this value."""

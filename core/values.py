@@ -26,11 +26,13 @@ see ``memql.parameters`` and ``memql.exec.runtime.materialise``.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import ItemsView, Iterable, KeysView
 from itertools import repeat
 from typing import Any, Protocol, TypeAlias
 
 from msgspec import Struct
+
+from .serializable import Serializable
 
 Value: TypeAlias = Any
 """Any MemQL value. A recursive union would be more precise, but would make type errors unreadable."""
@@ -69,8 +71,12 @@ class PathRef(Struct, frozen=True, gc=False):
     relationships: tuple[int, ...]
 
 
-class _Identified(Struct, frozen=True, gc=False):
-    """Base class of elements that compare and hash by id."""
+class _Element(Serializable, Struct, frozen=True, gc=False):
+    """Base class of nodes and relationships. They compare and hash by id, and give their properties like a dictionary.
+
+    They have no length, because an element without properties would then be false, and cannot be iterated, because
+    pandas would then take each for a row. Each subclass declares ``properties``, at its place in the constructor.
+    """
 
     id: int
 
@@ -82,23 +88,39 @@ class _Identified(Struct, frozen=True, gc=False):
     def __hash__(self) -> int:
         return hash(self.id)
 
+    def __getitem__(self: Any, key: str) -> Value:
+        return self.properties[key]
 
-class Node(_Identified, frozen=True, gc=False):
+    def __contains__(self: Any, key: object) -> bool:
+        return key in self.properties
+
+    __iter__ = None
+
+    def get(self: Any, key: str, default: Value = None) -> Value:
+        """Return the property ``key``, or ``default`` if it is missing."""
+        return self.properties.get(key, default)
+
+    def keys(self: Any) -> KeysView[str]:
+        """Return the names of the properties."""
+        return self.properties.keys()
+
+    def items(self: Any) -> ItemsView[str, Value]:
+        """Return the names of the properties with their values."""
+        return self.properties.items()
+
+    def _for_json(self: Any) -> dict[str, Value]:
+        return self.properties
+
+
+class Node(_Element, frozen=True, gc=False):
     """A node in a query result. It is a copy rather than a live view, and compares by id."""
 
     labels: tuple[str, ...] = ()
     properties: dict[str, Value] = {}
     element_id: str = ""
 
-    def __getitem__(self, key: str) -> Value:
-        return self.properties[key]
 
-    def get(self, key: str, default: Value = None) -> Value:
-        """Return the property ``key``, or ``default`` if it is missing."""
-        return self.properties.get(key, default)
-
-
-class Relationship(_Identified, frozen=True, gc=False):
+class Relationship(_Element, frozen=True, gc=False):
     """A relationship in a query result; ``start`` and ``end`` are node ids."""
 
     type: str = ""
@@ -106,13 +128,6 @@ class Relationship(_Identified, frozen=True, gc=False):
     end: int = -1
     properties: dict[str, Value] = {}
     element_id: str = ""
-
-    def __getitem__(self, key: str) -> Value:
-        return self.properties[key]
-
-    def get(self, key: str, default: Value = None) -> Value:
-        """Return the property ``key``, or ``default`` if it is missing."""
-        return self.properties.get(key, default)
 
 
 class PathSource(Protocol):
@@ -133,7 +148,7 @@ class _PathType(type(Struct)):
     __match_args__ = property(lambda _: ("nodes", "relationships"))  # pyright: ignore[reportAssignmentType]
 
 
-class Path(Struct, frozen=True, eq=False, gc=False, metaclass=_PathType):
+class Path(Serializable, Struct, frozen=True, eq=False, gc=False, metaclass=_PathType):
     """An immutable path in a query result: nodes n0..nk and relationships r1..rk.
 
     In large results, a path's elements are created on first access. Paths are not tracked by the garbage collector,
@@ -177,6 +192,10 @@ class Path(Struct, frozen=True, eq=False, gc=False, metaclass=_PathType):
 
     def __hash__(self) -> int:
         return hash(self._whole())
+
+    def _for_json(self) -> dict[str, Value]:
+        nodes, relationships = self._whole()
+        return {"nodes": list(nodes), "relationships": list(relationships)}
 
     def __repr__(self) -> str:
         return f"Path({self.nodes!r}, {self.relationships!r})"

@@ -20,6 +20,7 @@ from .allocation import new_list
 from .errors import ArgumentError, TypeMismatch
 from .limits import VECTOR_DIMENSIONS_MAX
 from .pieces import paced, slices, spend
+from .serializable import Serializable
 from .strings import split
 from .values import Value
 
@@ -27,7 +28,7 @@ SQUARES_MIN = 1e-250
 """The sum of squares below which a length could lose digits to underflow."""
 
 
-class Vector(Struct, frozen=True, gc=False):
+class Vector(Serializable, Struct, frozen=True, gc=False):
     """A vector of fixed dimension whose elements are rounded to float32 on construction.
 
     Raises:
@@ -36,6 +37,8 @@ class Vector(Struct, frozen=True, gc=False):
     >>> Vector((1, 0.1)).elements
     (1.0, 0.10000000149011612)
     """
+
+    _JSON_TYPE = "array"
 
     elements: tuple[float, ...]
 
@@ -57,6 +60,9 @@ class Vector(Struct, frozen=True, gc=False):
 
     def __iter__(self) -> Iterator[float]:
         return iter(self.elements)
+
+    def _for_json(self) -> list[float]:
+        return list(self.elements)
 
     def __str__(self) -> str:
         return f"vector([{', '.join(map(str, self.elements))}], {len(self.elements)}, FLOAT32)"

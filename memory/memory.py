@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import warnings
 from collections.abc import Callable, Mapping
-from typing import TYPE_CHECKING, Any, Final, Protocol
+from typing import TYPE_CHECKING, Any, Final, Literal, Protocol
 
 from memoradb.core.errors import QueryWarning
 
 from .operation import Operation
+from .operation_result import with_python_values
 from .operations.activity import activity, undo_since, undo_span
 from .operations.browse import concepts, explore, recent
 from .operations.change import approve, forget, undo, update
@@ -46,7 +47,9 @@ class Result(Protocol):
 
     @property
     def summary(self) -> Summary: ...
-    def to_dicts(self) -> list[dict[str, Any]]:
+    @property
+    def _values(self) -> str: ...
+    def to_dicts(self, values: Literal["memoradb"]) -> list[dict[str, Any]]:
         """Return all rows as dictionaries."""
         ...
 
@@ -140,7 +143,8 @@ class Memory:
         for note in result.summary.notifications:
             if note.code.endswith(".EmbedderLate"):  # a list of results has no place for it
                 warnings.warn(note.description, QueryWarning, stacklevel=3)
-        return operation.answer(result.to_dicts(), result.summary.transaction)
+        answer = operation.answer(result.to_dicts("memoradb"), result.summary.transaction)
+        return with_python_values(answer) if result._values == "python" else answer
 
 
 OPERATIONS: Final[dict[str, Operation[..., Any]]] = {

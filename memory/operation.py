@@ -38,6 +38,7 @@ from memoradb.core.values import Value
 from memoradb.memql.syntax.suggest import did_you_mean
 
 from .fields import described, json_schema, read
+from .operation_result import OperationResult
 
 if TYPE_CHECKING:
     from memoradb.storage.view import GraphView
@@ -54,7 +55,7 @@ R = TypeVar("R")
 OPTIONS: Final = "options"
 
 
-class Written(msgspec.Struct, kw_only=True):
+class Written(OperationResult, msgspec.Struct, kw_only=True):
     """Base of write results. Procedures cannot yield ``transaction``, which is only known after the commit."""
 
     transaction: Annotated[int | None, "The transaction number; pass it to `undo` to revert the change."] = None

@@ -23,6 +23,7 @@ from .model.status import has_status, status_of
 from .model.visibility import IS_ADMITTED
 from .model.withdrawals import REPEATS
 from .operation import StaleMark
+from .operation_result import OperationResult
 from .schema import CURRENT, Grade, MemoryType, Status
 
 
@@ -57,7 +58,7 @@ CONDITIONS: Final = {
 
 
 @completed(Use.SHOW)
-class Remembered(msgspec.Struct):
+class Remembered(OperationResult, msgspec.Struct):
     """A memory as returned by ``get``, ``recent`` and ``concepts``."""
 
     id: Annotated[str, "The memory's id."]

@@ -270,11 +270,11 @@ def in_transaction(
         if contender.deferred_turn is not None and not only_waits:
             transaction.take_turn(contender.deferred_turn)
             return _atomically(engine, execution, engine.plan(execution, transaction.overlay), transaction)
-        result = _atomically(engine, execution, prepared, transaction)
-        if not engine.storage.contention.is_recent:
-            return result
-        turn = _turn_after(statement, contender, transaction, only_waits)
+        result = _atomically(engine, execution, prepared, transaction, is_trial=True)
+        is_contended = engine.storage.contention.is_recent
+        turn = _turn_after(statement, contender, transaction, only_waits) if is_contended else None
         if turn is None or not transaction.take_turn(turn) or only_waits:
+            _check_not_lost(transaction)
             return result
         statement.undo()
         overlay.rollback_to(savepoint)  # returns its memory
@@ -294,26 +294,36 @@ def _turn_after(statement: Statement, contender: Contender, transaction: Transac
 
 
 def _atomically(
-    engine: QueryEngine, execution: Execution, prepared: Prepared, transaction: Transaction
+    engine: QueryEngine, execution: Execution, prepared: Prepared, transaction: Transaction, is_trial: bool = False
 ) -> StatementResult:
-    """Run a statement once. If it fails, the transaction is as it was before."""
+    """Run a statement once. If it fails, the transaction is as it was before. A trial may yet get a newer snapshot."""
     text, given, options = execution.text, execution.given, execution.options
     view, overlay = transaction.view, transaction.overlay
     if not prepared.plan.logical.writes(options.read_only):
-        return engine.run(text, prepared, given, view, options, overlay)
+        result = engine.run(text, prepared, given, view, options, overlay)
+        _check_not_lost(transaction)  # by what it has just read
+        return result
     savepoint = overlay.savepoint()
     try:
         if options.origin is not None:
             overlay.put_origin(options.origin)
         # Neo4j's clients expect the error from the statement, and do not recognise it at the commit.
-        with checking_uniqueness(overlay) if options.caller.protocol == "bolt" else nullcontext():
+        checks_keys = transaction.checks_statements or options.caller.protocol == "bolt"
+        with checking_uniqueness(overlay, transaction.checks_statements) if checks_keys else nullcontext():
             result = engine.run(text, prepared, given, view, options, overlay)
+        if not is_trial:
+            _check_not_lost(transaction)
         if options.check_write is not None:
             options.check_write(result, None)
         return result
     except BaseException:
         overlay.rollback_to(savepoint)
         raise
+
+
+def _check_not_lost(transaction: Transaction) -> None:
+    if transaction.checks_statements and isinstance(transaction, ExplicitTransaction):
+        transaction.check_not_lost()
 
 
 def _may_take_turn(statement: Statement | None) -> bool:

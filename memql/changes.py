@@ -188,18 +188,30 @@ def seen_changes(
 
 
 def followed_changes(
-    past: Past, after: int, seconds: float | None = None, spaces: Spaces | None = None
+    past: Past,
+    after: int,
+    seconds: float | None = None,
+    spaces: Spaces | None = None,
+    is_closed: Callable[[], bool] = lambda: False,
 ) -> Iterator[CommittedChanges]:
     """Yield the transactions after position ``after``, then new ones until closed or none comes for ``seconds``."""
     try:
-        while True:
+        while not is_closed():
             newest = past.position
-            yield from committed_changes(past, after, newest, spaces)
+            yield from until_closed(committed_changes(past, after, newest, spaces), is_closed)
             after = newest
-            if past.history.wait_beyond(after, seconds) is None:
+            if past.history.wait_beyond(after, seconds, is_closed) is None:
                 return
     except DatabaseClosed:
         return
+
+
+def until_closed(commits: Iterator[CommittedChanges], is_closed: Callable[[], bool]) -> Iterator[CommittedChanges]:
+    """Yield commits, and raise ``DatabaseClosed`` once the handle that reads them is closed."""
+    for commit in commits:
+        if is_closed():
+            raise DatabaseClosed("The database is closed.")
+        yield commit
 
 
 # --- before and after images -------------------------------------------------

@@ -13,13 +13,13 @@ from typing import Any, Final
 
 from memoradb.core import limits
 from memoradb.core.errors import ArithmeticOverflow, LimitError, ParameterMissing, TypeMismatch
-from memoradb.core.extras import import_extra
 from memoradb.core.pieces import CHARACTERS, ITEMS, fair_step, paced, slices, spend, text_pieces
 from memoradb.core.spans import Span
 from memoradb.core.spatial import Point
 from memoradb.core.temporal import Date, DateTime, LocalDateTime, from_python
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Node, NodeRef, Path, PathRef, Relationship, Value
 
+from .host_values import cell_value, frame_rows, simplified
 from .types import Type
 
 _TYPES: dict[type, Type] = {
@@ -333,64 +333,10 @@ def _value(value: Any, where: str, depth: int) -> Value:
 
         return sorted((_value(v, where, depth + 1) for v in value), key=order_key)
     if kind.__module__.startswith("pyarrow") and (as_py := getattr(value, "as_py", None)):  # an item of an Arrow array
-        return _value(_cell(as_py()), where, depth)
-    if (rows := _frame_rows(value, where)) is not None:
+        return _value(cell_value(as_py()), where, depth)
+    if (rows := frame_rows(value, where)) is not None:
         return _value(rows, where, depth)
-    raise TypeMismatch(
-        f"{where} is a Python {kind.__name__}, which MemQL has no type for.",
-        hint=f"Convert it first: {_CONVERSIONS.get(kind.__name__, 'str(value)')}.",
-        detail="InvalidParameterType",
-    )
-
-
-def _frame_rows(value: Any, where: str) -> list[Any] | None:
-    """Return a data frame as a list of maps and a column, index or array as a list, or None for any other value.
-
-    As in an import, decimals become floats, and a pandas index becomes a column unless it only numbers the rows.
-    """
-    libraries = {kind.__module__.partition(".")[0] for kind in type(value).__mro__}
-    if "pandas" in libraries and hasattr(value, "isna"):
-        if value.ndim == 1:
-            return _pandas_items(value)
-        levels = [i for i, name in enumerate(value.index.names) if name not in value.columns]
-        if levels and not (value.index.names == [None] and value.index.dtype.kind in "iu"):
-            value = value.reset_index(levels)
-        names, columns = list(map(str, value.columns)), [column for _, column in value.items()]
-    elif "polars" in libraries and hasattr(value, "get_columns"):
-        names, columns = value.columns, value.get_columns()
-    elif "pyarrow" in libraries and hasattr(value, "column_names"):
-        names, columns = value.column_names, value.columns
-    elif libraries & {"polars", "pyarrow"} and (read := getattr(value, "to_pylist", getattr(value, "to_list", None))):
-        return list(map(_cell, read()))
-    elif hasattr(value, "__arrow_c_stream__"):
-        return _frame_rows(import_extra("pyarrow", "arrow", "Reading a data frame").table(value), where)
-    else:
-        return None
-    if len(set(names)) < len(names):
-        raise TypeMismatch(f"{where} has two columns of the same name.", detail="InvalidParameterType")
-    lists = [_frame_rows(column, where) or [] for column in columns]
-    return [dict(zip(names, row, strict=True)) for row in zip(*lists, strict=True)]
-
-
-def _pandas_items(column: Any) -> list[Any]:
-    """Return the items of a series, index or extension array, with None for the missing ones."""
-    if hasattr(type(column), "levels"):  # a MultiIndex, which does not implement ``isna``
-        levels = [_pandas_items(column.get_level_values(level)) for level in range(column.nlevels)]
-        return list(zip(*levels, strict=True))
-    return [None if is_missing else _cell(item) for item, is_missing in zip(column, column.isna(), strict=True)]
-
-
-def _cell(value: Any) -> Any:
-    name = type(value).__name__
-    return float(value) if name == "Decimal" else str(value) if name in ("UUID", "Period") else value
-
-
-_CONVERSIONS = {
-    "Decimal": "float(value)",
-    "Fraction": "float(value)",
-    "complex": "[value.real, value.imag]",
-    "LazyFrame": "value.collect()",
-}
+    return _value(simplified(value, where), where, depth)
 
 
 def check_given(text: str, wanted: Set[str], given: Mapping[str, Value], lifted: Collection[str] = ()) -> None:

@@ -30,11 +30,13 @@ from memoradb.core.cancellation import CURRENT, before_wait
 from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import (
     Cancelled,
+    ConfigurationError,
     DeadlineExceeded,
     MemoraDBError,
     OutcomeUnknown,
     TransactionLost,
 )
+from memoradb.core.isolation import STATEMENT_CHECKS
 from memoradb.core.origin import Origin
 from memoradb.core.outcomes import depends_on_data
 from memoradb.core.rng import Random, SystemRandom
@@ -77,7 +79,7 @@ if TYPE_CHECKING:
     from io import BufferedReader
 
     from memoradb.storage.engine import Engine
-    from memoradb.storage.transactions.transaction import Isolation, Transaction
+    from memoradb.storage.transactions.transaction import Transaction
 
     from .shared_plans import SharedPlans
 
@@ -219,7 +221,7 @@ class QueryEngine:
 
     def begin(
         self,
-        isolation: Isolation = "serializable",
+        isolation: str = "serializable",
         timeout_ms: int | None = None,
         origin: Origin | None = None,
         spaces: Spaces | None = None,
@@ -233,6 +235,8 @@ class QueryEngine:
                 self.before_guard()
             return self.storage.begin(isolation=isolation, timeout_ms=timeout_ms, origin=origin, spaces=spaces)
         check_begin(isolation, timeout_ms)
+        if isolation.endswith(STATEMENT_CHECKS):
+            raise ConfigurationError("Inside a procedure, a transaction cannot have `check='statement'`.")
         nested.check_spaces(spaces, caller)
         return NestedTransaction(caller, timeout_ms, origin)
 

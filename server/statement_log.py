@@ -7,6 +7,7 @@ ASCII, so a client's text cannot forge a line or control a terminal. Parameters 
 from __future__ import annotations
 
 import json
+import logging
 import os
 import re
 from collections.abc import Callable
@@ -54,6 +55,17 @@ def without_credentials(statement: str) -> str:
     return _PASSWORD_CLAUSE.sub(r"\1 ******", without_passwords(statement))
 
 
+def _loggable(statement: str) -> str:
+    return _ERASED if _ERASING.search(statement) else without_credentials(statement)
+
+
+def log_if_slow(slow_ns: float, statement: str | bytes, duration_ns: int) -> None:
+    """Log a slow statement of an embedded database with Python's ``logging``, on one line."""
+    if duration_ns >= slow_ns:
+        text = _shortened(_loggable(statement if isinstance(statement, str) else statement.decode(errors="replace")))
+        logging.getLogger("memoradb.statements").warning("A statement took %.1f ms: %r", duration_ns / 1e6, text)
+
+
 class StatementLog(LogQueue[dict[str, Any]]):
     """The statement log of one server; thread-safe."""
 
@@ -86,7 +98,7 @@ class StatementLog(LogQueue[dict[str, Any]]):
         if duration_ns < self.logged_from_ns:
             return
         is_slow = duration_ns >= self._slow_ns
-        given, statement = statement, _ERASED if _ERASING.search(statement) else without_credentials(statement)
+        given, statement = statement, _loggable(statement)
         is_cut = statement != given  # then an error's message may quote what was left out
         entry = {
             "time": datetime.fromtimestamp(self._engine.clock.now_ns() / 1e9, UTC).isoformat(timespec="milliseconds"),

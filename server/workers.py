@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 from collections import deque
 from collections.abc import Callable, Hashable
-from concurrent.futures import Future, ThreadPoolExecutor, wait
+from concurrent.futures import Future, wait
 from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any, Final, NamedTuple, TypeVar
@@ -20,6 +20,7 @@ from memoradb.storage.transactions.writer_lock import WriterLock
 
 from .scheduler import LEASE_NS, LONG_NS, Scheduler, Task
 from .syncing import Pending, Syncer
+from .thread_pool import ThreadPool
 
 T = TypeVar("T")
 
@@ -58,9 +59,7 @@ class Workers:
         """With a ``lender``, use its threads. The tasks stay apart, so that each database can close by itself."""
         self._scheduler, self._writer_lock, self._lender = scheduler, writer_lock, lender
         self._shares: dict[Hashable, _Share] = {}
-        self._executor: ThreadPoolExecutor = (
-            lender._executor if lender else ThreadPoolExecutor(THREADS_MAX, thread_name_prefix="memoradb-query")
-        )
+        self._executor: ThreadPool = lender._executor if lender else ThreadPool(THREADS_MAX, "memoradb-query")
         self._syncer = Syncer(self._executor)
         self._fresh: dict[Task, Future[None]] = lender._fresh if lender else {}
         """The running jobs that the loop has not given way to yet."""

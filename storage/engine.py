@@ -89,7 +89,6 @@ from .transactions.sequencer import LocalSequencer, MemorySequencer, ReadOnlySeq
 from .transactions.transaction import (
     Committed,
     ExplicitTransaction,
-    Isolation,
     Transaction,
     check_begin,
     store_replaced,
@@ -179,8 +178,8 @@ class Engine:
         self.numbers = count(1)
         """Numbers the transactions as they begin, for operators. The log numbers commits separately."""
         self._explicit: set[ref[ExplicitTransaction]] = set()
-        self._timed: set[ExplicitTransaction] = set()
-        """Open transactions with a timeout, tracked so that abandoned ones release their snapshots."""
+        self._timed: set[ref[ExplicitTransaction]] = set()
+        """Open transactions with a timeout, tracked so that idle ones release their snapshots."""
         self._timing = threading.Lock()
         """Held while a commit is assigned its timestamp and log position."""
         self._commit_clock = CommitClock(self._clock, self.background)
@@ -490,7 +489,7 @@ class Engine:
     def begin(
         self,
         exclusive: bool = False,
-        isolation: Isolation = "serializable",
+        isolation: str = "serializable",
         timeout_ms: int | None = None,
         origin: Origin | None = None,
         spaces: Spaces | None = None,
@@ -501,7 +500,7 @@ class Engine:
             exclusive: hold the writer lock until the transaction ends, and start from the previous writer's state even
                 if it is not durable yet. Exclusive transactions run serially and never conflict.
             isolation: for non-exclusive transactions. ``serializable`` validates reads and writes, ``snapshot`` only
-                writes.
+                writes; see ``core.isolation``.
             timeout_ms: roll back after this many milliseconds; None disables the timeout.
             origin: provenance to record with the commit.
             spaces: what a restricted caller may read and write.
@@ -542,7 +541,7 @@ class Engine:
             self.writer_lock.release()
             raise
 
-    def _begin_explicit(self, isolation: Isolation, timeout_ms: int | None, spaces: Spaces | None) -> Transaction:
+    def _begin_explicit(self, isolation: str, timeout_ms: int | None, spaces: Spaces | None) -> Transaction:
         snapshot = self.snapshot(spaces)
         check_begin(isolation, timeout_ms)
         if timeout_ms is None:
@@ -551,7 +550,7 @@ class Engine:
             now = self._clock.monotonic_ns()
             self.expire(now)
             transaction = ExplicitTransaction(self, snapshot, isolation, timeout_ms, now + timeout_ms * 1_000_000)
-            self._timed.add(transaction)
+            self._timed.add(ref(transaction, self._timed.discard))
         self._explicit.add(ref(transaction, self._explicit.discard))
         return transaction
 
@@ -591,12 +590,13 @@ class Engine:
 
     def expire(self, now_ns: int) -> None:
         """Roll back all transactions that have timed out."""
-        for transaction in list(self._timed):
-            transaction.expire_if_due(now_ns)
+        for held in self._timed.copy():
+            if (transaction := held()) is not None:
+                transaction.expire_if_due(now_ns)
 
     def forget(self, transaction: ExplicitTransaction) -> None:
         """Unregister a finished transaction."""
-        self._timed.discard(transaction)
+        self._timed.discard(ref(transaction))
 
     def commit(self, transaction: Transaction, wait: bool = True) -> Committed:
         """Validate, log and apply a transaction, wait for its commit, and publish it. Ends the transaction."""

@@ -11,7 +11,6 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-import memoradb
 from memoradb import Database, Origin
 from memoradb.bulk.graph_export import Exported
 from memoradb.bulk.graph_import import Imported
@@ -19,14 +18,14 @@ from memoradb.core import errors
 from memoradb.database import Transaction
 from memoradb.memql.options import Options
 from memoradb.server.client import ClientTransaction, remote
+from tests.backends import MODES, reaching
 from tests.end_to_end.checkout import run
 from tests.end_to_end.processes import environment
-from tests.server.served import serve
 
 TEXTS = "MATCH (n:Note) RETURN n.text ORDER BY n.text"
 
 
-@pytest.fixture(params=["held", "joined", "wire", "http"])
+@pytest.fixture(params=MODES)
 def mode(request: pytest.FixtureRequest) -> str:
     return request.param
 
@@ -34,17 +33,9 @@ def mode(request: pytest.FixtureRequest) -> str:
 @pytest.fixture
 def db(mode: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Database]:
     monkeypatch.setattr(remote, "FOLLOW_MS", 20)
-    store = str(tmp_path / "store")
-    with serve(path=store) if mode != "held" else memoradb.open(store) as other:
-        if mode == "held":
-            place, found = store, other
-        elif mode == "joined":
-            place, found = store, memoradb.open(store)
-        else:
-            found = memoradb.connect(place := getattr(other, f"{mode}_url"))
-        assert isinstance(found, Database) and found.path == place
-        with found:
-            yield found
+    with reaching(mode, tmp_path) as reach, reach() as found:
+        assert isinstance(found, Database) and found.path == reach.args[0]
+        yield found
 
 
 def test_the_same_program_runs_everywhere(db: Database) -> None:

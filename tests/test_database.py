@@ -27,7 +27,9 @@ from memoradb.core.errors import (
 from memoradb.core.temporal import Date
 from memoradb.core.values import Node, Path, Relationship
 from memoradb.memql.session import Options
+from tests.backends import in_another_thread
 from tests.memql.work import calls
+from tests.sharing.elsewhere import open_elsewhere
 from tests.waiting import eventually
 
 
@@ -107,7 +109,7 @@ def test_a_place_that_is_no_database_is_refused(tmp_path, monkeypatch, path, opt
 
 
 def test_a_directory_that_is_open_already_is_joined(tmp_path):
-    with memoradb.open(tmp_path / "graph") as first, memoradb.open(tmp_path / "graph") as second:
+    with memoradb.open(tmp_path / "graph") as first, open_elsewhere(tmp_path / "graph") as second:
         second.execute("CREATE (:Note {text: 'hello'})")
         assert first.execute("MATCH (n:Note) RETURN n.text").value() == "hello"
 
@@ -173,7 +175,7 @@ def test_parameters_become_values(db, given, got):
     assert (found, type(found)) == (got, type(got))
 
 
-@pytest.mark.parametrize("value", [object(), 1j, range(3), {1: 2}, {"a": {2: 3}}, [lambda: 0], Node(1)])
+@pytest.mark.parametrize("value", [object(), 1j, iter([1]), {1: 2}, {"a": {2: 3}}, [lambda: 0], Node(1)])
 def test_what_is_no_value_is_refused_by_its_name(db, value):
     with pytest.raises(TypeMismatch, match=r"\$x"):
         db.execute("RETURN $x", {"x": value})
@@ -352,7 +354,7 @@ def test_work_is_tried_again_until_it_wins(db):
         tries.append(tx)
         tx.execute("MATCH (a:A) SET a.x = a.x + 1")
         if len(tries) < 3:
-            db.execute("MATCH (a:A) SET a.x = a.x + 10")
+            in_another_thread(db.execute, "MATCH (a:A) SET a.x = a.x + 10")
         return "done"
 
     assert db.transaction(work) == "done"
@@ -367,7 +369,7 @@ def test_work_is_given_up_after_so_many_attempts(db):
     def work(tx):
         tries.append(tx)
         tx.execute("MATCH (a:A) SET a.x = 1")
-        db.execute("MATCH (a:A) SET a.x = 2")
+        in_another_thread(db.execute, "MATCH (a:A) SET a.x = 2")
 
     with pytest.raises(WriteConflict):
         db.transaction(work, attempts=2)

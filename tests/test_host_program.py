@@ -5,7 +5,9 @@ import sys
 from pathlib import Path
 
 import pytest
+from freezegun import freeze_time
 
+import memoradb
 from tests.end_to_end.checkout import run
 from tests.end_to_end.processes import SOURCE, environment
 
@@ -85,3 +87,36 @@ def test_no_module_calls_into_cpython_through_ctypes():
     files = [file for folder in (package, *filter(Path.is_symlink, package.iterdir())) for file in folder.rglob("*.py")]
     assert package / "core" / "signals.py" in files
     assert not [file for file in files if re.search(rb"pythonapi|py_object|PYFUNCTYPE", file.read_bytes())]
+
+
+GREENLETS = """
+from gevent import monkey
+monkey.patch_all()
+import gevent, memoradb, subprocess, sys
+
+def increment(tx):
+    tx.execute("MATCH (c:Counter) SET c.n = c.n + 1")
+    gevent.sleep(0)
+
+def request():
+    with memoradb.open("store") as own:
+        own.transaction(increment, attempts=50)
+
+with memoradb.open("store") as db:
+    db.execute("CREATE (:Counter {n: 0})")
+    gevent.joinall([gevent.spawn(request) for _ in range(8)], raise_error=True)
+    subprocess.run([sys.executable, "-c", sys.argv[1]], check=True)
+    print(db.execute("MATCH (c:Counter), (:Joined) RETURN c.n").value())
+"""
+
+
+def test_a_program_under_gevent_opens_writes_and_is_joined(tmp_path: Path) -> None:
+    assert run(sys.executable, "-c", GREENLETS, JOINER, cwd=tmp_path, env=environment()).stdout == "8\n"
+
+
+def test_a_frozen_time_applies_also_after_the_first_use() -> None:
+    with memoradb.open() as db:
+        db.execute("RETURN datetime()")
+        with freeze_time("2031-05-06"):
+            db.memory.store("Ada likes tea.")
+            assert db.execute("RETURN date().year").value() == db.memory.recall("tea")[0].at.year == 2031

@@ -60,6 +60,7 @@ STATEMENTS = [
 
 WITHOUT_VALUES = {
     *("begin", "transaction", "commit", "rollback", "is_open", "origin", "bookmark", "path", "checkpoint", "close"),
+    "outside_transaction",
     # These exchange values with files.
     *("backup", "sync", "import_csv", "import_jsonl", "import_graphml"),
     *("export_csv", "export_parquet", "export_arrow", "export_jsonl", "export_graphml", "export_tables"),

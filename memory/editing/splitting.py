@@ -18,6 +18,7 @@ from ..model import fields
 from ..model.changing import Edit
 from ..model.cues import inherited_cues
 from ..model.fields import Use
+from ..operation_result import OperationResult
 from ..provenance.sources import drop_inherited_links
 from ..storing.items import store_items
 from .changes import correct
@@ -37,7 +38,7 @@ MATCH (:Memory {id: $id})-[r:FROM]->(e:Episode) WHERE e.id IN $parts
 DELETE r RETURN e {.id, .merged_as, content: e.text, .speaker, .session, .at, .source, .trust} ORDER BY e.id DESC"""
 
 
-class Wording(Struct):
+class Wording(OperationResult, Struct):
     """A text that became part of a memory."""
 
     id: Annotated[str, "Its id, for `split`."]

@@ -19,6 +19,7 @@ from ..call import Call
 from ..fields import Choice
 from ..inputs import Moment
 from ..operation import Range, Written, operation
+from ..operation_result import OperationResult
 from ..schema import CURRENT
 from ..selection import check_period
 from .questions import Client, Mentioned, Question, log_of, mentioned, question_of, wording_of
@@ -39,7 +40,7 @@ class Kind(Choice):
     NAMES = ("asked", "stored", "changed")
 
 
-class Change(Struct):
+class Change(OperationResult, Struct):
     """A transaction that wrote memories."""
 
     transaction: Annotated[int, "Its number, for `undo`."]
@@ -53,7 +54,7 @@ class Change(Struct):
     undone: Annotated[bool, "Whether it is known to have been reverted."]
 
 
-class Entry(Struct):
+class Entry(OperationResult, Struct):
     """A question or a change."""
 
     kind: Annotated[str, "asked, stored or changed."]
@@ -61,7 +62,7 @@ class Entry(Struct):
     change: Annotated[Change | None, "The change otherwise."] = None
 
 
-class AssistantSession(Struct):
+class AssistantSession(OperationResult, Struct):
     """What one session of an assistant was given."""
 
     number: Annotated[int, "The number of its first question, for `session_of` in `questions`."]
@@ -77,7 +78,7 @@ class AssistantSession(Struct):
     size_bytes: Annotated[int, "The length of all texts that it was given."]
 
 
-class Activity(Struct):
+class Activity(OperationResult, Struct):
     """The result of ``activity``."""
 
     entries: Annotated[list[Entry], "Questions and changes, newest first."]

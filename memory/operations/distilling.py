@@ -16,6 +16,7 @@ from ..editing.changes import forget_all
 from ..inputs import Moment
 from ..local_time import local
 from ..operation import Limit, Range, Written, operation
+from ..operation_result import OperationResult
 from .curate import Reason
 
 LOCAL_CONTEXT, OTHER_CONTEXT = 4_096, 32_000
@@ -32,7 +33,7 @@ MATCH (m:Memory) WHERE (m.distilled IN $runs OR m.id IN $runs) AND m.status <> '
 RETURN m.id, coalesce(m.locked, m.held, m.revision) IS NOT NULL ORDER BY m.id DESC"""
 
 
-class Run(msgspec.Struct):
+class Run(OperationResult, msgspec.Struct):
     """One answer of the model."""
 
     id: Annotated[str, "The run's id, for `undo_run`."]
@@ -49,7 +50,7 @@ class Run(msgspec.Struct):
     undone: Annotated[bool, "Whether it was undone."] = False
 
 
-class MergedRule(msgspec.Struct):
+class MergedRule(OperationResult, msgspec.Struct):
     """A learned rule that has replaced several."""
 
     id: Annotated[str, "The rule's id, for `undo_run`."]
@@ -57,7 +58,7 @@ class MergedRule(msgspec.Struct):
     project: Annotated[str | None, "Its project."]
 
 
-class Distilling(msgspec.Struct):
+class Distilling(OperationResult, msgspec.Struct):
     """The result of ``distilling``."""
 
     model: Annotated[str | None, "The chosen model."]
@@ -76,7 +77,7 @@ class Distilling(msgspec.Struct):
     merges: Annotated[list[MergedRule], "The latest merged rules in force, newest first."] = []
 
 
-class ModelSet(msgspec.Struct):
+class ModelSet(OperationResult, msgspec.Struct):
     """The result of ``model`` and ``distil``."""
 
     model: Annotated[str | None, "The chosen model."]

@@ -18,6 +18,7 @@ from ..graph.membership import source_in
 from ..inputs import Moment
 from ..model.changing import check_hold
 from ..operation import operation
+from ..operation_result import OperationResult
 from ..search.similar import SAME_SCORE_MIN, similar_to_each
 
 if TYPE_CHECKING:
@@ -37,7 +38,7 @@ _COMPARED_MAX: Final = 10
 """The most memories of an erasure for each of which similar ones are listed."""
 
 
-class Affected(Struct):
+class Affected(OperationResult, Struct):
     """A memory that an erasure concerns."""
 
     id: Annotated[str, "The memory's id."]
@@ -46,7 +47,7 @@ class Affected(Struct):
     space: Annotated[str | None, "Its space; only in a dry run."] = None
 
 
-class Erasure(Struct):
+class Erasure(OperationResult, Struct):
     """The result of ``erase``."""
 
     erasure: Annotated[int | None, "Its number in `db.erasures`; none after a dry run."]

@@ -22,6 +22,7 @@ from ..local_time import bound
 from ..model.changing import settle
 from ..model.status import status_then
 from ..operation import Limit, Skip, StaleMark, Written, operation
+from ..operation_result import OperationResult
 from ..schema import CURRENT, IS_MEMORY, make_schema
 from ..selection import condition_of
 from .curate import Reason
@@ -59,7 +60,7 @@ class Which(Choice):
     NAMES = tuple(_WHICH)
 
 
-class DatedFact(Struct):
+class DatedFact(OperationResult, Struct):
     """A fact with its times."""
 
     id: Annotated[str, "The memory's id."]

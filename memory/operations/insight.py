@@ -17,6 +17,7 @@ from ..local_time import bound
 from ..model.status import has_lapsed
 from ..model.visibility import IS_ADMITTED
 from ..operation import Limit, operation
+from ..operation_result import OperationResult
 from ..schema import CURRENT, Source
 from ..selection import CONDITIONS, check_period
 
@@ -60,7 +61,7 @@ class Scope(TypedDict, total=False):
     space: Annotated[str | None, "Only this space."]
 
 
-class Group(msgspec.Struct):
+class Group(OperationResult, msgspec.Struct):
     """The memories learned in a period or from an origin, and what has become of them until now."""
 
     name: Annotated[str | None, "The origin, or the period's first day."]
@@ -74,7 +75,7 @@ class Group(msgspec.Struct):
     terminal_only: int = 0
 
 
-class Statistics(msgspec.Struct):
+class Statistics(OperationResult, msgspec.Struct):
     """The result of ``statistics``."""
 
     memories: Annotated[int, "Number of current memories."]

@@ -15,6 +15,7 @@ from ..model.fields import Use, named
 from ..model.former import FORMER
 from ..model.visibility import no_memory
 from ..operation import Limit, operation
+from ..operation_result import OperationResult
 from ..schema import BOOKKEEPING, IS_MEMORY
 from ..search.similar import similar_to
 from ..selection import SHOWN, Remembered, shown
@@ -88,7 +89,7 @@ def get(call: Call, id: _Id) -> Remembered:
     return call.giving(found)[0]
 
 
-class Neighbour(Struct):
+class Neighbour(OperationResult, Struct):
     """A memory that is linked to another one, or worded like it."""
 
     memory: Annotated[Listed, "The neighbour."]
@@ -96,7 +97,7 @@ class Neighbour(Struct):
     incoming: Annotated[bool, "Whether the relationship starts at the neighbour."] = False
 
 
-class Inspected(Struct):
+class Inspected(OperationResult, Struct):
     """The result of ``inspect``."""
 
     memory: Annotated[Listed, "The memory, as `browse` lists it."]
@@ -140,7 +141,7 @@ def inspect(call: Call, id: _Id) -> Inspected:
     return Inspected(memory, text, session, title, about, details, conversation, neighbours, memql, wordings)
 
 
-class Revision(Struct):
+class Revision(OperationResult, Struct):
     """One transaction's change to a memory."""
 
     change: Annotated[str, "created, changed, or kept for the start of the retained history."]
@@ -153,7 +154,7 @@ class Revision(Struct):
     after: Annotated[dict[str, Any], "Their new values."]
 
 
-class History(Struct):
+class History(OperationResult, Struct):
     """The result of ``history``."""
 
     revisions: Annotated[list[Revision], "The changes, newest first. Long texts are cut to the part that changed."]

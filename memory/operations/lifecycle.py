@@ -19,6 +19,7 @@ from ..inputs import Moment
 from ..local_time import has_passed
 from ..model.changing import Edit
 from ..operation import Range, operation
+from ..operation_result import OperationResult
 from .curate import Ids, Marked, Reason
 
 
@@ -80,7 +81,7 @@ def hold(
     return Marked([memory.id for memory, _ in changes])
 
 
-class Life(Struct):
+class Life(OperationResult, Struct):
     """The result of ``lifecycle``."""
 
     strength: Annotated[float, "From 1 (fresh) towards 0 (faded). It only affects the order of recall's results."]

@@ -18,6 +18,7 @@ from ..local_time import bound
 from ..model.headings import listed_heading
 from ..model.status import has_lapsed, status_of
 from ..operation import Limit, Skip, StaleMark, operation
+from ..operation_result import OperationResult
 from ..schema import CURRENT, IS_MEMORY, TEXT_INDEX, Grade, MemoryType, Status
 from ..search.traversal import named_nodes
 from ..search.typed_words import searches_for
@@ -72,7 +73,7 @@ class Filters(TypedDict, total=False):
     speaker: Annotated[str | None, "Only those of this speaker; empty for none."]
 
 
-class Listed(Struct):
+class Listed(OperationResult, Struct):
     """A memory in a list."""
 
     id: Annotated[str, "The memory's id."]
@@ -94,7 +95,7 @@ class Listed(Struct):
     stale: StaleMark = None
 
 
-class Page(Struct):
+class Page(OperationResult, Struct):
     """The result of ``browse``."""
 
     memories: Annotated[list[Listed], "The memories of this page."]

@@ -18,6 +18,7 @@ from ..local_time import local
 from ..model.changing import Edit
 from ..model.status import has_status
 from ..operation import Written, operation
+from ..operation_result import OperationResult
 from ..schema import IS_MEMORY
 from .curate import Ids, Reason
 
@@ -29,7 +30,7 @@ _ORIGINS: Final = f"MATCH (p:{LABEL}) WHERE p.project <> p.origin RETURN p.proje
 _SPACES: Final = "MATCH (m:Memory) WHERE m.project = $old RETURN DISTINCT coalesce(m.space, '')"
 
 
-class Project(Struct):
+class Project(OperationResult, Struct):
     """A project."""
 
     name: Annotated[str, "Its name."]

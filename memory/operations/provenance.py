@@ -15,6 +15,7 @@ from ..call import Call
 from ..graph.spaces import Further, Searched, searched
 from ..inputs import Moment
 from ..operation import Limit, Skip, operation
+from ..operation_result import OperationResult
 from ..schema import MemoryType
 from .curate import Ids, Marked, Reason
 
@@ -22,7 +23,7 @@ _Id = Annotated[str, "The memory's id."]
 _Space = Annotated[str | None, "The memory's space, if it has one."]
 
 
-class Linked(Struct):
+class Linked(OperationResult, Struct):
     """A memory on a path of derivation."""
 
     id: _Id
@@ -35,7 +36,7 @@ class Linked(Struct):
     via: Annotated[str | None, "Id of the previous memory on the shortest path."]
 
 
-class Episode(Struct):
+class Episode(OperationResult, Struct):
     """The raw text behind a memory, or a repetition of it."""
 
     text: str
@@ -45,7 +46,7 @@ class Episode(Struct):
     source: str | None
 
 
-class Step(Struct):
+class Step(OperationResult, Struct):
     """A step of a trace, with its tool call."""
 
     task: str | None
@@ -86,7 +87,7 @@ def impact(call: Call, id: _Id, *, space: _Space = None, limit: Limit = 50) -> l
     return call.giving(dependants(call, slot_in(call, id, space), limit))
 
 
-class Changed(Struct):
+class Changed(OperationResult, Struct):
     """A source that no longer holds as it did."""
 
     id: str
@@ -97,7 +98,7 @@ class Changed(Struct):
     trust: int
 
 
-class Stale(Struct):
+class Stale(OperationResult, Struct):
     """A row of ``stale``."""
 
     id: _Id
@@ -139,7 +140,7 @@ def mark_checked(call: Call, ids: Ids, reason: Reason = None) -> Marked:
     return Marked(mark_checked(call, list(ids)))
 
 
-class Recipient(Struct):
+class Recipient(OperationResult, Struct):
     """A client that was given a memory."""
 
     client: Annotated[str, "The client's name."]

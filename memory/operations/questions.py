@@ -18,6 +18,7 @@ from ..call import Call
 from ..model.headings import listed_heading, own_text
 from ..model.status import status_of
 from ..operation import Limit, Skip, Written, operation
+from ..operation_result import OperationResult
 from .browse import concepts, explore, recent
 from .entities import readEntities
 from .facts import facts
@@ -40,7 +41,7 @@ RETURN m.id, m.content, id(m), [(m)-[:IN_SESSION]->(note) | note.id][0], m.key, 
 Client = Annotated[str | None, "Only those of this client."]
 
 
-class Mentioned(Struct):
+class Mentioned(OperationResult, Struct):
     """A memory in an answer or a change."""
 
     id: Annotated[str, "The memory's id."]
@@ -51,7 +52,7 @@ class Mentioned(Struct):
     heading: Annotated[str | None, "The heading path of a note's item, with which its text may begin."] = None
 
 
-class Question(Struct):
+class Question(OperationResult, Struct):
     """A read by a client."""
 
     number: Annotated[int, "The question's number, for `ask_again`."]

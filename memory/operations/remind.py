@@ -16,6 +16,7 @@ from ..call import Call
 from ..graph.projects import present_names
 from ..graph.spaces import Further, Searched
 from ..operation import Range, operation
+from ..operation_result import OperationResult
 from ..schema import BRIEFING_BYTES, CURRENT
 from ..search.lines import POSTPONED, remark_line
 from ..selection import spaces_of
@@ -50,7 +51,7 @@ class Setting(TypedDict, total=False):
     spaces: Further
 
 
-class Briefing(msgspec.Struct):
+class Briefing(OperationResult, msgspec.Struct):
     """The result of ``briefing``."""
 
     text: Annotated[str, "The text for the model; empty if there is nothing to say."]

@@ -31,6 +31,7 @@ from ..model.conversation import FOREIGN_SOURCES
 from ..model.status import has_lapsed, has_status
 from ..model.visibility import no_memory
 from ..operation import Limit, Repeats, Written, joined_notes, operation
+from ..operation_result import OperationResult
 from ..reminding import CAPTURED
 from ..schema import CURRENT, IS_MEMORY
 from ..search.similar import TEXT_MAX
@@ -107,7 +108,7 @@ MATCH (m:Memory {reviewed: false}) WHERE id(m) <= $node AND m.status = 'active' 
 _KINDS: Final = ("conflict", "pending", "contradiction", "outdated", "proposal", "due", "duplicate", "changed", "new")
 
 
-class Case(Struct):
+class Case(OperationResult, Struct):
     """One decision to make."""
 
     kind: Annotated[
@@ -118,7 +119,7 @@ class Case(Struct):
     why: Annotated[str | None, "The evidence, or what keeping it would do."] = None
 
 
-class Review(Struct):
+class Review(OperationResult, Struct):
     """The result of ``review``."""
 
     cases: Annotated[list[Case], "The next decisions, most urgent first."]

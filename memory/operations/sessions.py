@@ -17,6 +17,7 @@ from ..graph.spaces import is_limited, written
 from ..local_time import bound
 from ..model.changing import Edit
 from ..operation import Range, Skip, Written, operation
+from ..operation_result import OperationResult
 from ..selection import session_in
 from .questions import Mentioned, mentioned
 
@@ -54,7 +55,7 @@ _PERIOD: Final = "MATCH (m:Memory) RETURN min(m.at), max(m.at)"
 _COUNT: Final = "MATCH (m:Memory) WHERE m.at >= $start AND m.at < $end RETURN count(*)"
 
 
-class Conversation(Struct):
+class Conversation(OperationResult, Struct):
     """The memories of one session on one day."""
 
     day: Annotated[str, "The date."]
@@ -67,7 +68,7 @@ class Conversation(Struct):
     key_sentence: Annotated[str | None, "For a part of an imported chat: a sentence that sets it apart."] = None
 
 
-class Timeline(Struct):
+class Timeline(OperationResult, Struct):
     """The result of ``timeline``."""
 
     conversations: Annotated[list[Conversation], "The sessions of each day, newest first."]

@@ -10,6 +10,7 @@ from memoradb.core.temporal import DateTime
 
 from ..call import Call
 from ..operation import Limit, Range, Skip, Written, operation
+from ..operation_result import OperationResult
 from .curate import Reason
 
 PAGE_ITEMS: Final = 50
@@ -17,7 +18,7 @@ PAGE_ITEMS: Final = 50
 SourceId = Annotated[str, "The id of a source, conversation or note, or a source's name or path if no other has that."]
 
 
-class ImportedSource(Struct):
+class ImportedSource(OperationResult, Struct):
     """A file, folder, export, upload or captured session, or one conversation or note in it."""
 
     id: Annotated[str, "Its id."]
@@ -32,7 +33,7 @@ class ImportedSource(Struct):
     title: Annotated[str, "Its title in the web UI."] = ""
 
 
-class SourceItem(Struct):
+class SourceItem(OperationResult, Struct):
     """A memory of a source."""
 
     id: Annotated[str, "The memory's id."]

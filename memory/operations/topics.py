@@ -11,6 +11,7 @@ from memoradb.core.temporal import DateTime
 from ..call import Call
 from ..model.status import has_status
 from ..operation import Limit, Skip, operation
+from ..operation_result import OperationResult
 from ..search.traversal import named_nodes
 from .listing import LISTED, Listed, listed, with_values
 
@@ -39,7 +40,7 @@ UNWIND range(0, size($nodes) - 1) AS place WITH place, $nodes[place] AS wanted M
 RETURN {LISTED} ORDER BY place"""
 
 
-class Topic(Struct):
+class Topic(OperationResult, Struct):
     """What some memories are about."""
 
     name: Annotated[str, "Its name."]
@@ -48,7 +49,7 @@ class Topic(Struct):
     shared: Annotated[int, "How many of them are also about `near`; all without `near`."]
 
 
-class TopicLink(Struct):
+class TopicLink(OperationResult, Struct):
     """Two topics that share memories."""
 
     first: Annotated[int, "The place of one in `topics`."]
@@ -56,7 +57,7 @@ class TopicLink(Struct):
     shared: Annotated[int, "Number of memories that both have."]
 
 
-class Topics(Struct):
+class Topics(OperationResult, Struct):
     """The result of ``topics``."""
 
     centre: Annotated[Topic | None, "The topic that `near` names."]
@@ -66,7 +67,7 @@ class Topics(Struct):
     links: Annotated[list[TopicLink], "With `mentions`, the topics of this page that are most alike."] = []
 
 
-class TopicPage(Struct):
+class TopicPage(OperationResult, Struct):
     """The result of ``topic``."""
 
     memories: Annotated[list[Listed], "The memories of this page. A long one is cut around its mention."]

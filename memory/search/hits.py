@@ -20,6 +20,7 @@ from ..model.fields import Use, completed, named
 from ..model.headings import heading_of, is_note
 from ..model.status import has_status
 from ..operation import StaleMark
+from ..operation_result import OperationResult
 from ..selection import check_period
 
 if TYPE_CHECKING:
@@ -27,7 +28,7 @@ if TYPE_CHECKING:
     from ..recall.top import Hit
 
 
-class Quote(msgspec.Struct):
+class Quote(OperationResult, msgspec.Struct):
     """A message next to a recalled one."""
 
     id: Annotated[str, "The message's id."]
@@ -35,7 +36,7 @@ class Quote(msgspec.Struct):
     passage: Annotated[list[int], "Start and end offsets of `content`, if it is only part of the text."] = []
 
 
-class SectionItem(msgspec.Struct):
+class SectionItem(OperationResult, msgspec.Struct):
     """A memory in a section of a note."""
 
     id: Annotated[str, "The memory's id."]
@@ -47,7 +48,7 @@ class SectionItem(msgspec.Struct):
     stale: StaleMark = None
 
 
-class Section(msgspec.Struct):
+class Section(OperationResult, msgspec.Struct):
     """A list or section of a note."""
 
     heading: Annotated[str, "Its heading path."]
@@ -56,7 +57,7 @@ class Section(msgspec.Struct):
 
 
 @completed(Use.RECALL)
-class Found(msgspec.Struct):
+class Found(OperationResult, msgspec.Struct):
     """A recalled memory, represented by its best passage."""
 
     id: Annotated[str, "The memory's id."]
@@ -94,7 +95,7 @@ class Found(msgspec.Struct):
     stale: StaleMark = None
 
 
-class Context(msgspec.Struct):
+class Context(OperationResult, msgspec.Struct):
     """The result of ``context``: a text for a model's prompt."""
 
     text: Annotated[str, "The assembled text; empty if nothing is known."]

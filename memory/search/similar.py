@@ -20,6 +20,7 @@ from ..embed.choice import questions_of
 from ..model.access import Audience
 from ..model.status import status_at
 from ..operation import StaleMark
+from ..operation_result import OperationResult
 from ..schema import CURRENT
 
 if TYPE_CHECKING:
@@ -41,7 +42,7 @@ _WORDS_MAX: Final = 5
 """Maximum shared words listed in ``why``."""
 
 
-class Similar(msgspec.Struct):
+class Similar(OperationResult, msgspec.Struct):
     """A memory that is similar to a given text."""
 
     id: Annotated[str, "The memory's id."]

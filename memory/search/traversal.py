@@ -14,6 +14,7 @@ from ..graph.names import Names, key_of, spaces_naming
 from ..graph.spaces import IN_SPACES, around
 from ..model.status import status_of
 from ..model.visibility import IS_ADMITTED
+from ..operation_result import OperationResult
 
 DEPTH_MAX: Final = 4
 
@@ -35,7 +36,7 @@ RETURN id(m), labels(m), m.id, coalesce(m.content, m.text, m.name, m.task, m.tho
   m.source, m.trust"""
 
 
-class Thing(msgspec.Struct):
+class Thing(OperationResult, msgspec.Struct):
     """One end of a connection."""
 
     kind: Annotated[
@@ -48,7 +49,7 @@ class Thing(msgspec.Struct):
     trust: Annotated[int | None, "Reliability from 1 to 5, for a memory or episode."] = None
 
 
-class Connection(msgspec.Struct):
+class Connection(OperationResult, msgspec.Struct):
     """A relationship found by ``explore``."""
 
     source: Annotated[Thing, "The start node."]

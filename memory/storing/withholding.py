@@ -17,6 +17,7 @@ from ..call import Call
 from ..inputs import Item
 from ..model.conversation import Author, author_of, part_of
 from ..model.visibility import has_denied
+from ..operation_result import OperationResult
 from ..provenance.sources import basis_of
 
 if TYPE_CHECKING:
@@ -30,7 +31,7 @@ WAITS_AS_FOREIGN: Final = (
 )
 
 
-class Policy(msgspec.Struct, frozen=True):
+class Policy(OperationResult, msgspec.Struct, frozen=True):
     """The result of ``policy``. A new memory waits if any rule matches it."""
 
     models: Annotated[bool, "Whether all that models store through MCP waits."] = False

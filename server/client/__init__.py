@@ -3,8 +3,8 @@
 The HTTP back end requests MessagePack to preserve types that JSON lacks. Explicit transactions belong to the connection
 in the wire protocol, and are identified by an id over HTTP.
 
-``address`` chooses between ``http_client`` and ``wire_client``. They share ``connections`` (sockets), ``tls`` and
-``routing`` (the members of a cluster), and with joined databases also ``remote``.
+``address`` chooses between ``http_client`` and ``wire_client``. They share ``connections`` (sockets), ``tls``,
+``routing`` (the members of a cluster) and ``pooled`` (the back end), and with joined databases ``pool`` and ``remote``.
 ``assistant`` is the ``--url`` of assistants, and ``releases`` refuses a server that is too old.
 """
 

@@ -7,11 +7,14 @@ from collections.abc import Sequence
 from functools import partial
 from urllib.parse import unquote, urlsplit
 
+from memoradb.backend import Settings
 from memoradb.core.errors import ConfigurationError
 from memoradb.database import Database
+from memoradb.result import Values, checked_values
 
 from .connections import dial
 from .http_client import HttpClient
+from .pooled import CONNECTIONS_MAX
 from .tls import dial_tls, trusting
 from .wire_client import WireClient
 
@@ -32,6 +35,8 @@ def connect(
     timeout: float = TIMEOUT_SECONDS,
     read: str = "bookmark",
     retry_seconds: float | None = None,
+    values: Values = "memoradb",
+    connections_max: int = CONNECTIONS_MAX,
 ) -> Database:
     """Return the database of the server at ``url``: ``http://host:8080`` or ``memoradb://host:7688``.
 
@@ -47,6 +52,9 @@ def connect(
         read: the level of reads in a cluster: ``bookmark``, ``linearizable`` or ``stale:MILLISECONDS``.
         retry_seconds: how long a request to a cluster is sent again after its first failure; 10 by default. If it is
             given, or there are several addresses, the client also waits that long for a first server to answer.
+        values: with ``python``, results have Python's own dates and times, and dictionaries for nodes.
+        connections_max: the most connections. Each running request and each open transaction has one. If all are in
+            use, a thread waits for 30 seconds or ``timeout``, whichever is less, and then gets a ``LimitError``.
 
     Raises:
         ConfigurationError: a scheme or port is invalid.
@@ -67,9 +75,9 @@ def connect(
         raise ConfigurationError("A CA file needs an address with TLS: https:// or memoradb+s://.")
     dials = [partial(reach, *_place(text, scheme), timeout=timeout) for text in urls]
     database = _database(urls, database)
-    if scheme.startswith("http"):
-        return HttpClient(dials, credential, timeout, read, retry_seconds, database=database, path=",".join(urls))
-    return WireClient(dials, credential, timeout, read, retry_seconds, database=database, path=",".join(urls))
+    client = HttpClient if scheme.startswith("http") else WireClient
+    front = {"path": ",".join(urls), "settings": Settings(checked_values(values)), "connections_max": connections_max}
+    return client(dials, credential, timeout, read, retry_seconds, database=database, **front)
 
 
 def _database(urls: Sequence[str], given: str | None) -> str:

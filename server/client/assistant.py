@@ -11,7 +11,8 @@ from memoradb.core.origin import PROGRAM
 from memoradb.database import Database
 
 from .address import TIMEOUT_SECONDS, connect
-from .http_client import HttpBackend
+from .http_client import HttpConnection
+from .pooled import PooledBackend
 
 
 class Remote(NamedTuple):
@@ -55,4 +56,6 @@ class Remote(NamedTuple):
     def post(self, path: str, body: dict[str, Any], token: str | None = None, agent: str = "") -> Any:
         """Send JSON on a new connection, and return the answer."""
         with self.connect(token, agent) as database:
-            return cast(HttpBackend, database.backend).post(path, body)
+            return cast("PooledBackend[HttpConnection]", database.backend).with_connection(
+                HttpConnection.post, path, body
+            )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import http.client
+import socket
 import time
 from base64 import b64encode
 from collections.abc import Callable, Mapping, Sequence
@@ -14,6 +15,7 @@ from urllib.parse import quote
 
 import msgspec
 
+from memoradb.backend import Settings
 from memoradb.core.errors import ConfigurationError, ConnectionLost, MemoraDBError, ProtocolError
 from memoradb.core.origin import PROGRAM, Origin
 from memoradb.database import Database
@@ -27,8 +29,9 @@ from ..formats.messages import encode_value, to_wire
 from ..options import RequestOptions, ServerStatus, from_headers, to_headers
 from .connections import is_dropped
 from .http_errors import BAD_GATEWAY, answer_error
-from .remote import FeedPage
-from .routing import PAUSE_SECONDS, Credential, Dial, RoutingBackend
+from .pooled import CONNECTIONS_MAX, PooledBackend
+from .remote import FeedPage, RemoteCommit
+from .routing import PAUSE_SECONDS, Credential, Dial, RoutedConnection
 
 T = TypeVar("T")
 
@@ -36,10 +39,17 @@ _TRANSACTIONS: Final = "/api/v1/transactions"
 
 
 class HttpClient(Database):
-    """What ``memoradb.connect`` returns for ``http://``. The other arguments are those of ``HttpBackend``."""
+    """What ``memoradb.connect`` returns for ``http://``. The other arguments are those of ``HttpConnection``."""
 
-    def __init__(self, *arguments: Any, path: str | None = None, **more: Any) -> None:
-        super().__init__(HttpBackend(*arguments, **more), path)
+    def __init__(
+        self,
+        *arguments: Any,
+        path: str | None = None,
+        settings: Settings | None = None,
+        connections_max: int = CONNECTIONS_MAX,
+        **more: Any,
+    ) -> None:
+        super().__init__(PooledBackend(HttpConnection(*arguments, **more), connections_max), path, settings)
 
 
 class JsonCommit(dict[str, Any]):
@@ -56,7 +66,7 @@ class JsonCommit(dict[str, Any]):
         return tuple(Change(**change) for change in self[name]) if name == "changes" else self[name]
 
 
-class HttpBackend(RoutingBackend):
+class HttpConnection(RoutedConnection):
     """Runs statements through ``POST /query`` on one persistent connection."""
 
     def __init__(
@@ -70,7 +80,6 @@ class HttpBackend(RoutingBackend):
     ) -> None:
         """Each of the ``dials`` is ``connections.dial`` with a host and port. See ``connect`` for the rest."""
         super().__init__(dials, token, timeout, read, retry_seconds, database)
-        self._connection = http.client.HTTPConnection("")
         self._must_greet = len(dials) == 1 and self._retry_seconds > 0
         self._headers = {"Content-Type": MSGPACK, "Accept": MSGPACK, "User-Agent": PROGRAM.get() or "memoradb-python"}
         if isinstance(token, tuple):
@@ -105,10 +114,12 @@ class HttpBackend(RoutingBackend):
         body = {"isolation": isolation} | ({} if timeout_ms is None else {"timeout_ms": timeout_ms})
         return self._json("POST", _TRANSACTIONS, body, terms)["id"]
 
-    def send_end(self, transaction: str, commit: bool, origin: Origin | None, terms: RequestOptions | None) -> None:
+    def send_end(
+        self, transaction: str, commit: bool, origin: Origin | None, terms: RequestOptions | None
+    ) -> RemoteCommit:
         self._connect()
         path = f"{_TRANSACTIONS}/{transaction}/{'commit' if commit else 'rollback'}"
-        self._json("POST", path, _shown(origin) or None, terms)
+        return RemoteCommit.of(self._json("POST", path, _shown(origin) or None, terms))
 
     def send_changes(self, after: int, wait_ms: int, limit: int, terms: RequestOptions | None) -> FeedPage:
         page = self._json("GET", f"/api/v1/changes?after={after}&wait_ms={wait_ms}&limit={limit or 1}", None, terms)
@@ -149,7 +160,7 @@ class HttpBackend(RoutingBackend):
     # --- the connection
 
     def _greet(self, dial: Dial, seconds: float) -> ServerStatus | None:
-        with contextlib.closing(HttpBackend([partial(dial, timeout=seconds)], None, seconds)) as probe:
+        with contextlib.closing(HttpConnection([partial(dial, timeout=seconds)], None, seconds)) as probe:
             probe._routed(probe._ask_standing)
             return probe._standing
 
@@ -182,9 +193,16 @@ class HttpBackend(RoutingBackend):
                     raise
                 raise self._unreachable(error.__cause__) from error
 
-    def after_fork(self, database: object) -> None:
-        super().after_fork(database)
-        self._connection = http.client.HTTPConnection("")  # closing would wait for a thread that was reading
+    def _start_disconnected(self) -> None:
+        self._connection = http.client.HTTPConnection("")
+
+    def __del__(self) -> None:
+        # Only the socket: in a forked child, closing a response would wait for the thread that was reading it.
+        if (connection := vars(self).get("_connection")) is not None and connection.sock is not None:
+            connection.sock.close()
+
+    def _open_socket(self) -> socket.socket | None:
+        return self._connection.sock
 
     def _disconnect(self) -> None:
         self._connection.close()
@@ -194,10 +212,10 @@ class HttpBackend(RoutingBackend):
         return ConnectionLost(f"The server at {where} cannot be reached: {error}.")
 
     def close(self) -> None:
-        """Roll back this client's open transactions and close the connection."""
+        """Roll back the open transaction, if any, and disconnect for good."""
         with contextlib.suppress(MemoraDBError):  # on failure, the server's idle timeout rolls them back
             for name in list(self._open):
-                self._end(name, commit=False)
+                self.end(name, commit=False)
         super().close()
 
 

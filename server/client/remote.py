@@ -4,11 +4,15 @@ from __future__ import annotations
 
 import math
 import os
+import threading
 from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import suppress
+from functools import partial
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from memoradb.core.clock import Clock, SystemClock
-from memoradb.core.errors import DatabaseClosed, ProtocolError, TransactionClosed
+from memoradb.core.errors import DatabaseClosed, MemoraDBError, ProtocolError, TransactionClosed
+from memoradb.core.finalizers import when_dropped
 from memoradb.core.origin import Origin
 from memoradb.core.rng import Random, SystemRandom
 from memoradb.core.spaces import Spaces
@@ -26,6 +30,11 @@ class ClientClosed(DatabaseClosed, ProtocolError):
     """A database was used after ``close``. Programs that connect to a server know this as a ``ProtocolError``."""
 
 
+def client_closed() -> ClientClosed:
+    """Build the error for a request after ``close``."""
+    return ClientClosed("The database is closed.", hint="Open it again with memoradb.open() or connect().")
+
+
 class FeedPage(NamedTuple):
     """Consecutive transactions of the change feed."""
 
@@ -35,18 +44,37 @@ class FeedPage(NamedTuple):
     newest: float
 
 
+class RemoteCommit(NamedTuple):
+    """The log position and the number of a commit. The number is None if nothing was written."""
+
+    position: int
+    transaction: int | None
+
+    @staticmethod
+    def of(summary: Mapping[str, Any]) -> RemoteCommit:
+        """Read a server's answer to a commit or a rollback."""
+        return RemoteCommit(summary.get("position") or 0, summary.get("transaction"))
+
+
 class RemoteTransaction:
-    """The state of a transaction that is open in another process. Its ``origin`` is sent with the commit."""
+    """The state of a transaction that is open in another process. Its ``origin`` is sent with the commit.
+
+    Its owner sends one request at a time, but any thread may roll it back. A dropped one is rolled back too.
+    """
 
     def __init__(
         self,
         run: Callable[[str, Mapping[str, Any] | None, Options], StatementResult],
-        end: Callable[[bool, Origin | None], None],
+        end: Callable[[bool, Origin | None], RemoteCommit | None],
         origin: Origin | None,
     ) -> None:
         """``run`` sends a statement of the transaction. ``end(True, origin)`` commits, and with False rolls back."""
-        self.run, self._end, self.origin = run, end, origin
-        self.is_ended, self._pid = False, os.getpid()
+        self._run, self._end, self.origin = run, end, origin
+        self.is_ended = self._is_running = False
+        self._pid = pid = os.getpid()
+        self._guard = threading.Lock()
+        """Protects those two flags. It is never held during a request."""
+        self._finalizer = when_dropped(self, partial(_roll_back_quietly, end), lambda: pid == os.getpid())
 
     @property
     def is_open(self) -> bool:
@@ -58,19 +86,48 @@ class RemoteTransaction:
         if not self.is_open:
             raise TransactionClosed.by_fork()
 
-    def commit(self) -> None:
+    def run(self, query: str, parameters: Mapping[str, Any] | None, options: Options) -> StatementResult:
+        """Send a statement. If another thread rolls back meanwhile, this one tells the server afterwards."""
+        self.check_open()  # first, since a forked child may have inherited the guard in its locked state
+        with self._guard:
+            self.check_open()
+            self._is_running = True
+        try:
+            result = self._run(query, parameters, options)
+        finally:
+            with self._guard:
+                self._is_running, was_rolled_back = False, self.is_ended
+            if was_rolled_back:
+                _roll_back_quietly(self._end)
         self.check_open()
-        self.is_ended = True
-        self._end(True, self.origin)
+        return result
+
+    def commit(self) -> RemoteCommit | None:
+        self.check_open()
+        with self._guard:
+            self.check_open()
+            self.is_ended = True
+        self._finalizer.detach()
+        return self._end(True, self.origin)
 
     def rollback(self) -> None:
-        if self.is_open:
+        if not self.is_open:
+            return
+        with self._guard:
+            is_due = not (self.is_ended or self._is_running)
             self.is_ended = True
+        self._finalizer.detach()
+        if is_due:
             self._end(False, None)
 
 
+def _roll_back_quietly(end: Callable[[bool, Origin | None], object]) -> None:
+    with suppress(MemoraDBError):  # the server rolls back by itself when it loses the connection, or after a while
+        end(False, None)
+
+
 class RemoteBackend:
-    """The common part of these implementations of ``database.Backend``."""
+    """The common part of these implementations of ``backend.Backend``."""
 
     is_inherited = is_closed = False
     clock: Clock = SystemClock()
@@ -100,24 +157,30 @@ class RemoteBackend:
             query = statement_text(query)
         if transaction is None:
             return self._run(query, parameters, options, read)
-        transaction.check_open()
         return transaction.run(query, parameters, options)
 
     def changes(
-        self, after: int, follow: bool, wait_ms: int, spaces: Spaces | None = None
+        self,
+        after: int,
+        follow: bool,
+        wait_ms: int,
+        spaces: Spaces | None = None,
+        is_closed: Callable[[], bool] = lambda: False,
     ) -> Iterator[CommittedChanges]:
         self.page(after, 0, 0, spaces)  # report an invalid position now rather than on first iteration
-        return self._pages(self.page, after, follow, wait_ms, spaces)
+        return self._pages(after, follow, wait_ms, spaces, lambda: self.is_closed or is_closed())
 
     def _pages(
-        self, fetch: Callable[..., FeedPage], after: int, follow: bool, wait_ms: int, spaces: Spaces | None
+        self, after: int, follow: bool, wait_ms: int, spaces: Spaces | None, is_closed: Callable[[], bool]
     ) -> Iterator[CommittedChanges]:
         end = math.inf
-        while not (follow and self.is_closed):
+        while True:
             try:
-                page = fetch(after, FOLLOW_MS if follow else wait_ms, spaces=spaces)
+                if is_closed():
+                    raise client_closed()
+                page = self.page(after, FOLLOW_MS if follow else wait_ms, spaces=spaces)
             except (DatabaseClosed, ProtocolError):
-                if follow and self.is_closed:
+                if follow and is_closed():
                     return
                 raise
             yield from page.commits
@@ -132,4 +195,4 @@ class RemoteBackend:
 
     def check_open(self) -> None:
         if self.is_closed:
-            raise ClientClosed("The database is closed.", hint="Open it again with memoradb.open() or connect().")
+            raise client_closed()

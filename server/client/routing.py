@@ -7,15 +7,15 @@ import os
 import socket
 import threading
 import time
-from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
-from contextlib import closing
+from collections.abc import Callable, Hashable, Mapping, Sequence
+from contextlib import suppress
+from copy import copy
 from functools import partial
-from typing import TYPE_CHECKING, Any, Final, NoReturn, TypeVar
+from typing import Any, Final, Self, TypeVar
 
 from memoradb.core.errors import (
     ConnectionLost,
     DatabaseClosed,
-    DatabaseLocked,
     MemoraDBError,
     ProtocolError,
     TransactionClosed,
@@ -29,10 +29,7 @@ from memoradb.memql.result import StatementResult
 from ..attempts import Attempts, lost_transaction
 from ..options import DEFAULT_OPTIONS, RequestOptions, ServerStatus, max_age_ms, restricted
 from .connections import Patient, WatchedSocket, no_answer
-from .remote import FeedPage, RemoteBackend, RemoteTransaction
-
-if TYPE_CHECKING:
-    from memoradb.memql.changes import CommittedChanges
+from .remote import FeedPage, RemoteCommit, client_closed
 
 T = TypeVar("T")
 
@@ -61,13 +58,10 @@ PAUSE_SECONDS: Final = 0.05
 """Pause between attempts, from the second on."""
 
 
-class RoutingBackend(RemoteBackend):
-    """The back end of a client. With one server outside a cluster, it sends each request once.
+class RoutedConnection:
+    """One connection of a client, to the best member. With one server outside a cluster, it sends each request once."""
 
-    It has one connection, so the requests of several threads take turns.
-    """
-
-    role = "connected"
+    is_closed = False
 
     def __init__(
         self,
@@ -84,9 +78,10 @@ class RoutingBackend(RemoteBackend):
         self._retry_seconds = RETRY_SECONDS if retry_seconds is None else retry_seconds
         self._awaits_first = len(dials) > 1 or bool(retry_seconds)
         """Whether to wait for a first answer. A lone address at which nobody answers is more often a mistake."""
-        self._dials, self._timeout, self._read = list(dials), timeout, read
+        self._dials, self.timeout, self._read = list(dials), timeout, read
         """The first of the dials is in use."""
         self._lock = threading.RLock()
+        """Held during a request, since any thread may close the connection."""
         self._open: set[Hashable] = set()
         """The transactions that are open on the server in use."""
         self._standing: ServerStatus | None = None
@@ -94,10 +89,18 @@ class RoutingBackend(RemoteBackend):
         self._shunned: dict[Dial, float] = {}
         self._surveyed = -math.inf, 0
         """The time of the latest survey, and the leader that it found."""
+        self._start_disconnected()
 
-    def after_fork(self, database: object) -> None:
-        """Leave the transactions to the parent. The socket counts as dropped, so the next request connects again."""
-        self._lock, self._open = threading.RLock(), set()
+    def duplicate(self) -> Self:
+        """Return a further connection, which dials at its first request. It knows what this one does of a cluster."""
+        other = copy(self)
+        other._lock, other._open, other._shunned = threading.RLock(), set(), dict(self._shunned)
+        other._start_disconnected()
+        return other
+
+    def _start_disconnected(self) -> None:
+        """Set up the state of a connection that has not dialled yet."""
+        raise NotImplementedError
 
     def _greet(self, dial: Dial, seconds: float) -> ServerStatus | None:
         """Ask a server for its standing on a new connection, or raise ``ProtocolError``."""
@@ -105,6 +108,9 @@ class RoutingBackend(RemoteBackend):
 
     def _connect(self) -> None:
         """Connect through ``_dial`` unless the connection is intact, or raise ``ProtocolError``."""
+        raise NotImplementedError
+
+    def _open_socket(self) -> socket.socket | None:
         raise NotImplementedError
 
     def _disconnect(self) -> None:
@@ -125,7 +131,9 @@ class RoutingBackend(RemoteBackend):
         """Begin a transaction and return its name."""
         raise NotImplementedError
 
-    def send_end(self, transaction: Any, commit: bool, origin: Origin | None, terms: RequestOptions | None) -> None:
+    def send_end(
+        self, transaction: Any, commit: bool, origin: Origin | None, terms: RequestOptions | None
+    ) -> RemoteCommit:
         """Commit or roll back."""
         raise NotImplementedError
 
@@ -141,61 +149,49 @@ class RoutingBackend(RemoteBackend):
     def _is_clustered(self) -> bool:
         return self._standing is not None and self._standing.member > 0
 
-    # --- the back end
+    # --- requests
 
-    def _run(
+    def run(
         self, query: str, parameters: Mapping[str, Any] | None, options: Options, read: str | None
     ) -> StatementResult:
+        """Run a statement outside a transaction."""
         send = partial(self.send_statement, query, parameters, options)
         return self._routed(lambda terms: send(restricted(terms, options.caller.spaces)), read, not options.read_only)
 
-    def begin(
-        self, isolation: str, timeout_ms: int | None, origin: Origin | None, spaces: Spaces | None = None
-    ) -> tuple[Any, RemoteTransaction]:
+    def begin(self, isolation: str, timeout_ms: int | None, spaces: Spaces | None) -> Hashable:
+        """Begin a transaction and return its name."""
         with self._lock:
-            self._open.add(
-                name := self._routed(lambda terms: self.send_begin(isolation, timeout_ms, restricted(terms, spaces)))
-            )
+            name = self._routed(lambda terms: self.send_begin(isolation, timeout_ms, restricted(terms, spaces)))
+            self._open.add(name)
+        return name
 
-        def run(query: str, parameters: Mapping[str, Any] | None, options: Options) -> StatementResult:
-            return self._within(name, partial(self.send_statement, query, parameters, options, None, name))
+    def run_in(
+        self, transaction: Hashable, query: str, parameters: Mapping[str, Any] | None, options: Options
+    ) -> StatementResult:
+        """Run a statement of a transaction."""
+        return self._within(transaction, partial(self.send_statement, query, parameters, options, None, transaction))
 
-        return self, RemoteTransaction(run, partial(self._end, name), origin)
-
-    def page(self, after: int, wait_ms: int, limit: int = 100, spaces: Spaces | None = None) -> FeedPage:
+    def page(self, after: int, wait_ms: int, limit: int, spaces: Spaces | None) -> FeedPage:
+        """Fetch a page of the change feed."""
         return self._routed(lambda terms: self.send_changes(after, wait_ms, limit, restricted(terms, spaces)))
 
-    def _pages(
-        self, fetch: Callable[..., FeedPage], after: int, follow: bool, wait_ms: int, spaces: Spaces | None
-    ) -> Iterator[CommittedChanges]:
-        if not follow or self.is_closed:
-            yield from super()._pages(fetch, after, follow, wait_ms, spaces)
-            return
-        # On the only connection, the follower's waiting would hold up the other threads.
-        with closing(self.duplicate()) as own:
-            yield from super()._pages(own.page, after, follow, wait_ms, spaces)
-
-    def duplicate(self) -> RoutingBackend:
-        """Return a back end with the same settings and a connection of its own."""
-        settings = self._dials, self._token, self._timeout, self._read, self._retry_seconds
-        return type(self)(*settings, database=self._database_name)
-
-    def local(self) -> NoReturn:
-        self.check_open()
-        raise DatabaseLocked(
-            "This operation works only in the process that holds the database, which is the server.",
-            hint="Use statements or import_nodes from here, or memoradb.open(directory) on the server's machine.",
-        )
-
-    def prepare_backup(self) -> NoReturn:
-        self.local()
-
-    def forward(self, operation: str, arguments: Mapping[str, Any]) -> NoReturn:
-        self.local()
+    def check_open(self) -> None:
+        """Raise ``ClientClosed`` after ``close``."""
+        if self.is_closed:
+            raise client_closed()
 
     def close(self) -> None:
+        """Disconnect for good. A request of another thread fails, and its socket is closed when it is given back."""
         self.is_closed = True
-        self._disconnect()
+        if self._lock.acquire(blocking=False):
+            try:
+                self._disconnect()
+            finally:
+                self._lock.release()
+        elif (connection := self._open_socket()) is not None:
+            # Closing would not wake that thread, which might then read from the next socket with this number.
+            with suppress(OSError):
+                socket.socket.shutdown(connection, socket.SHUT_RDWR)  # below TLS, whose state that thread uses
 
     # --- attempts
 
@@ -257,23 +253,24 @@ class RoutingBackend(RemoteBackend):
                 self._surveyed = -math.inf, 0
                 raise lost_transaction() from error
 
-    def _end(self, transaction: Hashable, commit: bool, origin: Origin | None = None) -> None:
+    def end(self, transaction: Hashable, commit: bool, origin: Origin | None = None) -> RemoteCommit | None:
         """Commit or roll back. Any member can tell what became of a commit, so that is sent again like a write."""
         send = partial(self.send_end, transaction, commit, origin)
         with self._lock:
             try:
                 if commit and self._is_clustered and self._retry_seconds and transaction in self._open:
-                    self._routed(send, writes=True)
-                elif commit and transaction in self._open:
+                    return self._routed(send, writes=True)
+                if commit and transaction in self._open:
                     self.check_open()
-                    send(None)
-                elif not self.is_closed:  # closing has rolled it back
-                    self._within(transaction, lambda: send(None))
+                    return send(None)
+                if commit or not self.is_closed:  # closing has rolled it back
+                    return self._within(transaction, lambda: send(None))
             except TransactionLost:
                 if commit or not self._is_clustered:
                     raise
             finally:
                 self._open.discard(transaction)
+        return None
 
     # --- members
 
@@ -283,8 +280,8 @@ class RoutingBackend(RemoteBackend):
             return dial()
         connection, probe = dial(timeout=self._patience), partial(self._probe, dial)
         if not isinstance(connection, Patient):
-            return WatchedSocket(connection, self._timeout, probe)
-        connection.watch(self._timeout, probe)
+            return WatchedSocket(connection, self.timeout, probe)
+        connection.watch(self.timeout, probe)
         return connection
 
     def _probe(self, dial: Dial) -> ServerStatus:
@@ -294,7 +291,7 @@ class RoutingBackend(RemoteBackend):
         except ProtocolError:
             if time.monotonic() - began >= self._patience:
                 self._shunned[dial] = time.monotonic() + SHUN_SECONDS
-                self._patience = min(2 * self._patience, self._timeout)
+                self._patience = min(2 * self._patience, self.timeout)
             raise
 
     def _choose(self) -> None:

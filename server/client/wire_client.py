@@ -7,10 +7,11 @@ import socket
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import closing, suppress
 from functools import partial
-from typing import Any
+from typing import Any, Final
 
 from msgspec import UNSET
 
+from memoradb.backend import Settings
 from memoradb.core.errors import (
     ConnectionLost,
     MemoraDBError,
@@ -46,24 +47,40 @@ from ..formats.messages import (
 )
 from ..options import RequestOptions, ServerStatus
 from .connections import is_dropped, send_patiently
+from .pooled import CONNECTIONS_MAX, PooledBackend
 from .releases import check_version
-from .remote import FeedPage
-from .routing import Credential, Dial, RoutingBackend
+from .remote import FeedPage, RemoteCommit
+from .routing import Credential, Dial, RoutedConnection
+
+_DROPPED: Final = socket.socket()
+"""Stands for a connection that has not been made yet."""
+_DROPPED.close()
 
 
 class WireClient(Database):
-    """What ``memoradb.connect`` returns for ``memoradb://``. The other arguments are those of ``WireBackend``."""
+    """What ``memoradb.connect`` returns for ``memoradb://``. The other arguments are those of ``WireConnection``."""
 
-    def __init__(self, dial: Dial | Sequence[Dial], *arguments: Any, path: str | None = None, **more: Any) -> None:
-        super().__init__(WireBackend([dial] if callable(dial) else dial, *arguments, **more), path)
+    def __init__(
+        self,
+        dial: Dial | Sequence[Dial],
+        *arguments: Any,
+        path: str | None = None,
+        settings: Settings | None = None,
+        connections_max: int = CONNECTIONS_MAX,
+        **more: Any,
+    ) -> None:
+        first = WireConnection([dial] if callable(dial) else dial, *arguments, **more)
+        super().__init__(PooledBackend(first, connections_max), path, settings)
 
     def run(self, query: str, parameters: Mapping[str, Any] | None, *, read: str | None = None, **more: Any) -> Result:
         """Call ``execute`` with the fields of ``Options`` as keywords."""
         return self.execute(query, parameters, options=Options(**more), read=read)
 
 
-class WireBackend(RoutingBackend):
+class WireConnection(RoutedConnection):
     """Runs statements over one wire connection, reconnecting if the server closed it between calls."""
+
+    _socket = _DROPPED
 
     def __init__(
         self,
@@ -85,14 +102,20 @@ class WireBackend(RoutingBackend):
         super().__init__(dials, token, timeout, read, retry_seconds, database)
         self._watch = watch
         self._import_directory, self._import_hosts = import_directory, import_hosts
-        self._number = 0
-        self._socket = socket.socket()
-        self._socket.close()  # stands for a connection that was dropped
         self._routed(lambda _: None)
 
+    def _start_disconnected(self) -> None:
+        self._number, self._socket = 0, _DROPPED
+
+    def __del__(self) -> None:
+        self._socket.close()  # this never waits, and the server rolls back what was open
+
     def _greet(self, dial: Dial, seconds: float) -> ServerStatus | None:
-        with closing(WireBackend([partial(dial, timeout=seconds)], self._token)) as probe:
+        with closing(WireConnection([partial(dial, timeout=seconds)], self._token)) as probe:
             return probe._standing
+
+    def _open_socket(self) -> socket.socket:
+        return self._socket
 
     def _disconnect(self) -> None:
         self._socket.close()
@@ -145,10 +168,13 @@ class WireBackend(RoutingBackend):
         self._open.add(number := self._ask(lambda number: Begin(number, isolation, timeout_ms, terms)).number)
         return number
 
-    def send_end(self, transaction: int, commit: bool, origin: Origin | None, terms: RequestOptions | None) -> None:
+    def send_end(
+        self, transaction: int, commit: bool, origin: Origin | None, terms: RequestOptions | None
+    ) -> RemoteCommit:
         kind = partial(Commit, origin=origin) if commit else Rollback
         try:
-            self._ask(partial(kind, transaction=transaction, terms=terms), transaction=None if terms else transaction)
+            request = partial(kind, transaction=transaction, terms=terms)
+            return RemoteCommit.of(self._ask(request, transaction=None if terms else transaction).summary)
         finally:
             self._open.discard(transaction)
 
@@ -163,28 +189,29 @@ class WireBackend(RoutingBackend):
         return FeedPage(commits, answer.summary["position"], self._standing.bookmark if self._standing else math.inf)
 
     def _ask(self, request: Callable[[int], RequestMessage], query: str = "", transaction: int | None = None) -> Answer:
-        """Build a request with the next request number, send it and collect the response. Call this under the lock.
+        """Build a request with the next request number, send it and collect the response.
 
         Raises:
             TransactionLost: ``transaction`` belonged to an earlier connection.
             ConnectionLost: the connection closed before the response was complete.
             MemoraDBError: the server reported an error.
         """
-        if transaction is not None and (transaction not in self._open or self.is_dropped):
-            raise TransactionLost("The connection that the transaction belonged to is gone.", hint="Run it again.")
-        self._number += 1
-        number = self._number
-        self._send(sent := request(number))
-        try:
-            return self._collect(number, query)
-        except MemoraDBError:
-            raise
-        except BaseException:  # such as Ctrl-C
+        with self._lock:
+            if transaction is not None and (transaction not in self._open or self.is_dropped):
+                raise TransactionLost("The connection that the transaction belonged to is gone.", hint="Run it again.")
             self._number += 1
-            undo = Rollback(self._number, number) if type(sent) is Begin else Cancel(number)
-            with suppress(OSError):  # closing the connection has the same effect
-                self._socket.sendall(encode_frame(to_frame(undo)))
-            raise
+            number = self._number
+            self._send(sent := request(number))
+            try:
+                return self._collect(number, query)
+            except MemoraDBError:
+                raise
+            except BaseException:  # such as Ctrl-C
+                self._number += 1
+                undo = Rollback(self._number, number) if type(sent) is Begin else Cancel(number)
+                with suppress(OSError):  # closing the connection has the same effect
+                    self._socket.sendall(encode_frame(to_frame(undo)))
+                raise
 
     def _collect(self, number: int, query: str) -> Answer:
         return collect(self._receive, number, query)

@@ -8,7 +8,7 @@ from __future__ import annotations
 import asyncio
 import os
 from collections.abc import Callable, Hashable
-from concurrent.futures import Future, ThreadPoolExecutor
+from concurrent.futures import Future
 from contextlib import suppress
 from time import monotonic
 from typing import TYPE_CHECKING, Any, Final, Self
@@ -26,6 +26,7 @@ from ..endpoint import Endpoint
 from ..following import follow
 from ..request import Request
 from ..session import Session
+from ..thread_pool import ThreadPool
 from . import DELIVERY_MS
 from .events import Event
 
@@ -190,7 +191,7 @@ class _Server:
 
     def __init__(self, event: Event) -> None:
         self._event = event
-        self._thread = ThreadPoolExecutor(1, thread_name_prefix="memoradb-hook")
+        self._thread = ThreadPool(1, "memoradb-hook")
         self._database: Future[Database] | None = None
 
     async def execute(self, statement: str, parameters: dict[str, Any], limit_ms: int) -> Briefing:

@@ -36,7 +36,9 @@ class Rows(TypedDict):
 class Begin(TypedDict, total=False):
     """The settings of a transaction."""
 
-    isolation: Literal["serializable", "snapshot"]
+    isolation: Literal[
+        "serializable", "snapshot", "serializable with statement checks", "snapshot with statement checks"
+    ]
     timeout_ms: int
     idle_ms: int
 

@@ -6,7 +6,6 @@ They are decoded in pieces on a thread. The SDK sees a ticket in their place, wh
 from __future__ import annotations
 
 import asyncio
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from hashlib import blake2b
 from typing import Any, Final
@@ -16,6 +15,7 @@ from memoradb.core.cancellation import CURRENT, Cancellation
 from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import DeadlineExceeded
 
+from ..thread_pool import ThreadPool
 from ..transport.traffic import SMALL_BYTES, Payload
 from .catalogue import TIMEOUT_MS
 
@@ -39,7 +39,7 @@ class Detached:
 
 _detached: Final[WeakValueDictionary[str, Detached]] = WeakValueDictionary()
 _clock: Final[Clock] = SystemClock()
-_thread: Final = ThreadPoolExecutor(1, "memoradb-mcp")
+_thread: Final = ThreadPool(1, "memoradb-mcp")
 """Not a session's worker: the client is not known before its message is decoded, and no database may be open yet."""
 
 

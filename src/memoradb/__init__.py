@@ -3,8 +3,9 @@
 ``memoradb.open(path)`` opens an embedded database, and ``memoradb.connect(url)`` connects to a server. Public names are
 imported on first use, so ``import memoradb`` is nearly free.
 
-The Python API is in ``database`` and ``result``. ``sharing`` lets processes share a directory, ``bulk`` imports and
-exports files, ``cli`` is the command line and ``sample`` builds the sample graph. ARCHITECTURE.md covers the engine.
+The Python API is in ``database``, ``transaction`` and ``result``. ``sharing`` lets handles and processes share a
+directory, ``bulk`` imports and exports files, ``cli`` is the command line and ``sample`` builds the sample graph.
+ARCHITECTURE.md covers the engine.
 """
 
 from memoradb.core.version import __version__
@@ -14,29 +15,73 @@ if TYPE_CHECKING:
     from typing import Any
 
     from memoradb.backup.api import Backup as Backup
-    from memoradb.core.errors import MemoraDBError as MemoraDBError
-    from memoradb.core.errors import QueryWarning as QueryWarning
+    from memoradb.backup.sender import BackedUp as BackedUp
+    from memoradb.bulk.graph_export import Exported as Exported
+    from memoradb.bulk.graph_import import Imported as Imported
+    from memoradb.core.counters import Counters as Counters
+    from memoradb.core.errors import *  # noqa: F403
+    from memoradb.core.errors import MemoraDBError, QueryWarning
     from memoradb.core.origin import Origin as Origin
+    from memoradb.core.spatial import Point as Point
+    from memoradb.core.temporal import Date as Date
+    from memoradb.core.temporal import DateTime as DateTime
+    from memoradb.core.temporal import Duration as Duration
+    from memoradb.core.temporal import LocalDateTime as LocalDateTime
+    from memoradb.core.temporal import LocalTime as LocalTime
+    from memoradb.core.temporal import Time as Time
+    from memoradb.core.values import Node as Node
+    from memoradb.core.values import Path as Path
+    from memoradb.core.values import Relationship as Relationship
+    from memoradb.core.vectors import Vector as Vector
     from memoradb.database import Database as Database
+    from memoradb.memory.memory import Memory as Memory
+    from memoradb.memql.changes import Change as Change
+    from memoradb.memql.changes import CommittedChanges as CommittedChanges
+    from memoradb.memql.notifications import Notification as Notification
+    from memoradb.memql.options import Options as Options
+    from memoradb.memql.result import Summary as Summary
     from memoradb.remote.tables import tables as tables
     from memoradb.result import Record as Record
     from memoradb.result import Result as Result
     from memoradb.server.client import connect as connect
     from memoradb.sharing.open import open as open
+    from memoradb.transaction import Transaction as Transaction
 
 _HOMES = {
+    "BackedUp": "memoradb.backup.sender",
     "Backup": "memoradb.backup.api",
+    "Change": "memoradb.memql.changes",
+    "CommittedChanges": "memoradb.memql.changes",
+    "Counters": "memoradb.core.counters",
     "Database": "memoradb.database",
-    "MemoraDBError": "memoradb.core.errors",
+    "Date": "memoradb.core.temporal",
+    "DateTime": "memoradb.core.temporal",
+    "Duration": "memoradb.core.temporal",
+    "Exported": "memoradb.bulk.graph_export",
+    "Imported": "memoradb.bulk.graph_import",
+    "LocalDateTime": "memoradb.core.temporal",
+    "LocalTime": "memoradb.core.temporal",
+    "Memory": "memoradb.memory.memory",
+    "Node": "memoradb.core.values",
+    "Notification": "memoradb.memql.notifications",
+    "Options": "memoradb.memql.options",
     "Origin": "memoradb.core.origin",
-    "QueryWarning": "memoradb.core.errors",
+    "Path": "memoradb.core.values",
+    "Point": "memoradb.core.spatial",
     "Record": "memoradb.result",
+    "Relationship": "memoradb.core.values",
     "Result": "memoradb.result",
+    "Summary": "memoradb.memql.result",
+    "Time": "memoradb.core.temporal",
+    "Transaction": "memoradb.transaction",
+    "Vector": "memoradb.core.vectors",
     "connect": "memoradb.server.client",
     "open": "memoradb.sharing.open",
     "tables": "memoradb.remote.tables",
 }
+"""The module of each public name, apart from the errors and warnings, which are all in ``core.errors``."""
 
+# The later names are left out, so that ``import *`` does not replace a program's own ``Path`` or ``Node``.
 __all__ = [
     "Backup",
     "Database",
@@ -52,18 +97,25 @@ __all__ = [
 ]
 
 
+def _errors() -> list[str]:
+    from memoradb.core import errors
+
+    return [name for name, value in vars(errors).items() if isinstance(value, type) and issubclass(value, Exception)]
+
+
 def __getattr__(name: str) -> "Any":
-    if name in _HOMES:
-        from importlib import import_module
+    # Python also asks for a submodule before it imports one, and that must load nothing else.
+    if name not in _HOMES and not (name[:1].isupper() and name in _errors()):
+        raise AttributeError(f"module 'memoradb' has no attribute {name!r}")
+    from importlib import import_module
 
-        from memoradb.core.garbage import tenured
+    from memoradb.core.garbage import tenured
 
-        with tenured():
-            value = getattr(import_module(_HOMES[name]), name)
-        globals()[name] = value
-        return value
-    raise AttributeError(f"module 'memoradb' has no attribute {name!r}")
+    with tenured():
+        value = getattr(import_module(_HOMES.get(name, "memoradb.core.errors")), name)
+    globals()[name] = value
+    return value
 
 
 def __dir__() -> list[str]:
-    return sorted({*globals(), *__all__} - {"TYPE_CHECKING"})
+    return sorted({*globals(), *_HOMES, *_errors()} - {"TYPE_CHECKING"})

@@ -1,34 +1,38 @@
-"""``Database`` and ``Transaction``: one API, whether this process holds the store, has joined it or is a client.
+"""``Database``: one API, whether this process holds the store, has joined it or is a client.
 
-The back ends are ``local``, ``sharing.joined`` and those of ``server.client``. This module does not import the engine,
+The back ends are ``local``, ``sharing.joined`` and ``server.client.pooled``. This module does not import the engine,
 which a client never needs. ``memoradb.open`` is in ``sharing.open``.
 """
 
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, contextmanager, suppress
 from copy import deepcopy
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Protocol, Self, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Self, TypeVar, overload
 
 from memoradb.core.byte_sizes import DEFAULT_LIMIT
 from memoradb.core.clock import Clock, SystemClock
-from memoradb.core.errors import ArgumentError, ConfigurationError, TransactionClosed, TypeMismatch
+from memoradb.core.errors import ArgumentError
 from memoradb.core.forks import reset_in_children
 from memoradb.core.heap import keep_freed_memory
+from memoradb.core.isolation import Check, Isolation, mode_of
 from memoradb.core.limits import HISTORY_VIEW_BYTES
 from memoradb.core.origin import Origin
-from memoradb.core.retry import ATTEMPTS, run_retried
+from memoradb.core.retry import ATTEMPTS
 from memoradb.core.rng import Random, SystemRandom
 from memoradb.core.spaces import Spaces
 from memoradb.memory.attribute import HasMemory
-from memoradb.memql.options import PLAIN_OPTIONS, Options
+from memoradb.memql.options import Options
 
+from .backend import Backend, Settings, options_of
+from .blocks import OPEN_BLOCKS, deliberately, note_commit, own_blocks
 from .bulk.exports import Exports
 from .bulk.imports import Imports
 from .result import Result, reported
+from .transaction import Transaction, run_until_committed
 
 if TYPE_CHECKING:
     from threading import Event
@@ -40,12 +44,10 @@ if TYPE_CHECKING:
     from memoradb.memory.embed.embedder import Embedder, EmbeddingFunction
     from memoradb.memql.changes import CommittedChanges
     from memoradb.memql.procedures.registry import ProcedureMode
-    from memoradb.memql.result import StatementResult
     from memoradb.memql.session import QueryEngine
     from memoradb.storage.disk.vfs import Lock
     from memoradb.storage.engine import Engine
     from memoradb.storage.opening.recovery import Progress
-    from memoradb.storage.transactions.transaction import Isolation
     from memoradb.storage.view import GraphView
     from memoradb.sync.api import Sync
 
@@ -53,146 +55,6 @@ if TYPE_CHECKING:
     from .local import LocalBackend
 
 T = TypeVar("T")
-
-
-class Backend(Protocol):
-    """Does the work of a ``Database``, whose methods of the same names say what that is."""
-
-    role: str
-    """What ``repr`` shows: ``joined``, ``connected``, ``restricted``, or nothing if it has the engine itself."""
-    clock: Clock
-    random: Random
-
-    @property
-    def is_inherited(self) -> bool:
-        """Whether a forked child has left this back end to its parent."""
-        ...
-
-    @property
-    def bookmark(self) -> int: ...
-
-    @bookmark.setter
-    def bookmark(self, position: int) -> None: ...
-
-    def execute(
-        self,
-        query: str,
-        parameters: Mapping[str, Any] | None,
-        options: Options,
-        read: str | None = None,
-        transaction: Any = None,
-    ) -> StatementResult: ...
-
-    def begin(
-        self, isolation: Isolation, timeout_ms: int | None, origin: Origin | None, spaces: Spaces | None = None
-    ) -> tuple[Backend, Any]:
-        """Return the back end that has the transaction, and its ``transaction``, which is used like the storage's."""
-        ...
-
-    def changes(
-        self, after: int, follow: bool, wait_ms: int, spaces: Spaces | None = None
-    ) -> Iterator[CommittedChanges]: ...
-
-    def checkpoint(self) -> None: ...
-
-    def prepare_backup(self) -> str | None:
-        """Return the absolute data directory."""
-        ...
-
-    def local(self) -> LocalBackend:
-        """Return the back end that has the engine in this process, or raise ``DatabaseLocked``."""
-        ...
-
-    def after_fork(self, database: Database) -> None:
-        """Drop what belongs to the parent process, or give the database another back end."""
-        ...
-
-    def check_open(self) -> None: ...
-
-    def close(self) -> None: ...
-
-
-class Transaction(HasMemory):
-    """An explicit transaction, whose statements commit atomically.
-
-    Statements see the graph as of the start of the transaction, plus its own changes. Leaving the ``with`` block
-    commits; an exception rolls back. Use it from one thread at a time.
-
-    >>> import memoradb
-    >>> with memoradb.open(None) as db:
-    ...     with db.transaction() as tx:
-    ...         _ = tx.execute("CREATE (:City {name: 'Malmö'})")
-    ...     db.execute("MATCH (c:City) RETURN c.name").value()
-    'Malmö'
-    """
-
-    def __init__(self, backend: Backend, begun: Any) -> None:
-        self._backend, self._begun = backend, begun
-
-    @reported
-    def execute(
-        self, query: str, parameters: Mapping[str, Any] | None = None, *, timeout_ms: int | None = None
-    ) -> Result:
-        """Run one statement. If it fails, it has no effect and the transaction stays open.
-
-        Raises:
-            TransactionClosed: the transaction was committed or rolled back.
-            DeadlineExceeded: the transaction exceeded its ``timeout_ms``.
-            MemoraDBError: see ``Database.execute``.
-        """
-        self._check_usable()
-        options = options_of(query, parameters, timeout_ms)
-        return Result(self._backend.execute(query, parameters, options, None, self._begun))
-
-    @property
-    def is_open(self) -> bool:
-        """Whether the transaction still accepts statements."""
-        return self._begun.is_open
-
-    @property
-    def origin(self) -> Origin | None:
-        """The author and reason to record with the commit; can be set until then."""
-        return self._begun.origin
-
-    @origin.setter
-    def origin(self, origin: Origin | None) -> None:
-        self._begun.origin = origin
-
-    def commit(self) -> None:
-        """Make the changes durable and visible.
-
-        Raises:
-            WriteConflict: a concurrent commit changed data that this transaction read or wrote; retry it.
-            DeadlineExceeded: the transaction exceeded its ``timeout_ms``.
-            TransactionClosed: the transaction was already committed or rolled back.
-        """
-        self._check_usable()
-        self._begun.commit()
-
-    def rollback(self) -> None:
-        """Discard the changes. Does nothing if the transaction has already ended."""
-        if not self._backend.is_inherited:
-            self._begun.rollback()
-
-    def _check_usable(self) -> None:
-        self._backend.check_open()
-        if self._backend.is_inherited:
-            raise TransactionClosed.by_fork()
-
-    def __enter__(self) -> Transaction:
-        self._check_usable()
-        self._begun.check_open()
-        return self
-
-    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
-        if kind is not None:
-            self.rollback()
-        elif not self._begun.is_ended:
-            self.commit()
-
-
-def _await_turn(transaction: Transaction, turn: int) -> None:
-    transaction.execute("CALL tx.awaitTurn($turn)", {"turn": turn})
 
 
 class Database(Imports, Exports, HasMemory):
@@ -207,10 +69,10 @@ class Database(Imports, Exports, HasMemory):
     >>> db.close()
     """
 
-    def __init__(self, backend: Backend, path: str | None = None) -> None:
+    def __init__(self, backend: Backend, path: str | None = None, settings: Settings | None = None) -> None:
         self.backend = backend
         """What does the work. A takeover or a fork replaces it."""
-        self._path = path
+        self._path, self._settings = path, settings or Settings()
         reset_in_children(self)
 
     def _after_fork(self) -> None:
@@ -254,10 +116,18 @@ class Database(Imports, Exports, HasMemory):
         UndefinedVariable 1 23
         """
         options = options or options_of(query, parameters, timeout_ms, read_only)
-        return Result(self.backend.execute(query, parameters, options, read))
+        result = self._settings.execute(self.backend, query, parameters, options, read)
+        if OPEN_BLOCKS.get() and result.summary.transaction is not None:  # a procedure's statement has no number
+            note_commit(self._settings.identity, result.summary.position or 0)
+        return result
 
     def begin(
-        self, *, isolation: Isolation = "serializable", timeout_ms: int | None = None, origin: Origin | None = None
+        self,
+        *,
+        isolation: Isolation = "serializable",
+        timeout_ms: int | None = None,
+        origin: Origin | None = None,
+        check: Check = "commit",
     ) -> Transaction:
         """Begin a transaction. End it with ``commit`` or ``rollback``, or use it as a context manager.
 
@@ -266,15 +136,22 @@ class Database(Imports, Exports, HasMemory):
                 writes for conflicts, not reads.
             timeout_ms: the time in milliseconds after which the transaction is rolled back.
             origin: the author and reason, which ``changes`` reports.
+            check: with ``statement``, a statement fails if it breaks a unique key, or if a concurrent commit has made
+                the transaction certain to lose. With ``commit``, only the commit does, so keys can be swapped.
 
         Raises:
-            ConfigurationError: the isolation level or timeout is invalid.
+            ConfigurationError: the isolation level, timeout or check is invalid.
         """
-        return Transaction(*self.backend.begin(isolation, timeout_ms, origin))
+        return Transaction(*self.backend.begin(mode_of(isolation, check), timeout_ms, origin), self._settings)
 
     @overload
     def transaction(
-        self, *, isolation: Isolation = ..., timeout_ms: int | None = ..., origin: Origin | None = ...
+        self,
+        *,
+        isolation: Isolation = ...,
+        timeout_ms: int | None = ...,
+        origin: Origin | None = ...,
+        check: Check = ...,
     ) -> Transaction: ...
 
     @overload
@@ -286,6 +163,7 @@ class Database(Imports, Exports, HasMemory):
         timeout_ms: int | None = ...,
         attempts: int = ...,
         origin: Origin | None = ...,
+        check: Check = ...,
     ) -> T: ...
 
     def transaction(
@@ -296,6 +174,7 @@ class Database(Imports, Exports, HasMemory):
         timeout_ms: int | None = None,
         attempts: int = ATTEMPTS,
         origin: Origin | None = None,
+        check: Check = "commit",
     ) -> Transaction | T:
         """Run a ``with`` block in a transaction, or run a function in one and retry it on conflicts.
 
@@ -311,9 +190,11 @@ class Database(Imports, Exports, HasMemory):
             timeout_ms: see ``begin``; applies to each attempt.
             attempts: the maximum number of calls of ``work``.
             origin: see ``begin``.
+            check: see ``begin``.
 
         Raises:
-            WriteConflict: every attempt had a conflict.
+            WriteConflict: every attempt had a conflict, or ``work`` has twice caused one by writing through ``db``.
+            ArgumentError: ``work`` is an async function.
 
         >>> import memoradb
         >>> db = memoradb.open(None)
@@ -322,11 +203,27 @@ class Database(Imports, Exports, HasMemory):
         """
 
         def begin() -> Transaction:
-            return self.begin(isolation=isolation, timeout_ms=timeout_ms, origin=origin)
+            return self.begin(isolation=isolation, timeout_ms=timeout_ms, origin=origin, check=check)
 
         if work is None:
             return begin()
-        return run_retried(begin, work, attempts, self.backend.clock, self.backend.random, _await_turn)
+        return run_until_committed(begin, work, attempts, self.backend)
+
+    def outside_transaction(self) -> AbstractContextManager[None]:
+        """Return a ``with`` block whose writes are meant to commit by themselves, although a transaction is open.
+
+        Without it, such a write gives a ``TransactionWarning``.
+
+        >>> import memoradb
+        >>> db = memoradb.open(None)
+        >>> with db.transaction() as tx:
+        ...     with db.outside_transaction():
+        ...         _ = db.execute("CREATE (:Attempt)")
+        ...     tx.rollback()
+        >>> db.execute("MATCH (a:Attempt) RETURN count(a)").value()
+        1
+        """
+        return deliberately()
 
     def restricted(self, spaces: str | Iterable[str] = (), read_spaces: str | Iterable[str] = ()) -> Database:
         """Return this database as a caller sees it who has only some spaces. It is cheap, and needs no closing.
@@ -343,7 +240,7 @@ class Database(Imports, Exports, HasMemory):
         """
         from .restricted import RestrictedBackend
 
-        return Database(RestrictedBackend(self, Spaces.of(spaces, read_spaces)), self._path)
+        return Database(RestrictedBackend(self, Spaces.of(spaces, read_spaces)), self._path, self._settings)
 
     # --- change feed
 
@@ -429,27 +326,37 @@ class Database(Imports, Exports, HasMemory):
             engine.procedures.register(name, inputs, outputs, called, mode=mode, description=description)
             engine.forget_plans()
 
-        register(self.query_engine)
-        self.backend.local().registered.append(register)
+        local = self.backend.local()
+        register(local.query_engine)
+        local.registered.append(register)
 
     def snapshot(self) -> GraphView:
         """Return a read-only storage view of the latest committed state."""
+        self._check_open()
         return self.storage.snapshot()
 
     @property
     def storage(self) -> Engine:
         """The storage engine."""
-        return self.backend.local().storage
+        return self._exposed().storage
 
     @property
     def query_engine(self) -> QueryEngine:
         """The query engine."""
-        return self.backend.local().query_engine
+        return self._exposed().query_engine
 
     @property
     def question_log(self) -> QuestionLog:
         """The record of what assistants have asked."""
-        return self.backend.local().question_log
+        return self._exposed().question_log
+
+    def _exposed(self) -> LocalBackend:
+        """Return the back end of which the caller is given a part."""
+        return self.backend.local()
+
+    @property
+    def _storage(self) -> Engine:
+        return self.backend.local().storage
 
     # --- state
 
@@ -495,7 +402,21 @@ class Database(Imports, Exports, HasMemory):
         """The directory as passed to ``open``, the address as passed to ``connect``, or None if in memory."""
         return self._path
 
+    def _run(self, query: str, parameters: Mapping[str, Any] | None = None, *, read_only: bool = False) -> Result:
+        """Run a statement of this package, which needs MemoraDB's own values and gives no warning."""
+        return Result(self.backend.execute(query, parameters, options_of(query, parameters, None, read_only)))
+
+    @contextmanager
+    def _importing(self) -> Generator[None]:
+        if not own_blocks(self._settings.identity):
+            yield
+            return
+        with deliberately():  # one warning is enough, however many transactions the import has
+            yield
+        note_commit(self._settings.identity, self.bookmark)
+
     def _check_import(self) -> None:
+        self._check_open()
         self.backend.local().check_import()
 
     def _upgrade_memories(self) -> None:
@@ -507,15 +428,21 @@ class Database(Imports, Exports, HasMemory):
         if self.backend.role:
             from .bulk.statement_loader import StatementLoader
 
-            return StatementLoader(self.execute, lambda: self.begin(isolation="snapshot"))
+            return StatementLoader(self._run, self._begin_loading)
         self._check_import()
-        return BulkLoader(self.storage, self.execute)
+        return BulkLoader(self._storage, self._run)
+
+    def _begin_loading(self) -> Transaction:
+        return Transaction(*self.backend.begin("snapshot", None, None), Settings(identity=self._settings.identity))
 
     def _check_open(self) -> None:
         self.backend.check_open()
 
     def close(self) -> None:
-        """Flush pending writes and release the directory or the connection. Closing again does nothing."""
+        """Roll back this object's open transactions, and end its feeds. Closing again does nothing.
+
+        The last handle of a directory also flushes pending writes and releases it. A client closes its connections.
+        """
         self.backend.close()
 
     def __enter__(self) -> Self:
@@ -526,24 +453,6 @@ class Database(Imports, Exports, HasMemory):
 
     def __repr__(self) -> str:
         return f"<Database {', '.join(filter(None, (self.path or 'in memory', self.backend.role)))}>"
-
-
-def options_of(
-    query: str, parameters: Mapping[str, Any] | None, timeout_ms: int | None, read_only: bool = False
-) -> Options:
-    """Validate the arguments of ``execute`` and build its options."""
-    if not isinstance(query, (str, bytes)):
-        raise TypeMismatch(f"A query is a string, not a Python {type(query).__name__}.", detail="InvalidParameterType")
-    if parameters is not None and type(parameters) is not dict and not isinstance(parameters, Mapping):
-        raise TypeMismatch(
-            f"Parameters are a mapping from names to values, not a Python {type(parameters).__name__}.",
-            detail="InvalidParameterType",
-        )
-    if timeout_ms is not None and (not isinstance(timeout_ms, int) or timeout_ms < 0):
-        raise ConfigurationError(f"timeout_ms is a number of milliseconds, not {timeout_ms!r}.")
-    if timeout_ms is None and not read_only:
-        return PLAIN_OPTIONS
-    return Options(timeout_ms=timeout_ms, read_only=read_only)
 
 
 def absolute_directory(path: str | os.PathLike[str] | None) -> str:
@@ -572,6 +481,7 @@ def open_here(
     progress: Progress | None = None,
     opener: Callable[..., Engine] | None = None,
     may_load_models: Event | None = None,
+    settings: Settings | None = None,
 ) -> Database:
     """Open a database in this process, with the arguments of ``memoradb.open``.
 
@@ -612,7 +522,8 @@ def open_here(
         progress=progress,
         key=key,
     )
-    database = Database(LocalBackend(engine, clock, random or SystemRandom(), given, costs, may_load_models), path)
+    backend = LocalBackend(engine, clock, random or SystemRandom(), given, costs, may_load_models)
+    database = Database(backend, path, settings)
     database.query_engine.import_directory, database.query_engine.import_hosts = imports, import_hosts
     database.query_engine.settings = {
         "durability": (durability, "When a commit returns."),

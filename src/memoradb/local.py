@@ -32,7 +32,7 @@ from memoradb.memql.nested import NestedTransaction, check_import
 from memoradb.memql.result import StatementResult
 from memoradb.memql.session import Options, QueryEngine
 from memoradb.storage.engine import Engine
-from memoradb.storage.transactions.transaction import Isolation, Transaction
+from memoradb.storage.transactions.transaction import Transaction
 
 if TYPE_CHECKING:
     from memoradb.backup.procedures import Offer
@@ -47,7 +47,7 @@ if TYPE_CHECKING:
 
 
 class LocalBackend:
-    """Runs statements in the calling thread. It implements ``database.Backend``."""
+    """Runs statements in the calling thread. It implements ``backend.Backend``."""
 
     role = ""
     is_inherited = False
@@ -162,22 +162,27 @@ class LocalBackend:
         return run_embedded(self.query_engine, query, parameters, options, transaction)
 
     def begin(
-        self, isolation: Isolation, timeout_ms: int | None, origin: Origin | None, spaces: Spaces | None = None
+        self, isolation: str, timeout_ms: int | None, origin: Origin | None, spaces: Spaces | None = None
     ) -> tuple[LocalBackend, Transaction | NestedTransaction]:
         self.check_open()
         return self, self.query_engine.begin(isolation, timeout_ms, origin, spaces)
 
     def changes(
-        self, after: int, follow: bool, wait_ms: int, spaces: Spaces | None = None
+        self,
+        after: int,
+        follow: bool,
+        wait_ms: int,
+        spaces: Spaces | None = None,
+        is_closed: Callable[[], bool] = lambda: False,
     ) -> Iterator[CommittedChanges]:
         # Imported lazily: most programs do not read the change feed.
-        from memoradb.memql.changes import check_after, committed_changes, followed_changes
+        from memoradb.memql.changes import check_after, committed_changes, followed_changes, until_closed
 
         self.check_open()
         check_after(after, self.storage)
         if follow or wait_ms:
-            return followed_changes(self.storage, after, None if follow else wait_ms / 1e3, spaces)
-        return committed_changes(self.storage, after, None, spaces)
+            return followed_changes(self.storage, after, None if follow else wait_ms / 1e3, spaces, is_closed)
+        return until_closed(committed_changes(self.storage, after, None, spaces), is_closed)
 
     @property
     def bookmark(self) -> int:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from msgspec import structs
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 
 class RestrictedBackend:
-    """It implements ``database.Backend``. Closing it leaves the whole database open."""
+    """It implements ``backend.Backend``. Closing it leaves the whole database open."""
 
     role = "restricted"
 
@@ -61,10 +61,15 @@ class RestrictedBackend:
         return RestrictedBackend(_Fixed(backend), self.spaces), begun
 
     def changes(
-        self, after: int, follow: bool, wait_ms: int, spaces: Spaces | None = None
+        self,
+        after: int,
+        follow: bool,
+        wait_ms: int,
+        spaces: Spaces | None = None,
+        is_closed: Callable[[], bool] = lambda: False,
     ) -> Iterator[CommittedChanges]:
         self.check_open()
-        return self._whole.backend.changes(after, follow, wait_ms, narrowed(self.spaces, spaces))
+        return self._whole.backend.changes(after, follow, wait_ms, narrowed(self.spaces, spaces), is_closed)
 
     def checkpoint(self) -> None:
         authorize(Caller(spaces=self.spaces), Action.CHECKPOINT)

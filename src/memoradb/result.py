@@ -6,19 +6,22 @@ import sys
 import warnings
 from collections.abc import Callable, Iterator, Sequence
 from functools import lru_cache, wraps
-from itertools import islice, repeat
-from typing import TYPE_CHECKING, Any, ClassVar, Final, Self, TypeVar, cast
+from itertools import chain, islice, repeat
+from typing import TYPE_CHECKING, Any, ClassVar, Final, Literal, Self, TypeAlias, TypeVar, cast
 
 from msgspec.structs import asdict
 
-from memoradb.core.errors import MemoraDBError, QueryWarning
+from memoradb.core.errors import ConfigurationError, MemoraDBError, NotOneRecord, QueryWarning
 from memoradb.core.extras import import_extra
 from memoradb.core.garbage import DEFERRED_MIN, collection_deferred
 from memoradb.core.printable import printable
-from memoradb.core.temporal import DateTime, LocalDateTime, LocalTime, Time
+from memoradb.core.python_values import python_values
+from memoradb.core.serializable import register_with_fastapi
+from memoradb.core.spatial import Point
+from memoradb.core.temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
 from memoradb.core.values import Node, Path, Relationship, Value
 from memoradb.core.vectors import Vector
-from memoradb.memql.result import StatementResult, Summary
+from memoradb.memql.result import Shown, StatementResult, Summary
 
 if TYPE_CHECKING:
     import pandas
@@ -27,6 +30,13 @@ if TYPE_CHECKING:
     from .display.columns import ResultColumn
 
 Execute = TypeVar("Execute", bound=Callable[..., "Result"])
+
+Values: TypeAlias = Literal["memoradb", "python"]
+"""The classes of dates, nodes and the like: MemoraDB's own, or Python's; see ``core.python_values``."""
+
+_WITHOUT_KEYS: Final = (Date, DateTime, Duration, LocalDateTime, LocalTime, Path, Point, Time, Vector)
+"""The classes of values that ``dict`` cannot convert."""
+_knows_fastapi = False
 
 SEPARATE_COLUMNS_MAX: Final = 16
 """The most columns of a frame that are not copied into shared blocks. pandas warns once a frame has 100 blocks."""
@@ -109,11 +119,14 @@ class Result(Sequence[Record]):
     'r'
     """
 
-    __slots__ = ("_rows", "_statement")
+    __slots__ = ("_rows", "_statement", "_values")
 
-    def __init__(self, statement: StatementResult) -> None:
-        self._statement = statement
+    def __init__(self, statement: StatementResult, values: Values = "memoradb") -> None:
+        global _knows_fastapi
+        self._statement, self._values = statement, values
         self._rows: list[Record] | None = None
+        if not _knows_fastapi and "fastapi" in sys.modules:  # a program may import it after opening its database
+            _knows_fastapi = register_with_fastapi(*_WITHOUT_KEYS)
 
     @property
     def columns(self) -> tuple[str, ...]:
@@ -140,7 +153,11 @@ class Result(Sequence[Record]):
         statement = self._statement
         if not statement.columns:
             return iter(())
-        return map(tuple.__new__, repeat(_record_class(statement.columns)), statement.rows())
+        if self._values == "python":
+            rows = chain.from_iterable(zip(*map(_in_python, piece), strict=True) for piece in statement.pieces())
+        else:
+            rows = statement.rows()
+        return map(tuple.__new__, repeat(_record_class(statement.columns)), rows)
 
     def __iter__(self) -> Iterator[Record]:
         return self._records() if self._rows is None else iter(self._rows)
@@ -159,7 +176,7 @@ class Result(Sequence[Record]):
         from .display.tables import preview, text_table
 
         plan = "" if self.summary.plan is None else printable(self.summary.plan) + "\n"
-        table = text_table(self.columns, preview(islice(self, PREVIEW_ROWS))) if self.columns else ""
+        table = text_table(self.columns, preview(islice(self._statement.rows(), PREVIEW_ROWS))) if self.columns else ""
         return plan + table + "\n".join([self._caption(), *self._notes()])
 
     def _repr_pretty_(self, printer: Any, _: bool) -> None:
@@ -171,7 +188,7 @@ class Result(Sequence[Record]):
         from .display.tables import html_table, preview
 
         plan = "" if self.summary.plan is None else f"<pre>{escape(printable(self.summary.plan))}</pre>"
-        table = html_table(self.columns, preview(islice(self, PREVIEW_ROWS))) if self.columns else ""
+        table = html_table(self.columns, preview(islice(self._statement.rows(), PREVIEW_ROWS))) if self.columns else ""
         # Notebooks typeset what stands between dollar signs, except inside ``pre``.
         notes = "".join(f'<pre style="white-space: pre-wrap">{escape(note)}</pre>' for note in self._notes())
         return f"{plan}{self.draw()}{table}<p>{self._caption()}</p>{notes}"
@@ -187,7 +204,7 @@ class Result(Sequence[Record]):
         from .display.graphs import Graph
         from .display.picture import RELATIONSHIPS_MAX, Picture, picture
 
-        graph = Graph(islice(self, RELATIONSHIPS_MAX + 1))
+        graph = Graph(islice(self._statement.rows(), RELATIONSHIPS_MAX + 1))
         return Picture(picture(graph, captions or {}) if graph.nodes else "")
 
     def _caption(self) -> str:
@@ -197,29 +214,43 @@ class Result(Sequence[Record]):
         """Return all values of a column. Raise ``KeyError`` for an unknown name."""
         if name not in self.columns:
             raise KeyError(name)
-        return list(self._statement.values[self.columns.index(name)])
+        place = self.columns.index(name)
+        if self._values == "python":
+            return list(chain.from_iterable(_in_python(piece[place]) for piece in self._statement.pieces()))
+        return list(self._statement.values[place])
 
     def single(self) -> Record:
-        """Return the only record. Raise ``ValueError`` unless there is exactly one.
+        """Return the only record. Raise ``NotOneRecord``, which is a ``ValueError``, unless there is exactly one.
 
         >>> import memoradb
         >>> memoradb.open(None).execute("RETURN 1 AS one").single()["one"]
         1
         """
         if len(self) != 1:
-            raise ValueError(f"expected one record, found {len(self)}")
+            raise NotOneRecord(f"expected one record, found {len(self)}")
         return self.rows[0]
 
     def value(self) -> Value:
         """Return the first field of the only record."""
         return self.single()[0]
 
-    def to_dicts(self) -> list[dict[str, Value]]:
-        """Return all rows as dictionaries."""
+    def to_dicts(self, values: Values | None = None) -> list[dict[str, Value]]:
+        """Return all rows as dictionaries.
+
+        Args:
+            values: ``python`` gives Python's own dates and times, and dictionaries for nodes and relationships.
+                ``memoradb`` gives MemoraDB's classes. The default is what ``open`` or ``connect`` was given.
+
+        >>> import memoradb
+        >>> memoradb.open(None).execute("RETURN date('2025-03-01') AS due").to_dicts(values="python")
+        [{'due': datetime.date(2025, 3, 1)}]
+        """
+        if values is not None and values != self._values:
+            return Result(self._statement, checked_values(values)).to_dicts()
         names = self.columns
         return [dict(zip(names, row, strict=True)) for row in self.rows]
 
-    def to_arrow(self) -> pyarrow.Table:
+    def to_arrow(self, portable: bool = False) -> pyarrow.Table:
         """Return all rows as an Arrow table.
 
         Numbers, booleans, strings and bytes keep their types. Dates, local times, datetimes and durations become Arrow
@@ -227,13 +258,17 @@ class Result(Sequence[Record]):
         share one, and use UTC otherwise. Points and times with an offset become strings, vectors become lists, and
         nodes, relationships and paths become maps. A column of mixed types becomes JSON text.
 
+        Args:
+            portable: use only types that Polars and Parquet have. Durations become Arrow's durations, or strings if
+                one has months. Datetimes with an offset but no zone name are given in UTC.
+
         Raises:
             MissingExtra: pyarrow is not installed.
         """
         pyarrow = import_extra("pyarrow", "arrow", "Arrow output")
         from .display.arrow import arrow_array
 
-        arrays = [arrow_array(column, plain) for column in self._by_column()]
+        arrays = [arrow_array(column, plain, portable) for column in self._by_column()]
         return pyarrow.Table.from_arrays(arrays, names=list(self.columns))
 
     def to_df(self) -> pandas.DataFrame:
@@ -265,6 +300,21 @@ class Result(Sequence[Record]):
         from .display.graphs import Graph
 
         return Graph(self._statement.values).to_networkx()
+
+
+def checked_values(values: str) -> Values:
+    """Return a valid choice of ``Values``, or raise ``ConfigurationError``."""
+    if values not in ("memoradb", "python"):
+        raise ConfigurationError(f"There are no values {values!r}.", hint='They are "memoradb" or "python".')
+    return values
+
+
+def _in_python(part: Shown) -> list[Value]:
+    if isinstance(part, list):
+        return python_values(part)
+    from .display.python_columns import python_column  # a client has only lists, and does not load NumPy
+
+    return python_column(part)
 
 
 def reported(execute: Execute) -> Execute:

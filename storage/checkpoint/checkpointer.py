@@ -134,6 +134,10 @@ class CheckpointLog(Protocol):
 class Checkpointer:
     """Schedules and writes the checkpoints of an open database. Any thread may call ``checkpoint``."""
 
+    is_abandoned = False
+    """Whether the program has dropped the database. It may then be deleting the directory, or about to exit, so
+    closing writes a checkpoint only if one is due."""
+
     def __init__(
         self,
         store: GraphStore,
@@ -412,6 +416,8 @@ class Checkpointer:
 
     def can_leave_tail(self) -> bool:
         """Return whether closing may skip its checkpoint, since replaying the log after the last one costs far less."""
+        if self.is_abandoned:
+            return not self.due()
         if self._checkpointed is None or self._lacks_index or self._shipping is not None:
             return False
         if not self.retention.is_all:  # only a checkpoint lets old history go

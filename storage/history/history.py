@@ -419,12 +419,17 @@ class History:
             with self._committed:
                 self._committed.notify_all()
 
-    def wait_beyond(self, position: int, timeout: float | None = None) -> int | None:
-        """Wait for a commit after ``position``. Return the latest position, or None after ``timeout`` seconds."""
+    def wait_beyond(
+        self, position: int, timeout: float | None = None, is_over: Callable[[], bool] = lambda: False
+    ) -> int | None:
+        """Wait for a commit after ``position``. Return the latest position, or None after ``timeout`` seconds.
+
+        The wait also ends if ``is_over`` holds when ``published`` is called.
+        """
         with self._committed:
             self._waiting += 1
             try:
-                done = self._committed.wait_for(lambda: self._present().position > position, timeout)
+                done = self._committed.wait_for(lambda: self._present().position > position or is_over(), timeout)
             finally:
                 self._waiting -= 1
         return self._present().position if done else None

@@ -285,29 +285,36 @@ def _dirty(view: OverlayView, definition: IndexDefinition) -> BitMap:
 
 
 @contextmanager
-def checking_uniqueness(view: OverlayView) -> Iterator[None]:
-    """Raise ``UniqueViolation`` if the block writes a duplicate. Composite constraints are left to the commit."""
+def checking_uniqueness(view: OverlayView, with_composite: bool = False) -> Iterator[None]:
+    """Raise ``UniqueViolation`` if the block writes a duplicate. By default, composite keys are left to the commit."""
     changes = view.changes
-    unique = [definition for definition in view.indexes() if definition.kind.is_unique and len(definition.keys) == 1]
+    unique = [definition for definition in view.indexes() if definition.kind.is_unique]
+    if not with_composite:
+        unique = [definition for definition in unique if len(definition.keys) == 1]
     if not unique:
         yield
         return
     tops, written = {element: changes.chunks(element).top for element in Element}, [BitMap() for _ in unique]
     for definition, slots in zip(unique, written, strict=True):
         labels = definition.labels if definition.element is Element.NODE else ()
-        for subject in (*labels, (definition.element, definition.keys[0])):
+        for subject in (*labels, *((definition.element, key) for key in definition.keys)):
             changes.watchers.setdefault(subject, {})[f"\0{definition.name}"] = slots  # apart from its private index
     yield
     for definition, slots in zip(unique, written, strict=True):
         slots.add_range(tops[definition.element], changes.chunks(definition.element).top)
-        if not slots or definition not in view.indexes() or _is_plainly_unique(view, definition, slots):
+        if not slots or definition not in view.indexes():
+            continue
+        if len(definition.keys) == 1 and _is_plainly_unique(view, definition, slots):
             continue
         if columns := _entries(view, definition, slots_of(slots))[1]:
-            values = columns[0].values()
-            positions, found = view.index_seek(definition.name, values)
+            values = [column.values() for column in columns]
+            if len(values) == 1:
+                positions, found = view.index_seek(definition.name, values[0])
+            else:
+                positions, found = view.index_seek_rows(definition.name, values)
             for at in np.flatnonzero(positions[1:] == positions[:-1])[:1].tolist():
                 holder, id = view.ids(definition.element, found[at : at + 2]).tolist()
-                raise not_unique(definition, id, holder, (values[positions[at]],))
+                raise not_unique(definition, id, holder, [column[positions[at]] for column in values])
 
 
 def _is_plainly_unique(view: OverlayView, definition: IndexDefinition, written: BitMap) -> bool:

@@ -77,12 +77,12 @@ class UndoLog:
         if self._bytes > self._bytes_max:
             self._shrink()
 
-    def since(self, position: int) -> Iterator[tuple[PropertyColumn, Sequence[int]]]:
-        """Yield (column, slots) of the writes after ``position >= horizon``, newest first. Writer only."""
+    def since(self, position: int) -> Iterator[tuple[int, PropertyColumn, Sequence[int]]]:
+        """Yield (position, column, slots) of the writes after ``position >= horizon``, newest first. Writer only."""
         for at, column, slots, _ in reversed(self._records):
             if at <= position:
                 return
-            yield column, slots
+            yield at, column, slots
 
     def prune(self, oldest: int | None) -> None:
         """Drop the records up to position ``oldest`` (all if None), then enforce the size and age limits."""

@@ -12,7 +12,10 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Final, Literal, TypeAlias, cast
+from contextlib import suppress
+from copy import copy
+from functools import partial
+from typing import TYPE_CHECKING, Final, cast
 
 import msgspec
 
@@ -20,12 +23,14 @@ from memoradb.core.cancellation import CURRENT, check_cancelled
 from memoradb.core.errors import (
     Cancelled,
     ConfigurationError,
+    ConstraintError,
     DeadlineExceeded,
     MemoraDBError,
     TransactionClosed,
     TransactionError,
     WriteConflict,
 )
+from memoradb.core.isolation import STATEMENT_CHECKS, check_mode
 from memoradb.core.origin import Origin
 from memoradb.core.outcomes import depends_on_data
 
@@ -36,14 +41,10 @@ from ..store.snapshot import Snapshot
 from ..view import Counters, GraphWriter
 from .contender import Contender
 from .turns import Turn
+from .validation import check_commit
 
 if TYPE_CHECKING:
     from ..engine import Engine
-
-Isolation: TypeAlias = Literal["serializable", "snapshot"]
-"""The isolation level. ``serializable`` validates reads and writes; ``snapshot`` validates only writes."""
-
-ISOLATIONS: Final = ("serializable", "snapshot")
 
 SMALL_COMMIT_BYTES: Final = 32 << 10
 """Log bytes that a commit of a few hundred changes may need besides its values."""
@@ -51,10 +52,7 @@ SMALL_COMMIT_BYTES: Final = 32 << 10
 
 def check_begin(isolation: str, timeout_ms: int | None) -> None:
     """Raise ConfigurationError if the isolation level or timeout is invalid."""
-    if isolation not in ISOLATIONS:
-        raise ConfigurationError(
-            f"There is no isolation {isolation!r}.", hint='Isolation is "serializable" (the default) or "snapshot".'
-        )
+    check_mode(isolation)
     if timeout_ms is not None and (type(timeout_ms) is not int or timeout_ms < 0):
         raise ConfigurationError(f"timeout_ms is a number of milliseconds, not {timeout_ms!r}.")
 
@@ -107,6 +105,8 @@ class Transaction:
     """Takes the turns of an explicit transaction."""
     is_fresh = False
     """Whether it is an explicit transaction whose client has seen nothing of it, so that its snapshot can change."""
+    checks_statements = False
+    """Whether each statement is checked for unique keys and conflicts, and not only the commit."""
     used_ns = 0
     """The time that a server has spent on its statements, from which it estimates the cost of the commit."""
 
@@ -244,9 +244,10 @@ class ExplicitTransaction(Transaction):
     """An optimistic multi-statement transaction. Another thread may expire it."""
 
     def __init__(
-        self, engine: Engine, snapshot: Snapshot, isolation: Isolation, timeout_ms: int | None, deadline_ns: int | None
+        self, engine: Engine, snapshot: Snapshot, isolation: str, timeout_ms: int | None, deadline_ns: int | None
     ) -> None:
-        self._isolation = isolation
+        self._isolation = isolation.removesuffix(STATEMENT_CHECKS)
+        self.checks_statements = self._isolation != isolation
         super().__init__(engine, snapshot)
         self.contender = self._contender = Contender(engine.contention)
         self.is_fresh = True
@@ -288,6 +289,27 @@ class ExplicitTransaction(Transaction):
         self._start_at(snapshot)
         self.origin = origin
         return True
+
+    def check_not_lost(self) -> None:
+        """Roll back if a concurrent commit has made the transaction's own commit certain to fail.
+
+        Raises:
+            WriteConflict: it has, and later statements and the commit raise the same.
+        """
+        engine = self._engine
+        if self.overlay.base.position == engine.store.position or not self.has_changes:
+            return
+        changeset = self.overlay.changeset()
+        engine.writer_lock.acquire(self.check_waiting)
+        try:
+            self.check_open()  # the store may have been replaced
+            with suppress(ConstraintError):  # a later statement may still add a missing property
+                check_commit(engine.store, self, changeset)
+        except WriteConflict as conflict:
+            self.abort(partial(copy, copy(conflict)))  # the traceback of the original refers to this transaction
+            raise
+        finally:
+            engine.writer_lock.release()
 
     def keep_lock(self) -> bool:
         return False

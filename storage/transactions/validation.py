@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from functools import cached_property
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING, Final, TypeAlias
 
 import numpy as np
 from pyroaring import BitMap
@@ -32,11 +32,15 @@ from ..store.apply import check
 from ..store.constraints import claimed_values
 from ..store.snapshot import Snapshot
 from ..view import Direction, Element, IndexDefinition, LinkShape
-from .contention import Elements, elements_of
+from .contention import elements_of
 
 if TYPE_CHECKING:
+    from ..properties.column import PropertyColumn
     from ..store.graph_store import GraphStore
     from .transaction import Transaction
+
+RIVALS_MAX: Final = 100
+"""The commits that a conflict lists, so that the error stays small."""
 
 Changed: TypeAlias = tuple[list[Value] | None, list[Value] | None]
 """An element's indexed values (before, after). None means that it is not in the index."""
@@ -56,13 +60,29 @@ class Since:
     @cached_property
     def _written(self) -> dict[tuple[Element, str], BitMap]:
         """The overwritten slots for each (element kind, key), read from the undo log."""
-        store, found = self.base.store, {}
-        for column, slots in self._undo.since(self.base.position):
+        found = {}
+        for _, column, slots in self._undo.since(self.base.position):
             found.setdefault(column, []).extend(slots)
-        if not found:
-            return {}
-        names = {c: (element, key) for element, columns in store.columns.items() for key, c in columns.copy().items()}
-        return {names[column]: BitMap(slots) for column, slots in found.items()}
+        return {self._names[column]: BitMap(slots) for column, slots in found.items()}
+
+    @cached_property
+    def _names(self) -> dict[PropertyColumn, tuple[Element, str]]:
+        by_element = self.base.store.columns.items()
+        return {column: (element, key) for element, columns in by_element for key, column in columns.copy().items()}
+
+    def rivals(self, clashed: dict[Element, BitMap]) -> list[int] | None:
+        """Return the log positions of the commits that may have caused a conflict, or None if they are many.
+
+        Those are the commits that changed a property of the ``clashed`` elements. If none did, it can be any.
+        """
+        found = set[int]()
+        for position, column, slots in self._undo.since(self.base.position):
+            if clashed[self._names[column][0]].intersect(BitMap(slots)):
+                found.add(position)
+                if len(found) > RIVALS_MAX:
+                    return None
+        positions = sorted(found) or range(self.base.position + 1, self.head.position + 1)
+        return list(positions) if len(positions) <= RIVALS_MAX else None
 
     def written(self, element: Element, key: str | None = None) -> BitMap:
         """Return the existing elements whose property ``key`` (any property if None) was written."""
@@ -396,11 +416,13 @@ def check_commit(store: GraphStore, transaction: Transaction, changeset: Changes
         _check_since(store, transaction, changeset, since)
     except WriteConflict as conflict:
         if transaction.contender is not None:
-            conflict.turn = transaction.contender.lost(transaction.overlay, _clashed(transaction, since))
+            clashed = _clashed(transaction, since)
+            conflict.turn = transaction.contender.lost(transaction.overlay, elements_of(clashed))
+            conflict.rivals = since.rivals(clashed)
         raise
 
 
-def _clashed(transaction: Transaction, since: Since) -> Elements:
+def _clashed(transaction: Transaction, since: Since) -> dict[Element, BitMap]:
     """Return the elements that concurrent commits have changed, and whose properties the transaction relies on."""
     own, theirs = transaction.overlay.write_set().written(), since.write_set(with_connected=False).written()
     found = {element: own[element] & theirs[element] for element in Element}
@@ -409,7 +431,7 @@ def _clashed(transaction: Transaction, since: Since) -> Elements:
             found[element] |= reads.elements[element] & theirs[element]
         for (element, key), slots in reads.properties.items():
             found[element] |= slots.among(since.written(element, key))
-    return elements_of(found)
+    return found
 
 
 def _check_since(store: GraphStore, transaction: Transaction, changeset: Changeset, since: Since) -> None:

@@ -167,7 +167,7 @@ def test_a_distilled_quote_is_the_users_only_if_they_typed_it(place, monkeypatch
         memory.store(order("bo"), speaker="Bo", session="chat", project="example.org/alpha")
         model.answers = [[*PROPOSED, fact(f"{order('bo')} at all", order("bo"), 1, 3, type="decision")]]
         memory.distil()
-        while not place.db.backend.memory_layer().distiller.step():
+        while not place.db.backend.local().memory_layer().distiller.step():
             pass
     found = place.db.execute("MATCH (m:Memory) WHERE m.distilled IS NOT NULL RETURN m.source, m.project ORDER BY m.id")
     assert [source for source, _ in found.rows] == ["llm_inference", "external_tool"] * 2

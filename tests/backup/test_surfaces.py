@@ -21,6 +21,7 @@ from tests.backup.stores import FaultyStore, running
 from tests.cli.command import memoradb as command
 from tests.end_to_end.processes import Ports, served
 from tests.server.served import serve
+from tests.sharing.elsewhere import open_elsewhere
 from tests.waiting import eventually
 from tests.windows.skips import not_on_windows
 
@@ -48,7 +49,7 @@ def test_the_commands_copy_a_database_in_use(db, monkeypatch):
     monkeypatch.setattr("memoradb.cli.backup.QUIET_SECONDS", 0)
     first = command("backup", "--data", "db", "vault", "--json")
     assert "100 %" in first.stderr
-    with memoradb.open("db") as joined:
+    with open_elsewhere("db") as joined:
         joined.execute("CREATE ()")
         assert joined.backup("vault").position == 2
     restored = command("restore", "vault", "copy", "--to", json.loads(first.stdout)["time"])

@@ -17,6 +17,7 @@ import memoradb
 from memoradb.cluster.local import LocalCluster, LocalMember
 from memoradb.core import errors
 from memoradb.sharing import bulk
+from tests.backends import connection_of
 from tests.waiting import eventually
 
 ENDLESS = "UNWIND range(1, 100000) AS a UNWIND range(1, 100000) AS b WITH sum(a % b) AS n CREATE (:Endless)"
@@ -207,7 +208,9 @@ def test_no_plain_request_fails_in_a_transfer(cluster: LocalCluster) -> None:
 def test_clients_leave_a_frozen_leader_and_their_writes_count_once(cluster: LocalCluster) -> None:
     clients = [connect(*cluster.members, protocol=protocol) for protocol in ("wire", "http")]
     for client in clients:
-        eventually(lambda c=client: (c.execute("RETURN 1"), c.backend._standing.member)[1] == cluster.leader().number)
+        eventually(
+            lambda c=client: (c.execute("RETURN 1"), connection_of(c)._standing.member)[1] == cluster.leader().number
+        )
     clients.append(connect(cluster.followers()[0]))
     with frozen(leader := cluster.leader()), ThreadPoolExecutor() as pool:
         list(pool.map(lambda client: (client.execute("CREATE (:Thawed)"), client.close()), clients))

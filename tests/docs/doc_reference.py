@@ -24,6 +24,7 @@ from tests.docs.doc_commands import commands_page
 from tests.docs.doc_function_examples import EXAMPLES
 from tests.docs.doc_memory import memory_page, memory_statements
 from tests.docs.doc_optimizer import optimizer_page
+from tests.docs.doc_python import python_page
 from tests.docs.doc_rendering import result_text
 from tests.docs.doc_runner import PEOPLE, ROOT, steady_database
 
@@ -357,6 +358,7 @@ def pages() -> dict[Path, Callable[[], str]]:
         ROOT / "docs" / "reference" / "settings.md": settings_page,
         ROOT / "docs" / "reference" / "metrics.md": metrics_page,
         ROOT / "docs" / "reference" / "commands.md": lambda: commands_page(NOTE),
+        ROOT / "docs" / "reference" / "python.md": lambda: python_page(NOTE),
         ROOT / "docs" / "optimizer.md": lambda: optimizer_page(NOTE),
         ROOT / "docs" / "memory" / "operations.md": lambda: memory_page(NOTE),
         ROOT / "tests" / "golden" / "memory_statements.memql": memory_statements,

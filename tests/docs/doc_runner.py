@@ -16,6 +16,7 @@ Rules for page authors:
 - In a result, ``...`` matches anything within a line.
 - ``<!-- not run: reason -->`` skips the next block. A test limits the number of skipped blocks.
 - The ``py``, ``js`` and ``sh`` blocks on Neo4j's clients are run elsewhere: see ``tests/clients/examples.py``.
+  Those of the guide to an application are parts of ``examples/``: see ``test_web_app.py``.
 
 The clock is fixed at 2025-06-15T10:30:00Z and the random source is seeded, so results are reproducible.
 """
@@ -32,6 +33,7 @@ import shlex
 import signal
 import subprocess
 import sys
+import warnings
 from collections.abc import Iterator
 from contextlib import ExitStack
 from dataclasses import dataclass
@@ -203,7 +205,8 @@ class PageRun:
             _ = self.database
         code = compile(self._with_ports(block.text), f"{self._page.path.name}:{block.start + 1}", "exec")
         try:
-            with contextlib.redirect_stdout(printed):
+            with contextlib.redirect_stdout(printed), warnings.catch_warnings():
+                warnings.simplefilter("error", memoradb.TransactionWarning)  # a correct program never sees it
                 exec(code, self._namespace)
         except Exception as error:
             raise ExampleError(f"the example raises {type(error).__name__}: {error}") from error

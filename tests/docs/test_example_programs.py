@@ -36,7 +36,8 @@ EXPECTED = {
 
 
 def test_every_program_is_run() -> None:
-    assert {p.name for p in EXAMPLES.glob("*.py")} == {*EXPECTED, "chatbot.py", "gossip.py"}  # run elsewhere
+    run_elsewhere = {"chatbot.py", "gossip.py", "web_app.py", "test_web_app.py"}
+    assert {p.name for p in EXAMPLES.glob("*.py")} == {*EXPECTED, *run_elsewhere}
 
 
 @pytest.mark.parametrize("name", EXPECTED)

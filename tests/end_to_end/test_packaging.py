@@ -93,6 +93,7 @@ def wheel(sdist: Path, installed: Environment) -> Path:
     return found
 
 
+@pytest.mark.gate
 def test_pip_install_gives_a_command_that_works_from_any_directory(installed: Environment, tmp_path: Path) -> None:
     shown = run(installed.memoradb, "--help", cwd=tmp_path).stdout
     assert "Usage: memoradb" in shown

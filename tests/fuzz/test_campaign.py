@@ -25,6 +25,7 @@ def test_a_stress_campaign_finds_nothing(seeds):
     assert tally.spilled >= len(seeds) // 20
 
 
+@pytest.mark.gate
 def test_a_quick_campaign_finds_nothing():
     report = quick(Settings(iterations=30))
     assert not report.findings, report.text()

@@ -118,10 +118,10 @@ def db():
 def as_read(db):
     """Return each memory's text with its part, author and exclusion, and the texts around it in its turn."""
     rows = db.execute("MATCH (m:Memory) RETURN id(m), m.content ORDER BY m.id").rows
-    engine, procedure = db.backend.query_engine, make_procedure("read", (), (), list)
+    engine, procedure = db.backend.local().query_engine, make_procedure("read", (), (), list)
     with engine.context_of(procedure, Options()) as context:
         slots = context.view.slots_of_ids(Element.NODE, np.array([node for node, _ in rows], np.int64))
-        call = Call(context, db.backend.memory_layer())
+        call = Call(context, db.backend.local().memory_layer())
         messages = Messages(call, context.view, slots)
         text_of = dict(zip(slots.tolist(), (text for _, text in rows), strict=True))
         return [
@@ -257,7 +257,7 @@ def test_an_old_chat_is_read_like_one_of_today_before_and_after_its_upgrade(seed
         assert as_read(db) == today
         upgrading.clear_record(db.storage)
         monkeypatch.setattr(running, "BATCH", 7)
-        for _ in running.steps(db.backend.memory_layer()):
+        for _ in running.steps(db.backend.local().memory_layer()):
             assert as_read(db) == today
         assert not db.execute("MATCH (m:Memory) WHERE m.speaker IS NOT NULL AND m.message IS NULL RETURN m").rows
 

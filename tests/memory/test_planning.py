@@ -46,7 +46,7 @@ def test_a_changed_index_changes_the_plan_but_binds_nothing_again():
     with memoradb.open() as db:
 
         def seeks():
-            plan = db.backend.memory_layer().plans.prepare(text, db.snapshot(), False).plan
+            plan = db.backend.local().memory_layer().plans.prepare(text, db.snapshot(), False).plan
             return "NodeIndexSeek" in [line.name for line in physical_lines(plan.root)]
 
         first = db.memory.store("Ada rows")
@@ -61,7 +61,7 @@ def test_only_a_callers_own_size_chooses_its_plan():
 
         def plan(user):
             view = db.storage.snapshot(Spaces.of(user))
-            return db.backend.memory_layer().plans.prepare("MATCH (m:Memory) RETURN m.id", view, False)
+            return db.backend.local().memory_layer().plans.prepare("MATCH (m:Memory) RETURN m.id", view, False)
 
         before = plan("ada")
         assert plan("bo") is before

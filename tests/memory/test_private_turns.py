@@ -68,7 +68,7 @@ def test_the_distilling_model_is_sent_only_what_is_on_the_record(db, monkeypatch
     with serving() as model:
         db.memory.model("small", endpoint=model.url, since="2000-01-01")
         db.memory.distil()
-        while not db.backend.memory_layer().distiller.step():
+        while not db.backend.local().memory_layer().distiller.step():
             pass
     sent = [line["text"] for request in model.requests for line in lines_of(request) if "number" in line]
     assert sent == on_record and "quokka" not in str(model.requests)

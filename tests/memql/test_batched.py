@@ -13,6 +13,7 @@ from memoradb.fuzz.strategies.expressions import Expressions
 from memoradb.fuzz.strategies.graphs import generate_graph
 from memoradb.fuzz.strategies.updates import Updates
 from memoradb.memql.options import Options
+from tests.sharing.elsewhere import open_elsewhere
 
 DIVIDE = "UNWIND [1, 2, 5, 0, 10] AS i CALL (i) { CREATE (n:N {v: 10 / i}) RETURN n } IN TRANSACTIONS OF 2 ROWS "
 
@@ -204,16 +205,16 @@ def test_the_first_snapshot_and_its_undo_are_released(db):
 
 
 def test_a_joined_process_does_not_repeat_batches_after_a_lost_answer(tmp_path, monkeypatch):
-    from memoradb.server.client.wire_client import WireBackend
+    from memoradb.server.client.wire_client import WireConnection
 
-    run = WireBackend.send_statement
+    run = WireConnection.send_statement
 
     def lost(*arguments, **more):
         run(*arguments, **more)
         raise errors.ConnectionLost("Gone.")
 
-    with memoradb.open(tmp_path / "d") as holder, memoradb.open(tmp_path / "d") as joined:
-        monkeypatch.setattr(WireBackend, "send_statement", lost)
+    with memoradb.open(tmp_path / "d") as holder, open_elsewhere(tmp_path / "d") as joined:
+        monkeypatch.setattr(WireConnection, "send_statement", lost)
         with pytest.raises(errors.OutcomeUnknown, match="batches"):
             joined.execute(DIVIDE + "ON ERROR BREAK RETURN 1")
         assert stored(holder) == [5, 10]

@@ -19,6 +19,7 @@ from tests.server import ways_in
 from tests.server.served import LONG, serve
 from tests.server.several_databases import both, owner, several
 from tests.server.ways_in import every
+from tests.sharing.elsewhere import open_elsewhere
 from tests.waiting import eventually
 
 
@@ -249,7 +250,7 @@ def test_a_model_works_in_the_database_of_its_address_alone(tmp_path):
 
 def test_another_process_can_join_an_open_database_but_blocks_a_closed_one(tmp_path):
     with several(tmp_path, "ada", "bo", open_max=1) as served:
-        with memoradb.open(tmp_path / "bo") as joined:
+        with open_elsewhere(tmp_path / "bo") as joined:
             assert owner(joined) == "bo"
         with memoradb.open(tmp_path / "ada"):
             assert [served.query(text).status for text in ("USE ada RETURN 1", "DROP DATABASE ada")] == [503, 503]
@@ -262,7 +263,7 @@ def test_settings_for_one_database_are_refused(tmp_path, more):
 
 
 def test_a_joined_process_does_not_bring_a_dropped_database_back(tmp_path):
-    with several(tmp_path, "bo") as served, memoradb.open(tmp_path / "bo") as joined:
+    with several(tmp_path, "bo") as served, open_elsewhere(tmp_path / "bo") as joined:
         assert served.query("DROP DATABASE bo").status == 200
         with pytest.raises(memoradb.MemoraDBError, match="no database"):
             joined.execute("CREATE ()")

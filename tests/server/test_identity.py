@@ -15,6 +15,7 @@ from memoradb.core.origin import Origin
 from memoradb.server.tokens import add_token, revoke_token
 from tests.server.served import Served, serve
 from tests.server.ways_in import connect
+from tests.sharing.elsewhere import open_elsewhere
 
 WRITES = {
     "/query": {"query": "CREATE (:Written)"},
@@ -139,7 +140,7 @@ def test_a_token_beyond_ascii_works_for_curl_and_all_clients(token: str) -> None
 def test_the_door_and_the_ports_share_one_core(stored: Served, tmp_path: Path) -> None:
     stored.request("POST", "/query", WRITES["/query"], {"User-Agent": "script"})
     add_token(str(tmp_path), "ada")
-    with memoradb.open(tmp_path) as joined, joined.begin() as transaction:
+    with open_elsewhere(tmp_path) as joined, joined.begin() as transaction:
         transaction.execute("CREATE ()")
         assert len(stored.server.core.transactions) == 1
     assert principals(stored.database) == list(stored.server.core.served.by_principal) == ["script", "memoradb-python"]

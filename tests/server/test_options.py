@@ -22,6 +22,7 @@ from memoradb.server.config import ServerConfig
 from memoradb.server.core import core_of
 from memoradb.server.formats.messages import Run
 from memoradb.server.options import RequestOptions, to_headers
+from tests.backends import connection_of
 from tests.ports import free_port
 from tests.server.served import Served, serve
 from tests.waiting import eventually_async
@@ -100,7 +101,7 @@ def by_http(method: str, path: str, body: object, served: Served, terms: Request
 def by_wire(served: Served, terms: RequestOptions) -> str:
     with WireClient(served.socket) as client:
         try:
-            client.backend._ask(partial(Run, query="RETURN 1", terms=terms))
+            connection_of(client)._ask(partial(Run, query="RETURN 1", terms=terms))
         except errors.MemoraDBError as error:
             return error.message
         assert client.bookmark == served.database.storage.position

@@ -20,6 +20,7 @@ from tests.backup.sites import Store
 from tests.bucket.served import client as stored_client
 from tests.server.served import serve
 from tests.server.ways_in import URLS, connect
+from tests.sharing.elsewhere import open_elsewhere
 from tests.waiting import eventually
 
 CREATE = "CREATE (:U {k: $k})"
@@ -73,7 +74,7 @@ def opened(path, way, **config):
         if way in URLS:
             connection = connect(getattr(served, way))
         else:
-            connection = memoradb.open(path) if way == "joined" else nullcontext(served.database)
+            connection = open_elsewhere(path) if way == "joined" else nullcontext(served.database)
         with connection as client:
             for k in range(-5, 0):
                 client.execute(CREATE, {"k": k})

@@ -21,6 +21,7 @@ from memoradb.core.lock_file import LockFile, read_holder
 from memoradb.sharing import attach, call
 from memoradb.sharing.greeting import NONCE_BYTES
 from memoradb.sharing.holder import holder_of, note
+from tests.sharing.elsewhere import open_elsewhere
 
 
 @pytest.fixture(autouse=True)
@@ -105,7 +106,7 @@ def test_who_does_not_know_the_secret_is_not_let_in(store: str) -> None:
             stranger.sendall(b"GET / HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n" + bytes(100))
             while stranger.recv(1_000):
                 pass
-        with memoradb.open(store) as joined:
+        with open_elsewhere(store) as joined:
             assert joined.execute("RETURN 1").value() == 1
 
 
@@ -167,7 +168,7 @@ def test_a_forked_child_keeps_neither_the_lock_nor_the_port(store: str) -> None:
         assert "closed\n" in said
         (child,) = map(int, said - {"closed\n"})
         try:
-            with memoradb.open(store) as joined:
+            with open_elsewhere(store) as joined:
                 joined.execute("CREATE (:Kept)")
                 parent.stdin.close()
                 parent.wait(20)

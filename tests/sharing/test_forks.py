@@ -12,13 +12,14 @@ from memoradb.core.errors import DatabaseClosed, DatabaseLocked
 from memoradb.database import open_here
 from tests.end_to_end.checkout import run
 from tests.end_to_end.processes import environment
+from tests.sharing.elsewhere import open_elsewhere
 from tests.sharing.forking import count, forked, leaves_the_transaction_to_its_parent
 from tests.sharing.forking import pytestmark as pytestmark
 
 
 @pytest.mark.parametrize("role", ["holder", "joiner", "successor"])
 def test_a_child_reads_the_present_and_writes(tmp_path: Path, role: str) -> None:
-    with memoradb.open(tmp_path / "store") as first, memoradb.open(tmp_path / "store") as second:
+    with memoradb.open(tmp_path / "store") as first, open_elsewhere(tmp_path / "store") as second:
         if role == "successor":
             first.close()
         database = first if role == "holder" else second
@@ -71,7 +72,7 @@ def test_a_database_that_cannot_be_joined_does_not_answer_from_the_past(tmp_path
 
 @pytest.mark.parametrize("is_joined", [False, True])
 def test_an_open_transaction_stays_with_the_parent(tmp_path: Path, is_joined: bool) -> None:
-    with memoradb.open(tmp_path) as first, memoradb.open(tmp_path) as second:
+    with memoradb.open(tmp_path) as first, open_elsewhere(tmp_path) as second:
         leaves_the_transaction_to_its_parent(second if is_joined else first)
 
 

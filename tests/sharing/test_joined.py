@@ -1,4 +1,4 @@
-"""Open one directory twice in a process: the second database forwards to the first, then takes over."""
+"""Open one directory as two processes would: the second database forwards to the first, then takes over."""
 
 from __future__ import annotations
 
@@ -26,9 +26,9 @@ from memoradb.core.errors import (
 )
 from memoradb.memql.session import Options
 from memoradb.server.client import remote
-from memoradb.server.client.wire_client import WireBackend
+from memoradb.server.client.wire_client import WireConnection
 from memoradb.server.retried import KEPT_ROWS_MAX
-from memoradb.sharing.joined import JoinedBackend
+from tests.sharing.elsewhere import open_elsewhere
 
 
 @pytest.fixture
@@ -41,8 +41,8 @@ def holder(tmp_path: Path) -> Iterator[memoradb.Database]:
 @pytest.fixture
 def joined(holder: memoradb.Database) -> Iterator[memoradb.Database]:
     assert holder.path is not None
-    with memoradb.open(holder.path) as database:
-        assert isinstance(database.backend, JoinedBackend)
+    with open_elsewhere(holder.path) as database:
+        assert database.backend.role == "joined"
         yield database
 
 
@@ -54,9 +54,9 @@ def notes(database: memoradb.Database) -> list[Any]:
 def lose(monkeypatch: pytest.MonkeyPatch) -> Callable[[int], None]:
     """Return a function that drops the next n responses by disconnecting after each request has run."""
     left = 0
-    collect = WireBackend._collect
+    collect = WireConnection._collect
 
-    def collected(client: WireBackend, number: int, query: str) -> Any:
+    def collected(client: WireConnection, number: int, query: str) -> Any:
         nonlocal left
         answer = collect(client, number, query)
         if left > 0:
@@ -65,7 +65,7 @@ def lose(monkeypatch: pytest.MonkeyPatch) -> Callable[[int], None]:
             raise ConnectionLost("The connection is gone.")
         return answer
 
-    monkeypatch.setattr(WireBackend, "_collect", collected)
+    monkeypatch.setattr(WireConnection, "_collect", collected)
 
     def lose(count: int) -> None:
         nonlocal left
@@ -148,7 +148,7 @@ def test_the_next_one_takes_over_and_has_all_that_a_database_has(
     joined: memoradb.Database, holder: memoradb.Database
 ) -> None:
     assert holder.path is not None
-    with memoradb.open(holder.path) as third:
+    with open_elsewhere(holder.path) as third:
         holder.close()
         joined.execute("CREATE (:Note {text: 'second'})")
         assert notes(third) == ["first", "second"]
@@ -234,7 +234,7 @@ def test_work_in_a_transaction_is_run_again_by_itself(joined: memoradb.Database,
 
 def test_it_finds_its_store_again_from_another_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
-    with memoradb.open("store") as holder, memoradb.open("store") as joined:
+    with memoradb.open("store") as holder, open_elsewhere("store") as joined:
         joined.execute("CREATE (:Note {text: 'here'})")
         (tmp_path / "elsewhere").mkdir()
         monkeypatch.chdir(tmp_path / "elsewhere")
@@ -247,7 +247,7 @@ def test_it_finds_its_store_again_from_another_directory(tmp_path: Path, monkeyp
 def test_settings_that_count_later_are_checked_at_once(holder: memoradb.Database, setting: dict[str, str]) -> None:
     assert holder.path is not None
     with pytest.raises(ConfigurationError):
-        memoradb.open(holder.path, **setting)  # pyright: ignore[reportArgumentType]
+        open_elsewhere(holder.path, **setting)  # pyright: ignore[reportArgumentType]
 
 
 def test_threads_do_not_wait_for_each_other(joined: memoradb.Database) -> None:
@@ -268,19 +268,19 @@ def test_threads_do_not_wait_for_each_other(joined: memoradb.Database) -> None:
 def test_a_holder_that_ends_during_the_greeting_is_replaced(
     holder: memoradb.Database, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    connect, left = WireBackend._connect, 3
+    connect, left = WireConnection._connect, 3
 
-    def hung_up(client: WireBackend) -> None:
+    def hung_up(client: WireConnection) -> None:
         nonlocal left
         if (left := left - 1) >= 0:
             client._dial().shutdown(socket.SHUT_RDWR)
         connect(client)
 
-    monkeypatch.setattr(WireBackend, "_connect", hung_up)
-    with memoradb.open(holder.path) as joined:
+    monkeypatch.setattr(WireConnection, "_connect", hung_up)
+    with open_elsewhere(holder.path) as joined:
         joined.execute("CREATE (:Note {text: 'second'})")
         left = 2
-        joined.backend._idle.pop().close()
+        joined.backend._database.backend.pool.idle.pop().close()
         with joined.begin() as transaction:
             transaction.execute("CREATE (:Note {text: 'third'})")
     assert left < 0 and notes(holder) == ["first", "second", "third"]
@@ -301,7 +301,7 @@ def test_after_its_own_takeover_a_write_in_doubt_happens_once(
     joined: memoradb.Database, holder: memoradb.Database, monkeypatch: pytest.MonkeyPatch, has_run: bool, explicit: bool
 ) -> None:
     method = "send_end" if explicit else "send_statement"
-    send = getattr(WireBackend, method)
+    send = getattr(WireConnection, method)
 
     def lost(*arguments: Any) -> None:
         if has_run:
@@ -312,6 +312,6 @@ def test_after_its_own_takeover_a_write_in_doubt_happens_once(
     def write(runner: Any) -> Any:
         return runner.execute("CREATE (n:Note {text: 'once'}) RETURN n.text").value()
 
-    monkeypatch.setattr(WireBackend, method, lost)
+    monkeypatch.setattr(WireConnection, method, lost)
     assert (joined.transaction(write) if explicit else write(joined)) == "once"
     assert notes(joined) == ["first", "once"] and joined.snapshot().position == 2

@@ -16,12 +16,13 @@ import pytest
 import memoradb
 from memoradb.core import version
 from memoradb.core.errors import DatabaseLocked, MemoraDBError
-from memoradb.sharing import door, host, leaving, upgrade
+from memoradb.sharing import host, leaving, upgrade
 from memoradb.sharing.attach import attach
 from memoradb.sharing.claim import Claim
 from memoradb.sharing.open import hold
 from tests.end_to_end.checkout import run
 from tests.end_to_end.processes import environment
+from tests.sharing.elsewhere import open_elsewhere
 
 
 @pytest.fixture
@@ -37,10 +38,10 @@ def reinstall(file: Path) -> None:
 
 
 def test_joiners_are_told_to_restart_the_holder(tmp_path: Path, installed: Path) -> None:
-    with memoradb.open(tmp_path / "store") as holder, memoradb.open(tmp_path / "store") as earlier:
+    with memoradb.open(tmp_path / "store") as holder, open_elsewhere(tmp_path / "store") as earlier:
         reinstall(installed)
         with pytest.raises(DatabaseLocked, match=f"(?s)^Process {os.getpid()} .*must be restarted.*nothing is lost"):
-            memoradb.open(tmp_path / "store")
+            open_elsewhere(tmp_path / "store")
         earlier.execute("CREATE (:N)")
         assert holder.execute("MATCH (n) RETURN count(n)").value() == 1
 
@@ -65,7 +66,7 @@ def test_an_earlier_release_that_loads_the_new_files_knows_it(tmp_path: Path) ->
 
 
 def test_an_internal_failure_names_the_process_to_restart(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    with memoradb.open(tmp_path) as holder, memoradb.open(tmp_path) as joined:
+    with memoradb.open(tmp_path) as holder, open_elsewhere(tmp_path) as joined:
         monkeypatch.setattr(type(holder.query_engine), "execute", lambda: None)  # has the signature of another release
         with pytest.raises(MemoraDBError, match=f"upgraded after process {os.getpid()} .* restart"):
             joined.execute("RETURN 1")
@@ -104,11 +105,16 @@ def test_a_holder_that_cannot_load_a_protocol_says_so(
 
 
 @pytest.mark.parametrize("loads", ["pass", "import memoradb.sharing.host"])
-def test_a_holder_that_outlives_its_main_thread_says_so(tmp_path: Path, loads: str) -> None:
+def test_a_holder_that_outlives_its_main_thread_goes_on_serving(tmp_path: Path, loads: str) -> None:
     then = (
-        f"{loads}; import {door.__name__} as door; door.EXITING_SECONDS = 0; "
+        f"{loads}; "
         "live = lambda: (threading.main_thread().join(), print(flush=True), sys.stdin.read()); "
         "threading.Thread(target=live).start()"
     )
-    with holding(tmp_path, then) as pid, pytest.raises(DatabaseLocked, match=f"Restart process {pid}"):
-        memoradb.open(tmp_path)
+    with holding(tmp_path, then), memoradb.open(tmp_path) as joined:
+        joined.execute("UNWIND range(1, 20000) AS i CREATE (:N {i: i})")  # too long for the event loop
+        joined.transaction(lambda tx: tx.memory.store("Ada likes tea."))
+        assert joined.memory.recall("tea") and joined.export_jsonl(tmp_path.with_suffix(".jsonl")).nodes > 20_000
+        assert joined.backend.role == "joined"
+        for protocol in host.PROTOCOLS:
+            attach(str(tmp_path), protocol, lambda: None).close()

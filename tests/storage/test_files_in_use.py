@@ -23,6 +23,7 @@ from memoradb.storage.opening.check import check
 from memoradb.storage.store.state_hash import state_hash
 from tests.cli.command import memoradb as command
 from tests.docs.doc_memory import EXAMPLES
+from tests.sharing.elsewhere import open_elsewhere
 from tests.traces import traces
 
 pytestmark = pytest.mark.skipif(
@@ -209,7 +210,7 @@ def test_an_erasure_is_purged_by_the_process_that_has_mapped_the_files(store, hi
     with memoradb.open(store, history=history) as db:
         results = use(db) if is_used else []
         db.memory.erase(text=MARKER)
-        with memoradb.open(store) as joined:
+        with open_elsewhere(store) as joined:
             joined.execute("CALL db.awaitErasures(60)")  # which must not keep them mapped itself
         assert traces(store, [MARKER]) == []
     assert not is_used or results[0].column("n.text")[-1] == "text 1100"

@@ -17,6 +17,7 @@ from tests.storage.process_killer import ROOT, Killer
 pytestmark = pytest.mark.skipif(sys.platform == "win32", reason="Windows lacks these signals and limits")
 
 
+@pytest.mark.gate
 @pytest.mark.parametrize("durability", ["strict", "relaxed"])
 def test_what_several_threads_were_told_is_durable_is_there_after_kills(tmp_path: Path, durability: str) -> None:
     # The process dies, not the machine: what it wrote is in the page cache, so that relaxed commits survive, too.

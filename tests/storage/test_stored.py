@@ -29,6 +29,8 @@ from tests.storage.stored.sample_database import dump
 from tests.storage.stored.sample_memories import KEY
 from tests.traces import traces
 
+pytestmark = pytest.mark.gate
+
 WITH_MEMORIES = pytest.mark.parametrize("release", RELEASES)
 
 

@@ -31,6 +31,7 @@ def test_the_script_does_everything_that_storage_does(seed: int) -> None:
     assert check(PATH, vfs).ok and open_engine(vfs).store.state_hash() == sweep.expected[-1]
 
 
+@pytest.mark.gate
 @campaigns.seeds(quick=0, long=1, soak=40)
 def test_a_crash_loses_nothing_that_was_acknowledged(seeds: range) -> None:
     for seed in seeds:
@@ -54,6 +55,7 @@ def test_with_relaxed_durability_a_crash_leaves_a_state_that_there_was() -> None
     assert sweep.tally.failures == []
 
 
+@pytest.mark.gate
 @campaigns.seeds(quick=0, long=1, soak=40)
 def test_an_error_of_the_disk_loses_nothing_that_was_acknowledged(seeds: range) -> None:
     for seed in seeds:

@@ -1,11 +1,13 @@
 """Expiry, holds, summaries and the insight page."""
 
+import pytest
 from playwright.sync_api import expect
 
 from tests.memory.operations.ageing import trip
 from tests.window.browser import more
 
 
+@pytest.mark.gate
 def test_a_session_is_summarised_and_a_source_expires(db, window, axe) -> None:
     ferry, *_ = trip(db.memory, space="home")
     page = window("timeline")

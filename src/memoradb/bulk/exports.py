@@ -25,7 +25,7 @@ class Exports:
     """Mixin that provides the export methods of ``Database``."""
 
     @property
-    def storage(self) -> Engine:
+    def _storage(self) -> Engine:
         """The storage engine."""
         raise NotImplementedError
 
@@ -37,7 +37,7 @@ class Exports:
     def _check_open(self) -> None:
         raise NotImplementedError
 
-    def execute(
+    def _run(
         self, query: str, parameters: Mapping[str, Any] | None = None, *, read_only: bool = False
     ) -> Iterable[Iterable[Value]]:
         """Run a statement; see ``Database.execute``."""
@@ -189,8 +189,8 @@ class Exports:
             self._outside(location)
         scope = None if spaces is None else Spaces.of(spaces)
         now_ms = cast("Any", self).backend.clock.now_ns() // 1_000_000
-        view = self.storage.snapshot()
-        register = self.storage.purger.register
+        view = self._storage.snapshot()
+        register = self._storage.purger.register
         copy = Copy(Kind.TABLES, location, latest(view.notes), now_ms * 1000)
 
         def announce() -> None:  # an export that is interrupted leaves files too
@@ -204,8 +204,8 @@ class Exports:
         """Return the target path after checking that it is outside the database directory and may be written."""
         from memoradb.storage.opening.directory import refuse_inside
 
-        if self.storage.path is not None:
-            refuse_inside(self.storage.path, os.fspath(target), named=self.path)
+        if self._storage.path is not None:
+            refuse_inside(self._storage.path, os.fspath(target), named=self.path)
         if not replace and os.path.lexists(target):
             raise ArgumentError(f"{os.fspath(target)} exists.", hint="Choose another name, or delete it first.")
         return os.fspath(target)
@@ -218,10 +218,10 @@ class Exports:
             if parameters is not None:
                 raise ConfigurationError("Parameters are those of a query: give one.")
             if transaction is None:
-                return Selection(self.storage.snapshot())
-            history = self.storage.history
+                return Selection(self._storage.snapshot())
+            history = self._storage.history
             return Selection(history.at(history.position_of_transaction(transaction)))
         if transaction is not None:
             raise ConfigurationError("Give `query` or `transaction`, not both.")
-        result = self.execute(query, parameters, read_only=True)
-        return selected(self.storage.snapshot(), (value for row in result for value in row))
+        result = self._run(query, parameters, read_only=True)
+        return selected(self._storage.snapshot(), (value for row in result for value in row))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager
 from functools import wraps
 from typing import TYPE_CHECKING, Any, Final, TypeAlias, TypeVar, cast
 
@@ -50,6 +51,17 @@ def forwarded(method: Method) -> Method:
     return cast("Method", run)
 
 
+def _committing(method: Method) -> Method:
+    """Decorate an import, which commits by itself even inside a transaction's block."""
+
+    @wraps(method)
+    def run(self: Imports, *arguments: Any, **named: Any) -> Any:
+        with self._importing():
+            return method(self, *arguments, **named)
+
+    return cast("Method", run)
+
+
 def _for_python(method: Method) -> Method:
     """Decorate an import, so that its notes and errors name arguments. ``for_command`` keeps the command's options."""
 
@@ -83,13 +95,17 @@ class Imports:
     """Mixin that provides the import methods of ``Database``."""
 
     @property
-    def storage(self) -> Engine:
+    def _storage(self) -> Engine:
         """The storage engine."""
         raise NotImplementedError
 
     @property
     def path(self) -> str | None:
         """The data directory."""
+        raise NotImplementedError
+
+    def _importing(self) -> AbstractContextManager[None]:
+        """Return the block in which an import runs."""
         raise NotImplementedError
 
     def _check_import(self) -> None:
@@ -106,6 +122,7 @@ class Imports:
 
     # --- one table
 
+    @_committing
     @forwarded
     def import_parquet(
         self,
@@ -147,6 +164,7 @@ class Imports:
 
         return self._import_table(one_table(path), label, key, type, source, target, progress)
 
+    @_committing
     @forwarded
     def import_arrow(
         self,
@@ -189,6 +207,7 @@ class Imports:
             raise ConfigurationError("Give `label` for nodes, or `type`, `source` and `target` for relationships.")
         return loader.relationships(tables, type, source, target, progress)
 
+    @_committing
     def import_nodes(
         self, label: str | Sequence[str], columns: Mapping[str, Sequence[Value]] | Frame, *, key: str | None = None
     ) -> list[int]:
@@ -205,6 +224,7 @@ class Imports:
         """
         return self._loader().node_columns(label, columns, key)
 
+    @_committing
     def import_relationships(
         self,
         type: str,
@@ -248,6 +268,7 @@ class Imports:
     # --- whole graphs
 
     @_for_python
+    @_committing
     @forwarded
     def import_csv(
         self,
@@ -405,6 +426,7 @@ class Imports:
         return self._import(tables, options.after_parsing(), bad_rows, bad_tolerance, resume, progress, match, notes)
 
     @_for_python
+    @_committing
     @forwarded
     def import_tables(
         self,
@@ -481,6 +503,7 @@ class Imports:
         return self._import(tables, options, bad_rows, bad_tolerance, resume, progress, match, notes)
 
     @_for_python
+    @_committing
     @forwarded
     def import_jsonl(
         self,
@@ -539,6 +562,7 @@ class Imports:
         return self._import(files, options, bad_rows, bad_tolerance, resume, progress, match)
 
     @_for_python
+    @_committing
     @forwarded
     def import_graphml(
         self,
@@ -602,19 +626,19 @@ class Imports:
         from .linked_source import LinkedSource
         from .wording import ADVICE
 
-        if bad_rows is not None and self.storage.path is not None:
-            refuse_inside(self.storage.path, os.fspath(bad_rows), named=self.path)
-        memories = len(self.storage.snapshot().nodes_with_label("Memory"))
+        if bad_rows is not None and self._storage.path is not None:
+            refuse_inside(self._storage.path, os.fspath(bad_rows), named=self.path)
+        memories = len(self._storage.snapshot().nodes_with_label("Memory"))
         hints = source.key_hints if isinstance(source, LinkedSource) else ()
         done = GraphImport(
-            self.storage,
+            self._storage,
             Converted(source, options),
             bad_rows=BadRows(bad_rows, bad_tolerance, source.files, hints),
             resume=resume,
             match=match,
             report=progress,
         ).run()
-        if len(self.storage.snapshot().nodes_with_label("Memory")) > memories:
+        if len(self._storage.snapshot().nodes_with_label("Memory")) > memories:
             self._upgrade_memories()
         notes = (*notes, *done.notes)
         if done.bad_rows:  # another import would leave them out too

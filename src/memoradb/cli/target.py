@@ -148,13 +148,8 @@ class _Deferred:
 @contextmanager
 def concurrent_reader(target: Target) -> Iterator[Callable[[str, dict[str, Any]], Result]]:
     """Yield a function whose reads do not wait for the statement that another thread runs on ``target``."""
-    from memoradb.server.client.routing import RoutingBackend
-
     if isinstance(target, _Deferred):
         yield target.read
-    elif isinstance(target.backend, RoutingBackend):
-        with memoradb.Database(target.backend.duplicate()) as client:
-            yield partial(client.execute, read_only=True)
     else:
         yield partial(target.execute, read_only=True)
 

@@ -9,6 +9,7 @@ from typing import Any
 import numpy as np
 import pyarrow
 
+from memoradb.core.calendar import DAY_NS
 from memoradb.core.columns import TypedColumn
 from memoradb.core.detached_strings import DetachedStrings
 from memoradb.core.packed_vectors import pack
@@ -21,8 +22,11 @@ from memoradb.memql.result import Shown, values_of
 from .columns import ResultColumn, filled, shared_zone, ticks
 
 
-def arrow_array(column: ResultColumn, plain: Callable[[Value], Any]) -> Any:
-    """Return a column in the Arrow type of its values. ``plain`` converts those that have none."""
+def arrow_array(column: ResultColumn, plain: Callable[[Value], Any], portable: bool = False) -> Any:
+    """Return a column in the Arrow type of its values. ``plain`` converts those that have none.
+
+    With ``portable``, it has no interval type and no offset as its time zone, which Polars and Parquet refuse.
+    """
     typed = column.typed()
     if isinstance(typed, TypedColumn):
         return pyarrow.array(typed.data, mask=typed.mask)
@@ -30,7 +34,9 @@ def arrow_array(column: ResultColumn, plain: Callable[[Value], Any]) -> Any:
         return texts
     try:
         if isinstance(typed, TemporalColumn) and typed.kind != TemporalKind.TIME:
-            return _temporal(typed)
+            return _temporal(typed, portable)
+        if column.kind is Duration and portable:
+            return _elapsed(column.values())
         if column.kind is Duration:
             parts = [None if v is None else (v.months, v.days, v.time_ns) for v in column.values()]
             return pyarrow.array(parts, pyarrow.month_day_nano_interval())
@@ -71,7 +77,15 @@ def _large_strings(part: Shown) -> Any:
     return entries.take(pyarrow.array(part.codes, mask=part.nulls()))
 
 
-def _temporal(column: TemporalColumn) -> Any:
+def _elapsed(durations: list[Duration | None]) -> Any:
+    """Convert durations to nanoseconds (up to 292 years), with days of 24 hours."""
+    if any(duration is not None and duration.months for duration in durations):
+        raise OverflowError
+    counts = [None if duration is None else duration.days * DAY_NS + duration.time_ns for duration in durations]
+    return pyarrow.array(counts, pyarrow.duration("ns"))
+
+
+def _temporal(column: TemporalColumn, portable: bool) -> Any:
     """Convert dates or times. Timestamps count nanoseconds (years 1677 to 2262), or else microseconds."""
     mask, column = column.mask, filled(column)
     if column.kind == TemporalKind.DATE:
@@ -81,7 +95,10 @@ def _temporal(column: TemporalColumn) -> Any:
         return pyarrow.array(days, pyarrow.date32(), mask=mask)
     if column.kind == TemporalKind.LOCAL_TIME:
         return pyarrow.array(column.arrays[0], mask=mask).view(pyarrow.time64("ns"))
-    zone = None if column.zones is None else _zone_name(shared_zone(column) or 0)
+    zone = None
+    if column.zones is not None:
+        shared = shared_zone(column) or 0
+        zone = "UTC" if portable and isinstance(shared, int) else _zone_name(shared)
     for unit, unit_ns in (("ns", 1), ("us", 1000)):
         if (counts := ticks(column, unit_ns, INTEGER_MIN)) is not None:
             return pyarrow.array(counts, mask=mask).view(pyarrow.timestamp(unit, zone))

@@ -11,6 +11,7 @@ from functools import partial
 from itertools import count
 from typing import TYPE_CHECKING, Any, Final, TypeAlias, TypeVar
 
+from memoradb.backend import options_of
 from memoradb.bulk.open_tables.manifest import read_manifest
 from memoradb.core.cancellation import Cancellation
 from memoradb.core.clock import Clock, SystemClock
@@ -27,7 +28,6 @@ from memoradb.core.limits import QUERY_MEMORY_BYTES
 from memoradb.core.machine import machine_memory
 from memoradb.core.printable import printable
 from memoradb.core.values import Value
-from memoradb.database import options_of
 from memoradb.memql.options import Options
 from memoradb.memql.parameters import normalise_parameters
 from memoradb.memql.result import StatementResult, Summary

@@ -5,6 +5,7 @@ The *holder* has the directory open and listens on a loopback port, its *door*. 
 any joiner can take over.
 
 Start with ``open``, which implements ``memoradb.open``. It builds on ``attach``, which opens or joins for any protocol.
+``handles`` lets the callers of ``open`` in one process share the result.
 
 - Holder side: ``claim`` takes the lock, ``door`` accepts connections, ``host`` serves them, ``ready`` preloads modules.
 - Joiner side: ``call`` connects, and ``joined`` forwards a ``Database``'s methods. ``knock`` is for hooks.

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import _socket  # importing ``socket`` instead would dominate the cost of a door
 import os
+import select
 import threading
 from collections.abc import Callable, Mapping
 from contextlib import suppress
@@ -136,6 +137,7 @@ class Door:
         while True:
             self._strangers.acquire()
             try:
+                _await_readable(self._listener.fileno())
                 descriptor, _ = self._listener._accept()  # pyright: ignore[reportAttributeAccessIssue]
             except OSError:  # the peer disconnected before accept()
                 self._strangers.release()
@@ -209,3 +211,13 @@ class Door:
 
                 self._host = Host(self._database)
             return self._host
+
+
+def _await_readable(descriptor: int) -> None:
+    """Wait in ``select``, which gevent replaces. Its threads are greenlets, so ``_accept`` would block them all."""
+    if hasattr(select, "poll"):  # ``select.select`` fails for descriptors above 1,023, except on Windows
+        poll = select.poll()
+        poll.register(descriptor, select.POLLIN)
+        poll.poll()
+    else:
+        select.select([descriptor], [], [])

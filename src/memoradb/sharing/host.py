@@ -7,7 +7,6 @@ import logging
 import threading
 from collections import Counter
 from collections.abc import Awaitable, Callable, Mapping
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import nullcontext
 from functools import partial
 from importlib import import_module
@@ -84,9 +83,6 @@ class Host:
         Raises:
             Exception: this process cannot serve. There was no reply, and the socket stays the caller's.
         """
-        if not threading.main_thread().is_alive():
-            with ThreadPoolExecutor(1) as pool:
-                pool.submit(bool)  # raises if Python has shut its pools down, where statements would wait for ever
         fields, protocol = {"joined": str(len(self._joined))}, wanted.get("protocol", "")
         if protocol not in (*PROTOCOLS, *QUESTIONS):
             fields["error"] = f"It does not speak `{protocol}`."

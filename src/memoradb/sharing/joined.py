@@ -14,6 +14,7 @@ from weakref import WeakSet
 
 from msgspec import structs
 
+from memoradb.backend import Backend
 from memoradb.core.clock import Clock
 from memoradb.core.errors import (
     ConnectionLost,
@@ -26,19 +27,21 @@ from memoradb.core.errors import (
 from memoradb.core.origin import Origin
 from memoradb.core.rng import Random
 from memoradb.core.spaces import Spaces
-from memoradb.database import Backend, Database
+from memoradb.database import Database
 from memoradb.memql.options import PLAIN_OPTIONS, Options
 from memoradb.memql.result import StatementResult
 from memoradb.memql.syntax.text import statement_text
 from memoradb.server.attempts import OUTDATED, Attempts, lost_transaction
-from memoradb.server.client.remote import FeedPage, RemoteBackend, RemoteTransaction
-from memoradb.server.client.wire_client import WireBackend
+from memoradb.server.client.pool import Pool
+from memoradb.server.client.remote import FeedPage, RemoteBackend, RemoteCommit, RemoteTransaction
+from memoradb.server.client.wire_client import WireConnection
 from memoradb.server.options import DEFAULT_OPTIONS, RequestOptions, restricted
 from memoradb.server.retried import check_kept_error, kept_result
 
 from .attach import attach
 from .call import Connection
 from .greeting import TICK_SECONDS
+from .handles import Imports
 from .holder import holder_of
 from .members import await_member
 
@@ -46,7 +49,6 @@ if TYPE_CHECKING:
     from memoradb.local import LocalBackend
     from memoradb.server.formats.answers import Answer
     from memoradb.storage.history import Answered
-    from memoradb.storage.transactions.transaction import Isolation
 
 T = TypeVar("T")
 
@@ -54,17 +56,15 @@ HOLDERS_MAX: Final = 5
 """Maximum holders tried per request. The request itself may be crashing them."""
 
 
-class HolderClient(WireBackend):
+class HolderClient(WireConnection):
     """One connection to the holder. It closes if the holder is suspended during a request."""
 
-    def __init__(
-        self, connection: Connection, import_directory: str, limit_ms: int | None = None, hosts: str = ""
-    ) -> None:
-        self._holder = connection
+    def __init__(self, connection: Connection, imports: Imports, limit_ms: int | None = None) -> None:
+        self._holder, self.imports = connection, imports
         self.expect(limit_ms)
         connection.settimeout(TICK_SECONDS)
         super().__init__(
-            [self._dial_once], watch=self._check_silence, import_directory=import_directory, import_hosts=hosts
+            [self._dial_once], watch=self._check_silence, import_directory=imports.directory, import_hosts=imports.hosts
         )
 
     def expect(self, limit_ms: int | None) -> None:
@@ -107,42 +107,44 @@ class JoinedBackend(RemoteBackend):
         connection: Connection | None,
         clock: Clock,
         random: Random,
-        import_directory: str = "",
-        import_hosts: str = "",
+        imports: Imports,
     ) -> None:
         """``open_here`` opens the directory in this process; ``connection``, if any, speaks the wire protocol."""
         self._directory = str(Path(directory).absolute())
         self._open_here = open_here
-        self._import_directory, self._import_hosts = import_directory, import_hosts
+        self._imports = imports
+        """Those of the requests that have none of their own."""
         self.clock, self.random = clock, random
         self._lock = threading.Lock()
-        """Guards the connection pool and the takeover."""
+        """Guards the takeover."""
         self._own: LocalBackend | None = None
         """The back end after a takeover, for the calls and transactions that began before it."""
-        self._idle: list[HolderClient] = []
+        self.pool = Pool[HolderClient]()
+        """It has no bound, because the holder is not shared with strangers."""
         self._in_transactions: WeakSet[HolderClient] = WeakSet()
         self._bookmark = 0
         if connection is not None:
             with suppress(ConnectionLost):  # the first request finds the next holder
-                self._idle.append(HolderClient(connection, import_directory, hosts=import_hosts))
+                self.pool.give_back(self.pool.add(HolderClient(connection, imports)))
 
     def after_fork(self, database: Database) -> None:
-        self._lock = threading.Lock()  # the pooled connections count as dropped
+        self._lock = threading.Lock()
+        self.pool.reset()
 
     # --- connections and failover
 
-    def _place(self, limit_ms: int | None = None) -> LocalBackend | HolderClient:
+    def _place(self, limit_ms: int | None = None, imports: Imports | None = None) -> LocalBackend | HolderClient:
         """Return the local back end after a takeover, or else a connection to hand back with ``_return``.
 
         Raises:
             ConnectionLost: the holder exited while it was greeted.
         """
+        imports = imports or self._imports
         with self._lock:
             self.check_open()
             if self._own is not None:
                 return self._own
-            while self._idle:
-                client = self._idle.pop()
+            while client := self.pool.take_idle(lambda idle: idle.imports == imports):
                 if not client.is_dropped:
                     client.expect(limit_ms)
                     return client
@@ -152,16 +154,14 @@ class JoinedBackend(RemoteBackend):
             if isinstance(found, Database):
                 self.database.backend = self._own = found.backend.local()
                 return self._own
-        return HolderClient(found, self._import_directory, limit_ms, self._import_hosts)
+        return self.pool.add(HolderClient(found, imports, limit_ms))
 
     def _return(self, client: HolderClient) -> None:
         """Return a connection to the pool unless a transaction has it, or close it if it is no longer usable."""
-        with self._lock:
-            if not self.is_closed and not client.is_dropped:
-                if client not in self._in_transactions:
-                    self._idle.append(client)
-                return
-        client.close()
+        if self.is_closed or client.is_dropped:
+            client.close()
+        elif client not in self._in_transactions:
+            self.pool.give_back(client)
 
     def _ask(
         self,
@@ -171,6 +171,7 @@ class JoinedBackend(RemoteBackend):
         request: str | None = None,
         options: RequestOptions = DEFAULT_OPTIONS,
         first: HolderClient | None = None,
+        imports: Imports | None = None,
     ) -> T:
         """Run a request exactly once, across changes of holder.
 
@@ -181,6 +182,7 @@ class JoinedBackend(RemoteBackend):
             request: the id of a write. Reads are simply repeated.
             options: the read level.
             first: the connection for the first attempt.
+            imports: what ``LOAD CSV`` may read.
 
         Raises:
             OutcomeUnknown: ``HOLDERS_MAX`` holders exited during the request, or one was suspended.
@@ -199,7 +201,7 @@ class JoinedBackend(RemoteBackend):
         attempts = Attempts(options, give_up, request is not None)
         while True:
             with attempts:
-                place, first = first or self._place(limit_ms), None
+                place, first = first or self._place(limit_ms, imports), None
                 if not isinstance(place, HolderClient):
                     # This process has the directory's lock, so no earlier attempt is still under way.
                     terms = attempts.sending(None)
@@ -226,10 +228,18 @@ class JoinedBackend(RemoteBackend):
             return client.send_statement(text, parameters, sent, restricted(terms, options.caller.spaces))
 
         level = RequestOptions(read or DEFAULT_OPTIONS.read, self._bookmark)
-        return self._ask(here, there, options.timeout_ms, origin and origin.request, level)
+        imports = None
+        if options.import_directory is not None:
+            imports = Imports(options.import_directory, options.caller.import_hosts)
+        return self._ask(here, there, options.timeout_ms, origin and origin.request, level, imports=imports)
 
     def begin(
-        self, isolation: Isolation, timeout_ms: int | None, origin: Origin | None, spaces: Spaces | None = None
+        self,
+        isolation: str,
+        timeout_ms: int | None,
+        origin: Origin | None,
+        spaces: Spaces | None = None,
+        imports: Imports | None = None,
     ) -> tuple[Backend, Any]:
         def there(client: HolderClient, _: RequestOptions) -> tuple[Backend, Any]:
             number = client.send_begin(isolation, timeout_ms, restricted(None, spaces))
@@ -244,9 +254,14 @@ class JoinedBackend(RemoteBackend):
 
             return self, RemoteTransaction(run, partial(self._end, client, number, timeout_ms), origin)
 
-        return self._ask(lambda local, _: local.begin(isolation, timeout_ms, origin, spaces), there, timeout_ms)
+        def here(local: LocalBackend, _: object) -> tuple[Backend, Any]:
+            return local.begin(isolation, timeout_ms, origin, spaces)
 
-    def _end(self, own: HolderClient, number: int, limit_ms: int | None, commit: bool, origin: Origin | None) -> None:
+        return self._ask(here, there, timeout_ms, imports=imports)
+
+    def _end(
+        self, own: HolderClient, number: int, limit_ms: int | None, commit: bool, origin: Origin | None
+    ) -> RemoteCommit | None:
         self._in_transactions.discard(own)
         own.expect(limit_ms)
         if not commit:
@@ -260,13 +275,12 @@ class JoinedBackend(RemoteBackend):
                 raise lost_transaction()
             check_kept_error(found)
 
-        def there(client: HolderClient, terms: RequestOptions) -> None:
+        def there(client: HolderClient, terms: RequestOptions) -> RemoteCommit | None:
             if terms.repeated:
-                client.send_end(0, True, origin, terms)  # no transaction has this number
-            else:
-                client.send_end(number, True, origin, None)
+                return client.send_end(0, True, origin, terms)  # no transaction has this number
+            return client.send_end(number, True, origin, None)
 
-        self._ask(here, there, limit_ms, origin.request, first=own)
+        return self._ask(here, there, limit_ms, origin.request, first=own)
 
     # --- the log
 
@@ -333,9 +347,7 @@ class JoinedBackend(RemoteBackend):
     def close(self) -> None:
         with self._lock:
             self.is_closed = True
-            clients, self._idle = [*self._idle, *self._in_transactions], []
-        for client in clients:
-            client.close()
+        self.pool.close()
         if self._own is not None:
             self._own.close()
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from functools import partial
 from pathlib import Path
@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Final
 from weakref import WeakSet
 
 from memoradb import database
+from memoradb.backend import Settings
 from memoradb.core import signals
 from memoradb.core.byte_sizes import DEFAULT_LIMIT
 from memoradb.core.clock import Clock, SystemClock
@@ -19,10 +20,13 @@ from memoradb.core.garbage import tenured
 from memoradb.core.limits import HISTORY_VIEW_BYTES
 from memoradb.core.origin import PROGRAM
 from memoradb.core.rng import Random, SystemRandom
+from memoradb.core.warning import warn_caller
 from memoradb.database import Database
+from memoradb.result import Values, checked_values
 
 from .attach import attach
 from .door import Door
+from .handles import Imports, open_handle
 from .leaving import dismiss
 
 if TYPE_CHECKING:
@@ -49,12 +53,15 @@ def open(
     timezone: str | None = None,
     key: str | bytes | None = None,
     import_hosts: str | Sequence[str] = (),
+    values: Values = "memoradb",
+    slow_statement_ms: float | None = None,
 ) -> Database:
     """Open or create the database in directory ``path``, or an in-memory database if ``path`` is None.
 
-    If another process has the directory open, work is forwarded to it, and this process can take over when it exits.
-    Until then, the other process's ``durability``, ``history``, ``memory_limit`` and ``embedder`` apply. A forked
-    child joins its parent in the same way.
+    All handles of a directory in one process share its engine, which closes with the last of them. If another process
+    has the directory open, work is forwarded to it, and this process can take over when it exits. A forked child joins
+    its parent in the same way. In each case, the ``durability``, ``history``, ``memory_limit``, ``history_cache``,
+    ``clock``, ``random`` and ``embedder`` are those with which the engine was opened.
 
     A directory that cannot be written is opened for reading, and writes raise ``ReadOnlyDatabase``.
 
@@ -79,6 +86,8 @@ def open(
         key: encrypts a new store, and opens an encrypted one. By default it comes from ``MEMORADB_KEY``, or from where
             ``memoradb encrypt`` was told it is.
         import_hosts: the hosts from which ``LOAD CSV`` may read ``https:`` addresses, such as ``"*.example.com"``.
+        values: with ``python``, results have Python's own dates and times, and dictionaries for nodes.
+        slow_statement_ms: log the statements that take at least this long, with the logger ``memoradb.statements``.
 
     Raises:
         DatabaseLocked: another process has the directory open and cannot be joined. The message says why.
@@ -109,14 +118,15 @@ def open(
         "import_hosts": import_hosts if isinstance(import_hosts, str) else ",".join(import_hosts),
         "key": key,
     }
+    own = Settings(checked_values(values), _slow_statement_log(slow_statement_ms))
     if timezone is None:
-        return _open(path, settings)
+        return _open(path, settings, own)
     from memoradb.core.calendar import zone
     from memoradb.memory.local_time import set_zone
 
     zone(timezone)  # an unknown name creates no directory
     with ExitStack() as stack:
-        opened = stack.enter_context(_open(path, settings))
+        opened = stack.enter_context(_open(path, settings, own))
         set_zone(opened.execute, timezone)
         stack.pop_all()
     return opened
@@ -126,15 +136,65 @@ _EXISTING: dict[str, Any] = {"create": False}
 """For a takeover, which must not bring a deleted database back empty."""
 
 
-def _open(path: str | os.PathLike[str] | None, settings: dict[str, Any]) -> Database:
-    clock, random = settings["clock"], settings["random"]
-    imports = settings["import_directory"], settings["import_hosts"]
+def _slow_statement_log(slow_ms: float | None) -> Callable[[str, int], None] | None:
+    if slow_ms is None:
+        return None
+    if not isinstance(slow_ms, (int, float)) or not slow_ms >= 0:
+        raise ConfigurationError(f"slow_statement_ms is a number of milliseconds, not {slow_ms!r}.")
+    from memoradb.server.statement_log import log_if_slow
+
+    return partial(log_if_slow, slow_ms * 1e6)
+
+
+def _open(path: str | os.PathLike[str] | None, settings: dict[str, Any], own: Settings) -> Database:
+    """``settings`` are for the engine, and ``own`` for this handle alone."""
     if path is None:
-        return database.open_here(None, **settings)
+        return database.open_here(None, **settings, settings=own)
     where = os.fspath(path)
     if where == "":
         raise ConfigurationError("The path of a database is not empty.", hint="None opens one in memory.")
-    is_command = PROGRAM.get() is not None
+    if PROGRAM.get() is not None:  # a command opens its directory once, and closes it
+        return _hold_or_join(where, settings, is_command=True)
+    _warn_of_odd_path(where)
+    imports = Imports(settings["import_directory"], settings["import_hosts"])
+    return open_handle(where, imports, own, partial(_hold_or_join, where, settings), partial(_check, where, settings))
+
+
+def _warn_of_odd_path(path: str) -> None:
+    """Warn of a path that means something else to other libraries, unless there is a database already."""
+    if path == ":memory:":
+        advice = "For a database in memory, give no path."
+    elif path == "~" or path.startswith(("~/", "~\\")):
+        advice = "For your home directory, use os.path.expanduser(path)."
+    elif "://" in path:
+        advice = "For a server, use memoradb.connect(url)."
+    else:
+        return
+    if not Path(path, "memoradb.json").exists():
+        warn_caller(f"memoradb.open takes {path!r} as the folder {os.path.abspath(path)}. {advice}", UserWarning)
+
+
+def _check(directory: str, settings: Mapping[str, Any]) -> None:
+    """Refuse what the first handle of a directory would have been refused for, without opening anything."""
+    from memoradb.core.machine import machine_memory
+    from memoradb.storage.checkpoint.retention import Retention
+    from memoradb.storage.log.durability import check_durability
+    from memoradb.storage.memory_limit import parse_limit
+
+    check_durability(settings["durability"])
+    Retention.parse(settings["history"])
+    if settings["memory_limit"] != DEFAULT_LIMIT:  # measuring the machine reads files
+        parse_limit(settings["memory_limit"], machine_memory())
+    if settings["embedder"] is not None:
+        from memoradb.memory.embed.embedder import as_embedder
+
+        as_embedder(settings["embedder"])
+    _check_key(directory, settings["key"])
+
+
+def _hold_or_join(where: str, settings: dict[str, Any], is_command: bool = False) -> Database:
+    clock, random = settings["clock"], settings["random"]
+    imports = Imports(settings["import_directory"], settings["import_hosts"])
     if not is_command:  # a command has no settings of its own, and leaves the hooks their holder
         dismiss(where)
         # A program may fork. This module has fork handlers, so ``_import_for_children`` is too late to load it.
@@ -153,7 +213,7 @@ def _open(path: str | os.PathLike[str] | None, settings: dict[str, Any]) -> Data
             database.open_here(None, **settings).close()
         _check_key(where, settings["key"])
         open_later = partial(hold, str(Path(where).absolute()), **settings | _EXISTING)
-        backend = JoinedBackend(where, open_later, found, clock or SystemClock(), random or SystemRandom(), *imports)
+        backend = JoinedBackend(where, open_later, found, clock or SystemClock(), random or SystemRandom(), imports)
         joined = backend.database = Database(backend, where)
         stack.pop_all()
     return joined
@@ -235,8 +295,8 @@ def _join_parent(parent: LocalBackend, directory: str, settings: Mapping[str, An
             register(own.query_engine)
         return own
 
-    imports = parent.query_engine.import_directory, parent.query_engine.import_hosts
-    inherited.backend = joined = JoinedBackend(directory, take_over, None, parent.clock, parent.random, *imports)
+    imports = Imports(parent.query_engine.import_directory, parent.query_engine.import_hosts)
+    inherited.backend = joined = JoinedBackend(directory, take_over, None, parent.clock, parent.random, imports)
     joined.database = inherited
 
 

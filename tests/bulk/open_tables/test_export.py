@@ -22,6 +22,7 @@ from memoradb.core.errors import (
 )
 from memoradb.core.serde import decode
 from tests.cli import command
+from tests.sharing.elsewhere import open_elsewhere
 
 pytest.importorskip("pyiceberg")
 from pyarrow import parquet
@@ -293,7 +294,7 @@ def test_a_directory_holds_one_scope_of_one_database_and_nothing_else(db, tmp_pa
 
 def test_the_holder_of_a_store_exports_for_another_process(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    with memoradb.open("db") as holder, memoradb.open("db") as joined:
+    with memoradb.open("db") as holder, open_elsewhere("db") as joined:
         holder.execute("CREATE (:A {space: 'ada'}), (:A)")
         assert joined.backend.role and joined.export_tables("lake", spaces={"ada"}).nodes == 1
         line = "export --data db --tables lake --space ada"
@@ -310,7 +311,7 @@ def test_an_object_store_holds_only_the_newest_export(tmp_path):
 
     url = "s3://bucket/lake"
     with moto() as port, patch.dict(os.environ, environment(port), clear=True):
-        with memoradb.open(tmp_path) as holder, memoradb.open(tmp_path) as joined:
+        with memoradb.open(tmp_path) as holder, open_elsewhere(tmp_path) as joined:
             holder.execute("CREATE (:A {x: 1}), (:Gone)")
             assert [len(joined.export_tables(url).files) for _ in range(2)] == [2, 0]
             holder.execute("MATCH (a:A), (gone:Gone) SET a.x = 2 DELETE gone")

@@ -1,5 +1,7 @@
 """The simulated clusters keep their invariants."""
 
+import pytest
+
 from memoradb.fuzz.simulator.campaign import campaign
 from memoradb.fuzz.simulator.scenario import scenario
 from tests import campaigns
@@ -16,6 +18,7 @@ def test_clusters_keep_their_invariants(seeds: range) -> None:
     _judge(seeds)
 
 
+@pytest.mark.gate
 @campaigns.seeds(quick=0, long=6, soak=500)
 def test_clusters_with_real_storage_keep_their_invariants(seeds: range) -> None:
     _judge(seeds, storage=True)

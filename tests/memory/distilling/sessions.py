@@ -36,7 +36,7 @@ def work(db, minutes=11):
     """Let time pass, and run the worker until it would pause. Return that pause."""
     db.backend.clock.advance(minutes * MINUTE)
     for _ in range(500):
-        if pause := db.backend.memory_layer().distiller.step():
+        if pause := db.backend.local().memory_layer().distiller.step():
             return pause
     raise AssertionError("the worker never rests")
 

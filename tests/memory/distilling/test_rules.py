@@ -51,7 +51,7 @@ def test_the_model_reads_after_thirty_prompts_and_its_rule_holds_in_their_projec
     model.answers = [[rule(cues="gh pr create", everywhere=True)]]
     typed(learning, DRAFT), chores(learning, 28)
     work(learning)
-    assert not model.requests and not learning.backend.memory_layer().distiller.has_work
+    assert not model.requests and not learning.backend.local().memory_layer().distiller.has_work
     typed(learning, f"Good. Now {DRAFT}")
     work(learning), work(learning)
     (request,) = model.requests

@@ -151,7 +151,7 @@ def test_similar_uses_the_model_and_commands_say_when_it_is_missing(tmp_path, se
         run(tmp_path, "store", *words)
     run(tmp_path, "reembed", "a", "--endpoint", served.url)
     with memoradb.open(tmp_path) as db:
-        db.backend.chosen_models.catch_up(30)
+        db.backend.local().chosen_models.catch_up(30)
         for found in (db.memory.similar("Hund?"), db.memory.store("Hund?").similar):
             assert [(one.content, one.why) for one in found] == [("a dog barks", "near in meaning")]
     served.refuse = lambda model, input: 401

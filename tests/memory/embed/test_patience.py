@@ -31,7 +31,7 @@ def db(service):
     with memoradb.open(None, clock=ManualClock(0)) as database:
         database.execute("CALL memory.reembed('a', {endpoint: $url})", {"url": service.url})
         eventually(lambda: database.execute("CALL memory.embedder() YIELD ready RETURN ready").value())
-        database.backend.resume_models()
+        database.backend.local().resume_models()
         yield database
 
 
@@ -76,7 +76,7 @@ def test_a_lasting_failure_ends_with_its_reason(db, service, status, body, timeo
         db.execute(EMBED, {"text": "tea"}, timeout_ms=timeout_ms)
     assert seconds(db) == pytest.approx(waited, abs=0.3)
     service.refuse = lambda **_: None
-    assert db.execute(EMBED, {"text": "tea"}).value() and not db.backend.chosen_models.is_failing
+    assert db.execute(EMBED, {"text": "tea"}).value() and not db.backend.local().chosen_models.is_failing
 
 
 @pytest.mark.parametrize("status", [400, 429, 500, 502, 503, 504])
@@ -101,7 +101,7 @@ def test_a_cut_is_reported_also_for_a_kept_vector(db, service):
 def test_an_erasure_clears_the_kept_vectors(db, service):
     def requests():
         db.execute(EMBED, {"text": "secret"})
-        db.backend.chosen_models.upkeep(WANTED).model.embed_many(["secret"])
+        db.backend.local().chosen_models.upkeep(WANTED).model.embed_many(["secret"])
         return service.requests.count(["secret"])
 
     assert requests() == requests() == 2

@@ -137,7 +137,7 @@ def distilling(db):
         db.memory.store(SECRET, role="user", source="user_input", session="s")
         model.answers = [[fact(f"Ada is {WORD}", f"Ada is {WORD}", about=[WORD])]]
         db.memory.distil()
-        while not db.backend.memory_layer().distiller.step():
+        while not db.backend.local().memory_layer().distiller.step():
             pass
         assert [run.stored for run in db.memory.distilling().runs if run.task == "facts"] == [1]
 

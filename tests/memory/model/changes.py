@@ -8,7 +8,7 @@ from memoradb.memql.procedures.registry import make_procedure
 
 def changes_in(db):
     with db.query_engine.context_of(make_procedure("test", (), (), list), Options()) as context:
-        return changes(Call(context, db.backend.memory_layer()))
+        return changes(Call(context, db.backend.local().memory_layer()))
 
 
 def taken_back(db):

@@ -35,7 +35,7 @@ def model(db):
 
 
 def snapshot(db):
-    return db.backend.query_engine.storage.store.snapshot()
+    return db.backend.local().query_engine.storage.store.snapshot()
 
 
 def change(db, id, clause):

@@ -52,7 +52,7 @@ def test_recall_context_and_the_hook_find_a_memory_by_its_cues(db):
     assert (memory.why, memory.fit) == ('says "walnuts"; has the cues "dessert", "recipes"', 1.0)
     assert db.memory.recall("nut")[0].why == 'has the cue "tree nuts"'
     assert db.memory.context("A dessert recipe").ids == reminded(db, "A dessert recipe") == [id]
-    assert has_index(db) and not db.backend.memory_layer().cache(TemporaryIndexes)
+    assert has_index(db) and not db.backend.local().memory_layer().cache(TemporaryIndexes)
 
 
 def test_cues_that_a_question_lacks_change_no_score(db):
@@ -208,7 +208,7 @@ def test_similar_compares_only_texts():
         questions = Questions(FunctionEmbedder(embed))
         questions.vector("first")
         questions.scale = Scale(0.0, 1.0, np.ones((1, 3), np.float32))
-        db.backend.memory_layer().embedders.passed = questions
+        db.backend.local().memory_layer().embedders.passed = questions
         assert db.memory.similar("Which dessert?") == []
         assert [(one.content, one.score) for one in db.memory.similar("No pecans, please")] == [(WALNUTS, 1.0)]
 

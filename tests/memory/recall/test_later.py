@@ -283,7 +283,7 @@ def test_a_model_finds_a_change_that_shares_no_word(monkeypatch):
         questions = Questions(FunctionEmbedder(embed))
         questions.vector("first")
         questions.scale = Scale(0.0, 1.0, np.ones((1, 2), np.float32))
-        db.backend.memory_layer().embedders.passed = questions
+        db.backend.local().memory_layer().embedders.passed = questions
         assert marks(db.memory, "Train?")[:2] == [(texts[1], False), (texts[0], False)]
 
 

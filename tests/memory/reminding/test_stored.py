@@ -96,7 +96,7 @@ def test_an_earlier_memory_is_marked_unless_its_later_word_is_in_its_list(batche
         database.memory.store_all([{"content": "Ada has a bicycle"}, {"content": "Bo has a canoe"}])
         earlier, later = (database.memory.recall(word)[0] for word in ("bicycle", "canoe"))
         memories = [replace(earlier, followed_by=later.id), later]
-        engine, procedure = database.backend.query_engine, make_procedure("offer", (), (), list)
+        engine, procedure = database.backend.local().query_engine, make_procedure("offer", (), (), list)
         with engine.storage.begin() as transaction, engine.context_of(procedure, Options(), transaction) as context:
             call = Call(context, MemoryLayer())
             offer = Offer(call, Conversation(), Workspace([""], (), None, None))

@@ -15,7 +15,7 @@ class Store:
         engine, procedure = self.db.query_engine, make_procedure("sync.run", (), (), list, mode="WRITE")
         with engine.storage.begin(exclusive=True) as transaction:
             with engine.context_of(procedure, Options(), transaction) as context:
-                result = function(Call(context, self.db.backend.memory_layer()), *arguments, **options)
+                result = function(Call(context, self.db.backend.local().memory_layer()), *arguments, **options)
             transaction.commit()
         return result
 

@@ -13,6 +13,7 @@ from memoradb.core.errors import ArgumentError, DeadlineExceeded
 from memoradb.memql.exec.scans.download import check_allowed
 from tests.server.certificates import certify
 from tests.server.served import serve
+from tests.sharing.elsewhere import open_elsewhere
 
 LOAD = "LOAD CSV WITH HEADERS FROM $url AS row RETURN count(*), max(toInteger(row.n))"
 BODY = ("n\n" + "".join(f"{n}\n" for n in range(20_000))).encode()
@@ -138,5 +139,5 @@ def test_clients_have_the_servers_hosts_and_joined_processes_their_own(site, tmp
     with memoradb.open(tmp_path / "db") as holder:
         with pytest.raises(ArgumentError, match="allowed host"):
             holder.execute(LOAD, given)
-        with memoradb.open(tmp_path / "db", import_hosts=site.host) as joined:
+        with open_elsewhere(tmp_path / "db", import_hosts=site.host) as joined:
             assert joined.execute(LOAD, given).rows == [(20_000, 19_999)]

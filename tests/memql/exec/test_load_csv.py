@@ -11,6 +11,7 @@ import memoradb
 from memoradb.core.errors import MemQLError
 from memoradb.memql.exec.scans import csv_rows
 from tests.server.served import serve
+from tests.sharing.elsewhere import open_elsewhere
 
 TEXT = 'id,name\n1,"Å, ""b"""\n2,\n'
 ROWS = [{"id": "1", "name": 'Å, "b"'}, {"id": "2", "name": None}]
@@ -116,7 +117,7 @@ def test_only_files_in_the_directory_are_read(folder):
 
 def test_each_process_has_its_own_directory(folder, monkeypatch):
     monkeypatch.chdir(folder.parent)
-    with memoradb.open("d") as holder, memoradb.open("d") as joined, memoradb.open("d", import_directory=None) as off:
+    with memoradb.open("d") as holder, open_elsewhere("d") as joined, open_elsewhere("d", import_directory=None) as off:
         assert holder.execute(LOAD).value() == joined.execute(LOAD).value() == ROWS
         with pytest.raises(MemQLError, match="turned off"):
             off.execute(LOAD)

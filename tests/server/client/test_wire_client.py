@@ -10,6 +10,7 @@ import memoradb
 from memoradb.server.client import WireClient, wire_client
 from memoradb.server.formats import messages
 from memoradb.server.wire import listener
+from tests.backends import connection_of
 from tests.interrupts import interrupted
 from tests.server.served import LONG, Served
 from tests.waiting import eventually
@@ -18,16 +19,16 @@ from tests.waiting import eventually
 def test_ctrl_c_cancels_the_statement_and_keeps_the_connection(served: Served, monkeypatch: pytest.MonkeyPatch) -> None:
     with memoradb.connect(served.wire_url) as client:
         assert isinstance(client, WireClient)
-        receive = client.backend._receive
+        receive = connection_of(client)._receive
 
         def ctrl_c() -> Any:
             eventually(lambda: served.running == 1)
             raise KeyboardInterrupt
 
-        monkeypatch.setattr(client.backend, "_receive", ctrl_c)
+        monkeypatch.setattr(connection_of(client), "_receive", ctrl_c)
         with pytest.raises(KeyboardInterrupt):
             client.execute(LONG)
-        monkeypatch.setattr(client.backend, "_receive", receive)
+        monkeypatch.setattr(connection_of(client), "_receive", receive)
         assert client.execute("RETURN 5").value() == 5
     eventually(lambda: served.running == 0)
 
@@ -49,7 +50,7 @@ def test_ctrl_c_leaves_no_transaction_open_that_was_beginning(served: Served, mo
             raise KeyboardInterrupt
 
         with monkeypatch.context() as patch:
-            patch.setattr(client.backend, "_receive", ctrl_c)
+            patch.setattr(connection_of(client), "_receive", ctrl_c)
             with pytest.raises(KeyboardInterrupt):
                 client.begin()
         assert client.execute("RETURN 5").value() == 5

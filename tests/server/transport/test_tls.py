@@ -14,6 +14,7 @@ import pytest
 import memoradb
 from memoradb.core.errors import ConfigurationError, ProtocolError
 from memoradb.server.transport import tls
+from tests.backends import connection_of
 from tests.server.certificates import certify
 from tests.server.served import Served, serve
 
@@ -45,7 +46,7 @@ def test_clients_send_large_requests_and_transactions_over_tls(secured: Served) 
 
 def test_a_client_notices_that_its_connection_was_closed(secured: Served) -> None:
     with memoradb.connect(secured.config.wire_url(), ca_file=secured.config.tls_certificate) as client:
-        backend: Any = client.backend
+        backend: Any = connection_of(client)
         assert not backend.is_dropped
         backend._socket.sendall(b"no frame of ours")
         assert backend._receive().id == -1

@@ -38,6 +38,7 @@ from tests.cli.command import memoradb as command
 from tests.ports import free_port
 from tests.released.running import RELEASES
 from tests.server.several_databases import several
+from tests.sharing.elsewhere import open_elsewhere
 from tests.storage.archives import ask, unpack
 from tests.storage.stored.sample_database import dump
 from tests.traces import files_of, traces
@@ -113,8 +114,8 @@ def test_a_key_for_a_plain_store_is_refused(tmp_path):
 def test_a_joiner_needs_the_key_and_takes_over_with_it(tmp_path):
     with memoradb.open(tmp_path / "db", key=KEY) as holder:
         with pytest.raises(ConfigurationError, match="wrong key"):
-            memoradb.open(tmp_path / "db", key=OTHER)
-        with memoradb.open(tmp_path / "db", key=KEY) as joined:
+            open_elsewhere(tmp_path / "db", key=OTHER)
+        with open_elsewhere(tmp_path / "db", key=KEY) as joined:
             joined.execute(WRITE)
             holder.close()
             assert joined.execute(READ).value() == "a quokka sings"

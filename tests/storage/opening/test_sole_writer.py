@@ -14,9 +14,9 @@ from memoradb.core.errors import DatabaseLocked, ReadOnlyDatabase
 from memoradb.core.lock_file import LockFile, read_holder
 from memoradb.database import Database, open_here
 from memoradb.sharing import attach, door
-from memoradb.sharing.joined import JoinedBackend
 from memoradb.storage.disk.vfs import RealVfs
 from memoradb.storage.opening.check import check
+from tests.sharing.elsewhere import open_elsewhere
 
 pytestmark = pytest.mark.skipif(os.name == "nt", reason="Windows removes no file that is open")
 
@@ -70,8 +70,8 @@ def test_a_second_process_still_joins_the_first(store: Path, accident: str, monk
     with memoradb.open(store) as first:
         write(first, "first")
         ACCIDENTS[accident](store / "lock")
-        with memoradb.open(store) as second:
-            assert isinstance(second.backend, JoinedBackend)
+        with open_elsewhere(store) as second:
+            assert second.backend.role == "joined"
             write(second, "second")
         write(first, "first again")
         assert (store / "lock").lstat().st_mode & 0o777 == 0o600
@@ -107,7 +107,7 @@ def test_an_earlier_release_that_came_first_is_stopped(store: Path, loss: str) -
     with as_earlier_release(store) as first:
         write(first, "first")
         LOSSES[loss](store / "lock")
-        with memoradb.open(store) as second:
+        with open_elsewhere(store) as second:
             write(second, "second")
             with pytest.raises(ReadOnlyDatabase):
                 write(first, "first again")

@@ -1,4 +1,4 @@
-// Made from the operations' output schemas by `pytest --rewrite-golden tests/test_window_types.py`: do not edit.
+// Made from the operations' output schemas by `make generate`: do not edit.
 
 /** What each memory operation answers. A field is optional if it can be null or empty, since answers omit those. */
 // prettier-ignore

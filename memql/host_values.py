@@ -1,0 +1,131 @@
+"""Take apart the parameters whose types belong to a program or a library: frames, models and collections.
+
+The results are lists, dictionaries and scalars, which ``parameters`` then checks. No library is imported to recognise
+its classes, since most programs have not loaded it.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Collection, Iterable, Iterator, Sized
+from enum import Enum
+from typing import Any, Final, cast
+
+from msgspec import Struct, structs
+
+from memoradb.core import limits
+from memoradb.core.errors import LimitError, QueryWarning, TypeMismatch
+from memoradb.core.extras import import_extra
+from memoradb.core.pieces import paced
+from memoradb.core.warning import warn_caller
+
+_CONVERSIONS: Final = {
+    "Fraction": "float(value)",
+    "complex": "[value.real, value.imag]",
+    "LazyFrame": "value.collect()",
+}
+
+
+def simplified(value: Any, where: str) -> Any:
+    """Return the fields of a record, the items of a collection, or the scalar that a value stands for.
+
+    Raises:
+        TypeMismatch: the value is none of these, or converting it would lose something.
+        LimitError: a collection is too large.
+    """
+    kind = type(value)
+    bases = {f"{base.__module__}.{base.__name__}" for base in kind.__mro__}
+    if isinstance(value, Enum):
+        return value.value
+    if "uuid.UUID" in bases:
+        return str(value)
+    if "decimal.Decimal" in bases:
+        if not _fits_float(value):
+            problem = f"is the Decimal {value!s:.80}, which a float would round"
+            raise _refusal(where, problem, "str(value) to keep its digits, or float(value)")
+        return float(value)
+    if "pydantic.main.BaseModel" in bases and hasattr(value, "model_dump"):
+        return value.model_dump()
+    if dataclasses.is_dataclass(kind):
+        return {field.name: getattr(value, field.name) for field in dataclasses.fields(kind)}
+    if isinstance(value, Struct):
+        return structs.asdict(value)
+    if "collections.UserString" in bases:  # each of its items is another one
+        return str(value)
+    if isinstance(value, Iterator):
+        problem = f"is a Python {kind.__name__}, which would be empty if a conflict made the statement run again"
+        raise _refusal(where, problem, "list(value)")
+    if isinstance(value, Iterable) and isinstance(value, Sized):
+        _check_length(value, where)
+        return list(paced(cast("Collection[Any]", value)))
+    usual = "list(value)" if isinstance(value, Iterable) else "str(value)"
+    problem = f"is a Python {kind.__name__}, which MemQL has no type for"
+    raise _refusal(where, problem, _CONVERSIONS.get(kind.__name__, usual))
+
+
+def _refusal(where: str, problem: str, conversion: str) -> TypeMismatch:
+    return TypeMismatch(f"{where} {problem}.", hint=f"Convert it first: {conversion}.", detail="InvalidParameterType")
+
+
+def _check_length(collection: Sized, where: str) -> None:
+    try:
+        is_too_long = len(collection) > limits.LIST_LENGTH_MAX
+    except OverflowError:  # a range can be longer than any length
+        is_too_long = True
+    if is_too_long:
+        message = f"{where} has more than {limits.LIST_LENGTH_MAX:,} items."
+        raise LimitError(message, limit="LIST_LENGTH_MAX", value=limits.LIST_LENGTH_MAX)
+
+
+def _fits_float(decimal: Any) -> bool:
+    """Return whether the nearest float prints as the same number, as it does for up to 15 digits."""
+    if not decimal.is_finite():
+        return not decimal.is_snan()
+    return type(decimal)(repr(float(decimal))) == decimal
+
+
+def frame_rows(value: Any, where: str) -> list[Any] | None:
+    """Return a data frame as a list of maps and a column, index or array as a list, or None for any other value.
+
+    As in an import, decimals become floats, and a pandas index becomes a column unless it only numbers the rows.
+    """
+    libraries = {kind.__module__.partition(".")[0] for kind in type(value).__mro__}
+    if "pandas" in libraries and hasattr(value, "isna"):
+        if value.ndim == 1:
+            return _pandas_items(value)
+        levels = [i for i, name in enumerate(value.index.names) if name not in value.columns]
+        if levels and not (value.index.names == [None] and value.index.dtype.kind in "iu"):
+            value = value.reset_index(levels)
+        names, columns = list(map(str, value.columns)), [column for _, column in value.items()]
+    elif "polars" in libraries and hasattr(value, "get_columns"):
+        names, columns = value.columns, value.get_columns()
+    elif "pyarrow" in libraries and hasattr(value, "column_names"):
+        names, columns = value.column_names, value.columns
+    elif libraries & {"polars", "pyarrow"} and (read := getattr(value, "to_pylist", getattr(value, "to_list", None))):
+        return list(map(cell_value, read()))
+    elif hasattr(value, "__arrow_c_stream__"):
+        return frame_rows(import_extra("pyarrow", "arrow", "Reading a data frame").table(value), where)
+    else:
+        return None
+    if len(set(names)) < len(names):
+        raise TypeMismatch(f"{where} has two columns of the same name.", detail="InvalidParameterType")
+    lists = [frame_rows(column, where) or [] for column in columns]
+    return [dict(zip(names, row, strict=True)) for row in zip(*lists, strict=True)]
+
+
+def _pandas_items(column: Any) -> list[Any]:
+    """Return the items of a series, index or extension array, with None for the missing ones."""
+    if hasattr(type(column), "levels"):  # a MultiIndex, which does not implement ``isna``
+        levels = [_pandas_items(column.get_level_values(level)) for level in range(column.nlevels)]
+        return list(zip(*levels, strict=True))
+    return [None if is_missing else cell_value(item) for item, is_missing in zip(column, column.isna(), strict=True)]
+
+
+def cell_value(value: Any) -> Any:
+    """Convert an item of a frame whose type MemQL lacks."""
+    name = type(value).__name__
+    if name != "Decimal":
+        return str(value) if name in ("UUID", "Period") else value
+    if not _fits_float(value):  # releases have rounded these, so it is no error
+        warn_caller("A decimal in a data frame was rounded to a float. Strings would keep its digits.", QueryWarning)
+    return float(value)

@@ -1,0 +1,115 @@
+"""A pool of connections, which threads borrow for one request or one transaction."""
+
+from __future__ import annotations
+
+import math
+import threading
+import time
+from collections.abc import Callable
+from typing import Final, Generic, Protocol, TypeVar
+from weakref import WeakSet
+
+from memoradb.core.errors import LimitError
+
+from .remote import client_closed
+
+WAIT_SECONDS_MAX: Final = 30.0
+"""The longest wait for a connection. It outlasts a writer's wait for its turn, in which that writer keeps its own."""
+
+RECOUNT_SECONDS: Final = 0.1
+"""The interval at which a waiter counts the connections, since one that is collected notifies nobody."""
+
+
+class Closable(Protocol):
+    """A connection, as far as the pool is concerned."""
+
+    def close(self) -> None:
+        """Disconnect for good."""
+        ...
+
+
+C = TypeVar("C", bound=Closable)
+
+
+class Pool(Generic[C]):
+    """Counts its connections by weak references, so that one which Ctrl-C has lost frees its place by itself."""
+
+    def __init__(self, size: float = math.inf, wait_seconds: float = WAIT_SECONDS_MAX) -> None:
+        self.size, self._wait_seconds = size, min(wait_seconds, WAIT_SECONDS_MAX)
+        self._is_closed = False
+        self.reset()
+
+    def reset(self) -> None:
+        """Start without connections, as a forked child must."""
+        self._lock = threading.Lock()
+        self._returned = threading.Condition(self._lock)
+        self._waiters = 0
+        self._all = WeakSet[C]()
+        self.idle: list[C] = []
+        """The connection that was used last is at the end, and is used next."""
+
+    def take(self, make: Callable[[], C]) -> C:
+        """Return an idle connection, or else a new one from ``make``, which must not wait for the network.
+
+        Raises:
+            LimitError: all connections stayed in use for too long.
+            ClientClosed: the pool is closed.
+        """
+        end = 0.0
+        with self._lock:
+            while not self._is_closed:
+                if self.idle:
+                    return self.idle.pop()
+                if len(self._all) < self.size:
+                    self._all.add(connection := make())
+                    return connection
+                end = end or time.monotonic() + self._wait_seconds
+                if time.monotonic() >= end:
+                    raise self._exhausted()
+                self._waiters += 1
+                try:
+                    self._returned.wait(RECOUNT_SECONDS)
+                finally:
+                    self._waiters -= 1
+        raise client_closed()
+
+    def take_idle(self, fits: Callable[[C], bool]) -> C | None:
+        """Return an idle connection that fits, if there is one."""
+        with self._lock:
+            for place in reversed(range(len(self.idle))):
+                if fits(self.idle[place]):
+                    return self.idle.pop(place)
+        return None
+
+    def add(self, connection: C) -> C:
+        """Count a connection that the caller has made, and now uses."""
+        with self._lock:
+            self._all.add(connection)
+        return connection
+
+    def give_back(self, connection: C) -> None:
+        """Let others use a connection."""
+        with self._lock:
+            if not self._is_closed and connection in self._all:
+                self.idle.append(connection)
+                if self._waiters:
+                    self._returned.notify()
+                return
+        connection.close()
+
+    def close(self) -> None:
+        """Close all connections, also those in use."""
+        with self._lock:
+            self._is_closed = True
+            connections, self.idle = list(self._all), []
+            self._returned.notify_all()
+        for connection in connections:
+            connection.close()
+
+    def _exhausted(self) -> LimitError:
+        return LimitError(
+            f"All {self.size} connections of this client have been in use for {self._wait_seconds:g} seconds.",
+            limit="connections_max",
+            value=int(self.size),
+            hint="Each open transaction has one. End those that are not needed, or connect with a larger limit.",
+        )

@@ -1,0 +1,136 @@
+"""What a ``Database`` and its transactions have in common: a back end, and the settings that apply in front of it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping
+from typing import TYPE_CHECKING, Any, Protocol
+
+from msgspec import Struct, field
+
+from memoradb.core.clock import Clock
+from memoradb.core.errors import ConfigurationError, TypeMismatch
+from memoradb.core.origin import Origin
+from memoradb.core.rng import Random
+from memoradb.core.spaces import Spaces
+from memoradb.memql.options import PLAIN_OPTIONS, Options
+
+from .result import Result, Values
+
+if TYPE_CHECKING:
+    from memoradb.memql.changes import CommittedChanges
+    from memoradb.memql.result import StatementResult
+
+    from .local import LocalBackend
+
+
+class Backend(Protocol):
+    """Does the work of a ``Database``, whose methods of the same names say what that is."""
+
+    clock: Clock
+    random: Random
+
+    @property
+    def role(self) -> str:
+        """What ``repr`` shows: ``joined``, ``connected``, ``restricted``, or nothing if it has the engine itself."""
+        ...
+
+    @property
+    def is_inherited(self) -> bool:
+        """Whether a forked child has left this back end to its parent."""
+        ...
+
+    @property
+    def bookmark(self) -> int: ...
+
+    @bookmark.setter
+    def bookmark(self, position: int) -> None: ...
+
+    def execute(
+        self,
+        query: str,
+        parameters: Mapping[str, Any] | None,
+        options: Options,
+        read: str | None = None,
+        transaction: Any = None,
+    ) -> StatementResult: ...
+
+    def begin(
+        self, isolation: str, timeout_ms: int | None, origin: Origin | None, spaces: Spaces | None = None
+    ) -> tuple[Backend, Any]:
+        """Return the back end that has the transaction, and its ``transaction``, which is used like the storage's."""
+        ...
+
+    def changes(
+        self,
+        after: int,
+        follow: bool,
+        wait_ms: int,
+        spaces: Spaces | None = None,
+        is_closed: Callable[[], bool] = lambda: False,
+    ) -> Iterator[CommittedChanges]:
+        """``is_closed`` ends the feed as closing this back end would. It is for the back ends that wrap another."""
+        ...
+
+    def checkpoint(self) -> None: ...
+
+    def prepare_backup(self) -> str | None:
+        """Return the absolute data directory."""
+        ...
+
+    def local(self) -> LocalBackend:
+        """Return the back end that has the engine in this process, or raise ``DatabaseLocked``."""
+        ...
+
+    def after_fork(self, database: Any) -> None:
+        """Drop what belongs to the parent process, or give the database another back end."""
+        ...
+
+    def check_open(self) -> None: ...
+
+    def close(self) -> None: ...
+
+
+class Settings(Struct, frozen=True):
+    """What one ``open`` or ``connect`` has chosen, whichever back end does the work."""
+
+    values: Values = "memoradb"
+    log_duration: Callable[[str, int], None] | None = None
+    """Gets the text and the nanoseconds of each statement."""
+    identity: object = field(default_factory=object)
+    """The same object for all handles and restricted views of one database."""
+
+    def execute(
+        self,
+        backend: Backend,
+        query: str,
+        parameters: Mapping[str, Any] | None,
+        options: Options,
+        read: str | None = None,
+        transaction: Any = None,
+    ) -> Result:
+        """Run a statement on a back end."""
+        if self.log_duration is None:
+            return Result(backend.execute(query, parameters, options, read, transaction), self.values)
+        began_ns = backend.clock.monotonic_ns()
+        try:
+            return Result(backend.execute(query, parameters, options, read, transaction), self.values)
+        finally:
+            self.log_duration(query, backend.clock.monotonic_ns() - began_ns)
+
+
+def options_of(
+    query: str, parameters: Mapping[str, Any] | None, timeout_ms: int | None, read_only: bool = False
+) -> Options:
+    """Validate the arguments of ``execute`` and build its options."""
+    if not isinstance(query, (str, bytes)):
+        raise TypeMismatch(f"A query is a string, not a Python {type(query).__name__}.", detail="InvalidParameterType")
+    if parameters is not None and type(parameters) is not dict and not isinstance(parameters, Mapping):
+        raise TypeMismatch(
+            f"Parameters are a mapping from names to values, not a Python {type(parameters).__name__}.",
+            detail="InvalidParameterType",
+        )
+    if timeout_ms is not None and (not isinstance(timeout_ms, int) or timeout_ms < 0):
+        raise ConfigurationError(f"timeout_ms is a number of milliseconds, not {timeout_ms!r}.")
+    if timeout_ms is None and not read_only:
+        return PLAIN_OPTIONS
+    return Options(timeout_ms=timeout_ms, read_only=read_only)
