@@ -263,7 +263,8 @@ def _entries(given: Mapping[Any, Any], where: str, depth: int) -> dict[str, Valu
         converted = _level(items, depth + 1)
         return given.copy() if converted is items else dict(zip(given, converted, strict=True))
     made: dict[str, Value] = {}
-    for key, value in paced(given.items()):
+    entries = given.items() if type(given) is dict else list(given.items())  # a web form's are a generator
+    for key, value in paced(entries):
         made[key] = _value(value, where if where is _UNLOCATED else f"{where}.{key[:200]}", depth + 1)
     return made
 
@@ -353,8 +354,11 @@ def check_given(text: str, wanted: Set[str], given: Mapping[str, Value], lifted:
     from .syntax.tokens import tokenize
 
     places = [t for t in tokenize(text) if t.type == "PARAM" and parameter_name(t) == name]
+    hint = did_you_mean(name, given) or f"Give a value for ${name} with the statement."
+    if f"${name}" in given:
+        hint = f"Name it without the dollar sign: {name!r}."
     raise ParameterMissing(
         f"Expected parameter: {name}.",
         span=Span(places[0].start_pos, places[0].end_pos) if places else None,
-        hint=did_you_mean(name, given) or f"Give a value for ${name} with the statement.",
+        hint=hint,
     ).located(text)

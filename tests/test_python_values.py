@@ -13,6 +13,7 @@ import pandas
 import polars
 import pyarrow.parquet
 import pydantic
+import pydantic_core
 import pytest
 from fastapi import FastAPI
 from fastapi.encoders import jsonable_encoder
@@ -173,6 +174,7 @@ def test_the_result_of_every_memory_operation_converts_to_a_dictionary_and_has_a
     kinds = structs_in(typing.Union[*(operation.result for operation in OPERATIONS.values())], set())
     for kind in kinds - {memoradb.Date, memoradb.DateTime, memoradb.Duration}:
         assert issubclass(kind, OperationResult) and getattr(results, kind.__name__) is kind, kind
+    assert json.loads(pydantic_core.to_json(db.memory.recall("tea")))[0]["content"] == "Ada likes tea."
     assert jsonable_encoder(db.memory.browse())["memories"][0]["content"] == "Ada likes tea."
 
 

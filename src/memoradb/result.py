@@ -227,7 +227,7 @@ class Result(Sequence[Record]):
         1
         """
         if len(self) != 1:
-            raise NotOneRecord(f"expected one record, found {len(self)}")
+            raise NotOneRecord(f"expected one record, found {len(self)}", hint="`rows` has any number of records.")
         return self.rows[0]
 
     def value(self) -> Value:
@@ -305,7 +305,7 @@ class Result(Sequence[Record]):
 def checked_values(values: str) -> Values:
     """Return a valid choice of ``Values``, or raise ``ConfigurationError``."""
     if values not in ("memoradb", "python"):
-        raise ConfigurationError(f"There are no values {values!r}.", hint='They are "memoradb" or "python".')
+        raise ConfigurationError(f"The option `values` is 'memoradb' or 'python', not {values!r}.")
     return values
 
 

@@ -14,9 +14,10 @@ import pydantic
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
+from werkzeug.datastructures import MultiDict
 
-from memoradb import LimitError, QueryWarning, TypeMismatch
-from memoradb.memql.parameters import normalise
+from memoradb import LimitError, ParameterMissing, QueryWarning, TypeMismatch
+from memoradb.memql.parameters import check_given, normalise
 
 ID = uuid.UUID(int=7)
 DUE = datetime.date(2025, 3, 1)
@@ -102,3 +103,12 @@ def test_a_frame_still_rounds_its_decimals_but_says_so():
     with pytest.warns(QueryWarning, match="rounded"):
         rows = normalise(pandas.DataFrame({"price": [Decimal("0.12345678901234567891")]}))
     assert rows == [{"price": 0.12345678901234568}]
+
+
+def test_a_web_form_is_a_map():
+    assert normalise(MultiDict([("name", "Ada"), ("name", "Bo")])) == {"name": "Ada"}
+
+
+def test_a_name_with_its_dollar_sign_is_explained():
+    with pytest.raises(ParameterMissing, match="without the dollar sign: 'k'"):
+        check_given("RETURN $k", {"k"}, {"$k": 1})

@@ -152,7 +152,7 @@ def _open(path: str | os.PathLike[str] | None, settings: dict[str, Any], own: Se
         return database.open_here(None, **settings, settings=own)
     where = os.fspath(path)
     if where == "":
-        raise ConfigurationError("The path of a database is not empty.", hint="None opens one in memory.")
+        raise ConfigurationError("The path of a database must not be empty.", hint="None opens one in memory.")
     if PROGRAM.get() is not None:  # a command opens its directory once, and closes it
         return _hold_or_join(where, settings, is_command=True)
     _warn_of_odd_path(where)
