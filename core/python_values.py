@@ -6,14 +6,19 @@ to 9999, have no counterpart and stay as they are.
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Iterable
-from itertools import chain
-from operator import attrgetter, methodcaller
+from itertools import chain, repeat
+from operator import attrgetter, itemgetter, methodcaller, setitem
 from typing import Any, Final, cast
 
 from .serializable import Serializable, for_json
+from .temporal import Date, DateTime, LocalDateTime
 from .temporal_python import PythonLike
 from .values import Node, Relationship, Value
+
+COLUMN_ROWS_MIN: Final = 256
+"""The length from which a list is converted by column, whose fixed cost is that of some dozens of values."""
 
 _PLAIN: Final = frozenset((type(None), bool, int, float, str, bytes))
 
@@ -52,7 +57,30 @@ def python_values(values: list[Value]) -> list[Any]:
         return values
     if kinds == {list} and _are_plain(chain.from_iterable(values)):
         return values
+    if len(values) >= COLUMN_ROWS_MIN:
+        if kinds == {dict} and all(map(values[0].keys().__eq__, map(methodcaller("keys"), values))):
+            return _by_key(values)
+        kinds.discard(type(None))
+        if kinds in ({Date}, {LocalDateTime}, {DateTime}):
+            from .python_columns import python_moments  # a client loads NumPy only for a long result
+
+            return python_moments(kinds.pop(), values)
+    return one_by_one(values)
+
+
+def one_by_one(values: list[Value]) -> list[Any]:
+    """Convert each value by itself."""
     return list(map(python_value, values))
+
+
+def _by_key(maps: list[dict[str, Value]]) -> list[dict[str, Any]]:
+    """Convert maps with the same keys, as a column for each key."""
+    copies = list(map(methodcaller("copy"), maps))
+    for key in maps[0]:
+        column = list(map(itemgetter(key), maps))
+        if (converted := python_values(column)) is not column:
+            deque(map(setitem, copies, repeat(key), converted), maxlen=0)  # runs the assignments
+    return copies
 
 
 def _are_plain(values: Iterable[Value]) -> bool:

@@ -320,3 +320,11 @@ def comparable_arrays(a: TemporalColumn, b: TemporalColumn) -> tuple[Arrays, Arr
     one, other = with_zones(a, zones), with_zones(b, zones)
     ranks = zones.ranks()
     return (*one[:-1], ranks.take(one[-1])), (*other[:-1], ranks.take(other[-1]))
+
+
+def filled(column: TemporalColumn) -> TemporalColumn:
+    """Replace the nulls, whose numbers are arbitrary, with one of the column's values."""
+    if column.mask is None:
+        return column
+    rows = np.where(column.mask, column.mask.argmin(), np.arange(len(column)))
+    return TemporalColumn(column.kind, tuple(array.take(rows) for array in column.arrays), column.zones)

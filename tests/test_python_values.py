@@ -23,10 +23,10 @@ from hypothesis import strategies as st
 
 import memoradb
 from memoradb.core import errors
-from memoradb.core.python_values import python_values
+from memoradb.core.python_columns import python_column
+from memoradb.core.python_values import one_by_one
 from memoradb.core.temporal import Date, DateTime, LocalDateTime, at_instant
 from memoradb.core.temporal_columns import KINDS, temporal_column
-from memoradb.display.python_columns import python_column
 from memoradb.memory import results
 from memoradb.memory.memory import OPERATIONS
 from memoradb.memory.operation_result import OperationResult
@@ -118,7 +118,7 @@ MOMENTS = {
 @given(data=st.data())
 def test_a_column_is_converted_like_its_values(kind, data):
     values = data.draw(st.lists(st.none() | MOMENTS[kind], min_size=1, max_size=5))
-    assert_same(python_column(temporal_column(KINDS[kind], values)), python_values(values))
+    assert_same(python_column(temporal_column(KINDS[kind], values)), one_by_one(values))
 
 
 @pytest.mark.parametrize("is_annotated", [True, False])

@@ -30,7 +30,7 @@ COLUMNS: Final = {
     "numbers and strings": "n.number, n.name",
     "a date and a local datetime": "n.day, n.local",
     "a zoned datetime": "n.zoned",
-    "nodes": "n",
+    "nodes with all of these": "n",
 }
 
 

@@ -6,6 +6,7 @@ import math
 import threading
 import time
 from collections.abc import Callable
+from contextlib import suppress
 from typing import Final, Generic, Protocol, TypeVar
 from weakref import WeakSet
 
@@ -55,10 +56,16 @@ class Pool(Generic[C]):
             LimitError: all connections stayed in use for too long.
             ClientClosed: the pool is closed.
         """
+        try:
+            return self.idle.pop()  # atomic, so the usual case needs no lock
+        except IndexError:
+            return self._make_or_wait(make)
+
+    def _make_or_wait(self, make: Callable[[], C]) -> C:
         end = 0.0
         with self._lock:
             while not self._is_closed:
-                if self.idle:
+                with suppress(IndexError):
                     return self.idle.pop()
                 if len(self._all) < self.size:
                     self._all.add(connection := make())
@@ -89,19 +96,20 @@ class Pool(Generic[C]):
 
     def give_back(self, connection: C) -> None:
         """Let others use a connection."""
-        with self._lock:
-            if not self._is_closed and connection in self._all:
-                self.idle.append(connection)
-                if self._waiters:
-                    self._returned.notify()
-                return
-        connection.close()
+        if self._is_closed:
+            connection.close()
+            return
+        self.idle.append(connection)
+        if self._waiters:
+            with self._lock:
+                self._returned.notify()
 
     def close(self) -> None:
         """Close all connections, also those in use."""
         with self._lock:
             self._is_closed = True
-            connections, self.idle = list(self._all), []
+            connections = list(self._all)
+            self.idle.clear()
             self._returned.notify_all()
         for connection in connections:
             connection.close()

@@ -54,8 +54,9 @@ class PooledBackend(RemoteBackend, Generic[C]):
 
     def _give_back(self, connection: C) -> None:
         self._latest = connection
-        with self._advancing:
-            self.bookmark = max(self.bookmark, connection.bookmark)
+        if connection.bookmark > self.bookmark:
+            with self._advancing:
+                self.bookmark = max(self.bookmark, connection.bookmark)
         self.pool.give_back(connection)
 
     def with_connection(self, use: Callable[..., T], *arguments: Any) -> T:
@@ -69,7 +70,11 @@ class PooledBackend(RemoteBackend, Generic[C]):
     def _run(
         self, query: str, parameters: Mapping[str, Any] | None, options: Options, read: str | None
     ) -> StatementResult:
-        return self.with_connection(RoutedConnection.run, query, parameters, options, read)
+        connection = self._take()
+        try:
+            return connection.run(query, parameters, options, read)
+        finally:
+            self._give_back(connection)
 
     def begin(
         self, isolation: str, timeout_ms: int | None, origin: Origin | None, spaces: Spaces | None = None

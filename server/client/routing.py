@@ -155,8 +155,11 @@ class RoutedConnection:
         self, query: str, parameters: Mapping[str, Any] | None, options: Options, read: str | None
     ) -> StatementResult:
         """Run a statement outside a transaction."""
-        send = partial(self.send_statement, query, parameters, options)
-        return self._routed(lambda terms: send(restricted(terms, options.caller.spaces)), read, not options.read_only)
+
+        def send(terms: RequestOptions | None) -> StatementResult:
+            return self.send_statement(query, parameters, options, restricted(terms, options.caller.spaces))
+
+        return self._routed(send, read, not options.read_only)
 
     def begin(self, isolation: str, timeout_ms: int | None, spaces: Spaces | None) -> Hashable:
         """Begin a transaction and return its name."""

@@ -14,7 +14,7 @@ from memoradb.core.rng import Random
 from memoradb.core.spaces import Spaces
 from memoradb.memql.options import PLAIN_OPTIONS, Options
 
-from .result import Result, Values
+from .result import Values
 
 if TYPE_CHECKING:
     from memoradb.memql.changes import CommittedChanges
@@ -99,21 +99,12 @@ class Settings(Struct, frozen=True):
     identity: object = field(default_factory=object)
     """The same object for all handles and restricted views of one database."""
 
-    def execute(
-        self,
-        backend: Backend,
-        query: str,
-        parameters: Mapping[str, Any] | None,
-        options: Options,
-        read: str | None = None,
-        transaction: Any = None,
-    ) -> Result:
-        """Run a statement on a back end."""
-        if self.log_duration is None:
-            return Result(backend.execute(query, parameters, options, read, transaction), self.values)
+    def execute_logged(self, backend: Backend, query: str, *arguments: Any) -> StatementResult:
+        """Run a statement on a back end, and give its duration to ``log_duration``."""
+        assert self.log_duration is not None
         began_ns = backend.clock.monotonic_ns()
         try:
-            return Result(backend.execute(query, parameters, options, read, transaction), self.values)
+            return backend.execute(query, *arguments)
         finally:
             self.log_duration(query, backend.clock.monotonic_ns() - began_ns)
 

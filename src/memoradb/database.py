@@ -25,7 +25,7 @@ from memoradb.core.retry import ATTEMPTS
 from memoradb.core.rng import Random, SystemRandom
 from memoradb.core.spaces import Spaces
 from memoradb.memory.attribute import HasMemory
-from memoradb.memql.options import Options
+from memoradb.memql.options import PLAIN_OPTIONS, Options
 
 from .backend import Backend, Settings, options_of
 from .blocks import OPEN_BLOCKS, deliberately, note_commit, own_blocks
@@ -115,11 +115,17 @@ class Database(Imports, Exports, HasMemory):
         ...     print(error.detail, error.position.line, error.position.column)
         UndefinedVariable 1 23
         """
-        options = options or options_of(query, parameters, timeout_ms, read_only)
-        result = self._settings.execute(self.backend, query, parameters, options, read)
-        if OPEN_BLOCKS.get() and result.summary.transaction is not None:  # a procedure's statement has no number
-            note_commit(self._settings.identity, result.summary.position or 0)
-        return result
+        if options is None:
+            is_usual = type(query) is str and type(parameters) is dict and timeout_ms is None and not read_only
+            options = PLAIN_OPTIONS if is_usual else options_of(query, parameters, timeout_ms, read_only)
+        settings = self._settings
+        if settings.log_duration is None:
+            statement = self.backend.execute(query, parameters, options, read)
+        else:
+            statement = settings.execute_logged(self.backend, query, parameters, options, read)
+        if statement.summary.transaction is not None and OPEN_BLOCKS.get():  # a procedure's statement has no number
+            note_commit(settings.identity, statement.summary.position or 0)
+        return Result(statement, settings.values)
 
     def begin(
         self,

@@ -123,7 +123,8 @@ class Result(Sequence[Record]):
 
     def __init__(self, statement: StatementResult, values: Values = "memoradb") -> None:
         global _knows_fastapi
-        self._statement, self._values = statement, values
+        self._statement = statement
+        self._values = values
         self._rows: list[Record] | None = None
         if not _knows_fastapi and "fastapi" in sys.modules:  # a program may import it after opening its database
             _knows_fastapi = register_with_fastapi(*_WITHOUT_KEYS)
@@ -312,7 +313,7 @@ def checked_values(values: str) -> Values:
 def _in_python(part: Shown) -> list[Value]:
     if isinstance(part, list):
         return python_values(part)
-    from .display.python_columns import python_column  # a client has only lists, and does not load NumPy
+    from memoradb.core.python_columns import python_column  # a client has only lists, and does not load NumPy
 
     return python_column(part)
 

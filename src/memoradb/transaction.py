@@ -72,8 +72,12 @@ class Transaction(HasMemory):
         with self._lock:
             self._check_usable()
             self._has_run = True
-            options = options_of(query, parameters, timeout_ms)
-            return self._settings.execute(self._backend, query, parameters, options, None, self._begun)
+            settings, request = self._settings, (query, parameters, options_of(query, parameters, timeout_ms))
+            if settings.log_duration is None:
+                statement = self._backend.execute(*request, None, self._begun)
+            else:
+                statement = settings.execute_logged(self._backend, *request, None, self._begun)
+        return Result(statement, settings.values)
 
     @property
     def is_open(self) -> bool:

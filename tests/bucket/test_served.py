@@ -122,7 +122,7 @@ def test_the_cache_holds_only_open_databases_and_may_be_wiped_at_any_time(tmp_pa
             admin.execute(f"CREATE DATABASE {name}")
             admin.execute(f"USE {name} CREATE (:N)")
         assert sorted(path.name for path in (tmp_path / ".copies").iterdir()) == ["c", "d"]
-        shutil.rmtree(tmp_path)
+        eventually(lambda: shutil.rmtree(tmp_path) is None)  # background work may add a file to an emptied folder
         with suppress(errors.ProposalDropped):
             admin.execute("USE d CREATE (:Other)")
         admin.execute("USE d CREATE (:N)")

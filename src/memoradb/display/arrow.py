@@ -14,12 +14,12 @@ from memoradb.core.columns import TypedColumn
 from memoradb.core.detached_strings import DetachedStrings
 from memoradb.core.packed_vectors import pack
 from memoradb.core.temporal import Duration, Zone, format_offset
-from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
+from memoradb.core.temporal_columns import TemporalColumn, TemporalKind, filled
 from memoradb.core.values import INTEGER_MIN, Value
 from memoradb.core.vectors import Vector
 from memoradb.memql.result import Shown, values_of
 
-from .columns import ResultColumn, filled, shared_zone, ticks
+from .columns import ResultColumn, shared_zone, ticks
 
 
 def arrow_array(column: ResultColumn, plain: Callable[[Value], Any], portable: bool = False) -> Any:

@@ -66,14 +66,6 @@ def _kinds_in(part: Shown) -> set[type]:
     return {TYPES[part.kind] if isinstance(part, TemporalColumn) else str}
 
 
-def filled(column: TemporalColumn) -> TemporalColumn:
-    """Replace the nulls, whose numbers are arbitrary, with one of the column's values."""
-    if column.mask is None:
-        return column
-    rows = np.where(column.mask, column.mask.argmin(), np.arange(len(column)))
-    return TemporalColumn(column.kind, tuple(array.take(rows) for array in column.arrays), column.zones)
-
-
 def ticks(column: TemporalColumn, unit_ns: int, lowest: int) -> IntArray | None:
     """Count units since 1970 for dates or datetimes without nulls. Return None unless all counts are exact and fit."""
     if column.kind == TemporalKind.DATE:

@@ -11,10 +11,10 @@ import pandas
 from memoradb.core.calendar import DAY_NS, zone
 from memoradb.core.columns import Kind, TypedColumn
 from memoradb.core.temporal import Duration
-from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
+from memoradb.core.temporal_columns import TemporalColumn, TemporalKind, filled
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Value
 
-from .columns import ResultColumn, filled, shared_zone, ticks
+from .columns import ResultColumn, shared_zone, ticks
 
 _DAYS: Final = range(-719_162, 2_932_897)
 """The years 1 to 9999, outside which pandas cannot print a date."""

@@ -7,13 +7,11 @@ from typing import Any, Final
 
 import numpy as np
 
-from memoradb.core.calendar import DAY_SECONDS, zone
-from memoradb.core.columns import Column, IntArray, TypedColumn
-from memoradb.core.detached_strings import DetachedStrings
-from memoradb.core.python_values import python_values
-from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
-
-from .columns import filled
+from .calendar import DAY_SECONDS, zone
+from .columns import Column, IntArray, TypedColumn
+from .detached_strings import DetachedStrings
+from .python_values import one_by_one, python_values
+from .temporal_columns import KINDS, TemporalColumn, TemporalKind, filled, temporal_column
 
 _EPOCH: Final = datetime(1970, 1, 1)
 _DAY_MIN: Final = (date.min - _EPOCH.date()).days + 1
@@ -26,12 +24,14 @@ def python_column(column: Column) -> list[Any]:
     """Return what ``python_values`` gives for the values of a column."""
     if isinstance(column, (TypedColumn, DetachedStrings)):
         return column.values()
-    if not (isinstance(column, TemporalColumn) and column.kind in _WITH_DATE and len(column)):
+    if not isinstance(column, TemporalColumn):
         return python_values(column.values())
+    if column.kind not in _WITH_DATE or not len(column):
+        return one_by_one(column.values())
     whole = filled(column)
     days = whole.arrays[0] if whole.kind == TemporalKind.DATE else whole.arrays[0] // DAY_SECONDS
     if days.min() < _DAY_MIN or days.max() > _DAY_MAX or (column.mask is not None and column.mask.all()):
-        return python_values(column.values())
+        return one_by_one(column.values())
     if whole.kind == TemporalKind.DATE:
         objects = days.astype("datetime64[D]").astype(object)
     else:
@@ -43,6 +43,12 @@ def python_column(column: Column) -> list[Any]:
     if column.mask is not None:
         objects[column.mask] = None
     return objects.tolist()
+
+
+def python_moments(kind: type, values: list[Any]) -> list[Any]:
+    """Convert a list of dates or datetimes of one class, with nulls."""
+    column = temporal_column(KINDS[kind], values)
+    return one_by_one(values) if column is None else python_column(column)
 
 
 def _zoned(column: TemporalColumn, microseconds: IntArray) -> Any:
