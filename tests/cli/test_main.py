@@ -11,6 +11,7 @@ import memoradb as package
 from memoradb.cli.main import commands
 from memoradb.core.errors import CorruptionError, DatabaseLocked, MemQLSyntaxError
 from tests.cli.command import memoradb
+from tests.sharing.elsewhere import open_elsewhere
 
 
 @pytest.fixture
@@ -135,7 +136,7 @@ def test_status_tells_who_has_a_store_open(data: Path) -> None:
         holder = said["holder"]
         assert holder["process"] == os.getpid() and holder["version"] == package.__version__ and holder["joined"] == 0
         assert holder["problem"] is None and holder["since"] and holder["command"]
-        with package.open(data) as second:
+        with open_elsewhere(data) as second:
             second.execute("RETURN 1")
             assert "1 other process" in memoradb("status", "--data", data).stdout
 

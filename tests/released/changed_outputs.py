@@ -17,6 +17,7 @@ PRINTS_OTHERWISE = {
     ("14e83bd", "docs/memory/operations.md", 1384): "a change sets more properties of a memory",
     ("14e83bd", "docs/memory/operations.md", 1563): "a memory has more properties",
     ("14e83bd", "docs/memory/operations.md", 2053): "a change sets more properties of a memory",
+    ("14e83bd", "docs/operations/bulk.md", 23): "an import warns of keys in a column with another name",
     ("14e83bd", "docs/operations/cluster.md", 27): "the cluster's format",
     ("14e83bd", "docs/operations/settings.md", 51): "there are more settings",
     ("4312983", "docs/guides/first-ten-minutes.md", 22): "the briefing has each day once",
@@ -42,6 +43,7 @@ PRINTS_OTHERWISE = {
     ("4312983", "docs/memql/merge.md", 97): "the hint for a null key names the property",
     ("4312983", "docs/memql/search.md", 47): "an index without options keeps stop words, and scores as Lucene",
     ("4312983", "docs/memql/search.md", 206): "an index without options keeps stop words",
+    ("4312983", "docs/memql/vectors.md", 61): "the plan bounds the scores",
     ("4312983", "docs/operations/cluster.md", 12): "the cluster's format",
     ("4312983", "docs/operations/http-api.md", 95): "the hint for an undefined variable",
     ("4312983", "docs/operations/http-api.md", 473): "the version, and the state of background work",
@@ -63,3 +65,6 @@ PRINTS_OTHERWISE = {
     ("145c3a2", "docs/memory/operations.md", 2530): "a change sets more properties of a memory",
     ("5c8d172", "docs/memql/explain-profile.md", 47): "the length of a list is estimated through WITH",
 }
+
+WRITES_INSIDE_A_BLOCK = {("4312983", "docs/memql/transactions.md", 155)}
+"""The examples that play a concurrent writer with `db.execute` inside their own transaction, and so get the warning."""

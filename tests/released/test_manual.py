@@ -12,7 +12,7 @@ from tests import campaigns
 from tests.docs.doc_blocks import parse_page, read_page
 from tests.docs.doc_rendering import agrees
 from tests.docs.doc_runner import ROOT, PageRun
-from tests.released.changed_outputs import PRINTS_OTHERWISE
+from tests.released.changed_outputs import PRINTS_OTHERWISE, WRITES_INSIDE_A_BLOCK
 from tests.released.running import RELEASES
 
 _PATHS = re.compile(r"\bfrom (memoradb[\w.]*) import ([\w, ]+)|(?:`|import )(memoradb(?:\.\w+)+)(?=[`(\s])")
@@ -80,7 +80,10 @@ def test_the_examples_of_a_released_page_run(release, name, tmp_path, monkeypatc
     page = parse_page(PAGES[release, name], ROOT / name)
     monkeypatch.chdir(tmp_path)
     with PageRun(page, tmp_path) as run:
-        outcomes = [(block, run.run(block)) for block in promised(page)]
+        outcomes = []
+        for block in promised(page):
+            is_warned = (release, name, block.start + 1) in WRITES_INSIDE_A_BLOCK
+            outcomes.append((block, run.run_with_own_write(block) if is_warned else run.run(block)))
     assert outcomes
     problems = []
     for block, outcome in outcomes:
