@@ -50,7 +50,7 @@ def simplified(value: Any, where: str) -> Any:
         return {field.name: getattr(value, field.name) for field in dataclasses.fields(kind)}
     if isinstance(value, Struct):
         return structs.asdict(value)
-    if "collections.UserString" in bases:  # each of its items is another one
+    if hasattr(value, "casefold"):  # a ``UserString``, or a lazy string of Django, is no collection of characters
         return str(value)
     if isinstance(value, Iterator):
         problem = f"is a Python {kind.__name__}, which would be empty if a conflict made the statement run again"

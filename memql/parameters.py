@@ -322,11 +322,10 @@ def _value(value: Any, where: str, depth: int) -> Value:
         )
     if kind.__module__ == "numpy":
         return _from_numpy(value, where, depth)
-    if isinstance(value, (int, float, str)):  # subclasses: enums, numpy's float64
-        plain = (
-            int(value) if isinstance(value, int) else float(value) if isinstance(value, float) else str.__str__(value)
-        )
-        return _value(plain, where, depth)
+    if isinstance(value, (int, float)):  # subclasses: enums, numpy's float64
+        return _value(int(value) if isinstance(value, int) else float(value), where, depth)
+    if issubclass(kind, str):  # ``isinstance`` also holds for a proxy, which ``str.__str__`` refuses
+        return _value(str.__str__(value), where, depth)
     if isinstance(value, (bytearray, memoryview)):
         return bytes(value)
     if isinstance(value, (set, frozenset)):

@@ -118,6 +118,7 @@ def options_of(
     if parameters is not None and type(parameters) is not dict and not isinstance(parameters, Mapping):
         raise TypeMismatch(
             f"Parameters are a mapping from names to values, not a Python {type(parameters).__name__}.",
+            hint='Write $name in the statement, and pass {"name": value}.',
             detail="InvalidParameterType",
         )
     if timeout_ms is not None and (not isinstance(timeout_ms, int) or timeout_ms < 0):

@@ -15,6 +15,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from werkzeug.datastructures import MultiDict
+from werkzeug.local import LocalProxy
 
 from memoradb import LimitError, ParameterMissing, QueryWarning, TypeMismatch
 from memoradb.memql.parameters import check_given, normalise
@@ -44,6 +45,22 @@ class Pair(msgspec.Struct):
     left: int
 
 
+class LazyText:
+    """It has the methods of a string without being one, as what Django's ``gettext_lazy`` returns."""
+
+    def __getattr__(self, name):
+        return getattr("text", name)
+
+    def __str__(self):
+        return "text"
+
+    def __iter__(self):
+        return iter("text")
+
+    def __len__(self):
+        return 4
+
+
 @pytest.mark.parametrize(
     ("value", "expected"),
     [
@@ -54,6 +71,8 @@ class Pair(msgspec.Struct):
         ({"a": 1}.items(), [["a", 1]]),
         (array("d", [0.5]), [0.5]),
         (UserString("text"), "text"),
+        (LazyText(), "text"),
+        pytest.param(LocalProxy(lambda: "text"), "text", id="proxy"),
         (Pair(1), {"left": 1}),
         (Line(ID, range(2)), {"id": str(ID), "counts": [0, 1]}),
         (
