@@ -206,11 +206,11 @@ def test_a_private_excluded_or_switched_off_session_is_not_caught_up_with(machin
 
 def test_after_a_limit_the_first_prompt_in_another_assistant_can_continue(machine, monkeypatch):
     first = Session(machine, "codex")
-    first.ask(ORDER)
+    first.ask("Move the invoices to Parquet, and keep their numbers because customers quote them")  # in no other test
     first.write(first.dialect.limit)
     monkeypatch.setattr(Delivery, "text", REMINDING)
     told = Session(machine).ask("Continue where we left off")
-    assert told.count("auditors cite them") == 1 and "got no reply" in told
+    assert told.count("customers quote them") == 1 and "got no reply" in told
 
 
 def test_the_error_of_a_failed_turn_is_no_reply(machine):
