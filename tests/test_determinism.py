@@ -90,6 +90,7 @@ EXCEPTIONS: Final[dict[tuple[str, str], str]] = {
     ("core/signals.py", "threading"): "Asks whether it runs in the main thread; computes no database state.",
     ("core/signals.py", "os"): "Resets itself after a fork; computes no database state.",
     ("core/model_marks.py", "os"): "Takes the last part of a path; asks the system nothing.",
+    ("core/finalizers.py", "threading"): "Closes what a program has dropped; computes no database state.",
     ("core/forks.py", "os"): "Handles process forks; computes no database state.",
     ("core/lock_file.py", "os"): "Locks a file against other processes; computes no database state.",
     **dict.fromkeys(

@@ -14,7 +14,8 @@ from memoradb.memory.fields import Choice, Level
 from memoradb.memory.layer import MemoryLayer
 from memoradb.memory.memory import OPERATIONS, Memory
 from memoradb.memory.operation import operation
-from memoradb.memql.result import Summary
+from memoradb.memql.result import StatementResult, Summary
+from memoradb.result import Result
 from memoradb.storage.view import Counters
 
 
@@ -118,16 +119,13 @@ def test_schemas_are_flat_and_without_null():
 def test_a_method_runs_the_statement_and_types_its_rows():
     seen = []
 
-    class Answer:
-        summary = Summary("", "r", Counters())
-
-        def to_dicts(self) -> list[dict[str, Any]]:
-            return [{"id": "1", "weight": 3, "at": None, "parts": [{"name": "lid"}]}]
+    columns = {"id": ["1"], "weight": [3], "at": [None], "parts": [[{"name": "lid"}]]}
+    answer = Result(StatementResult(tuple(columns), list(columns.values()), 1, Summary("", "r", Counters())))
 
     class Things(Memory):
         make = make
 
-    things = Things(lambda text, parameters: seen.append((text, parameters)) or Answer())
+    things = Things(lambda text, parameters: seen.append((text, parameters)) or answer)
     assert things.make("cup", tags=["tea"]) == Thing("1", Weight(3), None, [Part("lid")])
     assert seen == [(make.statement, {"name": "cup", "options": {"tags": ["tea"]}})]
     assert make.json([{"id": "1", "weight": None, "parts": []}]) == {"id": "1"}

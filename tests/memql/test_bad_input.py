@@ -238,7 +238,7 @@ def test_deep_values_are_refused(database: memoradb.Database) -> None:
 
 
 class Colour(enum.Enum):
-    RED = 1
+    RED = 1j
 
 
 class Text(enum.StrEnum):
@@ -247,7 +247,7 @@ class Text(enum.StrEnum):
 
 @pytest.mark.parametrize(
     "value",
-    [object(), decimal.Decimal("1.5"), 1j, Colour.RED, range, lambda: None, {1: 2}, {"a": {None: 1}}, [object()]],
+    [object(), decimal.Decimal(1) / 3, 1j, Colour.RED, range, lambda: None, {1: 2}, {"a": {None: 1}}, [object()]],
 )
 def test_a_value_without_a_type_is_refused_by_its_path(database: memoradb.Database, value: Any) -> None:
     error = refused(database, "RETURN $x", {"x": value})

@@ -15,7 +15,7 @@ def a_task(**state):
 @pytest.fixture
 def started(monkeypatch):
     threads = Mock()
-    monkeypatch.setattr(workers, "ThreadPoolExecutor", Mock(return_value=threads))
+    monkeypatch.setattr(workers, "ThreadPool", Mock(return_value=threads))
     monkeypatch.setattr(workers, "LEASE_NS", 10**15)
 
     async def count(tasks):

@@ -128,7 +128,7 @@ def test_without_a_port_or_a_private_file_a_store_opens_and_nobody_joins(
             assert database.execute("RETURN 1").value() == 1
             assert "secret" not in (read_holder(f"{store}/lock") or "")
             with pytest.raises(DatabaseLocked, match="others could read"):
-                memoradb.open(store)
+                open_elsewhere(store)
 
     class NoSockets:
         """A sandbox."""
