@@ -1,8 +1,11 @@
 """The simple API: nodes, edges and vectors addressed by caller-chosen integer ids.
 
-The data is an ordinary graph that MemQL can query. Each node has the extra label ``Item`` and a unique ``id`` property.
+The data is an ordinary graph that MemQL can query. Each node has the extra label ``Item`` and an ``id`` property.
 An edge's type is its kind in upper case. A node's vector is its ``embedding`` property, indexed by ``item_vectors``.
 Each write is one transaction. Posting a node again merges into it; posting an edge again creates a second edge.
+
+An id is unique within the spaces of whoever wrote it. A constraint would tell a restricted caller which ids others use,
+so only an unrestricted one creates it. Without it, a request fails if its caller sees two nodes with one of its ids.
 
 A single item is written by a statement of its own. A batch, which costs a worker and a larger plan, covers the rest.
 A search returns ids. Their properties come from the statement's snapshot, without copying any vector.
@@ -12,6 +15,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
 from functools import partial
 from operator import itemgetter
 from typing import Any, Final
@@ -21,11 +25,11 @@ import numpy as np
 from memoradb.core.caller import Action, authorize
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import ConstantColumn
-from memoradb.core.errors import ArgumentError, EntityNotFound
+from memoradb.core.errors import ArgumentError, EntityNotFound, SchemaError, UniqueViolation
 from memoradb.core.semantics import order_key
 from memoradb.memql.result import StatementResult
 from memoradb.result import plain
-from memoradb.storage.view import Element, GraphView
+from memoradb.storage.view import Element, GraphView, IndexDefinition
 
 from .formats.http_values import json_bytes, json_payload
 from .request import Request
@@ -46,15 +50,23 @@ TOP_MAX: Final = 1_000
 BATCH_MAX: Final = 100_000
 _LABEL = re.compile(r"[^\W\d]\w{0,63}")
 
-SCHEMA: Final = (
-    "CREATE CONSTRAINT item_id IF NOT EXISTS FOR (n:Item) REQUIRE n.id IS UNIQUE",
+ID_CONSTRAINT: Final = "CREATE CONSTRAINT item_id IF NOT EXISTS FOR (n:Item) REQUIRE n.id IS UNIQUE"
+ID_INDEX: Final = "CREATE INDEX item_ids IF NOT EXISTS FOR (n:Item) ON (n.id)"
+VECTOR_INDEX: Final = (
     f"CREATE VECTOR INDEX {VECTORS} IF NOT EXISTS FOR (n:Item) ON (n.embedding) "
-    f"OPTIONS {{indexConfig: {{`vector.dimensions`: {DIMENSIONS}, `vector.similarity_function`: 'cosine'}}}}",
+    f"OPTIONS {{indexConfig: {{`vector.dimensions`: {DIMENSIONS}, `vector.similarity_function`: 'cosine'}}}}"
 )
 
 _MISSING: Final = """\
 UNWIND $wanted AS id OPTIONAL MATCH (n:Item {id: id}) WITH min(CASE WHEN n IS NULL THEN id END) AS missing
 """
+_REPEATED: Final = """\
+CALL () {
+    UNWIND $named AS id MATCH (n:Item {id: id}) WITH id, count(*) AS nodes WHERE nodes > 1 RETURN min(id) AS repeated
+}
+WITH coalesce(missing, repeated) AS missing
+"""
+"""Without the constraint, an id of several nodes stops a batch as a missing one does."""
 _STEP: Final = "CALL (missing) {{ UNWIND CASE WHEN missing IS NULL THEN ${} ELSE [] END AS row {} }}\n"
 _EDGE: Final = "MATCH (a:Item {{id: row.from}}), (b:Item {{id: row.to}}) CREATE (a)-[:{}]->(b)"
 _WRITES: Final = {
@@ -65,7 +77,7 @@ _WRITES: Final = {
 """The parts of a batch. They make one statement, so that the batch is atomic and can be sent again like any write."""
 
 _NODE: Final = "MATCH (n:Item {id: $id}) RETURN n"
-_START: Final = "MATCH (start:Item {id: $id}) WITH start LIMIT 1"
+_START: Final = "MATCH (start:Item {id: $id}) WITH start LIMIT 2"
 _ITSELF: Final = f"{_START} RETURN id(start) AS node, 0 AS distance, null AS score"
 _RELATED: Final = (
     f"{_START} MATCH path = ANY SHORTEST (start) (()--(:Item)){{0,%d}} (n) "
@@ -83,6 +95,17 @@ _STEP_NODES: Final = 256
 def no_node(identity: object) -> EntityNotFound:
     """Return the error for a missing node."""
     return EntityNotFound(f"There is no node {identity}.", detail="NodeNotFound")
+
+
+def _repeated_id(identity: object) -> UniqueViolation:
+    return UniqueViolation(
+        f"Several nodes have the id {identity}, as when callers in different spaces have each used it.",
+        hint="Use a token that has only one of those spaces, or change an id with a statement.",
+    )
+
+
+def _is_on_ids(index: IndexDefinition) -> bool:
+    return index.kind.is_ordered and (index.element, index.labels, index.keys) == (Element.NODE, ("Item",), ("id",))
 
 
 def _integer(value: Any, name: str, low: int = 0, high: int = 2**63 - 1) -> int:
@@ -163,15 +186,25 @@ class Items:
     def __init__(self, session: Session) -> None:
         self._session = session
 
-    def has_schema(self) -> bool:
-        """Return whether the constraint and the vector index exist."""
-        return {"item_id", VECTORS} <= {index.name for index in self._session.indexes()}
+    def has_vector_index(self) -> bool:
+        """Return whether the vector index exists."""
+        return any(index.name == VECTORS for index in self._session.indexes())
+
+    def _has_constraint(self) -> bool:
+        return any(index.kind.is_unique and _is_on_ids(index) for index in self._session.indexes())
 
     def create_schema(self, access: Access) -> None:
-        """Create them if they are missing and the caller may."""
-        if not self.has_schema() and self._session.may(Action.CHANGE_SCHEMA):
-            for statement in SCHEMA:
-                access.execute(statement)
+        """Create the indexes that are missing, if the caller may write. It needs no right to change the schema."""
+        session = self._session
+        if not session.may(Action.WRITE):
+            return
+        if not any(map(_is_on_ids, session.indexes())) and not (session.spaces and session.spaces.is_partial):
+            with suppress(UniqueViolation, SchemaError):  # an id is in use twice, or another request came first
+                access.change_schema(ID_CONSTRAINT)
+        if not any(map(_is_on_ids, session.indexes())):
+            access.change_schema(ID_INDEX)
+        if not self.has_vector_index():
+            access.change_schema(VECTOR_INDEX)
 
     # --- writing
 
@@ -179,7 +212,7 @@ class Items:
         """Return the statement that writes one of the ``nodes``, ``edges`` or ``vectors``, unless it needs a batch."""
         authorize(self._session.caller, Action.WRITE)
         # An idempotency key holds for one text, so each attempt must use the same statement.
-        if self._session.options.key or not is_light(item) or not self.has_schema():
+        if self._session.options.key or not is_light(item) or not (self._has_constraint() and self.has_vector_index()):
             return None
         row = {"nodes": self._node, "edges": self._edge, "vectors": self._vector}[part](item)
         request = Request(f"WITH $row AS row {_WRITES[row.get('kind', part)]} RETURN true", {"row": row})
@@ -191,6 +224,7 @@ class Items:
         Raises:
             ArgumentError: an item is malformed.
             EntityNotFound: an edge or vector refers to a missing node. Nothing is written.
+            UniqueViolation: several nodes have one of the ids. Nothing is written.
         """
         return await self._session.perform(partial(self._write_batch, parts))
 
@@ -205,10 +239,14 @@ class Items:
         given = {name: rows for name, rows in {"nodes": nodes, **given, "vectors": vectors}.items() if rows}
         wanted = {*(edge[end] for edge in edges for end in ("from", "to")), *(vector["id"] for vector in vectors)}
         steps = "".join(_STEP.format(name, _WRITES[name]) for name in given)
-        parameters = given | {"wanted": list(wanted.difference(node["id"] for node in nodes))}
-        missing = access.execute(f"{_MISSING}{steps}RETURN missing", parameters, has_key=True).value()
-        if missing is not None:
-            raise no_node(missing)
+        posted = {node["id"] for node in nodes}
+        checks, parameters = _MISSING, given | {"wanted": list(wanted - posted)}
+        if not self._has_constraint():
+            checks, parameters = checks + _REPEATED, parameters | {"named": list(wanted | posted)}
+        stopping = access.execute(f"{checks}{steps}RETURN missing", parameters, has_key=True).value()
+        if stopping is not None:
+            is_repeated = len(access.execute(_ITSELF, {"id": stopping})) > 1
+            raise _repeated_id(stopping) if is_repeated else no_node(stopping)
         return {"status": "ok", "nodes": len(nodes), "edges": len(edges), "vectors": len(vectors)}
 
     def _list(self, parts: Object, name: str) -> Iterator[Any]:
@@ -248,6 +286,8 @@ class Items:
         def answer(result: StatementResult) -> Payload | None:
             if not result.row_count:
                 return None
+            if result.row_count > 1:
+                raise _repeated_id(identity)
             node: Any = result.values[0][0]
             own = {key: plain(value) for key, value in node.properties.items() if key not in ("id", "embedding")}
             return json_payload(_shown(node.labels, node.properties["id"], own, "embedding" in node.properties))
@@ -262,6 +302,8 @@ class Items:
         def answer(result: StatementResult) -> Payload | None:
             if not result.row_count:
                 return None
+            if result.values[1].count(0) > 1:  # only a start has the distance 0
+                raise _repeated_id(identity)
             nodes = list(_found(result.view or self._session.snapshot(), result))
             related = sorted((node for node in nodes if node.get("distance")), key=itemgetter("distance"))
             if not top_k:

@@ -37,7 +37,7 @@ class _ReadHandler(StatementHandler):
         try:
             answer = await self.outcome(given)
         except SchemaError:
-            if (items := Items(self.session)).has_schema():
+            if (items := Items(self.session)).has_vector_index():
                 raise
             await self.session.perform(items.create_schema)
             answer = await self.outcome(given)

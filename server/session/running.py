@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from msgspec import structs
 
+from memoradb.core.caller import Caller
 from memoradb.core.errors import ConfigurationError
 from memoradb.memql.administration.statements import blanked, inside_use, on_one_database, table, with_tail
 from memoradb.memql.options import Options
@@ -162,11 +163,15 @@ class SessionRunner(SessionAdmission):
         self._record(command.text, started, result.row_count)
         return result
 
-    async def _run(self, request: Request, present: Callable[[StatementResult], T], task: Task) -> T:
+    async def _run(
+        self, request: Request, present: Callable[[StatementResult], T], task: Task, caller: Caller | None = None
+    ) -> T:
+        """Run an admitted request. A ``caller`` takes the place of the session's."""
+        caller = caller or self._within(request.options)
         if request.stream is not None:
             present = request.stream.attach(self._endpoint, self._engine.storage, present)
         if not self.has_engine:  # the session at the owner counts and logs it
-            return await self._awaited(task, self._route.run(self._within(request.options), request, task, present))
+            return await self._awaited(task, self._route.run(caller, request, task, present))
         started = self._engine.clock.monotonic_ns()
 
         def counted(result: StatementResult) -> T:
@@ -174,7 +179,7 @@ class SessionRunner(SessionAdmission):
             return present(result)
 
         try:
-            work = self._route.run(self._within(request.options), request, task, counted)
+            work = self._route.run(caller, request, task, counted)
             shown = await self._awaited(task, work)
         except BaseException as error:
             self._record(request.text, started, error=error)

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar, cast
 
 from msgspec import structs
 
-from memoradb.core.caller import Action, authorize
+from memoradb.core.caller import Action, Caller, Need, authorize
 from memoradb.core.errors import MemoraDBError
 from memoradb.core.spaces import Spaces
 from memoradb.database import Database
@@ -191,6 +191,15 @@ class Access(HasMemory):
 
     def execute(self, query: str, parameters: Mapping[str, Any] | None = None, *, has_key: bool = False) -> Result:
         """Run one statement. ``has_key`` marks the one write to which the request's idempotency key belongs."""
+        return self._run(query, parameters, has_key)
+
+    def change_schema(self, statement: str) -> None:
+        """Create an index or constraint that the server itself needs, whatever the caller's roles and spaces."""
+        self._run(statement, None, False, structs.replace(self.session.caller, lacks=Need.NOTHING, spaces=None))
+
+    def _run(
+        self, query: str, parameters: Mapping[str, Any] | None, has_key: bool, caller: Caller | None = None
+    ) -> Result:
         session, given = self.session, self.session.options
         self._task.check_stopped()
         # The read level is met. The step has its own share of the workers, because this thread waits for it.
@@ -199,7 +208,7 @@ class Access(HasMemory):
         request = Request(query, parameters, options=given if has_key else options)
 
         async def run() -> Result:
-            result = await session._run(session._admitted(request, continues=True), Result, task)
+            result = await session._run(session._admitted(request, continues=True), Result, task, caller)
             if result.summary.position is not None:
                 self._task.is_shielded |= has_key
                 await session._awaited(task, session._route.freshen(options, task))  # for ``snapshot``

@@ -1,7 +1,6 @@
 """The simple API's routes, each as documented."""
 
 import math
-from base64 import b64encode
 from collections.abc import Iterator
 from typing import Any
 
@@ -229,14 +228,6 @@ def test_a_heavy_item_is_written_and_an_edge_with_a_key_only_once(api: Served) -
         assert api.request("POST", f"{PREFIX}/edges", {"from": 1, "to": 2}, {"Idempotency-Key": "once"}).status == 201
         assert get(api, "/nodes/1/related")["related"][0]["properties"] == {"numbers": [0] * 50_000}
     assert api.query("RETURN COUNT { ()-->() }").json()["rows"] == [[1]]
-
-
-def test_a_caller_that_may_not_change_the_schema_writes_without_it(api: Served) -> None:
-    api.database.execute("CREATE USER ada SET PASSWORD 'a long password' CHANGE NOT REQUIRED")
-    api.database.execute("GRANT ROLE editor TO ada")
-    headers = {"Authorization": f"Basic {b64encode(b'ada:a long password').decode()}"}
-    assert api.request("POST", f"{PREFIX}/nodes", {"id": 1}, headers).status == 201
-    assert not api.database.execute("SHOW INDEXES").rows
 
 
 def test_a_distant_similar_node_ranks_before_a_near_one_and_that_before_an_unrelated_one(api: Served) -> None:
