@@ -81,9 +81,10 @@ class Operator:
         member, vitals = self._member, self._member.vitals
         times = (round(float(ms), 1) for ms in (vitals.sync_ms, vitals.late_ms, vitals.election_ms))
         self._followers.hear(word.status)
-        failure = member.database.storage.failure or ""
+        failure, space = member.database.storage.failure or "", member.replica.engine.space
+        is_full = space is not None and space.refuses_writes()
         condition = Condition(
-            self._contact, __version__, failure, *times, copies=self._followers.own(), bolt=self._bolt
+            self._contact, __version__, failure, *times, copies=self._followers.own(), bolt=self._bolt, is_full=is_full
         )
         if condition != word.status.reports[member.number].condition:
             member.replica.manage(words.Describe(condition))

@@ -36,6 +36,8 @@ class Condition(Struct, frozen=True):
     copies: Copies | None = None
     bolt: str = ""
     """HOST:PORT of its Bolt port, or empty. It is not in ``contact``, which earlier releases store without it."""
+    is_full: bool = False
+    """See ``DiskSpace.refuses_writes``. Earlier releases neither send nor read it."""
 
 
 class Report(Struct, frozen=True, tag=True):
@@ -78,7 +80,9 @@ class Status(Struct, frozen=True):
 
     def problem(self, number: int) -> str:
         """Return what an operator should fix on a reachable member, or empty. A wrong clock does not stop it."""
-        return self.reports[number].problem or clock_problem(self.clock_offsets_us, number)
+        report = self.reports[number]
+        full = "Its disk is so full that it takes no writes but deletes." if report.condition.is_full else ""
+        return report.problem or full or clock_problem(self.clock_offsets_us, number)
 
     def role(self, number: int) -> str:
         """Return ``leader``, ``follower`` or ``learner``."""
@@ -150,10 +154,13 @@ class Status(Struct, frozen=True):
         report = self.reports.get(number)
         condition = report and report.condition
         contact = (condition and condition.contact) or listing.contact
+        state = self.state(number)
+        if state == "ok" and condition and condition.is_full:
+            state = "full"  # only for operators: it may still lead, for the deletes that make room
         return {
             "member": number,
             "role": self.role(number),
-            "state": self.state(number),
+            "state": state,
             "address": contact.peer,
             "http": contact.http or None,
             "wire": contact.wire or None,
@@ -171,7 +178,7 @@ class Status(Struct, frozen=True):
 def working_voters(status: dict[str, Any]) -> int:
     """Count the voters in a result of ``Status.to_dict`` that keep up with a leader."""
     rows = status["members"] if status["leader"] else ()
-    return sum(row["role"] != "learner" and row["state"] in ("ok", "drained") for row in rows)
+    return sum(row["role"] != "learner" and row["state"] in ("ok", "drained", "full") for row in rows)
 
 
 def named(numbers: Iterable[int]) -> str:

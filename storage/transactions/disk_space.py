@@ -46,6 +46,8 @@ class DiskSpace:
         """Called when a checkpoint of that log would take much of the free space. It must not block."""
         self._unasked = 0
         """Bytes that may be written before the next check."""
+        self._refused = 0
+        """The size of the latest commit, if it found too little space."""
         self._lock = threading.Lock()
 
     @property
@@ -62,6 +64,15 @@ class DiskSpace:
         with self._lock:
             self._unasked = 0
 
+    def refuses_writes(self) -> bool:
+        """Return whether ``admit`` would now refuse a write like the latest, unless that was unusually large."""
+        free = self.free()
+        return free is not None and free - self.reserve - self._owed() < min(self._refused, LOOK_BYTES_MAX)
+
+    def _owed(self) -> int:
+        """Return the bytes beyond the reserve that the next checkpoint needs."""
+        return max(0, self.tail_bytes() - self.reserve // TAIL_SHARE)
+
     def admit(self, changeset: Changeset, size: int) -> None:
         """Check that a commit of ``size`` bytes may be written to the log.
 
@@ -76,11 +87,11 @@ class DiskSpace:
             if free is None:
                 self._unasked = LOOK_BYTES_MAX
                 return
-            reserve = self.reserve
-            owed = max(0, self.tail_bytes() - reserve // TAIL_SHARE)
+            reserve, owed = self.reserve, self._owed()
             spare = free - reserve - owed - size
             self._unasked = max(0, min(spare // 4, LOOK_BYTES_MAX))
             was_low, self.is_low = self.is_low, spare < 0
+            self._refused = size if self.is_low else 0
         if owed and 4 * owed > spare:  # early, since writers continue while the checkpoint is written
             self.on_long_tail()
         if self.is_low and not was_low:

@@ -7,8 +7,9 @@ import pytest
 
 import memoradb
 from memoradb.cluster.management.bootstrap import init
+from memoradb.cluster.management.status import working_voters
 from memoradb.cluster.member import open_member
-from memoradb.core.errors import MemQLError
+from memoradb.core.errors import DiskFull, MemQLError
 from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
 from memoradb.server.tokens import add_token
@@ -78,3 +79,19 @@ def test_the_manual_defines_the_metrics_of_a_member(member):
     manual = (Path(__file__).parents[3] / "docs/operations/cluster.md").read_text("utf-8")
     metrics = member.request("GET", "/api/v1/metrics", None, FULL).json()
     assert {name for name in metrics if name.startswith("cluster_")} == set(re.findall(r"`(cluster_\w+)`", manual))
+
+
+def test_a_member_that_refuses_writes_is_not_ok_but_still_works(member, monkeypatch):
+    def status():
+        return member.request("GET", "/api/v1/cluster", None, FULL).json()
+
+    space = member.database.storage.space
+    with monkeypatch.context() as patched:
+        patched.setattr(space, "tail_bytes", lambda: 1 << 60)  # the reserve itself is free
+        space.look()
+        with pytest.raises(DiskFull):
+            member.database.execute("CREATE (:Refused)")
+        eventually(lambda: status()["members"][0]["state"] == "full")
+        assert "no writes but deletes" in status()["members"][0]["problem"] and working_voters(status()) == 1
+        assert member.request("GET", "/api/v1/health").status == 200
+    eventually(lambda: status()["members"][0]["state"] == "ok")

@@ -72,3 +72,25 @@ def test_a_disk_that_tells_nothing_refuses_nothing() -> None:
     for _ in range(3):
         space.admit(Changeset(new_nodes=(NewNodes(1, 1, (), {}),)), 1 << 30)
     assert space.metrics()["disk_low"] == 0 and "disk_free_bytes" not in space.metrics()
+
+
+@pytest.mark.parametrize("tail", [0, 5 * MIB])
+@pytest.mark.parametrize("size", [100, MIB])
+def test_the_status_says_what_the_next_write_of_that_size_meets(tail, size):
+    vfs = MemoryVfs()
+    vfs.faults.capacity_bytes = 20 * MIB
+    space = DiskSpace(vfs, "/db", 2 * MIB)
+    space.tail_bytes = lambda: tail
+    outcomes = set()
+    for used in [*range(10, 20), *range(19, 9, -1)]:
+        vfs.overwrite("/f", bytes(used * MIB + MIB // 2))
+        space.look()
+        try:
+            space.admit(Changeset(new_nodes=(NewNodes(1, 1, (), {}),)), size)
+        except DiskFull:
+            outcomes.add("refused")
+            assert space.refuses_writes()
+        else:
+            outcomes.add("admitted")
+            assert not space.refuses_writes()
+    assert outcomes == {"admitted", "refused"}
