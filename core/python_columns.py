@@ -58,7 +58,7 @@ def _zoned(column: TemporalColumn, microseconds: IntArray) -> Any:
     objects = np.empty(len(column), object)
     order = np.argsort(codes, kind="stable")
     for rows in np.split(order, np.flatnonzero(np.diff(codes.take(order))) + 1):
-        offset, name = entries[codes.item(rows[0])]
+        offset, name = entries[int(codes[rows[0]])]
         place: tzinfo = zone(name) if name else timezone(timedelta(seconds=offset))
         elapsed = microseconds.take(rows).astype("timedelta64[us]").tolist()
         in_utc = map(_EPOCH.replace(tzinfo=place).__add__, elapsed)  # the form that ``fromutc`` takes

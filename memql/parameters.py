@@ -324,7 +324,7 @@ def _value(value: Any, where: str, depth: int) -> Value:
         return _from_numpy(value, where, depth)
     if isinstance(value, (int, float)):  # subclasses: enums, numpy's float64
         return _value(int(value) if isinstance(value, int) else float(value), where, depth)
-    if issubclass(kind, str):  # ``isinstance`` also holds for a proxy, which ``str.__str__`` refuses
+    if isinstance(value, str) and value.__class__ is kind:  # a proxy claims a class that ``str.__str__`` does not see
         return _value(str.__str__(value), where, depth)
     if isinstance(value, (bytearray, memoryview)):
         return bytes(value)
