@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import warnings
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, Final, Literal, Protocol
 
 from memoradb.core.errors import QueryWarning
+from memoradb.core.warning import warn_caller
 
 from .operation import Operation
 from .operation_result import with_python_values
@@ -142,7 +142,7 @@ class Memory:
         result = self._execute(operation.statement, operation.statement_parameters(given))
         for note in result.summary.notifications:
             if note.code.endswith(".EmbedderLate"):  # a list of results has no place for it
-                warnings.warn(note.description, QueryWarning, stacklevel=3)
+                warn_caller(note.description, QueryWarning)
         answer = operation.answer(result.to_dicts("memoradb"), result.summary.transaction)
         return with_python_values(answer) if result._values == "python" else answer
 

@@ -7,7 +7,6 @@ an array for dense integers, otherwise by binary search or a dictionary.
 
 from __future__ import annotations
 
-import warnings
 from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import Any
@@ -27,6 +26,7 @@ from memoradb.core.errors import (
 )
 from memoradb.core.semantics import check_storable, equivalence_key
 from memoradb.core.values import Value
+from memoradb.core.warning import warn_caller
 from memoradb.storage.engine import Engine
 from memoradb.storage.transactions.transaction import Transaction
 from memoradb.storage.view import Element, IndexDefinition, IndexKind
@@ -62,7 +62,7 @@ class BulkLoader:
             for columns, rows in tables.parts(parts.PART_ROWS):
                 _require_key(columns, key, done)
                 self._create_nodes((label,), columns, rows, done)
-                _warn_of_blank_key(columns, key, done, stacklevel=6)
+                _warn_of_blank_key(columns, key, done)
                 done += rows
                 if progress is not None:
                     progress(done, tables.rows)
@@ -89,7 +89,7 @@ class BulkLoader:
                 part = {name: column.slice(start, stop) for name, column in ready.items()}
                 ids.extend(self._create_nodes(labels, part, stop - start, start).tolist())
         self._settle()
-        _warn_of_blank_key(ready, key, 0, stacklevel=4)
+        _warn_of_blank_key(ready, key, 0)
         return ids
 
     def _create_nodes(self, labels: Sequence[str], columns: Columns, rows: int, first_row: int) -> IntArray:
@@ -267,14 +267,14 @@ def _require_key(columns: Columns, key: str | None, first_row: int) -> None:
         require_keys(columns[key], f"the key `{key}`", first_row)
 
 
-def _warn_of_blank_key(columns: Columns, key: str | None, first_row: int, stacklevel: int) -> None:
+def _warn_of_blank_key(columns: Columns, key: str | None, first_row: int) -> None:
     if key is not None and len(rows := blank_rows(columns[key])):
         row = int(rows[0])
         message = (
             f"Row {first_row + row}: the key `{key}` is {columns[key].item(row)!r}, which is stored as a value. "
             "If it means that the key is missing, leave out such rows."
         )
-        warnings.warn(message, QueryWarning, stacklevel=stacklevel)
+        warn_caller(message, QueryWarning)
 
 
 def _slots(transaction: Transaction, ids: IntArray, first_row: int) -> IntArray:
