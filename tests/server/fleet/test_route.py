@@ -129,8 +129,15 @@ REQUESTS = [
 ]
 
 
-def test_every_route_answers_at_another_server_as_on_a_single_one(shared, tmp_path):
-    name, entry = shared.create("b"), shared.served["a"]
+@pytest.fixture
+def unused(tmp_path_factory):
+    """Return two servers without the users that other tests leave behind, which change what the health check tells."""
+    with Servers(tmp_path_factory.mktemp("fleet"), token=TOKEN) as servers:
+        yield servers.start("a", mcp=True).start("b")
+
+
+def test_every_route_answers_at_another_server_as_on_a_single_one(unused, tmp_path):
+    name, entry = unused.create("b"), unused.served["a"]
     for rule in make_application(entry.server.endpoint).wildcard_router.rules:
         assert any(rule.matcher.regex.match(path.partition("?")[0]) for _, path, _ in REQUESTS), rule.matcher.regex
     headers = {"Authorization": f"Bearer {TOKEN}", "Cookie": f"memoradb={TOKEN.replace(' ', '%20')}"}
@@ -150,7 +157,7 @@ def test_every_route_answers_at_another_server_as_on_a_single_one(shared, tmp_pa
                 assert found.body == wanted.body, path
             elif found.body.startswith(b"{"):
                 assert found.json().keys() == wanted.json().keys(), path
-    assert shared.holders(name) == ["b"]
+    assert unused.holders(name) == ["b"]
     assert entry.request("GET", f"/db/{name}/?token={TOKEN.replace(' ', '%20')}").status == 303
     assert entry.request("GET", "/db/none/api/v1/schema", None, headers).status == 404
 
