@@ -252,15 +252,16 @@ def test_the_sdks_client_asks_over_stdio(stdio: Any) -> None:
     talk(stdio, *EVERYTHING)
 
 
-def test_two_hundred_hostile_memories_come_back_as_they_were(graph: Served) -> None:
+def test_two_hundred_hostile_memories_come_back_as_they_were() -> None:
     texts = [f"{number}: {HOSTILE}" for number in range(200)]
     items = [{"content": text, "session": "hostile"} for text in texts]
-    graph.database.execute("CALL memory.storeAll($items)", {"items": items})
 
     async def look(client: Any) -> Any:
         return await all_parts(client, "list_recent_memories", "memories", session="hostile", limit=200)
 
-    assert [memory["content"] for memory in talk(graph.mcp_url, look)] == texts[::-1]
+    with serve(mcp=True) as served:  # other tests count what the shared graph has
+        served.database.execute("CALL memory.storeAll($items)", {"items": items})
+        assert [memory["content"] for memory in talk(served.mcp_url, look)] == texts[::-1]
 
 
 def test_nodes_and_vectors_are_read_by_pages() -> None:
