@@ -18,6 +18,7 @@ from memoradb.cluster.local import LocalCluster, LocalMember
 from memoradb.core import errors
 from memoradb.sharing import bulk
 from tests.backends import connection_of
+from tests.sharing.elsewhere import open_elsewhere
 from tests.waiting import eventually
 
 ENDLESS = "UNWIND range(1, 100000) AS a UNWIND range(1, 100000) AS b WITH sum(a % b) AS n CREATE (:Endless)"
@@ -256,7 +257,7 @@ def test_local_processes_join_a_follower_and_never_take_it_over(cluster: LocalCl
         database.execute("CALL memory.reembed('none')")
         follower.kill()
         with pytest.raises(errors.ForeignDirectory, match="member"):
-            memoradb.open(follower.data)
+            open_elsewhere(follower.data)
         follower.start(wait=False)
         database.execute("CREATE (:Joined)")
         assert database.execute("MATCH (n:Joined) RETURN count(n)").value() == 2
