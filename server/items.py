@@ -50,12 +50,14 @@ TOP_MAX: Final = 1_000
 BATCH_MAX: Final = 100_000
 _LABEL = re.compile(r"[^\W\d]\w{0,63}")
 
-ID_CONSTRAINT: Final = "CREATE CONSTRAINT item_id IF NOT EXISTS FOR (n:Item) REQUIRE n.id IS UNIQUE"
-ID_INDEX: Final = "CREATE INDEX item_ids IF NOT EXISTS FOR (n:Item) ON (n.id)"
-VECTOR_INDEX: Final = (
+_ID_CONSTRAINT: Final = "CREATE CONSTRAINT item_id IF NOT EXISTS FOR (n:Item) REQUIRE n.id IS UNIQUE"
+_ID_INDEX: Final = "CREATE INDEX item_ids IF NOT EXISTS FOR (n:Item) ON (n.id)"
+_VECTOR_INDEX: Final = (
     f"CREATE VECTOR INDEX {VECTORS} IF NOT EXISTS FOR (n:Item) ON (n.embedding) "
     f"OPTIONS {{indexConfig: {{`vector.dimensions`: {DIMENSIONS}, `vector.similarity_function`: 'cosine'}}}}"
 )
+SCHEMA: Final = (_ID_CONSTRAINT, _VECTOR_INDEX)
+"""What an unrestricted caller's first write creates."""
 
 _MISSING: Final = """\
 UNWIND $wanted AS id OPTIONAL MATCH (n:Item {id: id}) WITH min(CASE WHEN n IS NULL THEN id END) AS missing
@@ -200,11 +202,11 @@ class Items:
             return
         if not any(map(_is_on_ids, session.indexes())) and not (session.spaces and session.spaces.is_partial):
             with suppress(UniqueViolation, SchemaError):  # an id is in use twice, or another request came first
-                access.change_schema(ID_CONSTRAINT)
+                access.change_schema(_ID_CONSTRAINT)
         if not any(map(_is_on_ids, session.indexes())):
-            access.change_schema(ID_INDEX)
+            access.change_schema(_ID_INDEX)
         if not self.has_vector_index():
-            access.change_schema(VECTOR_INDEX)
+            access.change_schema(_VECTOR_INDEX)
 
     # --- writing
 

@@ -27,7 +27,7 @@ from bench.against.runner import Run, Stores, Workload
 from bench.manual.pages import Table, show
 from bench.report import alternate, median_us
 from memoradb.cluster.local import LocalCluster
-from memoradb.server.items import ID_CONSTRAINT, VECTOR_INDEX, VECTORS
+from memoradb.server.items import SCHEMA, VECTORS
 
 from .servers import HOST, Memora, fetch, loaded, scratch, wait_until_idle
 from .workload import BATCH_ROWS, clustered_vectors
@@ -84,7 +84,7 @@ def _load(items: int, folder: Path) -> None:
                 "UNWIND $rows AS row CREATE (:Item:Note {id: row[0], name: 'item ' + row[0], embedding: row[1]})",
                 {"rows": list(enumerate(vectors[first : first + BATCH_ROWS], first))},
             )
-        for statement in (ID_CONSTRAINT, VECTOR_INDEX):
+        for statement in SCHEMA:
             database.execute(statement)
         database.execute("CALL db.awaitIndexes()")
         for first in range(0, len(edges), BATCH_ROWS):
