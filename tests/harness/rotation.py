@@ -21,9 +21,9 @@ from .tree import ROOT, GitError, git
 
 SLICES: Final = ("1", "2", "3", "4")
 ALL: Final = "all"
-FIXED_SECONDS_MAX: Final = 1_500
+FIXED_SECONDS_MAX: Final = 1_450
 """The budget for the recorded processor time of the fixed part. Installing, linting and collecting come on top."""
-SLICE_SECONDS_MAX: Final = 1_700
+SLICE_SECONDS_MAX: Final = 1_050
 """The budget for one slice."""
 NAMED_FILES_MAX: Final = 10
 """How many of the files that are not in the table a run names."""
