@@ -19,7 +19,6 @@ from __future__ import annotations
 import itertools
 from collections.abc import Callable, Iterator, Sequence
 from enum import IntEnum
-from functools import cached_property
 from itertools import repeat
 from operator import is_
 from typing import Any, Final, Protocol, TypeAlias
@@ -28,6 +27,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from .arrays import distinct_places
+from .attributes import cached_property
 from .cancellation import check_cancelled
 from .encoded_strings import Bytes, EncodedStrings
 from .packed_vectors import PACKABLE, Packed, pack

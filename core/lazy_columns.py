@@ -4,12 +4,12 @@
 
 from __future__ import annotations
 
-from functools import cached_property
 from itertools import repeat
 
 import numpy as np
 
 from .arrays import is_run
+from .attributes import cached_property
 from .columns import Column, IntArray, ListColumn, RaggedColumn, ragged_positions
 from .values import Value
 

@@ -14,7 +14,6 @@ from __future__ import annotations
 import inspect
 import typing
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
-from functools import cached_property
 from typing import (
     TYPE_CHECKING,
     Annotated,
@@ -32,6 +31,7 @@ from typing import (
 
 import msgspec
 
+from memoradb.core.attributes import cached_property
 from memoradb.core.caller import Action
 from memoradb.core.errors import ArgumentError, MemQLError
 from memoradb.core.values import Value

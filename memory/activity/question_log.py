@@ -13,12 +13,12 @@ import threading
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import closing, suppress
-from functools import cached_property
 from itertools import takewhile
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import msgspec
 
+from memoradb.core.attributes import cached_property
 from memoradb.core.errors import StorageError
 from memoradb.core.spaces import ALL, NONE, Spaces, SpaceSet
 

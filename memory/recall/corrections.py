@@ -7,13 +7,14 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterator
-from functools import cache, cached_property, partial
+from functools import cache, partial
 from itertools import islice
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import numpy as np
 
 from memoradb.core.arrays import slots_of
+from memoradb.core.attributes import cached_property
 from memoradb.core.columns import BoolArray, IntArray
 from memoradb.core.errors import EntityNotFound
 from memoradb.core.pieces import checked

@@ -8,11 +8,11 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from copy import copy
-from functools import cached_property
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
+from memoradb.core.attributes import cached_property
 from memoradb.core.columns import BoolArray, Column, IntArray, StringColumn
 from memoradb.storage.view import Direction, Element, GraphView
 

@@ -10,12 +10,13 @@ Reconsider storing the pairs when this search is a large part of recall's time.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Sequence
-from functools import cached_property, partial
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
 from msgspec import Struct
 
+from memoradb.core.attributes import cached_property
 from memoradb.core.pieces import checked
 from memoradb.core.temporal import DateTime
 from memoradb.storage.text.links import newest_neighbours

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from functools import cached_property
 from typing import Final
 
 import numpy as np
 from numpy.typing import NDArray
 
 from memoradb.core.array_sets import is_in
+from memoradb.core.attributes import cached_property
 from memoradb.core.columns import BoolArray, IntArray
 from memoradb.core.repository import SHARED_BRANCHES
 from memoradb.storage.view import Element

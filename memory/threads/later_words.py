@@ -7,7 +7,6 @@ a later turn is a change: the model that reads the dated lines does. Only the te
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Sequence
-from functools import cached_property
 from itertools import chain
 from typing import Final, NamedTuple
 
@@ -15,6 +14,7 @@ import numpy as np
 from msgspec.structs import replace
 
 from memoradb.core.arrays import distinct
+from memoradb.core.attributes import cached_property
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.storage.view import Element
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from functools import cached_property
 from itertools import chain, repeat
 from operator import attrgetter, countOf, is_, length_hint
 from typing import Any, Final
@@ -13,6 +12,7 @@ from numpy.typing import NDArray
 
 from memoradb.core.allocation import SHORT_LIST, counted
 from memoradb.core.arrays import extremes, first_places
+from memoradb.core.attributes import cached_property
 from memoradb.core.columns import (
     BoolArray,
     Column,

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from functools import cached_property
 from typing import Any, Final
 
 import numpy as np
@@ -10,6 +9,7 @@ from numpy.typing import NDArray
 
 from memoradb.core import vectors
 from memoradb.core.arrays import distinct
+from memoradb.core.attributes import cached_property
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import Column, ConstantColumn, IntArray, packed
 from memoradb.core.errors import MemQLError

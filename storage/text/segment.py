@@ -6,7 +6,6 @@ A token is ``term number * fields + field number``. The text order serves phrase
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from functools import cached_property
 from typing import Any, Final, TypeAlias
 
 import numpy as np
@@ -16,6 +15,7 @@ from numpy.typing import NDArray
 
 from memoradb.core.allocation import require
 from memoradb.core.arrays import distinct, run_starts
+from memoradb.core.attributes import cached_property
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import IntArray, ragged_positions
 from memoradb.core.footprint import array_bytes

@@ -10,9 +10,10 @@ import itertools
 import re
 import unicodedata
 from collections.abc import Iterator
-from functools import cache, cached_property
+from functools import cache
 from typing import Final
 
+from memoradb.core.attributes import cached_property
 from memoradb.core.cancellation import check_cancelled
 
 PIECE: Final = 2_048

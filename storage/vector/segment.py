@@ -5,7 +5,6 @@ from __future__ import annotations
 import threading
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
-from functools import cached_property
 from math import inf
 from typing import Any, Final
 
@@ -13,6 +12,7 @@ import numpy as np
 from msgspec import Struct
 from numpy.typing import NDArray
 
+from memoradb.core.attributes import cached_property
 from memoradb.core.cancellation import before_wait, check_cancelled
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.core.footprint import array_bytes

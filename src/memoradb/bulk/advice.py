@@ -8,8 +8,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from functools import cached_property
 from typing import Final
+
+from memoradb.core.attributes import cached_property
 
 from .endpoint_labels import is_id_name, kind_of, names_role, suggested_label, warn_of_fallbacks
 from .endpoint_names import names_edges

@@ -11,11 +11,11 @@ from collections import Counter
 from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 from enum import IntEnum
-from functools import cached_property
 from typing import Any, Final
 
 import numpy as np
 
+from memoradb.core.attributes import cached_property
 from memoradb.core.columns import Column
 
 from .guessing import NULL_MARKERS, NULLS

@@ -6,7 +6,6 @@ import os
 import shutil
 from contextlib import suppress
 from dataclasses import dataclass, field
-from functools import cached_property
 from importlib.util import find_spec
 from pathlib import Path
 from typing import Final, NamedTuple
@@ -19,6 +18,7 @@ from memoradb.assistants.install.language import proposed_model
 from memoradb.assistants.installed import option_in
 from memoradb.clients.registry import ASSISTANTS
 from memoradb.clients.setup.launch import Launch
+from memoradb.core.attributes import cached_property
 from memoradb.core.errors import MemoraDBError
 from memoradb.core.extras import extra_hint
 from memoradb.core.printable import printable

@@ -1,11 +1,11 @@
 """One of a person's computers: its store, the ways into that, the changes, and the ways from it to a model."""
 
 import json
-from functools import cached_property
 from itertools import count
 from zlib import crc32
 
 import memoradb
+from memoradb.core.attributes import cached_property
 from memoradb.core.caller import Caller
 from memoradb.core.origin import MODEL_TOOL, Origin
 from memoradb.core.repository import Place
