@@ -11,6 +11,18 @@ from .clock import Clock
 from .errors import Cancelled, DeadlineExceeded
 
 
+class StepTimer:
+    """The processor time that a statement uses between its checks; see ``steps``."""
+
+    used_ns = 0
+    longest_ns = 0
+    """The longest interval in the current step."""
+
+    def add(self, interval_ns: int) -> None:
+        self.used_ns += interval_ns
+        self.longest_ns = max(self.longest_ns, interval_ns)
+
+
 class Cancellation:
     """A cancellation token with an optional deadline. Any thread may cancel; operators check between batches.
 
@@ -56,9 +68,12 @@ class Cancellation:
         return least
 
     @property
-    def is_contended(self) -> bool:
-        """Whether other clients are waiting for this statement's checks, so that it should take smaller steps."""
-        return bool(self._others) and any(other.is_contended for other in self._others)
+    def step_timer(self) -> StepTimer | None:
+        """The timer of this statement's steps while other clients wait for its checks, and otherwise None."""
+        for other in self._others:
+            if (timer := other.step_timer) is not None:
+                return timer
+        return None
 
     def before_wait(self) -> None:
         """Raise DeadlineExceeded if this thread must not block. A server then runs the statement again in a worker."""

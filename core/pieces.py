@@ -10,11 +10,12 @@ from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
-from itertools import chain, islice
+from itertools import chain, islice, zip_longest
 from operator import length_hint
 from typing import Any, Final, TypeVar, cast
 
 from .cancellation import CURRENT, check_cancelled
+from .steps import StepSize
 
 T = TypeVar("T")
 S = TypeVar("S", bound=Sequence[Any])
@@ -31,16 +32,7 @@ HUGE: Final = 1 << 22
 CHECKED_ITEMS: Final = 256
 """Items between the checks of ``checked``."""
 
-CONTENDED_DIVISOR: Final = 16
-"""How many times smaller steps are while other clients wait for the statement's checks."""
-
 _spent = 0
-
-
-def fair_step(size: int) -> int:
-    """Return the step ``size``, or a fraction of it if the current statement is contended."""
-    token = CURRENT.get()
-    return -(-size // CONTENDED_DIVISOR) if token is not None and token.is_contended else size
 
 
 def spend(items: int) -> None:
@@ -57,7 +49,7 @@ def paced(items: Collection[T]) -> Iterable[T]:
     if len(items) <= ITEMS:
         spend(len(items) + 4)
         return items
-    return in_runs(items, fair_step(ITEMS))
+    return in_runs(items, ITEMS)
 
 
 def checked(items: Collection[T]) -> Iterable[T]:
@@ -66,9 +58,15 @@ def checked(items: Collection[T]) -> Iterable[T]:
 
 
 def in_runs(items: Collection[T], size: int) -> Iterable[T]:
-    """Iterate with a check before every ``size`` items."""
+    """Iterate with a check at least before every ``size`` items."""
     rest = iter(items)  # not copies: the caller may replace items ahead of the iteration
-    return chain.from_iterable(islice(rest, size) for _ in slices(range(len(items)), size))
+    return chain.from_iterable(islice(rest, len(run)) for run in timed_slices(range(len(items)), size))
+
+
+def timed_slices(items: S, size: int) -> Iterator[S]:
+    """Like ``slices``, but yield smaller ones if the work on them keeps other clients waiting."""
+    token = CURRENT.get()
+    return (cast("S", items[part]) for part in StepSize().ranges(len(items), size, token))
 
 
 def slices(items: S, size: int = 0) -> Iterator[S]:
@@ -106,22 +104,26 @@ def paced_sorted(values: list[T], key: Callable[[T], Any], size: int) -> list[T]
     >>> paced_sorted([3, -1, 2, 1, 0], abs, 2)
     [0, -1, 1, 2, 3]
     """
-    if len(values) <= size:
-        check_cancelled()
-        return sorted(values, key=key)
-    middle = len(values) // 2
-    left, right = paced_sorted(values[:middle], key, size), paced_sorted(values[middle:], key, size)
+    runs = [sorted(run, key=key) for run in timed_slices(values, size)]
+    step_size = StepSize()
+    while len(runs) > 1:
+        pairs = zip_longest(runs[::2], runs[1::2], fillvalue=[])
+        runs = [_merged(left, right, key, size, step_size) for left, right in pairs]
+    return runs[0] if runs else []
+
+
+def _merged(left: list[T], right: list[T], key: Callable[[T], Any], size: int, step_size: StepSize) -> list[T]:
     out: list[T] = []
     i = j = 0
     while i < len(left) and j < len(right):
-        check_cancelled()
-        a, b = left[i : i + size], right[j : j + size]
-        # Only values up to the smaller of the two last keys are sure to precede all that remain.
-        if key(b[-1]) < key(a[-1]):
-            del a[bisect_right(a, key(b[-1]), key=key) :]
-        else:
-            del b[bisect_left(b, key(a[-1]), key=key) :]
-        out += sorted(a + b, key=key)
+        with step_size.step(size, CURRENT.get()) as items:
+            a, b = left[i : i + items], right[j : j + items]
+            # Only values up to the smaller of the two last keys are sure to precede all that remain.
+            if key(b[-1]) < key(a[-1]):
+                del a[bisect_right(a, key(b[-1]), key=key) :]
+            else:
+                del b[bisect_left(b, key(a[-1]), key=key) :]
+            out += sorted(a + b, key=key)
         i, j = i + len(a), j + len(b)
     out += left[i:] or right[j:]
     return out

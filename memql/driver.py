@@ -37,6 +37,7 @@ def result_of(
     writer = None if logical.read_only or context.commit is not None else context.writer
     before = Counters() if writer is None else writer.statement_counters()
     endings = context.endings = None if writer is None else []
+    context.step_sizes = physical.runs.step_sizes
     has_answer = False
     try:
         long_values = engine.storage.long_values()

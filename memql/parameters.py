@@ -13,7 +13,7 @@ from typing import Any, Final
 
 from memoradb.core import limits
 from memoradb.core.errors import ArithmeticOverflow, LimitError, ParameterMissing, TypeMismatch
-from memoradb.core.pieces import CHARACTERS, ITEMS, fair_step, paced, slices, spend, text_pieces
+from memoradb.core.pieces import CHARACTERS, ITEMS, paced, spend, text_pieces, timed_slices
 from memoradb.core.spans import Span
 from memoradb.core.spatial import Point
 from memoradb.core.temporal import Date, DateTime, LocalDateTime, from_python
@@ -149,7 +149,7 @@ def _level(values: Sequence[Any], depth: int) -> Sequence[Value]:
 def _in_steps(values: Sequence[Any], depth: int) -> Sequence[Value]:
     made: list[Value] = []
     is_changed = False
-    for some in slices(values, fair_step(STEP_VALUES)):
+    for some in timed_slices(values, STEP_VALUES):
         converted = _level(some, depth)
         is_changed |= converted is not some
         made += converted
@@ -250,7 +250,7 @@ def _items(given: Sequence[Any], where: str, depth: int) -> list[Value]:
     if len(given) <= STEP_VALUES:
         return list(_level(given, depth + 1))
     made: list[Value] = []
-    for some in slices(given, fair_step(STEP_VALUES)):  # the copy is made in steps too
+    for some in timed_slices(given, STEP_VALUES):  # the copy is made in steps too
         made += _level(some, depth + 1)
     return made
 

@@ -19,8 +19,8 @@ from memoradb.memql.result import StatementResult
 from memoradb.storage.transactions.transaction import Transaction
 
 from .request import Request, Route
-from .scheduler import Scheduler, Task
-from .short_statements import LOOP_BUDGET_NS, SHORT_NS, ShortStatements, Usage
+from .scheduler import LONG_NS, Scheduler, Task
+from .short_statements import SHORT_NS, ShortStatements, Usage
 from .statement_log import StatementLog
 from .transactions import OpenTransactions
 from .workers import Workers
@@ -114,11 +114,17 @@ class SessionCore:
         return any(task.request == request for workers in self.workers.copy() for task in workers.all_tasks())
 
     def usage(self, request: Request, task: Task) -> Usage | None:
-        """Return the usage of a request's statement if it should be tried on an event loop."""
+        """Return the usage of a request's statement if it should be tried on an event loop.
+
+        If the statement is usually long, so is the task from now on.
+        """
         # A loop must not wait for a sync folder, nor for the history.
         if task.has_left_loop or task.is_long or request.as_of is not None or self.engine.arrivals is not None:
             return None
-        return self.short.get(request.text)
+        usage = self.short.get(request.text)
+        if usage is None and self.short.is_long(request.text):
+            task.used_ns = LONG_NS
+        return usage
 
     def execute(
         self, request: Request, task: Task, options: Options, inside: Transaction | None = None
@@ -140,7 +146,7 @@ class SessionCore:
         used_ns = summary.time_ns - summary.compile_ns
         if used_ns > SHORT_NS:
             used_ns = min(used_ns, thread_time_ns() - began_ns)
-        self.short.ran(request.text, result, LOOP_BUDGET_NS if stream and stream.has_begun else used_ns, inside)
+        self.short.ran(request.text, result, used_ns, inside, bool(stream and stream.has_begun))
         return result
 
 

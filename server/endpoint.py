@@ -15,6 +15,7 @@ from memoradb.memql.syntax.administration import Command
 from .authority import Authority
 from .config import ServerConfig
 from .core import core_of
+from .first_runs import FirstRuns
 from .local_route import LocalRoute
 from .request import OwnerRoute, Request, Route
 from .statement_log import StatementLog
@@ -84,6 +85,7 @@ class Endpoint:
             self.core.scheduler, self.core.served.total = system.core.scheduler, system.core.served
         self.workers: Workers = Workers(self.core.scheduler, database.storage.writer_lock, system and system.workers)
         self.core.workers.append(self.workers)
+        self.first_runs = FirstRuns()
         self.log = StatementLog(database, self.config)
         if config and (config.log_statements or config.slow_statement_ms >= 0):
             self.core.logs.append(self.log)
@@ -128,7 +130,7 @@ class Endpoint:
 
     def note_activity(self) -> None:
         """Ask long statements to stand back for a request, even one that needs no session."""
-        self.core.scheduler.note_activity()
+        self.workers.note_activity()
 
     def close(self) -> None:
         """End the worker threads and readers, and flush the log."""

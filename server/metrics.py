@@ -39,7 +39,7 @@ _COUNTER: Final = re.compile(
 
 def health(endpoint: Endpoint) -> dict[str, object]:
     """Return the public health report. It omits the reason for a failure, which names paths."""
-    endpoint.core.scheduler.note_activity()
+    endpoint.note_activity()
     storage, cluster = endpoint.core.database.storage, endpoint.route.health()
     counts = {"nodes": storage.statistics.nodes(), "relationships": storage.statistics.relationships()}
     stalls = [database.storage.sync_watch.review() for database in _covered(endpoint)]

@@ -1,15 +1,18 @@
 """Share the interpreter between the statements of all clients of one database, or of a server's databases.
 
-Python runs one thread at a time, so every additional busy thread delays short statements. Each task starts as *short*
-and runs freely. After ``LONG_NS`` of processor time it is *long*, and its cancellation checks become scheduling points:
+Python runs one thread at a time, and threads that compute together hand it back and forth, which doubles their cost. So
+the tasks of each kind run one at a time in their *lane*, and a task's cancellation checks are its scheduling points.
 
-- Long tasks run one at a time. Turns go round-robin to clients, however many tasks each has.
-- A long task stands back while short work is active, for a time proportional to the time that long tasks have run.
+- A task starts as *short*. After ``LONG_NS`` of processor time it is *long*, or from its start if its statement usually
+  is. Turns go round-robin to clients, however many tasks each has.
+- A long task stands back while an event loop or a short task has work, and goes on as soon as they have none. The
+  pauses are limited to a multiple of the time that long tasks have run.
+- While that happens, tasks cut the steps that would keep others waiting; see ``core.steps``.
 - The holder of the writer lock needs no turn, and does not stand back while other writers wait for it.
-- *Background* tasks, such as the window's reads, take turns among themselves and stand back for all other tasks, both
-  from their start. Nothing stands back for them.
+- *Background* tasks, such as the web UI's reads, stand back for all others from their start. Nothing stands back for
+  them.
 
-A task can block anywhere, so nothing relies on its next check: both turns and the precedence of short work expire.
+A task can block anywhere, so nothing relies on its next check: both turns and the precedence of other work expire.
 """
 
 from __future__ import annotations
@@ -22,14 +25,16 @@ from collections.abc import Callable, Generator, Hashable
 from contextlib import contextmanager
 from typing import Final
 
-from memoradb.core.cancellation import CURRENT, Cancellation
+from memoradb.core.cancellation import CURRENT, Cancellation, StepTimer
 from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import MemoraDBError
 from memoradb.core.tuning import is_tuning_allowed
 from memoradb.storage.transactions.writer_lock import WriterLock
 
+from .lanes import Lane
+
 LONG_NS: Final = 3_000_000
-"""Processor time after which a task is long."""
+"""Processor time after which a task is long. It is also the length of a short task's turn."""
 
 DECODING_NS: Final = 300_000
 """Processor time after which decoding is long, and with it the statement that gets the decoded values."""
@@ -41,22 +46,16 @@ TURN_NS: Final = 10_000_000
 """Length of a long task's turn."""
 
 LEASE_NS: Final = 50_000_000
-"""Time after which a short task, or the holder of an expired turn, is presumed blocked and no longer waited for."""
-
-LINGER_NS: Final = 700_000
-"""Time for which short work counts as active after it ends, to cover sending the response."""
-
-PAUSE_NS: Final = 2_000_000
-"""Interval at which a task that stands back looks whether it may go on. Each look interrupts the short work."""
+"""Time after which an event loop, or the holder of an expired long turn, is presumed blocked."""
 
 STAND_BACK_RATIO: Final = 7
 """Maximum pause of a long task, as a multiple of the time that it ran. Long work keeps an eighth of the time."""
 
 CONTENDED_NS: Final = 300_000_000
-"""Time for which tasks take small steps after one had to stand back."""
+"""Time for which tasks size their steps by time after one had to stand back."""
 
-WAKE_SECONDS: Final = 0.1
-"""Interval at which a task that waits for its turn checks its deadline and the holder's lease."""
+UNWIND_PAUSE_NS: Final = 700_000
+"""Pause between two stopped tasks that free their memory, in which the event loop can answer a request."""
 
 UNWIND_SECONDS: Final = 2.0
 """Maximum time that a stopped task waits for other stopped tasks to free their memory."""
@@ -91,8 +90,12 @@ class Task(Cancellation):
     looked_ns = 0
     """The time of the last scheduling point."""
     looked_cpu_ns = 0
-    started_ns = 0
-    wake: threading.Event | None = None
+    wake: threading.Event
+    """Ends its wait for a turn or for other work. It exists once the task has had a thread."""
+    lane: Lane | None = None
+    """The lane in which it has a turn or waits for one."""
+    has_quick_switches = False
+    timer: StepTimer | None = None
     writer_lock: WriterLock | None = None
     """That of its database, if the scheduler serves several."""
 
@@ -113,9 +116,9 @@ class Task(Cancellation):
     @contextmanager
     def asleep(self) -> Generator[None]:
         """Give up the turn while the task's thread waits for its client."""
-        self._scheduler._lane(self).leave(self)
+        self._scheduler.release(self)
         yield
-        self.looked_ns = self.started_ns = self._clock.monotonic_ns()  # it need not stand back for its own sending
+        self.looked_ns = self._clock.monotonic_ns()
 
     @contextmanager
     def untimed(self) -> Generator[None]:
@@ -158,17 +161,18 @@ class Task(Cancellation):
         return self.used_ns >= LONG_NS
 
     @property
-    def is_contended(self) -> bool:
-        # Small steps would make the window's scans several times slower.
-        return self.looked_ns < self._scheduler.contended_until_ns and not self.is_background
+    def step_timer(self) -> StepTimer | None:
+        return self.timer if self.looked_ns < self._scheduler.contended_until_ns else None
 
     def cancel(self) -> None:
         super().cancel()
-        if self.wake is not None:
+        if self.thread is not None:
             self.wake.set()
 
     def before_wait(self) -> None:
         self.is_waiting = True
+        if self.thread == threading.get_ident():
+            self._scheduler.release(self)
 
     def check_asleep(self) -> None:
         self.check_stopped()
@@ -188,23 +192,20 @@ class Task(Cancellation):
             self._scheduler.pace(self, now)
 
     def for_commit(self) -> Cancellation | None:
-        return _Commit(self._scheduler) if self.is_contended else None
+        return None if self.step_timer is None else _Commit(self._scheduler, self)
 
 
 class _Commit(Cancellation):
-    """Pauses a long commit while an event loop is active. Writers wait too, so this about doubles its time."""
+    """Pauses a long commit while an event loop has work. Writers wait too, so the pauses at most double its time."""
 
-    def __init__(self, scheduler: Scheduler) -> None:
+    def __init__(self, scheduler: Scheduler, task: Task) -> None:
         super().__init__(scheduler._clock)
-        self._scheduler = scheduler
+        self._scheduler, self._task = scheduler, task
         self._started_ns, self._started_cpu_ns = self._clock.monotonic_ns(), scheduler._cpu_ns()
 
     def check(self) -> None:
-        if (used_ns := self._scheduler._cpu_ns() - self._started_cpu_ns) < LONG_NS:
-            return
-        end = self._started_ns + LONG_NS + 2 * used_ns
-        while (left := min(end, self._scheduler._active_ns + LINGER_NS) - self._clock.monotonic_ns()) > 0:
-            self._clock.sleep(left)
+        if (used_ns := self._scheduler._cpu_ns() - self._started_cpu_ns) >= LONG_NS:
+            self._scheduler.pause(self._task, self._started_ns + LONG_NS + 2 * used_ns, ())
 
 
 def limit_current(timeout_ms: object) -> None:
@@ -213,230 +214,159 @@ def limit_current(timeout_ms: object) -> None:
         task.end_by(task.arrived_ns + timeout_ms * 1_000_000)
 
 
-class Turns:
-    """The queue of long tasks: round-robin by client.
-
-    A client's turns alternate between its task that has waited longest and the one that has run least. A moderate
-    statement thus finishes soon beside many endless ones, and none starves.
-    """
-
-    def __init__(self) -> None:
-        self._waiting: dict[Hashable, list[Task]] = {}
-        self._least_next: set[Hashable] = set()
-
-    def __contains__(self, task: Task) -> bool:
-        return task in self._waiting.get(task.client, ())
-
-    def add(self, task: Task) -> None:
-        """Queue a task."""
-        self._waiting.setdefault(task.client, []).append(task)
-
-    def discard(self, task: Task) -> None:
-        """Remove a task if it is queued."""
-        tasks = self._waiting.get(task.client, [])
-        if task in tasks:
-            tasks.remove(task)
-            if not tasks:
-                del self._waiting[task.client]
-                self._least_next.discard(task.client)
-
-    def take(self, after: Hashable) -> Task | None:
-        """Remove and return the task that follows a turn of client ``after``."""
-        if after in self._waiting:
-            self._waiting[after] = self._waiting.pop(after)
-        if not self._waiting:
-            return None
-        client, tasks = next(iter(self._waiting.items()))
-        task = min(tasks, key=lambda task: task.used_ns) if client in self._least_next else tasks[0]
-        self._least_next ^= {client}
-        self.discard(task)
-        return task
-
-
-class _Lane:
-    """Lets its tasks run one at a time, in turns. Thread-safe."""
-
-    def __init__(self, clock: Clock) -> None:
-        self._clock = clock
-        self._lock = threading.Lock()
-        self._turns = Turns()
-        self.holder: Task | None = None
-        self._turn_end_ns = 0
-        self._overdue: set[Task] = set()
-        """The tasks that lost their turn and have not checked since."""
-        self.owed_ns = 0
-        """How long its tasks may still be paused for the time that they have run."""
-
-    def pause_end_ns(self, used_ns: int) -> int:
-        """Return the time until which a task that has just run for ``used_ns`` may be paused."""
-        return self._clock.monotonic_ns() + min(self.owed_ns + STAND_BACK_RATIO * used_ns, LEASE_NS)
-
-    def enter(self, task: Task, now: int) -> None:
-        """Wait until it is a task's turn. Raise if the task is stopped meanwhile."""
-        if self.holder is task and now < self._turn_end_ns:
-            return
-        wake = task.wake = task.wake or threading.Event()
-        with self._lock:
-            self._overdue.discard(task)
-            self._turns.add(task)
-            if self.holder is task or self.holder is None:
-                self._pass_turn()
-        while True:
-            with self._lock:
-                self._expire_turn()
-                if task not in self._turns:
-                    return
-                wake.clear()
-            task.check_stopped()
-            wake.wait(WAKE_SECONDS)
-
-    def _expire_turn(self) -> None:
-        # Overdue tasks may be computing. Back off, or they would slow each other down until all were running at once.
-        lease_ns = LEASE_NS << min(2 * len(self._overdue), 4)
-        if self.holder is not None and self._clock.monotonic_ns() > self._turn_end_ns + lease_ns:
-            self._overdue.add(self.holder)
-            self._pass_turn()
-
-    def leave(self, task: Task) -> None:
-        """Give up a task's turn or its place in the queue."""
-        with self._lock:
-            self._overdue.discard(task)
-            self._turns.discard(task)
-            if self.holder is task:
-                self._pass_turn()
-
-    def _pass_turn(self) -> None:
-        self.holder = self._turns.take(after=self.holder and self.holder.client)
-        self._turn_end_ns = self._clock.monotonic_ns() + TURN_NS
-        if self.holder is not None and self.holder.wake is not None:
-            self.holder.wake.set()
-
-
 class Scheduler:
     """Paces the tasks that run in worker threads. Thread-safe."""
 
     def __init__(
-        self, writer_lock: WriterLock, clock: Clock | None = None, cpu_ns: Callable[[], int] = time.thread_time_ns
+        self,
+        writer_lock: WriterLock,
+        clock: Clock | None = None,
+        cpu_ns: Callable[[], int] = time.thread_time_ns,
+        new_event: Callable[[], threading.Event] = threading.Event,
     ) -> None:
-        """``cpu_ns`` returns the processor time of the calling thread."""
+        """``cpu_ns`` returns the processor time of the calling thread. Tasks wait on events from ``new_event``."""
         self._writer_lock = writer_lock
         self._clock = clock or SystemClock()
-        self._cpu_ns = cpu_ns
-        self._short: dict[Task, int] = {}
-        """The running short tasks, and when their precedence expires."""
-        self._active_ns = 0
-        """The time of the latest ``note_activity``."""
-        self._long, self._background = _Lane(self._clock), _Lane(self._clock)
+        self._cpu_ns, self._new_event = cpu_ns, new_event
+        # A short task that is still there after its turn is either blocked or long, so it needs no lease.
+        self._short = Lane(self._clock, LONG_NS, 0)
+        self._long, self._background = Lane(self._clock, TURN_NS, LEASE_NS), Lane(self._clock, TURN_NS, LEASE_NS)
+        self.tasks: set[Task] = set()
+        """The tasks that have a thread."""
+        self._busy_loops: dict[Hashable, int] = {}
+        """The event loops that have work, and when their precedence expires."""
+        self._paused: set[Task] = set()
         self.contended_until_ns = 0
         self._unwinding = threading.Lock()
         """Makes tasks that are stopped together free their memory one at a time, since that holds the interpreter."""
 
-    def note_activity(self) -> None:
-        """Ask long tasks to stand back for a moment, because an event loop is handling a request."""
-        self._active_ns = self._clock.monotonic_ns()
+    def note_busy(self, loop: Hashable) -> None:
+        """Ask long tasks to stand back until ``note_idle``, because an event loop is handling requests."""
+        self._busy_loops[loop] = self._clock.monotonic_ns() + LEASE_NS
+
+    def note_idle(self, loop: Hashable) -> None:
+        """Let the tasks go on that stood back for an event loop."""
+        self._busy_loops.pop(loop, None)
+        self._wake_paused()
 
     @contextmanager
     def working(self, task: Task) -> Generator[None]:
-        """Run the block on the calling thread as ``task``."""
-        task.thread = threading.get_ident()
-        task.looked_ns, task.looked_cpu_ns = self._clock.monotonic_ns(), self._cpu_ns()
-        task.started_ns = task.looked_ns
-        if task.is_background:
-            QUICK_SWITCHES.acquire()
-        else:
-            self._short[task] = task.started_ns + LEASE_NS
+        """Run the block on the calling thread as ``task``, once it has a turn."""
+        task.wake, task.thread = self._new_event(), threading.get_ident()
+        # The web UI's scans keep their whole steps, and with them their speed.
+        task.timer = None if task.is_background else StepTimer()
+        self.tasks.add(task)
         previous = CURRENT.set(task)
         try:
+            self._take_turn(task, self._clock.monotonic_ns())
+            task.looked_ns, task.looked_cpu_ns = self._clock.monotonic_ns(), self._cpu_ns()
             yield
         except MemoraDBError as error:
             traceback.clear_frames(error.__traceback__)  # free the statement's values here, not on the event loop
             raise
         finally:
             if task.is_unwinding:
-                self._clock.sleep(LINGER_NS)
+                task.is_unwinding = False
+                self._clock.sleep(UNWIND_PAUSE_NS)
                 self._unwinding.release()
             CURRENT.reset(previous)
             task.thread = None
-            if not task.is_background:
-                self.note_activity()
-            if self._short.pop(task, None) is None:
-                self._lane(task).leave(task)
+            self.tasks.discard(task)
+            self.release(task)
+            if task.has_quick_switches:
+                task.has_quick_switches = False
                 QUICK_SWITCHES.release()
-            if (waiting := self._background.holder) and waiting.wake:
-                waiting.wake.set()
+
+    def release(self, task: Task) -> None:
+        """Give up a task's turn or its place in a queue. It asks for a new turn at its next scheduling point."""
+        if (lane := task.lane) is not None:
+            task.lane = None
+            lane.leave(task)
+            if lane.holder is None:
+                self._wake_paused()
 
     def rest(self, task: Task) -> None:
         """Let a waiting task keep nobody waiting, and resume as a short one, since others then wait for it."""
-        if task.is_long:
-            self._lane(task).leave(task)
+        self.release(task)
         task.used_ns = 0
         task.looked_ns, task.looked_cpu_ns = self._clock.monotonic_ns(), self._cpu_ns()
 
     def pace(self, task: Task, now: int) -> None:
         """Account for the calling thread's work, and pause it if other work comes first."""
-        elapsed = now - task.looked_ns
-        used = self._cpu_ns() - task.looked_cpu_ns
-        if task.is_background:
-            task.used_ns += used
-            self._wait_for_quiet(task, now, used)
-        elif used < STEP_NS and elapsed > 10 * STEP_NS:  # it polls while it waits for something else
-            if self._long.holder is task:
-                self._long.leave(task)
+        used_ns = self._cpu_ns() - task.looked_cpu_ns
+        if used_ns < STEP_NS and now - task.looked_ns > 10 * STEP_NS:  # it polls while it waits for something else
+            self.release(task)
         else:
-            task.used_ns += used
-            if task.is_long:
-                self._give_way(task, now, used)
+            task.used_ns += used_ns
+            if task.timer is not None:
+                task.timer.add(used_ns)
+            self._give_way(task, now, used_ns)
         task.looked_ns, task.looked_cpu_ns = self._clock.monotonic_ns(), self._cpu_ns()
 
     def _give_way(self, task: Task, now: int, used_ns: int) -> None:
-        if self._short.pop(task, None) is not None:
-            QUICK_SWITCHES.acquire()
-        writer_lock = task.writer_lock or self._writer_lock
-        is_writer = writer_lock.is_mine()
-        if is_writer:
-            self._long.leave(task)
-        else:
+        lane, writer_lock = self._lane(task), task.writer_lock or self._writer_lock
+        if not writer_lock.is_mine():
             self._take_turn(task, now)
-        end = self._long.pause_end_ns(used_ns)
-        while (now := self._clock.monotonic_ns()) < end and self._is_short_work_active(task, now):
-            if is_writer and writer_lock.present() > 1:
-                break
-            self.contended_until_ns = now + CONTENDED_NS
-            self._clock.sleep(min(PAUSE_NS, end - now))
-        self._long.owed_ns = max(0, end - now)
+        elif lane is not self._short:
+            self.release(task)
+            self._switch_quickly(task)
+            if writer_lock.present() > 1:
+                return
+        if lane is self._short:
+            return
+        end = self._clock.monotonic_ns() + min(lane.owed_ns + STAND_BACK_RATIO * used_ns, LEASE_NS)
+        if task.is_background:
+            self.pause(task, end, (self._short, self._long))
+        elif self.pause(task, end, (self._short,)):
+            self.contended_until_ns = self._clock.monotonic_ns() + CONTENDED_NS
+        lane.owed_ns = max(0, end - self._clock.monotonic_ns())
 
-    def _wait_for_quiet(self, task: Task, now: int, used_ns: int) -> None:
-        self._take_turn(task, now)
-        end = self._background.pause_end_ns(used_ns)
-        assert task.wake is not None, "it has waited for a turn"
-        while (now := self._clock.monotonic_ns()) < end:
+    def pause(self, task: Task, end_ns: int, lanes: tuple[Lane, ...]) -> bool:
+        """Wait while an event loop or one of ``lanes`` has work, at most until ``end_ns``. Return whether it waited."""
+
+        def left_ns() -> int:
+            busy_until_ns = max((*self._busy_loops.copy().values(), *(lane.busy_until_ns for lane in lanes)), default=0)
+            return min(busy_until_ns, end_ns) - self._clock.monotonic_ns()
+
+        if left_ns() <= 0:
+            return False
+        self._paused.add(task)
+        try:
             task.wake.clear()
-            if self._long.holder or self._is_short_task_running(now):
-                task.wake.wait((end - now) / 1e9)  # polling would take the interpreter from that task each time
-            elif self._is_short_work_active(task, now):
-                self._clock.sleep(LINGER_NS)
-            else:
-                break
-        self._background.owed_ns = max(0, end - now)
+            while (wait_ns := left_ns()) > 0:
+                task.wake.wait(wait_ns / 1e9)
+                task.wake.clear()
+        finally:
+            self._paused.discard(task)
+        return True
 
-    def _is_short_work_active(self, task: Task, now: int) -> bool:
-        since = max(task.started_ns, now - LINGER_NS)  # activity before the task's start was its own request
-        return self._active_ns > since or self._is_short_task_running(now)
-
-    def _is_short_task_running(self, now: int) -> bool:
-        return now < max(self._short.copy().values(), default=0)
+    def _wake_paused(self) -> None:
+        for task in self._paused.copy():
+            task.wake.set()
 
     def _take_turn(self, task: Task, now: int) -> None:
         lane = self._lane(task)
+        if task.lane is not lane:
+            self.release(task)
+            task.lane = lane
+        if lane is not self._short:
+            self._switch_quickly(task)
         try:
             lane.enter(task, now)
         except BaseException:
-            lane.leave(task)
+            self.release(task)
             task.is_unwinding = task.is_unwinding or self._unwinding.acquire(timeout=UNWIND_SECONDS)
             raise
 
-    def _lane(self, task: Task) -> _Lane:
-        return self._background if task.is_background else self._long
+    def _switch_quickly(self, task: Task) -> None:
+        if not task.has_quick_switches:
+            task.has_quick_switches = True
+            QUICK_SWITCHES.acquire()
+
+    def _lane(self, task: Task) -> Lane:
+        if task.is_background:
+            return self._background
+        return self._long if task.is_long else self._short
 
 
 class _QuickSwitches:

@@ -69,14 +69,30 @@ class ShortStatements:
 
     def __init__(self) -> None:
         self._usages: dict[str, Usage] = {}
+        self._long_runs: dict[str, int] = {}
+        """For the statements whose latest run took longer than ``SHORT_NS``, how many have done so in a row."""
 
     def get(self, text: str) -> Usage | None:
         """Return the usage of a statement if it is short."""
         usage = self._usages.get(text)
         return usage if usage is not None and usage.mean_ns <= SHORT_NS else None
 
-    def ran(self, text: str, result: StatementResult, used_ns: int, inside: Transaction | None) -> None:
+    def is_long(self, text: str) -> bool:
+        """Return whether a statement is usually long. One slow run may only have filled caches."""
+        return self._long_runs.get(text, 0) > 1
+
+    def ran(
+        self, text: str, result: StatementResult, used_ns: int, inside: Transaction | None, was_streamed: bool = False
+    ) -> None:
         """Record a run that has succeeded."""
+        if used_ns > SHORT_NS and len(text) <= SHORT_TEXT_MAX:
+            if len(self._long_runs) >= SHORT_MAX:
+                self._long_runs.clear()
+            self._long_runs[text] = self._long_runs.get(text, 0) + 1
+        elif self._long_runs:
+            self._long_runs.pop(text, None)
+        if was_streamed:
+            used_ns = LOOP_BUDGET_NS
         plan = result.plan
         if plan is None or plan.restart is not Restart.ANY_TIME:
             self._usages.pop(text, None)

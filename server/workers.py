@@ -63,6 +63,8 @@ class Workers:
         self._syncer = Syncer(self._executor)
         self._fresh: dict[Task, Future[None]] = lender._fresh if lender else {}
         """The running jobs that the loop has not given way to yet."""
+        self._quiet_passes: int | None = None
+        """The passes that the loop has begun since its latest activity, or None while it counts as idle."""
         self.tasks: set[Task] = set()
         """The tasks that are queued or running, even if their client has gone."""
         self.awaited: set[Task] = set()
@@ -94,6 +96,25 @@ class Workers:
         pending.then(lambda _: self.tasks.discard(task))
         self._syncer.add(pending, task)
         return pending
+
+    def note_activity(self) -> None:
+        """Ask long tasks to stand back until the loop has nothing left to do."""
+        if not self._scheduler.tasks:
+            return
+        self._scheduler.note_busy(self)
+        is_watching, self._quiet_passes = self._quiet_passes is not None, 0
+        if not is_watching:
+            asyncio.get_running_loop().call_soon(self._watch_loop)
+
+    def _watch_loop(self) -> None:
+        """Run once in each pass of the loop, which is idle once a whole pass over the sockets has found no work."""
+        assert self._quiet_passes is not None
+        self._quiet_passes += 1
+        if self._quiet_passes < 2:
+            asyncio.get_running_loop().call_soon(self._watch_loop)
+        else:
+            self._quiet_passes = None
+            self._scheduler.note_idle(self)
 
     def give_way(self) -> None:
         """Answer durable writes. Block the loop until new jobs are done, or for as long as a short one takes.
@@ -158,6 +179,8 @@ class Workers:
                 loop.call_soon_threadsafe(self._finish, box.pop(), value, None)
 
     def _finish(self, job: _Job, value: object, error: BaseException | None) -> None:
+        if not job.task.is_background:
+            self.note_activity()  # for sending the response
         share = self._shares[job.task.client]
         share.room.pop(job.task, None)
         self._fresh.pop(job.task, None)

@@ -834,8 +834,6 @@ class Engine:
 
     def await_state(self, store: GraphStore, position: int) -> None:
         """Wait for the commit of a state that a write without effect has read. Any error means "not done"."""
-        if self._sequencer.committed < position:
-            before_wait()
         try:
             self._await_published(store, position)
         except OutcomeUnknown:
@@ -843,6 +841,8 @@ class Engine:
 
     def _await_published(self, store: GraphStore, position: int) -> None:
         """Wait until ``position`` of ``store`` is committed, then publish it. Raises like ``Sequencer.wait``."""
+        if self._sequencer.committed < position:
+            before_wait()
         if store.snapshot().position >= position:
             return
         if store is self.store:

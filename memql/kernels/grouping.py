@@ -33,7 +33,7 @@ from memoradb.core.footprint import step_size, weighed
 from memoradb.core.garbage import GradualList
 from memoradb.core.lazy_columns import CodedLists, ElementIds
 from memoradb.core.limits import GROUPING_ROWS_MIN
-from memoradb.core.pieces import CHECKED_ITEMS, ITEMS, fair_step, paced, paced_sorted, slices
+from memoradb.core.pieces import CHECKED_ITEMS, ITEMS, paced, paced_sorted, slices
 from memoradb.core.semantics import equivalence_key, order_key
 from memoradb.core.temporal_columns import TemporalColumn
 from memoradb.core.values import Value
@@ -378,7 +378,7 @@ def ranks(column: Column) -> IntArray:
         keys: list[Any] = values  # comparing strings directly is much faster than comparing order keys
     else:
         keys = GradualList(map(order_key, weighed(values)))
-    size = fair_step(step_size(values))
+    size = step_size(values)
     order = paced_sorted(list(range(len(keys))), keys.__getitem__, size)
     ordered = list(map(keys.__getitem__, paced(order)))
     changes = map(ne, chain.from_iterable(slices(ordered[1:], size)), ordered)

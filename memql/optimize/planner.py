@@ -7,6 +7,7 @@ from collections.abc import Collection, Mapping
 from msgspec import Struct, field
 from msgspec.structs import replace
 
+from memoradb.core.steps import StepSize
 from memoradb.core.values import Value
 from memoradb.storage.view import Fact, GraphView
 
@@ -49,6 +50,8 @@ class RunState(Struct):
     """The duration of the last watched run."""
     keys_read: list[tuple[Operator, frozenset[str]]] | None = None
     """The property keys that operators read, once ``batch_size`` has needed them."""
+    step_sizes: dict[Operator, StepSize] = {}
+    """What runs beside other clients have learnt about the time of each operator's batches."""
 
 
 class PhysicalPlan(Struct, frozen=True):

@@ -12,6 +12,7 @@ from queue import Empty, SimpleQueue
 from time import monotonic
 from typing import IO, Final
 
+from memoradb.core.cancellation import before_wait
 from memoradb.core.garbage import GradualList
 from memoradb.memql.result import Shown, StatementResult
 
@@ -101,6 +102,7 @@ class Reader:
             self._outbox.put(frames)
             while True:
                 check()
+                before_wait()
                 try:
                     reply = replies.get(timeout=POLL_SECONDS)
                 except Empty:

@@ -46,7 +46,7 @@ class SessionAdmission(SessionEntry):
         """Raise unless the client may start a request now. One that ``continues`` earlier work may while draining."""
         endpoint = self._endpoint
         if not self.is_background:
-            self._core.scheduler.note_activity()
+            endpoint.workers.note_activity()
         if not self.caller.is_forwarded:
             self._authenticate()
         if needs_access:

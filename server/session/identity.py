@@ -73,7 +73,7 @@ class SessionIdentity:
         """
         self._bind(endpoint)
         if protocol != WINDOW:
-            self._core.scheduler.note_activity()
+            endpoint.note_activity()
         self.secret, self._connection = secret, object() if is_connection else None
         self._accepts_stale = accepts_stale
         identity = self.identity = None if forwarded else endpoint.authority.identify(secret, accepts_stale)

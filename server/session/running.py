@@ -89,7 +89,12 @@ class SessionRunner(SessionAdmission):
 
         A ``task`` that was made when the request arrived takes the place of its ``timeout_ms``.
         """
-        return await self._dispatch(request, present, task or self.task(request.timeout_ms), may_use=True)
+        task, first_runs = task or self.task(request.timeout_ms), self._endpoint.first_runs
+        if first_runs.is_running(request.text):
+            await self._awaited(task, first_runs.wait(request.text, task))
+            task.tried = None
+        with first_runs.running(request.text):
+            return await self._dispatch(request, present, task, may_use=True)
 
     async def _dispatch(
         self, request: Request, present: Callable[[StatementResult], T], task: Task, may_use: bool

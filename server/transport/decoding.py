@@ -19,7 +19,6 @@ import msgspec
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.garbage import free_unshared
 from memoradb.core.limits import QUERY_TIMEOUT_MS
-from memoradb.core.pieces import fair_step
 
 from .traffic import SMALL_BYTES, no_room
 
@@ -147,7 +146,7 @@ class _Json(_Reader):
         while True:
             check_cancelled()
             self._skip_space()
-            window = min(4 * window, fair_step(WINDOW_BYTES))
+            window = min(4 * window, WINDOW_BYTES)
             if size := _whole_elements(bytes(self._data[self._at : self._at + window])):
                 run = msgspec.json.decode(opening + self._take(size) + closing)
             elif opening == b"[":

@@ -24,7 +24,7 @@ from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import IntArray, ListColumn
 from memoradb.core.encoded_strings import ENCODED_MIN, EncodedStrings
 from memoradb.core.footprint import ENTRY_BYTES
-from memoradb.core.pieces import HUGE, fair_step, slices, utf8
+from memoradb.core.pieces import HUGE, timed_slices, utf8
 
 from ..disk.section import Section
 from .pieces import BOUNDED, BULK_BYTES, FILE_BYTES, cuts
@@ -360,7 +360,7 @@ class StringDictionary:
         found = LookedUp(strings)
         found.dictionary, found.searched, found.missing = self, lookup, []
         parts: list[NDArray[np.int32]] = []
-        for part in slices(strings, fair_step(PART)):
+        for part in timed_slices(strings, PART):
             codes = np.fromiter(map(lookup.codes.get, part, repeat(-1)), np.int32, len(part))
             missing = list(compress(part, (codes < 0).tolist()))
             if packed := lookup.find_packed([string for string in missing if string is not None]):

@@ -18,13 +18,12 @@ from msgspec import Struct
 from pyroaring import BitMap
 
 from memoradb.core.arrays import run_of, slots_of
-from memoradb.core.cancellation import check_cancelled
+from memoradb.core.cancellation import CURRENT, check_cancelled
 from memoradb.core.columns import Column, ConstantColumn, IntArray
-from memoradb.core.pieces import fair_step
+from memoradb.core.steps import StepSize
 
 from ..distributions import DegreeSummary, ValueSummary, places_of, summary_of, summary_of_degrees
 from ..graph.bitmaps import bitmap_of, contained, mask_of
-from ..graph.sums import MANY
 from ..view import LISTED_TYPES_MAX, Direction, Element, EndsLabelled, Follows, GraphView
 from .facts import ends_of, loops_of
 from .null_proofs import NullProofs
@@ -173,10 +172,7 @@ class ViewStatistics:
 
     def _degrees(self, slots: IntArray, follows: Follows) -> IntArray:
         found = np.empty(len(slots), np.int64)
-        size = max(fair_step(COUNTED_ROWS), MANY)
-        for start in range(0, len(slots), size):  # the view may have to expand the nodes
-            check_cancelled()
-            part = slice(start, start + size)
+        for part in StepSize().ranges(len(slots), COUNTED_ROWS, CURRENT.get()):  # the view may have to expand the nodes
             found[part] = self._view.degrees(slots[part], follows.types or None, follows.direction)
         return found
 

@@ -14,6 +14,7 @@ from threading import get_ident
 from typing import Final
 
 from memoradb.core import signals
+from memoradb.core.cancellation import before_wait
 
 SLICE_SECONDS: Final = 0.02
 """Interval between a waiter's cancellation checks, and the minimum age of an offer that it takes."""
@@ -73,6 +74,7 @@ class WriterLock:
             if check is None:
                 self._lock.acquire()
                 return
+            before_wait()
             slices, seen = 0, None
             while not self._lock.acquire(timeout=SLICE_SECONDS):
                 signals.deliver()

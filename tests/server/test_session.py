@@ -62,6 +62,28 @@ def test_a_read_that_was_short_runs_on_the_loop_afterwards() -> None:
     with_core(work, ManualClock())
 
 
+def test_clients_that_send_a_new_text_together_need_one_worker(monkeypatch) -> None:
+    monkeypatch.setattr("memoradb.server.first_runs.LEASE_NS", 10**12)
+
+    async def work(session: Session, core: SessionCore) -> None:
+        assert await asyncio.gather(*(ask(session, "RETURN 1 AS x") for _ in range(20))) == [[[1]]] * 20
+        assert core.served.on_loop == 19
+
+    with_core(work, ManualClock())
+
+
+def test_a_first_run_that_goes_on_holds_up_no_other() -> None:
+    async def work(session: Session, core: SessionCore) -> None:
+        tasks = [session.task(), session.task()]
+        running = [asyncio.create_task(ask(session, LONG, task)) for task in tasks]
+        await eventually_async(lambda: core.running == 2)
+        for task in tasks:
+            task.cancel()
+        assert [type(error) for error in await asyncio.gather(*running, return_exceptions=True)] == [Cancelled] * 2
+
+    with_core(work)
+
+
 @pytest.mark.parametrize(
     "text", ["CREATE INDEX IF NOT EXISTS FOR (n:N) ON (n.k)", "CALL db.labels()", "SHOW TRANSACTIONS"]
 )
@@ -155,7 +177,7 @@ def test_fifty_slow_reads_or_waiting_writers_leave_room_for_short_work(crowd: st
     async def work(session: Session, core: SessionCore) -> None:
         with core.database.storage.begin(exclusive=True):
             others = [asyncio.create_task(ask(session, crowd)) for _ in range(50)]
-            await asyncio.sleep(0)
+            await eventually_async(lambda: core.running == 50)
             assert await ask(session, "RETURN 2") == [[2]]
             assert core.running == 50
         assert await ask(session, "CREATE (:Short) RETURN 3") == [[3]]

@@ -52,3 +52,18 @@ def test_a_task_loses_its_place_when_its_lease_is_over(started, monkeypatch):
 def test_a_client_gets_a_further_thread_for_each_of_its_own_that_waits(started, monkeypatch, state, count):
     monkeypatch.setattr(workers, "CLIENT_THREADS_MAX", 1)
     assert started(a_task(**state), a_task(), a_task()) == count
+
+
+def test_the_loop_counts_as_busy_until_a_pass_finds_no_work():
+    async def passes_until_idle(active_passes):
+        scheduler = Mock(tasks={"a long task"})
+        pool, passes = workers.Workers(scheduler, Mock()), 0
+        while not scheduler.note_idle.called:
+            if passes < active_passes:
+                pool.note_activity()
+            await asyncio.sleep(0)
+            passes += 1
+        assert scheduler.note_busy.call_count == active_passes
+        return passes
+
+    assert [asyncio.run(passes_until_idle(active)) for active in (1, 5)] == [2, 6]

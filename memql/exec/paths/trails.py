@@ -12,7 +12,6 @@ import numpy as np
 from msgspec import Struct
 
 from memoradb.core.columns import BoolArray, IntArray
-from memoradb.core.pieces import fair_step
 
 from ..runtime.context import Context
 from ..runtime.operator import Demand
@@ -84,7 +83,7 @@ class Trails(Struct, frozen=True):
 
     def longer(self, hops: Hops) -> Iterator[Trails]:
         """Yield all extensions by one hop, in non-empty chunks that keep the order of the trails."""
-        for moves in hops.moves(self.node, self.row, fair_step(chunk_rows(self.length, hops.context))):
+        for moves in hops.moves(self.node, self.row, chunk_rows(self.length, hops.context)):
             before = self.relationships.take(moves.source_position, axis=1)
             relationships = np.concatenate((before, moves.relationship[None, :]))
             found = Trails(self.row.take(moves.source_position), moves.node, relationships)

@@ -9,7 +9,6 @@ import numpy as np
 from memoradb.core.batch import Batch
 from memoradb.core.columns import Column, ConstantColumn, Kind, RaggedColumn, TypedColumn
 from memoradb.core.limits import LIST_LENGTH_MAX
-from memoradb.core.pieces import fair_step
 
 from ...kernels.compile import Evaluator, compile_expression
 from ...kernels.lists import PIECE_MIN
@@ -51,14 +50,13 @@ class Unwind(Operator):
                 continue
             for piece in prefixed(batch, lambda b: b.with_columns({" list": evaluate(b, context)})):
                 column = piece.columns.pop(" list")
-                for first, last in _parts(column, fair_step(context.expand_rows_max)):
+                for first, last in _parts(column, context.expand_rows_max):
                     some, lists = piece.slice(first, last), column.slice(first, last)
                     for part in _cut(lists, max(context.expand_rows_max, PIECE_MIN)) if last - first == 1 else (lists,):
                         context.check()
                         out = self._unwound(some, part, context)
-                        size = fair_step(context.rows_max)
-                        for start in range(0, out.length, size):
-                            yield out.slice(start, start + size)
+                        for start in range(0, out.length, context.rows_max):
+                            yield out.slice(start, start + context.rows_max)
 
     def _numbers(self, row: Batch, context: Context) -> range | None:
         """Return a row's range without building its list, or None if ``range`` would give null or fail."""

@@ -22,6 +22,7 @@ from memoradb.core.footprint import batch_bytes
 from memoradb.core.origin import Origin
 from memoradb.core.rng import Random
 from memoradb.core.spaces import Spaces
+from memoradb.core.steps import ITEMS_MIN, StepSize
 from memoradb.core.values import Value
 from memoradb.storage.view import GraphView, GraphWriter
 
@@ -52,9 +53,6 @@ _ROWS_MIN: Final[dict[KernelUse, tuple[int, int]]] = {
     "always": (0, 0),
     "never": (1 << 62, 1 << 62),
 }
-
-CONTENDED_ROWS: Final = 512
-"""Rows in a batch of a reading statement while other clients are waiting for its checks."""
 
 
 def writer_of(view: GraphView) -> GraphWriter:
@@ -203,6 +201,8 @@ class Context:
     """What procedures have left for the end of the statement; None if it does not write in one transaction."""
     output_rows: Mapping[Operator, int] | None = field(default=None, init=False, repr=False)
     """The smaller batches into which the output of some operators is cut; see ``batch_size``."""
+    step_sizes: dict[Operator, StepSize] | None = field(default=None, init=False, repr=False)
+    """The sizes to which the output of operators is cut while other clients wait. All runs of a plan share them."""
     rows_passed: float = field(default=0, init=False, repr=False)
     """The rows that operators have passed on under a token. Infinite after weights, which are not worth summing."""
     _held_bytes: int = field(default=0, repr=False)
@@ -440,18 +440,18 @@ class Context:
         if self.output_rows and (rows := self.output_rows.get(operator)):
             batches = (batch.slice(start, start + rows) for batch in batches for start in range(0, batch.length, rows))
         if self.profile is not None:
-            return self.profile.watch(operator, self._checked(batches), frame.n)
-        return batches if self.cancellation is None else self._checked(batches)
+            return self.profile.watch(operator, self._checked(operator, batches), frame.n)
+        return batches if self.cancellation is None else self._checked(operator, batches)
 
-    def _checked(self, batches: Iterator[Batch]) -> Iterator[Batch]:
+    def _checked(self, operator: Operator, batches: Iterator[Batch]) -> Iterator[Batch]:
         token = self.cancellation
         check = (token or self).check
         for batch in batches:
             check()
             self.rows_passed += batch.length if batch.weight is None else inf
-            if batch.length > CONTENDED_ROWS and token is not None and token.is_contended and self.unchanging:
-                for start in range(0, batch.length, CONTENDED_ROWS):
-                    yield batch.slice(start, start + CONTENDED_ROWS)
-                    check()
-            else:
+            if batch.length <= ITEMS_MIN or token is None or token.step_timer is None or self.step_sizes is None:
                 yield batch
+                continue
+            size = self.step_sizes.get(operator) or self.step_sizes.setdefault(operator, StepSize())
+            for part in size.ranges(batch.length, batch.length, token):
+                yield batch if part.stop - part.start == batch.length else batch.slice(part.start, part.stop)

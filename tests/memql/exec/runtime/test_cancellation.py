@@ -5,6 +5,7 @@ measures the latency.
 """
 
 import itertools
+import random
 import tracemalloc
 from collections.abc import Iterator
 
@@ -12,7 +13,7 @@ import pytest
 
 import memoradb
 from memoradb.core import footprint
-from memoradb.core.cancellation import Cancellation
+from memoradb.core.cancellation import Cancellation, StepTimer
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import Cancelled, DeadlineExceeded, QueryMemoryExceeded
 from memoradb.memql.kernels import compile as compiled
@@ -192,22 +193,43 @@ def test_wide_rows_are_expanded_in_smaller_chunks(database: memoradb.Database):
     assert checks(16) > 1.5 * checks(14)
 
 
+class SlowSteps(Cancellation):
+    """Reports random times for a statement's steps, so that they get many different sizes."""
+
+    checks = 0
+    step_timer = None
+
+    def __init__(self, seed=None):
+        super().__init__(None)
+        self._random = random.Random(seed)
+        self.step_timer = None if seed is None else StepTimer()
+
+    def check(self):
+        self.checks += 1
+        if self.step_timer is not None:
+            self.step_timer.longest_ns = self._random.choice((0, 10**9, 10**9))
+
+
 @pytest.mark.parametrize(
-    "tail", ["RETURN sum(x)", "RETURN x ORDER BY -x SKIP 19990", "RETURN sum(COUNT { UNWIND [x, x] AS y RETURN y })"]
+    "tail",
+    [
+        "RETURN sum(x)",
+        "RETURN x ORDER BY -x SKIP 19990",
+        "RETURN x ORDER BY CASE x % 2 WHEN 0 THEN x ELSE toString(x) END SKIP 19990",
+        "RETURN x % 5, count(DISTINCT x % 1000), collect(x)[-3..]",
+        "RETURN sum(COUNT { UNWIND [x, x] AS y RETURN y })",
+        "MATCH (a:N {no: x % 50})-[:R*1..2]->(b) RETURN b.no, count(*) ORDER BY b.no",
+        "MERGE (a:N {no: x % 80}) SET a.total = coalesce(a.total, 0) + x RETURN count(DISTINCT a), sum(a.total)",
+    ],
 )
-def test_a_contended_statement_checks_more_often_and_answers_the_same(tail):
-    class Token(Cancellation):
-        is_contended = False
-        checks = 0
+def test_rows_do_not_depend_on_the_size_of_the_steps(tail):
+    def run(token):
+        with memoradb.open() as database:
+            database.execute("UNWIND range(0, 49) AS no CREATE (:N {no: no})")
+            database.execute("MATCH (a:N), (b:N) WHERE (a.no + 1) % 25 = b.no % 25 CREATE (a)-[:R]->(b)")
+            text = f"UNWIND range(1, 20000) AS x {tail}"
+            return [database.execute(text, options=Options(cancellation=token)).rows for _ in range(3)]
 
-        def check(self):
-            self.checks += 1
-
-    alone, contended = Token(None), Token(None)
-    contended.is_contended = True
-    with memoradb.open() as database:
-        text = f"UNWIND range(1, 20000) AS x {tail}"
-        expected = database.execute(text).rows
-        for token in (alone, contended):
-            assert database.execute(text, options=Options(cancellation=token)).rows == expected
-    assert contended.checks > alone.checks + 15
+    alone, contended = SlowSteps(), SlowSteps(seed=tail)
+    assert run(contended) == run(alone)
+    assert contended.checks > alone.checks
