@@ -27,7 +27,7 @@ from bench.ldbc import run as ldbc
 from bench.memory.data import Conversation, beam, hotpotqa, locomo, musique
 from bench.memory.run import PlainBM25, Store, quality
 from bench.memory.vectors import CachedModel
-from bench.mixed import items
+from bench.mixed import items, overlap
 from bench.mixed import run as mixed
 from bench.mixed.peers import versions as server_versions
 from bench.parts import PEER_PACKAGES, ROOT, require_peers
@@ -280,6 +280,9 @@ def main() -> None:
         "sets": lambda: sets.table(options.packages),
         "paths": paths.table,
         "mixed": lambda: mixed.table("mixed", options.stores, options.servers, options.against),
+        "reports": lambda: mixed.table("reports", options.stores, options.servers, options.against),
+        "chatbot": lambda: mixed.table("chatbot", options.stores, options.servers, options.against),
+        "overlap": lambda: overlap.table(options.stores, options.against),
         "counter": lambda: mixed.table("counter", options.stores, options.servers),
         "items": lambda: items.table(options.stores),
         "libraries": libraries.table,
@@ -308,7 +311,7 @@ def main() -> None:
     for name in names:
         table = pages.show(measures[name]())
         versions = {package: version(package) for package in PEERS.get(name, ())}
-        if name in mixed.Benchmark.PARTS:
+        if name in mixed.Benchmark.PARTS and name != "chatbot":
             versions |= server_versions(options.servers)
         save(pages.SAVED, [{"name": name, "table": table, "versions": versions}], partial=True)
         pages.main()

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Generator, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack
-from dataclasses import dataclass, field
+from contextlib import ExitStack, contextmanager, nullcontext
+from dataclasses import dataclass, field, replace
 from functools import partial
+from itertools import chain
 from random import Random
+from typing import NamedTuple
 
 import numpy as np
 
@@ -18,7 +20,13 @@ from .workload import Client, Operation, Parameters
 Choose = Callable[[Random], tuple[Operation, Parameters]]
 
 
-@dataclass
+class _Answer(NamedTuple):
+    operation: Operation
+    latency_ms: float
+    error: Exception | None
+
+
+@dataclass(eq=False)
 class Load:
     """The clients of one server and protocol, and the totals of their runs."""
 
@@ -26,42 +34,79 @@ class Load:
     connect: Connect
     clients: int
     choose: Choose
-    latencies_ms: list[float] = field(default_factory=list)
-    errors: list[Exception] = field(default_factory=list)
+    rate: float | None = None
+    """The requests a second of all clients together, at random intervals. Without it, clients do not pause."""
+    answers: list[_Answer] = field(default_factory=list)
     processor_seconds: float = 0.0
     elapsed_seconds: float = 0.0
 
-    def run(self, seconds: float, warm_up_seconds: float = 0.0, seed: int = 0) -> None:
-        """Connect and warm up, and then add a run to the totals. Requests that have begun are awaited."""
+    def run(self, seconds: float, warm_up_seconds: float = 0.0, seed: int = 0, beside: Load | None = None) -> None:
+        """Connect and warm up, and then add a run to the totals. Requests that have begun are awaited.
+
+        The load ``beside`` runs at the same time, and the server's time for it counts in this load.
+        """
+        with (
+            self._connected(seed) as start,
+            nullcontext() if beside is None else beside._connected(seed) as start_other,
+        ):
+            if warm_up_seconds:
+                list(start(time.perf_counter() + warm_up_seconds, self.server.warm_up_requests))
+            meter, began = Meter(self.server.pid), time.perf_counter()
+            answers = start(began + seconds, 1)
+            if beside is not None and start_other is not None:
+                beside.answers += start_other(began + seconds, 1)
+                beside.elapsed_seconds += time.perf_counter() - began
+            self.answers += answers
+            self.processor_seconds += meter.seconds()
+            self.elapsed_seconds += time.perf_counter() - began
+        if errors := self.errors:
+            print(f"{self.server.name}: {len(errors)} requests have failed, the last with {errors[-1]!r}")
+
+    @contextmanager
+    def _connected(self, seed: int) -> Generator[Callable[[float, int], Iterator[_Answer]]]:
+        """Yield a function that starts all clients, and returns an iterator that waits for their answers."""
         generators = [Random(f"{seed} {self.clients} {number}") for number in range(self.clients)]
         with ExitStack() as stack, ThreadPoolExecutor(self.clients) as pool:
             clients = [stack.enter_context(self.connect()) for _ in generators]
-            if warm_up_seconds:
-                warm_up = partial(self._loop, time.perf_counter() + warm_up_seconds, self.server.warm_up_requests)
-                list(pool.map(warm_up, clients, generators))
-            meter, began = Meter(self.server.pid), time.perf_counter()
-            for latencies_ms, errors in pool.map(partial(self._loop, began + seconds, 1), clients, generators):
-                self.latencies_ms += latencies_ms
-                self.errors += errors
-            self.processor_seconds += meter.seconds()
-            self.elapsed_seconds += time.perf_counter() - began
-        if self.errors:
-            print(f"{self.server.name}: {len(self.errors)} requests have failed, the last with {self.errors[-1]!r}")
 
-    def _loop(self, end: float, requests_min: int, ask: Client, rng: Random) -> tuple[list[float], list[Exception]]:
-        latencies_ms, errors = [], []
-        while len(latencies_ms) < requests_min or time.perf_counter() < end:
-            request, began = self.choose(rng), time.perf_counter()
+            def start(end: float, requests_min: int) -> Iterator[_Answer]:
+                return chain.from_iterable(pool.map(partial(self._loop, end, requests_min), clients, generators))
+
+            yield start
+
+    def _loop(self, end: float, requests_min: int, ask: Client, rng: Random) -> list[_Answer]:
+        answers: list[_Answer] = []
+        due = time.perf_counter()
+        while len(answers) < requests_min or time.perf_counter() < end:
+            if self.rate is not None:
+                due += rng.expovariate(self.rate / self.clients)
+                time.sleep(max(0, min(due, end) - time.perf_counter()))
+                if due > end and answers:
+                    break
+            operation, parameters = self.choose(rng)
+            began, failure = time.perf_counter(), None
             try:
-                ask(*request)
+                ask(operation, parameters)
             except Exception as error:  # each driver has its own errors
-                errors.append(error)
-            latencies_ms.append(1e3 * (time.perf_counter() - began))
-        return latencies_ms, errors
+                failure = error
+            answers.append(_Answer(operation, 1e3 * (time.perf_counter() - began), failure))
+        return answers
+
+    def only(self, *operations: Operation) -> Load:
+        """Return the totals of some operations. The processor time stays that of all."""
+        return replace(self, answers=[answer for answer in self.answers if answer.operation in operations])
+
+    @property
+    def latencies_ms(self) -> list[float]:
+        return [answer.latency_ms for answer in self.answers]
+
+    @property
+    def errors(self) -> list[Exception]:
+        return [answer.error for answer in self.answers if answer.error is not None]
 
     @property
     def succeeded(self) -> int:
-        return len(self.latencies_ms) - len(self.errors)
+        return len(self.answers) - len(self.errors)
 
     @property
     def processor_ms(self) -> float:
@@ -77,4 +122,5 @@ class Load:
         return float(np.mean(self.latencies_ms))
 
     def percentile_ms(self, percent: int) -> float:
-        return float(np.percentile(self.latencies_ms, percent))
+        """Return a percentile of the latencies, or 0 if a very brief run had no such request."""
+        return float(np.percentile(self.latencies_ms or [0], percent))

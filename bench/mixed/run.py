@@ -1,15 +1,17 @@
 """Measures a server under a mix of reads and writes, beside FalkorDB and PostgreSQL with pgvector. Linux only.
 
-    make bench-mixed [ONLY=mixed,counter,each] [AGAINST=COMMIT] [STORES=DIR] [SERVERS=DIR]
+    make bench-mixed [ONLY=mixed,reports,chatbot,counter,each] [AGAINST=COMMIT] [STORES=DIR] [SERVERS=DIR]
 
 Each server starts on the loopback address with a copy of one social graph, and the answers are compared. The peers are
 left out unless ``make bench-servers`` has installed them. Only ``make bench-manual`` saves results.
 
 - ``mixed`` sends four reads to one write, from 1, 8 and 64 clients. The servers take turns in each round.
+- ``reports`` sends lookups and small writes beside statements of about 10 and 100 ms, also to ``serve --workers 2``.
+- ``chatbot`` has MemoraDB answer the turns of a chatbot's users, each ``context`` and then ``add``.
 - ``counter`` has eight clients add to one counter, each time in an explicit transaction.
 - ``each`` gives the server's processor time for each operation, right after an unrelated write.
 
-``AGAINST`` adds a server of another commit to ``mixed`` and ``each``, and prints the ratios to it.
+``AGAINST`` adds a server of another commit to all parts but ``counter``, and prints its figures or the ratios to it.
 
 Clients are threads of this process with the usual drivers. They limit the quicker servers, so processor time is the
 fair figure, and throughput and latency understate the differences.
@@ -21,7 +23,7 @@ import argparse
 import shutil
 import statistics
 import time
-from collections.abc import Generator
+from collections.abc import Generator, Iterable
 from contextlib import ExitStack, contextmanager
 from functools import partial
 from itertools import count, product
@@ -34,14 +36,18 @@ from bench.manual.pages import Table, show
 from bench.report import alternate
 
 from . import peers
+from .chats import ADD, CONTEXT, Chats
 from .load import Load
 from .servers import Connect, Memora, Meter, Server, loaded, scratch, wait_until_idle
-from .workload import COUNTER, OPERATIONS, READS, WRITES, Graph, Operation
+from .workload import COUNTER, OPERATIONS, READS, REPORTS, WITH_REPORTS, WRITES, Graph, Operation
 
 PERSONS: Final = 30_000
 CLIENTS: Final = (1, 8, 64)
 ROUNDS: Final = 5
 ROUND_SECONDS: Final = 2.0
+REPORTS_SECONDS: Final = 4.0
+WORKERS: Final = 2
+USERS: Final = 200
 COUNTER_SECONDS: Final = 30.0
 SAMPLES: Final = 10
 """Runs of one operation when answers are compared, and in a round of ``each``."""
@@ -50,7 +56,7 @@ SAMPLES: Final = 10
 class Benchmark:
     """Each part is a method that returns a table. ``scale`` multiplies the size of the graph and the durations."""
 
-    PARTS: Final = ("mixed", "counter", "each")
+    PARTS: Final = ("mixed", "reports", "chatbot", "counter", "each")
 
     def __init__(self, servers: list[Server], against: str, scale: float) -> None:
         self._graph, self._scale = Graph(round(PERSONS * scale)), scale
@@ -73,7 +79,7 @@ class Benchmark:
                 original = loaded(Path(stores or folder, name), partial(self._load, server))
                 stack.enter_context(server.running(shutil.copytree(original, folder / server.name)))
             wait_until_idle()
-            self._compare_answers()
+            self._compare_answers(READS, SAMPLES)
             for server in self._servers:
                 self._warm_up(server)
             yield
@@ -89,12 +95,12 @@ class Benchmark:
         with server.running(folder):
             server.load(self._graph)
 
-    def _compare_answers(self) -> None:
+    def _compare_answers(self, operations: dict[str, Operation], samples: int) -> None:
         expected = {}
         for protocol, (_, connect) in self._protocols.items():
             rng, found = Random("answers"), 0
             with connect() as ask:
-                for turn, (name, operation) in product(range(SAMPLES), READS.items()):
+                for turn, (name, operation) in product(range(samples), operations.items()):
                     values = self._graph.parameters(operation, rng)
                     rows = sorted(map(tuple, ask(operation, values)))
                     if name == "vector":
@@ -102,17 +108,16 @@ class Benchmark:
                         found += sum(row[0] in nearest for row in rows)
                     elif expected.setdefault((name, turn), rows) != rows:
                         raise SystemExit(f"{protocol} disagrees on {name} with {values}: {rows}")
-            print(f"{protocol}: the answers agree, and {found} of {10 * SAMPLES} nearest vectors are found", flush=True)
+            if "vector" in operations:
+                print(f"{protocol}: the answers agree, and {found} of {10 * samples} nearest vectors are found")
 
     def mixed(self) -> Table:
         loads: dict[tuple[str, int], Load] = {}
         for clients, (name, (server, connect)) in product(CLIENTS, self._protocols.items()):
             loads[name, clients] = Load(server, connect, clients, self._graph.request)
-        seconds = ROUND_SECONDS * self._scale
         # The two versions of a protocol run back to back, because the speed of a shared machine drifts.
         order = sorted(loads, key=lambda key: (key[1], key[0].rpartition(", ")[2]))
-        for _, load in product(range(ROUNDS), map(loads.__getitem__, order)):
-            load.run(seconds, seconds / 5, next(self._seeds))  # with one seed, a MERGE would find its relationship
+        self._run_rounds([loads[key] for key in order], ROUND_SECONDS)
         if self._other:
             show(_figures(loads, [self._other]))
             show(self._ratios(loads, self._other))
@@ -134,6 +139,50 @@ class Benchmark:
             table.append([name, clients, *ratios])
         return table
 
+    def reports(self) -> Table:
+        self._compare_answers(REPORTS, samples=1)
+        loads = {
+            (server, clients): Load(server, server.client, clients, self._graph.dealt_requests(WITH_REPORTS.values()))
+            for clients, server in product(CLIENTS, self._servers)
+        }
+        self._run_rounds(loads.values(), REPORTS_SECONDS)
+        head = [*(f"{kind.capitalize()} a second" for kind in WITH_REPORTS), "Short ones' 99th percentile, ms"]
+        rows: dict[Load, list[object]] = {}
+        for load in loads.values():
+            throughputs = [load.only(operation).per_second for operation in WITH_REPORTS.values()]
+            short = load.only(WITH_REPORTS["lookups"], WITH_REPORTS["writes"])
+            rows[load] = [*throughputs, short.percentile_ms(99)]
+        return self._table(head, rows)
+
+    def chatbot(self) -> Table:
+        loads = []
+        for server in [self._other, self._ours] if self._other else [self._ours]:
+            chats = Chats(server, round(USERS * self._scale))
+            loads += [Load(server, chats.client, clients, chats.request) for clients in CLIENTS]
+        loads.sort(key=lambda load: load.clients)
+        self._run_rounds(loads, ROUND_SECONDS)
+        head = ["Turns a second", "Server CPU for a turn, ms", "`context`, 99th percentile, ms", "`add`, the same"]
+        rows: dict[Load, list[object]] = {}
+        for load in loads:
+            latencies = [load.only(operation).percentile_ms(99) for operation in (CONTEXT, ADD)]
+            rows[load] = [load.per_second / 2, 2 * load.processor_ms, *latencies]
+        return self._table(head, rows)
+
+    def _run_rounds(self, loads: Iterable[Load], seconds: float) -> None:
+        seconds *= self._scale
+        for _, load in product(range(ROUNDS), loads):
+            load.run(seconds, seconds / 5, next(self._seeds))  # with one seed, a MERGE would find its relationship
+
+    def _table(self, head: list[str], rows: dict[Load, list[object]]) -> Table:
+        """Return the rows with their labels and failures. Those of the other commit are only printed."""
+        shown, printed = [["", *head, "Failed"]], [["", *head, "Failed"]]
+        for load, figures in rows.items():
+            row = [_label(load.clients, load.server.name), *figures, len(load.errors)]
+            (printed if load.server is self._other else shown).append(row)
+        if self._other:
+            show(printed)
+        return shown
+
     def counter(self) -> Table:
         times = ["Mean, ms", "99th percentile, ms", "Longest, ms"]
         table: Table = [["", "Commits a second", *times, "Attempts retried, %", "Failed", "Updates lost"]]
@@ -144,7 +193,7 @@ class Benchmark:
                 load = Load(server, connect, 8, lambda _: (WRITES["set"], {"a": 0}))
                 load.run(COUNTER_SECONDS * self._scale)
                 lost = load.succeeded - (_counter(server) - before)
-                retried = 100 * len(server.retries) / (len(server.retries) + len(load.latencies_ms))
+                retried = 100 * len(server.retries) / (len(server.retries) + len(load.answers))
                 latencies = [load.mean_ms, load.percentile_ms(99), load.percentile_ms(100)]
                 table.append([name, load.per_second, *latencies, retried, len(load.errors), lost])
         return table
@@ -178,10 +227,13 @@ def _figures(loads: dict[tuple[str, int], Load], servers: list[Server]) -> Table
     table: Table = [["", "Server CPU, ms", "Operations a second", *times, "Failed"]]
     for (name, clients), load in loads.items():
         if load.server in servers:
-            label = f"1 client: {name}" if clients == 1 else f"{clients} clients: {name}"
             latencies = [load.mean_ms, load.percentile_ms(50), load.percentile_ms(99)]
-            table.append([label, load.processor_ms, load.per_second, *latencies, len(load.errors)])
+            table.append([_label(clients, name), load.processor_ms, load.per_second, *latencies, len(load.errors)])
     return table
+
+
+def _label(clients: int, name: str) -> str:
+    return f"1 client: {name}" if clients == 1 else f"{clients} clients: {name}"
 
 
 def _counter(server: Server) -> int:
@@ -191,7 +243,10 @@ def _counter(server: Server) -> int:
 
 def table(part: str, stores: str, servers: Path, against: str = "", scale: float = 1.0) -> Table:
     """Measure one part on new copies of the databases."""
-    benchmark = Benchmark(peers.installed(servers), against, scale)
+    others = [] if part == "chatbot" else peers.installed(servers)
+    if part == "reports":
+        others.insert(0, Memora(f"MemoraDB, {WORKERS} workers", workers=WORKERS))
+    benchmark = Benchmark(others, against, scale)
     with benchmark.running(stores):
         return getattr(benchmark, part)()
 

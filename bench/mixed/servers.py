@@ -154,15 +154,17 @@ class Server(ABC):
 class Memora(Server):
     """MemoraDB from the folder ``source``. The clients are always those of this checkout."""
 
-    def __init__(self, name: str = "MemoraDB", source: Path = SOURCE) -> None:
+    def __init__(self, name: str = "MemoraDB", source: Path = SOURCE, workers: int = 0) -> None:
         super().__init__()
-        self.name = name
+        self.name, self._workers = name, workers
         self.http_port, self._bolt_port = free_port(), free_port()
+        self.url = f"memoradb://{HOST}:{self.port}"
         self.environment["PYTHONPATH"] = str(source)
 
     def command(self, folder: Path) -> list[object]:
         ports = ["--wire-port", self.port, "--http-port", self.http_port, "--bolt-port", self._bolt_port]
-        return [sys.executable, "-m", "memoradb", "serve", "--data", folder, "--host", HOST, *ports, "--mcp-port", 0]
+        options = ["--data", folder, "--host", HOST, *ports, "--mcp-port", 0, "--workers", self._workers]
+        return [sys.executable, "-m", "memoradb", "serve", *options]
 
     def load(self, graph: Graph) -> None:
         with self.client() as ask:
@@ -204,7 +206,7 @@ class Memora(Server):
             finally:
                 self.retries.extend(attempts[1:])
 
-        with memoradb.connect(f"memoradb://{HOST}:{self.port}") as database:
+        with memoradb.connect(self.url) as database:
             yield ask
 
     @contextmanager

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
-from itertools import count
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from itertools import count, cycle
 from random import Random
 from typing import Any, Final, NamedTuple
 
@@ -79,6 +79,28 @@ WRITES: Final = {
     "add vector": Operation(2, "CREATE (:Doc {id: $n, v: $v})", "INSERT INTO doc VALUES ($n, $v::vector)"),
 }
 OPERATIONS: Final = READS | WRITES
+_AGES: Final = "MATCH (p:Person)-[:KNOWS]->(f:Person) WHERE p.age < 25"
+_AGES_SQL: Final = "FROM person p JOIN knows k ON k.a = p.id JOIN person f ON f.id = k.b WHERE p.age < 25"
+REPORTS: Final = {
+    "medium": Operation(
+        4,
+        f"{_AGES} RETURN f.age, count(DISTINCT p.id) AS n ORDER BY n DESC, f.age LIMIT 5",
+        f"SELECT f.age, count(DISTINCT p.id) AS n {_AGES_SQL} GROUP BY f.age ORDER BY n DESC, f.age LIMIT 5",
+    ),
+    "long": Operation(
+        1,
+        "MATCH (p:Person)-[:KNOWS]->(f:Person)-[:KNOWS]->(g:Person) WHERE p.age < 20 AND g.age > p.age "
+        "RETURN g.age, count(DISTINCT p.id) AS n ORDER BY n DESC, g.age LIMIT 5",
+        "SELECT g.age, count(DISTINCT p.id) AS n FROM person p JOIN knows x ON x.a = p.id JOIN knows y ON y.a = x.b "
+        "JOIN person g ON g.id = y.b WHERE p.age < 20 AND g.age > p.age GROUP BY g.age ORDER BY n DESC, g.age LIMIT 5",
+    ),
+}
+"""Statements that take MemoraDB about 10 and 100 ms."""
+WITH_REPORTS: Final = {
+    "lookups": READS["point"]._replace(percent=80),
+    "writes": WRITES["set"]._replace(percent=15),
+    **REPORTS,
+}
 COUNTER: Final = Operation(0, f"{PERSON} RETURN p.seen", "SELECT seen FROM person WHERE id = $a")
 
 
@@ -112,6 +134,13 @@ class Graph:
         operations = list(OPERATIONS.values())
         (operation,) = rng.choices(operations, [operation.percent for operation in operations])
         return operation, self.parameters(operation, rng)
+
+    def dealt_requests(self, operations: Iterable[Operation]) -> Callable[[Random], tuple[Operation, Parameters]]:
+        """Return a function like ``request`` with exact shares, so that rare long operations add no noise."""
+        deck = [operation for operation in operations for _ in range(operation.percent)]
+        Random(1).shuffle(deck)
+        dealt = cycle(deck)
+        return lambda rng: (operation := next(dealt), self.parameters(operation, rng))
 
     def statements(self, vector_function: str) -> Iterator[tuple[Operation, Parameters]]:
         """Yield the Cypher statements that load the graph."""

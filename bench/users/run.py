@@ -30,27 +30,31 @@ _WORDS: Final = [first + second for first in _SYLLABLES for second in _SYLLABLES
 _WEIGHTS: Final = list(accumulate(1 / rank for rank in range(1, len(_WORDS) + 1)))
 
 
+def sentence(rng: random.Random, words: int) -> str:
+    """Return made-up words, with frequencies like those of a language."""
+    return " ".join(rng.choices(_WORDS, cum_weights=_WEIGHTS, k=words))
+
+
+def messages(rng: random.Random, count: int) -> list[dict[str, str]]:
+    """Return a conversation between a user and an assistant."""
+    return [{"role": role, "content": sentence(rng, 12)} for role in islice(cycle(("user", "assistant")), count)]
+
+
 class Chatbot:
     """Some users of a database, who take turns in a fixed order."""
 
     def __init__(self, database: Database, users: Sequence[str]) -> None:
         self._database, self._random, self._users = database, random.Random(users[0]), cycle(users)
-        self._histories = {user: self.messages(MESSAGES) for user in users}
+        self._histories = {user: messages(self._random, MESSAGES) for user in users}
         for user, history in self._histories.items():
             database.restricted(user).memory.add(history, session="monday")
         self.turn_ms(max(len(users), TURNS))
-
-    def messages(self, count: int) -> list[dict[str, str]]:
-        return [
-            {"role": role, "content": " ".join(self._random.choices(_WORDS, cum_weights=_WEIGHTS, k=12))}
-            for role in islice(cycle(("user", "assistant")), count)
-        ]
 
     def turn_ms(self, turns: int = TURNS) -> float:
         started = time.process_time()
         for user in islice(self._users, turns):
             memory, history = self._database.restricted(user).memory, self._histories[user]
-            prompt, reply = self.messages(2)
+            prompt, reply = messages(self._random, 2)
             memory.context(prompt["content"], recent=True)
             history += prompt, reply
             memory.add(history, session="monday")
@@ -61,10 +65,10 @@ def names(prefix: str, count: int) -> list[str]:
     return [f"{prefix}{number}" for number in range(count)]
 
 
-def add_large_user(database: Database, messages: int) -> Chatbot:
-    chatbot = Chatbot(database, ["large"])
-    for session in range(messages // 500):
-        database.restricted("large").memory.add(chatbot.messages(500), session=str(session))
+def add_large_user(database: Database, count: int) -> Chatbot:
+    chatbot, rng = Chatbot(database, ["large"]), random.Random(1)
+    for session in range(count // 500):
+        database.restricted("large").memory.add(messages(rng, 500), session=str(session))
     return chatbot
 
 
