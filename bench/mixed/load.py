@@ -36,6 +36,8 @@ class Load:
     choose: Choose
     rate: float | None = None
     """The requests a second of all clients together, at random intervals. Without it, clients do not pause."""
+    choose_warm_up: Choose | None = None
+    """The requests that warm up a connection, if those of ``choose`` would take too long."""
     answers: list[_Answer] = field(default_factory=list)
     processor_seconds: float = 0.0
     elapsed_seconds: float = 0.0
@@ -50,11 +52,12 @@ class Load:
             nullcontext() if beside is None else beside._connected(seed) as start_other,
         ):
             if warm_up_seconds:
-                list(start(time.perf_counter() + warm_up_seconds, self.server.warm_up_requests))
+                choose = self.choose_warm_up or self.choose
+                list(start(choose, time.perf_counter() + warm_up_seconds, self.server.warm_up_requests))
             meter, began = Meter(self.server.pid), time.perf_counter()
-            answers = start(began + seconds, 1)
+            answers = start(self.choose, began + seconds, 1)
             if beside is not None and start_other is not None:
-                beside.answers += start_other(began + seconds, 1)
+                beside.answers += start_other(beside.choose, began + seconds, 1)
                 beside.elapsed_seconds += time.perf_counter() - began
             self.answers += answers
             self.processor_seconds += meter.seconds()
@@ -63,18 +66,19 @@ class Load:
             print(f"{self.server.name}: {len(errors)} requests have failed, the last with {errors[-1]!r}")
 
     @contextmanager
-    def _connected(self, seed: int) -> Generator[Callable[[float, int], Iterator[_Answer]]]:
+    def _connected(self, seed: int) -> Generator[Callable[[Choose, float, int], Iterator[_Answer]]]:
         """Yield a function that starts all clients, and returns an iterator that waits for their answers."""
         generators = [Random(f"{seed} {self.clients} {number}") for number in range(self.clients)]
         with ExitStack() as stack, ThreadPoolExecutor(self.clients) as pool:
             clients = [stack.enter_context(self.connect()) for _ in generators]
 
-            def start(end: float, requests_min: int) -> Iterator[_Answer]:
-                return chain.from_iterable(pool.map(partial(self._loop, end, requests_min), clients, generators))
+            def start(choose: Choose, end: float, requests_min: int) -> Iterator[_Answer]:
+                loop = partial(self._loop, choose, end, requests_min)
+                return chain.from_iterable(pool.map(loop, clients, generators))
 
             yield start
 
-    def _loop(self, end: float, requests_min: int, ask: Client, rng: Random) -> list[_Answer]:
+    def _loop(self, choose: Choose, end: float, requests_min: int, ask: Client, rng: Random) -> list[_Answer]:
         answers: list[_Answer] = []
         due = time.perf_counter()
         while len(answers) < requests_min or time.perf_counter() < end:
@@ -83,7 +87,7 @@ class Load:
                 time.sleep(max(0, min(due, end) - time.perf_counter()))
                 if due > end and answers:
                     break
-            operation, parameters = self.choose(rng)
+            operation, parameters = choose(rng)
             began, failure = time.perf_counter(), None
             try:
                 ask(operation, parameters)

@@ -141,17 +141,16 @@ class Benchmark:
 
     def reports(self) -> Table:
         self._compare_answers(REPORTS, samples=1)
-        loads = {
-            (server, clients): Load(server, server.client, clients, self._graph.dealt_requests(WITH_REPORTS.values()))
-            for clients, server in product(CLIENTS, self._servers)
-        }
-        self._run_rounds(loads.values(), REPORTS_SECONDS)
+        short = [WITH_REPORTS["lookups"], WITH_REPORTS["writes"]]
+        loads, deal = [], self._graph.dealt_requests
+        for clients, server in product(CLIENTS, self._servers):
+            loads.append(Load(server, server.client, clients, deal(WITH_REPORTS.values()), choose_warm_up=deal(short)))
+        self._run_rounds(loads, REPORTS_SECONDS)
         head = [*(f"{kind.capitalize()} a second" for kind in WITH_REPORTS), "Short ones' 99th percentile, ms"]
         rows: dict[Load, list[object]] = {}
-        for load in loads.values():
+        for load in loads:
             throughputs = [load.only(operation).per_second for operation in WITH_REPORTS.values()]
-            short = load.only(WITH_REPORTS["lookups"], WITH_REPORTS["writes"])
-            rows[load] = [*throughputs, short.percentile_ms(99)]
+            rows[load] = [*throughputs, load.only(*short).percentile_ms(99)]
         return self._table(head, rows)
 
     def chatbot(self) -> Table:

@@ -89,12 +89,7 @@ class SessionRunner(SessionAdmission):
 
         A ``task`` that was made when the request arrived takes the place of its ``timeout_ms``.
         """
-        task, first_runs = task or self.task(request.timeout_ms), self._endpoint.first_runs
-        if first_runs.is_running(request.text):
-            await self._awaited(task, first_runs.wait(request.text, task))
-            task.tried = None
-        with first_runs.running(request.text):
-            return await self._dispatch(request, present, task, may_use=True)
+        return await self._dispatch(request, present, task or self.task(request.timeout_ms), may_use=True)
 
     async def _dispatch(
         self, request: Request, present: Callable[[StatementResult], T], task: Task, may_use: bool
@@ -177,15 +172,17 @@ class SessionRunner(SessionAdmission):
             present = request.stream.attach(self._endpoint, self._engine.storage, present)
         if not self.has_engine:  # the session at the owner counts and logs it
             return await self._awaited(task, self._route.run(caller, request, task, present))
-        started = self._engine.clock.monotonic_ns()
+        started, first_runs = self._engine.clock.monotonic_ns(), self._endpoint.first_runs
 
         def counted(result: StatementResult) -> T:
             task.rows = result.row_count
             return present(result)
 
         try:
-            work = self._route.run(caller, request, task, counted)
-            shown = await self._awaited(task, work)
+            if first_runs.is_running(request.text):
+                await self._awaited(task, first_runs.wait(request.text, task))
+            with first_runs.running(request.text):
+                shown = await self._awaited(task, self._route.run(caller, request, task, counted))
         except BaseException as error:
             self._record(request.text, started, error=error)
             raise
