@@ -23,14 +23,22 @@ class Outage(ConfigurationError):
     Attributes:
         is_passing: the same request may succeed later.
         is_busy: the service itself says so, which is worth a long wait.
+        is_limited: it says that a rate limit is exceeded, which a smaller request may not do.
         retry_seconds: the wait that it asks for.
     """
 
     def __init__(
-        self, message: str, *, is_passing: bool = False, is_busy: bool = False, retry_seconds: float = 0
+        self,
+        message: str,
+        *,
+        is_passing: bool = False,
+        is_busy: bool = False,
+        is_limited: bool = False,
+        retry_seconds: float = 0,
     ) -> None:
         super().__init__(message)
-        self.is_passing, self.is_busy, self.retry_seconds = is_passing, is_busy, retry_seconds
+        self.is_passing, self.is_busy, self.is_limited = is_passing, is_busy, is_limited
+        self.retry_seconds = retry_seconds
 
 
 class Embedded(NamedTuple):

@@ -18,9 +18,11 @@ from memoradb.core.errors import ConfigurationError
 
 from ..model_server import ModelServer, Response
 from .embedder import Embedded, Outage
-from .patience import ATTEMPTS, BriefPatience, Patience
+from .patience import ATTEMPTS, BRIEF_SECONDS_MAX, BriefPatience, Patience
 
 TIMEOUT_SECONDS: Final = 60.0
+GROW_AFTER: Final = 16
+"""Full batches that pass before a batch that has shrunk doubles. If that is too large, it costs two refusals."""
 _SHORT_TEXT: Final = 256
 """Characters that fit into any model."""
 _TOO_LARGE: Final = re.compile(r"context.{0,12}(?:length|size|window)|too (?:large|many tokens)", re.IGNORECASE)
@@ -42,6 +44,10 @@ class Endpoint:
         self._server, self._model = ModelServer(url, "MEMORADB_EMBEDDER"), model
         self._fails_on_texts = False
         """Whether the server has failed on some texts only, as llama.cpp does with status 500 on long ones."""
+        self._batch_max: int | None = None
+        """The most texts in a request, once a larger one has exceeded the rate limit."""
+        self._passed = 0
+        """The requests of that size that have passed in a row."""
 
     def __call__(self, texts: list[str]) -> list[list[float]]:
         """Return a vector for each text."""
@@ -49,7 +55,12 @@ class Endpoint:
 
     def read(self, texts: list[str], patience: Patience) -> Iterator[Embedded]:
         """Yield the vectors as they arrive. A batch or text that is refused, perhaps for its size, is halved."""
-        response = self._retried(texts, patience)
+        while texts:
+            batch, response = self._retried(texts, patience)
+            yield from self._answered(batch, response, patience)
+            texts = texts[len(batch) :]
+
+    def _answered(self, texts: list[str], response: Response, patience: Patience) -> Iterator[Embedded]:
         if response.status == 200:
             yield Embedded(self._vectors(response, texts), list(map(len, texts)))
         elif half := len(texts) // 2:
@@ -69,17 +80,44 @@ class Endpoint:
             raise self._error("did not answer with a vector of the same length for each text.")
         return [item.embedding for item in sorted(items, key=lambda item: item.index)]
 
-    def _retried(self, texts: list[str], patience: Patience) -> Response:
-        """Return the answer, or a refusal that the texts have caused. Raise ``Outage`` for any other failure."""
-        failures = 0
+    def _retried(self, texts: list[str], patience: Patience) -> tuple[list[str], Response]:
+        """Send the first texts. Return them with the answer, or with a refusal that they have caused.
+
+        A batch above a whole period's allowance never passes. So one shrinks if it exceeds the rate limit again after a
+        pause, or if the pause cannot be made. Any other failure raises ``Outage``.
+        """
+        failures, was_limited = 0, False
         while True:
+            batch = texts[: self._batch_max]
             try:
-                return self._attempt(texts, failures)
+                response = self._attempt(batch, failures)
             except Outage as outage:
                 if not outage.is_passing:
                     raise
                 failures += 1
-                patience.wait(outage, failures)
+                can_shrink = outage.is_limited and len(batch) > 1
+                if can_shrink and was_limited:
+                    self._shrink(batch)
+                was_limited = outage.is_limited
+                try:
+                    patience.wait(outage, failures)
+                except Outage:
+                    if not (can_shrink and outage.retry_seconds > BRIEF_SECONDS_MAX):
+                        raise
+                    self._shrink(batch)
+                    failures = 0
+            else:
+                self._grow(batch)
+                return batch, response
+
+    def _shrink(self, refused: list[str]) -> None:
+        self._batch_max, self._passed = len(refused) // 2, 0
+
+    def _grow(self, passed: list[str]) -> None:
+        if len(passed) == self._batch_max:
+            self._passed += 1
+            if self._passed >= GROW_AFTER:
+                self._batch_max, self._passed = 2 * len(passed), 0
 
     def _attempt(self, texts: list[str], failures: int) -> Response:
         """Send the texts, and find out whether a failure is theirs.
@@ -111,15 +149,19 @@ class Endpoint:
             return response
         if status in (400, 413, 422) or (status >= 500 and not response.is_busy):
             return response
-        if status == 429 and len(texts) > 1 and "too large" in response.start:  # it exceeds a whole period's allowance
-            return response
         raise self._outage(response)
 
     def _outage(self, response: Response) -> Outage:
         # A proxy's page with status 503 means that the service behind it is down, rather than busy.
         is_busy = response.is_busy and (response.status == 429 or not response.is_page)
         message = self._about(self._server.refusal(response))
-        return Outage(message, is_passing=response.is_passing, is_busy=is_busy, retry_seconds=response.retry_seconds)
+        return Outage(
+            message,
+            is_passing=response.is_passing,
+            is_busy=is_busy,
+            is_limited=response.status == 429,
+            retry_seconds=response.retry_seconds,
+        )
 
     def _error(self, what: str) -> ConfigurationError:
         return ConfigurationError(self._about(self._server.quoted(what)))

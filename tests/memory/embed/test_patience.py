@@ -91,6 +91,24 @@ def test_an_outage_of_any_length_shortens_no_text(db, service, status):
         assert {sent for (sent,) in service.requests} <= {text, "text"}
 
 
+@pytest.mark.parametrize("body", ["slow down", "Try again in 24h."])
+def test_a_batch_above_the_allowance_shrinks_and_later_grows_but_no_text_is_cut(db, service, body):
+    def embed(first, count):
+        service.requests = []
+        text = "UNWIND range($first, $first + $count - 1) AS n RETURN count(ai.embedding(n + $padding))"
+        result = db.execute(text, {"first": first, "count": count, "padding": "x" * 2_000})
+        assert result.value() == count and not result.summary.notifications
+        assert min(len(sent) for request in service.requests for sent in request) > 2_000
+        return [len(request) for request in service.requests]
+
+    service.refuse, service.body = lambda model, input: len(input) > 10 and 429, body
+    sizes = embed(0, 64)
+    assert sizes[0] > 10 and sizes[-8:] == [8] * 8 and len(sizes) <= 12
+    service.refuse = lambda **_: None
+    sizes = embed(100, 1_000)
+    assert sizes[0] == 8 and max(sizes) >= 32
+
+
 def test_a_cut_is_reported_also_for_a_kept_vector(db, service):
     service.refuse = lambda model, input: len(input[0]) > 1_600 and 500
     for _ in range(2):
