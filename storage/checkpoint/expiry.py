@@ -68,10 +68,7 @@ class OpeningJump:
         A gap between checkpoints counts too, so that a commit and a restart under the wrong clock do not end the wait.
         """
         times = [c.time_us for c in checkpoints if c.position and c.time_us < self._opened_us]
-        for before_us, after_us in pairwise([*times, self._opened_us]):
-            if after_us - before_us > duration_us and now_us < after_us + _grace_us(duration_us):
-                return min(before_us, now_us)
-        return now_us
+        return before_jump([*times, self._opened_us], duration_us, now_us)
 
     def warn(self, duration_us: int) -> None:
         """Log once that files are kept. It is no failure, since the clock may well be right."""
@@ -83,9 +80,18 @@ class OpeningJump:
                 "%s: By the clock, the whole history expired while the database was closed. Its files stay for up to "
                 "%.3g hours. If the clock is wrong, correct it, and the history is readable again.",
                 self._path,
-                _grace_us(duration_us) / 3.6e9,
+                grace_us(duration_us) / 3.6e9,
             )
 
 
-def _grace_us(duration_us: int) -> int:
+def before_jump(times_us: Sequence[int], duration_us: int, now_us: int) -> int:
+    """Return the time before a recent gap of more than a duration in the ascending times, or else ``now_us``."""
+    for before_us, after_us in pairwise(times_us):
+        if after_us - before_us > duration_us and now_us < after_us + grace_us(duration_us):
+            return min(before_us, now_us)
+    return now_us
+
+
+def grace_us(duration_us: int) -> int:
+    """Return for how long a gap counts as recent."""
     return min(duration_us // HISTORY_STEPS, GRACE_US_MAX)

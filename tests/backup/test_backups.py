@@ -141,6 +141,24 @@ def test_keep_drops_only_what_is_old_even_if_the_clock_jumps(keep, tmp_path):
             site.back_up(keep=bad)
 
 
+@pytest.mark.parametrize("has_checkpoint", [False, True])
+@pytest.mark.parametrize("is_corrected", [False, True])
+def test_one_backup_under_a_wrong_clock_drops_nothing(has_checkpoint, is_corrected, caplog):
+    day_ns, site = 86_400 * 10**9, Site()
+    for _ in range(4):
+        site.clock.advance(day_ns)
+        site.write(3, True).back_up(keep="30d")
+    right_clock = ManualClock(site.clock.now_ns())
+    site.clock.advance(365 * day_ns)
+    site.write(3, has_checkpoint).back_up(keep="30d")
+    assert site.store.ranges == [(0, 15)]
+    assert caplog.text.count("If the clock is wrong") == 1
+    clock = right_clock if is_corrected else site.clock
+    clock.advance(day_ns)
+    site.back_up(keep="30d", clock=clock)
+    assert (site.store.ranges[0][0] == 0) == is_corrected
+
+
 def test_commits_after_the_clock_went_back_are_the_latest(tmp_path):
     (site := Site().write(5)).back_up()
     site.clock.now_ns = lambda: 0
