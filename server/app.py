@@ -291,7 +291,7 @@ class Server:
     async def _start_backup(self) -> None:
         database = self.core.database
         if self.endpoint.backup_status is None:  # otherwise a proxy does the copying
-            follower = following(database.storage.path, self.config, lambda: database.storage.position)
+            follower = following(database.storage.path, self.config, database.storage)
             self.endpoint.backup_status = await self._backup.enter_async_context(follower)
         self._backup.callback(database.question_log.flush)
         self._backup.enter_context(offering(database, self.config))

@@ -12,15 +12,18 @@ from memoradb.backup.follower import Follower, Status
 from memoradb.backup.procedures import Offer
 from memoradb.core.errors import DiskFull, TargetUnavailable
 from memoradb.database import Database
+from memoradb.storage.engine import Engine
 
 from .config import ServerConfig
 
 
 @asynccontextmanager
 async def following(
-    directory: str | None, config: ServerConfig, committed: Callable[[], int] | None = None
+    directory: str | None, config: ServerConfig, storage: Engine | None = None
 ) -> AsyncGenerator[Callable[[], Status] | None]:
     """Back up continuously during the block, and once more at its end. Yield the source of the status, if any.
+
+    ``storage`` is the directory's engine, if this process has it.
 
     Raises:
         MemoraDBError: a setting, such as the key, is wrong. A target that is away or full is only retried.
@@ -31,7 +34,11 @@ async def following(
     path = on_disk(directory)
     backup = Backup(config.backup, key=config.backup_key)
     connect = partial(backup.connect, path, gentle=True)
-    follower = Follower(path, connect, committed, location=backup.location, keep=config.backup_keep)
+    committed = None if storage is None else lambda: storage.position
+    supervisor = None if storage is None else storage.supervisor
+    follower = Follower(
+        path, connect, committed, location=backup.location, keep=config.backup_keep, supervisor=supervisor
+    )
     with suppress(TargetUnavailable, DiskFull):
         await asyncio.to_thread(connect, retries=False)
     follower.start()

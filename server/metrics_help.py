@@ -72,7 +72,7 @@ HELP: Final = {
     "checkpoints": "Checkpoints written",
     "checkpoint_failures": "Checkpoints that failed",
     "background_failing": "Background tasks whose latest attempt failed, in all open databases",
-    "background_failures": "Failed attempts of checkpoints, merges, index builds, retention, log upkeep and purges",
+    "background_failures": "Failed attempts of all background tasks",
     "disk_free_bytes": "Free space on the database's disk",
     "disk_reserve_bytes": "Space that writes must leave free",
     "disk_low": "1 if writes are refused to keep the reserve, else 0",

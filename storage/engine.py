@@ -50,7 +50,7 @@ from memoradb.core.outcomes import PATIENCE_SECONDS_MIN, after_append, depends_o
 from memoradb.core.rng import Random, SystemRandom
 from memoradb.core.spaces import Spaces
 
-from .background import BackgroundFailures
+from .background.supervisor import Supervisor
 from .changeset import Changeset, encode
 from .changeset.origin import SALT_BYTES, salted
 from .checkpoint.checkpointer import Checkpointer, CheckpointLog
@@ -149,8 +149,9 @@ class Engine:
         self.cache_listeners: list[Callable[[], None]] = []
         """Called to drop what refers to the store's values or files, when it is purged, replaced or unmapped."""
         self.path = path
-        self.background = BackgroundFailures(path)
-        self.sync_watch = SyncWatch(path)
+        self.supervisor = Supervisor(path, clock)
+        self.background = self.supervisor.failures
+        self.sync_watch = SyncWatch(path, self.supervisor)
         self._late_commits = IoThread()
         """Publishes the commits whose writers have stopped waiting."""
         self.memory = MemoryPool(memory_limit, self._measure_memory)
@@ -223,7 +224,7 @@ class Engine:
                 self.writer_lock,
                 self._publish_whole,
                 clock or SystemClock(),
-                self.background,
+                self.supervisor,
                 retention,
                 checkpointed,
                 members=members,
@@ -242,7 +243,7 @@ class Engine:
             self.sync_watch.age = self._log.unsynced_seconds
             self.not_before(self._log.group().time_us)
             self._log.expect(self.writer_lock.present)
-            self._idle = IdleWatch(self._log, self._clock, self.background)
+            self._idle = IdleWatch(self._log, self._clock, self.supervisor)
             if isinstance(lock, DirectoryLock):
                 reset_in_children(self)
 
@@ -389,15 +390,15 @@ class Engine:
         return engine
 
     def start_background(self) -> None:
-        """Start the threads that build indexes and write checkpoints."""
+        """Start the jobs that build indexes and write checkpoints."""
         self._start_builder(self.store)
         if self.checkpointer is not None:
             self.checkpointer.start()
-            self.sync_watch.runs_in_background = True
+            self.sync_watch.job.start(None)
 
     def _start_builder(self, store: GraphStore) -> None:
-        store.builder = IndexBuilder(store, self.writer_lock)
-        store.builder.failures = self.background
+        store.builder = IndexBuilder(store, self.writer_lock, self.supervisor)
+        store.builder.memory = self.memory
         if self.checkpointer is not None:
             store.builder.on_built = self.checkpointer.index_built
             store.builder.on_rebuilt = self.checkpointer.index_rebuilt
@@ -863,6 +864,8 @@ class Engine:
 
     def _published(self) -> None:
         self.history.published()
+        for listener in self.supervisor.commit_listeners:
+            listener()
         if ERASURES in self.store.notes:
             self.purger.touch()
 
@@ -1093,13 +1096,13 @@ class Engine:
                 self._close()
 
     def _close(self) -> None:
+        # A purge needs the other jobs, and a cancelled build may ask for the last checkpoint.
         self.finish_purge()
         if self.store.builder is not None:
             self.store.builder.stop()
-        if self._idle is not None:
-            self._idle.stop()
         if self.checkpointer is not None:
             self.checkpointer.stop()
+        self.supervisor.close()
         try:
             # Do not hold the writer lock here: a checkpoint in another thread may be waiting for it.
             if not self._closed and self.failure is None:
@@ -1117,7 +1120,6 @@ class Engine:
                         if self._lock is not None:
                             afterwards.callback(self._lock.release)
                         afterwards.callback(self._unmap)
-                        afterwards.callback(self.sync_watch.stop)
                         self._sequencer.close()
 
     def _unmap(self) -> None:

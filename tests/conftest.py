@@ -70,3 +70,9 @@ def pytest_collection_finish() -> None:
     """Hide the modules and collected tests from the garbage collector, since they live until the end."""
     gc.collect()
     gc.freeze()
+
+
+@pytest.fixture
+def manual_jobs(monkeypatch):
+    """Background jobs get no threads. The test calls ``supervisor.run_due``, and moves the database's clock."""
+    monkeypatch.setattr("memoradb.storage.background.supervisor.Supervisor.uses_threads", False)

@@ -12,7 +12,7 @@ from functools import partial
 
 from memoradb.consensus.log_store import HARD_STATE
 from memoradb.core.errors import DiskFull, StorageError
-from memoradb.storage.background import BackgroundFailures
+from memoradb.storage.background.failures import BackgroundFailures
 from memoradb.storage.log.maintenance import SEGMENTS_WAITING_MAX
 from memoradb.storage.log.writer import LogWriter
 

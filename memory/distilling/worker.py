@@ -1,4 +1,4 @@
-"""The thread that asks the model, in the process that holds the store; in a cluster, on the leader.
+"""The background job that asks the model, in the process that holds the store; in a cluster, on the leader.
 
 A request takes three steps. One transaction counts it against the budget, so that a crash cannot make it free. The
 model answers outside any transaction. A second one stores the answer together with the run that marks the work as done.
@@ -6,9 +6,6 @@ model answers outside any transaction. A second one stores the answer together w
 
 from __future__ import annotations
 
-import logging
-import threading
-import time
 from collections import Counter, deque
 from collections.abc import Callable
 from contextlib import nullcontext, suppress
@@ -20,6 +17,7 @@ from memoradb.core.origin import Origin
 from memoradb.core.retry import service_pause_seconds
 from memoradb.memql.options import Options
 from memoradb.memql.procedures.registry import make_procedure
+from memoradb.storage.background.job import Policy
 
 from ..call import Call
 from . import jobs
@@ -36,8 +34,6 @@ T = TypeVar("T")
 LOOK_SECONDS: Final = 60.0
 """Time between looks for work, and before the first: a command that opens the store briefly must not ask."""
 PAUSE_SECONDS_MAX: Final = 1_800.0
-IDLE_SECONDS: Final = 5.0
-"""Longest wait for a commit. A server has a worker for each open database, so they must not poll."""
 USELESS_MAX: Final = 2 * jobs.ATTEMPTS
 """Useless answers in a row, and so of several jobs, from which the model counts as failing."""
 RESERVED_TOKENS: Final = 600
@@ -45,6 +41,7 @@ RESERVED_TOKENS: Final = 600
 BYTES_PER_TOKEN: Final = 3
 SIZE_BYTES_MIN: Final = 500
 
+_POLICY: Final = Policy("distilling", (LOOK_SECONDS / 2, PAUSE_SECONDS_MAX), is_awaited=False)
 _OPTIONS: Final = Options(origin=Origin(CLIENT), caller=Caller(is_model=True))
 """The worker has the rights of a model: locks, withholding and the policy apply."""
 _PROCEDURE: Final = make_procedure("memory.distil", (), (), list, mode="WRITE")
@@ -56,9 +53,10 @@ class Distiller:
     def __init__(self, state: State) -> None:
         self._engine, self._state = state.engine, state
         self.imposition = state.service(Imposition)
-        self._thread = threading.Thread(target=self.run, name="memoradb-distiller", daemon=True)
-        self._starting = threading.Lock()
         self._seen = self._orders()
+        supervisor = self._engine.storage.supervisor
+        self._background = supervisor.add(_POLICY, self._scheduled_step, waiting=lambda: len(self._queue))
+        supervisor.commit_listeners.append(self._wake_for_orders)
         self._model: Model | None = None
         self._queue: deque[Job] = deque()
         self._halvings = 0
@@ -84,37 +82,27 @@ class Distiller:
         return self._has_failed and self._idle_at is None
 
     def start(self) -> None:
-        """Start the thread, unless it runs. It is a daemon, so a hanging model cannot keep the process alive."""
-        with self._starting:
-            if self._thread.ident is None:
-                self._thread.start()
+        """Work in the background from now on."""
+        if not self._background.is_started:
+            self._background.start(LOOK_SECONDS)
+        self._wake_for_orders()
 
-    def run(self) -> None:
-        """Run steps until the database is closed. ``distil`` and a new choice of model end a pause."""
-        pause = LOOK_SECONDS
-        with suppress(DatabaseClosed):
-            while True:
-                self._wait(pause)
-                try:
-                    # The turn comes before the prompt, which must not hold what was erased during the wait.
-                    with imposed.turns if (imposed := self.imposition.model) else nullcontext():
-                        pause = self.step()
-                except DatabaseClosed:
-                    return
-                except ConsensusError:  # the leader has changed
-                    pause = 1.0
-                except Exception as error:  # the work stays queued
-                    logging.getLogger(__name__).warning("Distilling failed and will be retried: %r", error)
-                    pause = self._outage(error)
+    def _wake_for_orders(self) -> None:
+        """End a pause after ``distil`` or a new choice of model."""
+        if self._background.is_started and self._orders() != self._seen:
+            self._background.wake()
 
-    def _wait(self, seconds: float) -> None:
-        storage, end = self._engine.storage, time.monotonic() + seconds
-        position = storage.position
-        while self._orders() == self._seen and (left := end - time.monotonic()) > 0:
-            if storage.leads and left > IDLE_SECONDS:
-                storage.history.wait_beyond(position, IDLE_SECONDS)
-            time.sleep(min(left, 0.25))
-            position = storage.snapshot().position  # raises once the database is closed
+    def _scheduled_step(self) -> float:
+        try:
+            # The turn comes before the prompt, which must not hold what was erased during the wait.
+            with imposed.turns if (imposed := self.imposition.model) else nullcontext():
+                return self.step()
+        except DatabaseClosed:
+            raise
+        except ConsensusError:  # the leader has changed
+            return 1.0
+        except Exception as error:  # the work stays queued
+            return self._outage(error)
 
     def _orders(self) -> tuple[object, object, object]:
         notes = self._engine.storage.store.snapshot().notes
@@ -218,10 +206,11 @@ class Distiller:
         self._queue.clear()
         with suppress(MemoraDBError):  # the error may be that nothing can be written
             self._write(show)
+        self._background.failed(error)
         self._outages += 1
         self._has_failed = isinstance(error, NoAnswer)
         asked = min(error.retry_seconds, PAUSE_SECONDS_MAX) if isinstance(error, NoAnswer) else 0
-        return service_pause_seconds(self._outages, asked, LOOK_SECONDS / 2, PAUSE_SECONDS_MAX)
+        return service_pause_seconds(self._outages, asked, *_POLICY.retry_seconds)
 
     def _read(self, work: Callable[..., T], *arguments: Any) -> T:
         with self._engine.context_of(_PROCEDURE, _OPTIONS) as context:

@@ -59,7 +59,7 @@ class Choice(msgspec.Struct, frozen=True):
 
 
 class Chosen:
-    """Runs an upkeep thread for each model chosen in an open database."""
+    """Runs an upkeep job for each model chosen in an open database."""
 
     def __init__(self, storage: Engine, may_load: threading.Event | None = None) -> None:
         """With ``may_load``, no model is loaded until that is set, and recall goes by words."""

@@ -21,14 +21,14 @@ from .choice import ACTIVE, DIMENSIONS, WANTED, Choice
 from .index import CURRENT, NEXT, vector_index
 from .models import Model
 from .questions import Questions
-from .upkeep import Database, VectorUpkeep, live_slots, memories
+from .upkeep import IDLE_SECONDS, Database, VectorUpkeep, live_slots, memories
 
 
 class ChosenUpkeep(VectorUpkeep):
     """The upkeep of one chosen model, which is wanted, active, both or neither."""
 
     def __init__(self, database: Database, record: str, may_load: threading.Event | None = None) -> None:
-        """Until ``may_load`` is set, the thread waits, and no question gets a vector."""
+        """Until ``may_load`` is set, the job waits, and no question gets a vector."""
         choice = msgspec.json.decode(record, type=Choice)
         self._record, self.model = record, Model(choice)
         super().__init__(database, self.model)
@@ -60,12 +60,13 @@ class ChosenUpkeep(VectorUpkeep):
 
     def retry(self) -> None:
         """Forget the last failure, and try the skipped texts again. Any thread may call this."""
-        self.error, self._retries = None, bool(self._skipped)
+        self._retries = bool(self._skipped)
+        self._database.storage.background.succeeded("embedding", self.job.name)
 
-    def run(self) -> None:
-        if self._may_load is not None:
-            self._may_load.wait()
-        super().run()
+    def _scheduled_step(self) -> float:
+        if self._may_load is not None and not self._may_load.wait(IDLE_SECONDS):
+            return 0.0
+        return super()._scheduled_step()
 
     def step(self) -> float | None:
         notes = active, _ = self._notes()
@@ -73,7 +74,7 @@ class ChosenUpkeep(VectorUpkeep):
             self._position = self._caught_up = None
             self._skipped, self._retries = set(), False
         if self._record not in notes:
-            self._tidied = self.error = None
+            self._tidied = None
             self.model.unload()
             return None
         self._place = CURRENT if active == self._record else NEXT
@@ -85,7 +86,6 @@ class ChosenUpkeep(VectorUpkeep):
                 self.questions.calibrate()
             except Exception as error:  # third-party code may raise anything
                 return self._fail([], error)
-            self.error = None
             if self._record not in self._notes():  # the switch was cancelled while the model loaded
                 return 0.0
         pause = super().step() if active or not leads else None

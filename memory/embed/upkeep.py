@@ -9,10 +9,8 @@ works for others is skipped until it changes or the store is opened again.
 from __future__ import annotations
 
 import logging
-import threading
 import time
 from collections.abc import Iterable, Iterator
-from contextlib import suppress
 from itertools import islice
 from typing import TYPE_CHECKING, Final, Protocol
 
@@ -20,10 +18,11 @@ import numpy as np
 from pyroaring import BitMap64
 
 from memoradb.core.columns import BoolArray, ConstantColumn, IntArray
-from memoradb.core.errors import ConsensusError, DatabaseClosed, HistoryUnavailable, MemoraDBError, WriteConflict
+from memoradb.core.errors import ConsensusError, HistoryUnavailable, WriteConflict
 from memoradb.core.packed_vectors import VECTOR, Layout, Packed
 from memoradb.core.retry import service_pause_seconds
 from memoradb.core.vector_columns import VectorColumn, matrix_of, vector_column
+from memoradb.storage.background.job import Policy
 from memoradb.storage.view import Element, GraphView
 
 from ..model.cues import EMBEDDED, with_cues
@@ -49,6 +48,7 @@ IDLE_SECONDS: Final = 5.0
 FOLLOWER_SECONDS: Final = 0.5
 """Interval at which the upkeep of a cluster's follower checks whether it leads."""
 _SCANNED: Final = 1_024
+_POLICY: Final = Policy("embedding", (1.0, PAUSE_SECONDS_MAX), is_awaited=False)
 
 
 class Database(Protocol):
@@ -77,10 +77,14 @@ class VectorUpkeep:
         """Node ids to retry singly when nothing is new, and how often each has failed while the embedder worked."""
         self._skipped: set[int] = set()
         self._probes = 0
-        self._failures = 0
-        """Failures since the last success."""
-        self.error: Exception | None = None
+        self._awaits_commit = False
+        """Whether a commit should wake the job."""
+        self.job = database.storage.supervisor.add(_POLICY, self._scheduled_step, embedder.name, lambda: self.waiting)
+
+    @property
+    def error(self) -> str | None:
         """The last failure, until the embedder works again."""
+        return failure.text if (failure := self.job.failure) else None
 
     @property
     def waiting(self) -> int:
@@ -111,21 +115,24 @@ class VectorUpkeep:
                 self._failed.pop(id, None)
         texts = _texts(self._database.storage.snapshot(), ids)
         vectors: dict[int, Packed] = {}
-        done, pause, deadline = 0, 0.0, time.monotonic() + GATHER_SECONDS
+        done, pause, works, deadline = 0, 0.0, True, time.monotonic() + GATHER_SECONDS
         while batch := ids[done : done + BATCH]:
             try:
                 if some := {id: texts[id] for id in batch if id in texts}:
                     vectors |= self._embed(some)
             except Exception as error:  # third-party code may raise anything
-                pause = self._refuse(batch, error) if self._works(error) else self._fail(batch, error)
+                works = self._works(error)
+                pause = self._refuse(batch, error) if works else self._fail(batch, error)
                 break
-            done, self._failures, self.error = done + BATCH, 0, None
+            done += BATCH
             if time.monotonic() > deadline:
                 break
         if vectors:
             self._write(texts, vectors)
             self._index()
         self._take(ids[:done])
+        if works:
+            self.job.succeeded()
         return pause
 
     def _works(self, error: Exception) -> bool:
@@ -141,7 +148,6 @@ class VectorUpkeep:
 
     def _refuse(self, ids: list[int], error: Exception) -> float:
         """Queue nodes whose texts fail for a retry or skip them, and return the seconds to wait."""
-        self._failures, self.error = 0, None
         self._requeue(ids)
         if len(ids) == 1:
             self._failed[id := ids[0]] += 1
@@ -159,13 +165,10 @@ class VectorUpkeep:
 
     def _fail(self, ids: list[int], error: Exception) -> float:
         """Queue nodes for a retry, and return the seconds to wait."""
-        self.error = error
-        if not self._failures:
-            logging.getLogger(__name__).warning("The embedder failed and will be retried: %r", error)
-        self._failures += 1
+        attempts = self.job.failed(error).attempts
         self._requeue(ids)
         asked = min(error.retry_seconds, PAUSE_SECONDS_MAX) if isinstance(error, Outage) else 0
-        return service_pause_seconds(self._failures, asked, 1.0, PAUSE_SECONDS_MAX)
+        return service_pause_seconds(attempts, asked, *_POLICY.retry_seconds)
 
     def _embed(self, texts: dict[int, str]) -> dict[int, Packed]:
         matrix = checked_vectors(self._embedder.embed_many, texts.values(), self._embedder.name)
@@ -245,29 +248,32 @@ class VectorUpkeep:
                 self._new.update(put.ids.tolist())
 
     def start(self) -> None:
-        """Start the embedding thread. It is a daemon, so a hanging model cannot keep the process alive."""
-        threading.Thread(target=self.run, name="memoradb-vectors", daemon=True).start()
+        """Embed in the background from now on."""
+        self._database.storage.supervisor.commit_listeners.append(self._on_commit)
+        self.job.start()
 
-    def run(self) -> None:
-        """Run steps until the database is closed."""
-        with suppress(DatabaseClosed):
-            while True:
-                position = self._database.storage.position
-                try:
-                    pause = self.step()
-                except DatabaseClosed:
-                    return
-                except (ConsensusError, WriteConflict):  # the leader has changed
-                    pause = GATHER_SECONDS
-                except MemoraDBError as error:  # for example a full disk; the work stays queued
-                    self.error, pause = error, PAUSE_SECONDS_MAX
-                if not self._database.storage.leads:
-                    time.sleep(pause or FOLLOWER_SECONDS)
-                    self._database.storage.snapshot()  # raises once the database is closed
-                elif pause != 0.0:
-                    self._database.storage.history.wait_beyond(position, pause or IDLE_SECONDS)
-                elif not self._new:
-                    time.sleep(GATHER_SECONDS)
+    def _on_commit(self) -> None:
+        if self._awaits_commit:
+            self._awaits_commit = False
+            self.job.wake()
+
+    def _scheduled_step(self) -> float:
+        """Take a step, and return the seconds until the next."""
+        storage, self._awaits_commit = self._database.storage, False
+        position = storage.position
+        try:
+            pause = self.step()
+        except (ConsensusError, WriteConflict):  # the leader has changed
+            pause = GATHER_SECONDS
+        except Exception:  # for example a full disk; the work stays queued
+            self._awaits_commit = True
+            raise
+        if not storage.leads:
+            return pause or FOLLOWER_SECONDS
+        if pause == 0.0:
+            return 0.0 if self._new else GATHER_SECONDS
+        self._awaits_commit = True
+        return 0.0 if storage.position > position else pause or IDLE_SECONDS
 
 
 def memories(view: GraphView) -> Iterator[IntArray]:

@@ -85,10 +85,9 @@ def embedder(call: Call) -> Progress:
         return Progress(None, active)
     if call.context.caller.is_restricted:  # the counts and errors concern all spaces
         return Progress(wanted.questions.name, active, wanted.questions.name == active)
-    error = str(failure) if (failure := wanted.error) else None
     unread = _unread(call, questions) if questions and wanted.is_ready else 0.0
     name, outdated = wanted.questions.name, wanted.model.is_outdated
-    return Progress(name, active, wanted.is_ready, wanted.waiting, error, wanted.skipped, unread, outdated)
+    return Progress(name, active, wanted.is_ready, wanted.waiting, wanted.error, wanted.skipped, unread, outdated)
 
 
 def _unread(call: Call, questions: Questions) -> float:

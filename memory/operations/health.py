@@ -10,6 +10,7 @@ from memoradb.core.calendar import DAY_SECONDS, SECOND_NS
 from memoradb.core.hook_folder import CAPTURED_AT, PROBE_BYTES, HookFolder
 from memoradb.core.temporal import DateTime, at_instant
 from memoradb.memql.procedures.history import past_of
+from memoradb.storage.background.job import Job
 from memoradb.storage.engine import Engine
 
 from ..call import Call
@@ -20,6 +21,16 @@ AHEAD_SECONDS: Final = 3_600
 """How far the last commit may lie in the future. Clocks are corrected by less."""
 
 
+class JobState(msgspec.Struct):
+    """The state of one background job."""
+
+    task: str
+    name: Annotated[str, "The index or the model, if the task has one."]
+    last_success: DateTime | None
+    error: Annotated[str | None, "Why its latest attempt failed."]
+    waiting: Annotated[int, "The commits, erasures, elements or memories that wait for it."]
+
+
 class Health(msgspec.Struct):
     """The result of ``health``."""
 
@@ -27,22 +38,32 @@ class Health(msgspec.Struct):
     last_captured: Annotated[DateTime | None, "When the hook last captured a turn."] = None
     waiting: Annotated[int, "The sessions whose capture has failed, and is tried again."] = 0
     late: Annotated[int, "How often a hook got no answer in time, in the last week."] = 0
+    jobs: Annotated[list[JobState], "The background jobs."] = []
 
 
 @operation()
 def health(call: Call) -> Health:
     """Try a write, and read what the hook has noted beside the store."""
     storage, now = call.state.engine.storage, call.context.now_ns / SECOND_NS
-    if storage.path is None or call.context.caller.spaces is not None:  # paths belong to no space
+    if call.context.caller.spaces is not None:  # paths and jobs belong to no space
         return Health([])
+    failures = [failure.message for failure in storage.background.current()]
+    jobs = [_state_of(job) for job in storage.supervisor.jobs if job.is_started]
+    if storage.path is None:
+        return Health(failures, jobs=jobs)
     folder = HookFolder(storage.path)
     write_problem = storage.failure or _room_problem(storage) or folder.write_problem()
-    problems = [write_problem, folder.capture_problem(), _clock_problem(call, now)]
-    problems += [failure.message for failure in storage.background.current()]
+    problems = [write_problem, folder.capture_problem(), _clock_problem(call, now), *failures]
     captured = folder.read(CAPTURED_AT)
     last = at_instant(int(captured) * SECOND_NS, 0) if captured.isdecimal() else None
     late = folder.count_late(now - LATE_DAYS * DAY_SECONDS)
-    return Health([problem for problem in problems if problem], last, len(folder.missed()), late)
+    return Health([problem for problem in problems if problem], last, len(folder.missed()), late, jobs)
+
+
+def _state_of(job: Job) -> JobState:
+    last_success = None if job.succeeded_ns is None else at_instant(job.succeeded_ns, 0)
+    error = failure.reason if (failure := job.failure) else None
+    return JobState(job.policy.task, job.name, last_success, error, job.waiting())
 
 
 def _room_problem(storage: Engine) -> str | None:

@@ -6,7 +6,6 @@ holds the store goes on from there.
 
 from __future__ import annotations
 
-import logging
 import time
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
@@ -14,10 +13,11 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from memoradb.core.arrays import slots_of
-from memoradb.core.errors import ConsensusError, DatabaseClosed, MemoraDBError
+from memoradb.core.errors import ConsensusError
 from memoradb.core.origin import Origin
 from memoradb.memql.options import Options
 from memoradb.memql.procedures.registry import make_procedure
+from memoradb.storage.background.job import Policy
 from memoradb.storage.view import Element
 
 from ..call import Call
@@ -30,6 +30,7 @@ BATCH: Final = 250
 """Memories per transaction. Opening a store waits for the first."""
 RETRY_SECONDS: Final = 5.0
 
+_POLICY: Final = Policy("upgrade", (RETRY_SECONDS, 60.0), is_awaited=False)
 _OPTIONS: Final = Options(origin=Origin(tool=TOOL))
 _PROCEDURE: Final = make_procedure("memory.upgrade", (), (), list, mode="WRITE")
 
@@ -60,17 +61,32 @@ def steps(state: State) -> Iterator[None]:
             return
 
 
-def run(state: State) -> None:
-    """Commit batches until all are done, the database is closed, or another member of the cluster leads."""
-    while is_due(state.engine.storage):
+class Upgrader:
+    """The job that commits batches until all are done, or another member of the cluster leads."""
+
+    def __init__(self, state: State) -> None:
+        self._state = state
+        self._steps: Iterator[None] | None = None
+        self.job = state.engine.storage.supervisor.add(_POLICY, self._step)
+
+    def resume(self) -> None:
+        """Go on in the background, unless that is under way."""
+        if self.job.due_ns is None and self._steps is None:
+            self.job.start()
+
+    def _step(self) -> float | None:
+        if self._steps is None:
+            if not is_due(self._state.engine.storage):
+                return None
+            self._steps = steps(self._state)
+        started = time.monotonic()
         try:
-            started = time.monotonic()
-            for _ in steps(state):
-                time.sleep(time.monotonic() - started)  # leaves half of the time to hooks and other requests
-                started = time.monotonic()
-        except DatabaseClosed:
-            return
-        except MemoraDBError as error:  # for example a full disk
-            if not isinstance(error, ConsensusError):
-                logging.getLogger(__name__).warning("Upgrading the memories failed and will be retried: %r", error)
-            time.sleep(RETRY_SECONDS)
+            next(self._steps)
+        except StopIteration:
+            self._steps = None
+        except BaseException as error:
+            self._steps = None
+            if isinstance(error, ConsensusError):
+                return RETRY_SECONDS
+            raise
+        return time.monotonic() - started  # leaves half of the time to hooks and other requests

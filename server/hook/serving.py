@@ -44,7 +44,7 @@ async def serve(endpoint: Endpoint, connection: socket, address: str) -> None:
         session = Session(endpoint, "hook", name=name, address=address, options=options)
         async with Delivery(session, event, setting, reader.at_eof) as delivery:
             told = await delivery.text()
-            reply = await _reply(session, event, told)
+            reply = await _reply(session, _with_lasting_failure(endpoint, event), told)
             if not event.sends_receipt and delivery.is_awaited:  # as the hook of release 0.4.0
                 await delivery.confirm()
             writer.write(len(reply).to_bytes(4) + reply)
@@ -56,6 +56,15 @@ async def serve(endpoint: Endpoint, connection: socket, address: str) -> None:
                 writer.write_eof()
         with suppress(OSError):
             await reader.read()
+
+
+def _with_lasting_failure(endpoint: Endpoint, event: Event) -> Event:
+    """Tell the person of a background job that keeps failing. A holder's log has no reader."""
+    if event.fault or event.agent or not (event.is_start or event.is_prompt):
+        return event
+    if (failure := endpoint.core.database.storage.supervisor.take_announcement()) is None:
+        return event
+    return event._replace(fault=f"MemoraDB: {failure.problem}. `memoradb doctor` says why.")
 
 
 async def _reply(session: Session, event: Event, told: Briefing) -> bytes:

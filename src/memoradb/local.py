@@ -94,7 +94,6 @@ class LocalBackend:
         engine.set_up_purger(partial(_set_up_purger, engine, self.question_log))
         self.sync = cache(partial(_background_sync, self.query_engine, self.memory_layer))
         self.query_engine.procedures.further["sync"] = partial(_sync_procedures, self.sync)
-        self._upgrading: threading.Thread | None = None
         self._begin_upgrades()
         if any(name.startswith("memory.sync.") for name in engine.store.notes):
             self.sync().start()
@@ -108,13 +107,13 @@ class LocalBackend:
             self.memory_layer().distiller.start()
 
     def _begin_upgrades(self) -> None:
-        """Upgrade the newest memories, which in a small store are all, and leave the others to a thread."""
+        """Upgrade the newest memories, which in a small store are all, and leave the others to a background job."""
         if not _needs_upgrades(self.storage):
             return
         from memoradb.memory.upgrades.running import steps
 
         has_threads = self.storage.store.builder is not None
-        with suppress(MemoraDBError):  # the memories can be read as they are, and the thread tries again
+        with suppress(MemoraDBError):  # the memories can be read as they are, and the job tries again
             for _ in steps(self.memory_layer()):
                 if has_threads:
                     break
@@ -130,14 +129,10 @@ class LocalBackend:
 
     def resume_upgrades(self) -> None:
         """Upgrade old memories in the background, if that is due and not under way."""
-        if not (self._upgrading and self._upgrading.is_alive()) and _needs_upgrades(self.storage):
-            self._upgrading = threading.Thread(target=self._upgrade, name="memoradb-upgrades", daemon=True)
-            self._upgrading.start()
+        if _needs_upgrades(self.storage):
+            from memoradb.memory.upgrades.running import Upgrader
 
-    def _upgrade(self) -> None:
-        from memoradb.memory.upgrades.running import run
-
-        run(self.memory_layer())
+            self.memory_layer().service(Upgrader).resume()
 
     def execute(
         self,

@@ -12,7 +12,7 @@ The work is done in small steps that yield the GIL. A crash at any point leaves 
 orphaned files. A *sweep* is the last step alone, and needs no free space. It runs after opening, on a timer and when
 the disk is nearly full.
 
-The size of the log and the cost of replaying it trigger a checkpoint. It runs in a background thread after ``start``,
+The size of the log and the cost of replaying it trigger a checkpoint. It runs as a background job after ``start``,
 otherwise in the committing thread.
 
 Windows cannot map a file over memory, nor remove one that a reader has open or mapped. There the graph stays in process
@@ -35,7 +35,8 @@ from memoradb.core.errors import ConsensusError, CorruptionError, SnapshotTooOld
 from memoradb.core.garbage import collect_all
 from memoradb.core.heap import give_back_freed_memory
 
-from ..background import BackgroundFailures
+from ..background.job import Job, Policy
+from ..background.supervisor import Supervisor
 from ..disk.reserve import spare_bytes
 from ..disk.vfs import Vfs
 from ..log.place import LogPlace, place_before
@@ -147,13 +148,13 @@ class Checkpointer:
         lock: AbstractContextManager[object],
         publish: Callable[[GraphStore, int], None],
         clock: Clock,
-        failures: BackgroundFailures,
+        supervisor: Supervisor,
         retention: Retention | None = None,
         checkpointed: int | None = None,
         pause: Callable[[float], None] = time.sleep,
         members: Callable[[], str] = str,
     ) -> None:
-        """Create a checkpointer without starting its thread.
+        """Create a checkpointer without starting its jobs.
 
         Args:
             store: the graph.
@@ -163,7 +164,7 @@ class Checkpointer:
             lock: the writer lock.
             publish: waits until a store's position is committed and makes it visible to readers.
             clock: used to determine the age of checkpoints.
-            failures: where background work reports.
+            supervisor: runs the background jobs.
             retention: how much history to keep; None keeps all of it.
             checkpointed: position of the latest checkpoint, or None if there is none.
             pause: sleeps for a number of seconds.
@@ -193,10 +194,13 @@ class Checkpointer:
         self._bytes_at_last = self._bytes_counted = 0
         self._position_at_last = checkpointed or 0
         self._log_bytes_known: int | None = None
-        self._wanted = threading.Event()
-        self._stopping = threading.Event()
-        self._thread: threading.Thread | None = None
-        self._is_urgent = False
+        self._checkpoints = supervisor.add(Policy("checkpoint"), self._checkpoint_if_due, waiting=self._unsaved_commits)
+        self._merges = supervisor.add(Policy("merge"), self._merge)
+        self._sweeps = supervisor.add(Policy("retention"), self._sweep_if_due)
+        self._jobs = self._checkpoints, self._merges, self._sweeps
+        self._is_started = self._is_urgent = False
+        self._is_expiry_due = False
+        """Whether history would expire late without a checkpoint, even one of an unchanged state."""
         self._replay_ns = 0
         """Estimated time to replay the commits since the latest checkpoint began."""
         self._lacks_index = False
@@ -208,7 +212,6 @@ class Checkpointer:
         self._time_at_last_us = 0
         self._shipping: Shipping | None = None
         self.count = 0
-        self._failures = failures
         self._inventory = Inventory(vfs, path)
         self._time = SteadyTime(clock)
         self._jump = OpeningJump(path, clock.now_ns() // 1_000)
@@ -281,43 +284,50 @@ class Checkpointer:
     def index_built(self) -> None:
         """Request a checkpoint after a background build, which recovery would otherwise repeat."""
         self._lacks_index = True
-        self._wanted.set()
+        self._checkpoints.wake()
 
     def index_rebuilt(self) -> None:
         """Let the next checkpoint store an index even without a commit. One now would delay a waiting statement."""
         self._checkpointed = None
 
     def touch(self) -> None:
-        """After a commit, write a checkpoint if one is due, or wake the background thread to do so.
+        """After a commit, write a checkpoint if one is due, or wake the background job to do so.
 
-        A failed checkpoint does not affect the commit. It is reported, and retried after the next sweep.
+        A failed checkpoint does not affect the commit. It is reported, and retried later.
         """
-        if self._thread is not None:
-            if self.due() or self._store.is_fold_due:
-                self._wanted.set()
+        if self._is_started:
+            if self.due():
+                self._checkpoints.wake()
+            elif self._store.is_fold_due:
+                self._merges.wake()
             if self._shipping is not None:
                 self._shipping.throttle(self._has_long_tail)
         elif self.due():
-            self._try()
+            _run_now(self._checkpoints)
 
     def hurry(self) -> None:
-        """Request an early checkpoint from the background thread, if any, because memory is low.
+        """Request an early checkpoint from the background job, if any, because memory is low.
 
         The next checkpoint, however it is triggered, also releases data that checkpoints normally leave in memory.
         """
         self._is_urgent = True
-        self._wanted.set()
+        self._checkpoints.wake()
 
-    def _try(self, is_forced: bool = False) -> None:
+    def _checkpoint_if_due(self) -> None:
+        is_forced, self._is_expiry_due = self._is_expiry_due, False
+        if not (is_forced or self._is_urgent or self.due() or self._checkpoints.failure):
+            return
         try:
             self.checkpoint(is_forced=is_forced, borrows=False)
-        except Exception as error:
-            self._failures.failed("checkpoint", error)
+        except Exception:
+            # Otherwise each commit would find a checkpoint due.
             self._replay_ns, self._lacks_index = 0, False
             self._bytes_at_last = self._writer.bytes
             self._position_at_last = self._store.position
-            if not isinstance(error, StorageError | SnapshotTooOld | ConsensusError):
-                raise
+            raise
+
+    def _unsaved_commits(self) -> int:
+        return self._store.position - (self._usable or 0)
 
     def tail_bytes(self) -> int:
         """Return the size of the log since the latest checkpoint, which is about what the next one adds."""
@@ -325,33 +335,38 @@ class Checkpointer:
 
     def checkpoint_soon(self) -> None:
         """Make a checkpoint due, because a later one might not fit on the disk."""
-        if not self._failures.is_failing("checkpoint"):
+        if self._checkpoints.failure is None:
             self._has_room.clear()
-            self._wanted.set()
+            self._checkpoints.wake()
 
     def throttle(self) -> None:
         """After a commit, wait for that checkpoint. Otherwise a fast writer would be refused while there is room."""
-        if self._thread is not None and not self._has_room.is_set():
+        if self._is_started and not self._has_room.is_set():
             self._has_room.wait(THROTTLE_SECONDS)
 
     def sweep_soon(self) -> None:
         """Make a sweep due, because the disk is nearly full."""
         self._sweep_at_ns = self._clock.monotonic_ns()
-        self._wanted.set()
+        self._sweeps.wake()
 
     def rest(self) -> None:
-        """If it is time, sweep, let history expire, and retry the work that has failed."""
-        now_ns = self._clock.monotonic_ns()
-        if now_ns < self._sweep_at_ns:
-            return
-        interval_ns = SWEEP_NS if self.retention.duration_us is None else self.retention.duration_us * 1_000 // SWEEPS
-        self._sweep_at_ns = now_ns + min(SWEEP_NS, max(FIRST_SWEEP_NS, interval_ns))
-        self.sweep()
-        delays_expiry = self._delays_expiry()
-        if delays_expiry or self._failures.is_failing("checkpoint"):
-            self._try(is_forced=delays_expiry)
-        if self._failures.is_failing("merge"):
-            self._merge()
+        """If it is time, sweep in the calling thread, let history expire, and retry the work that has failed."""
+        if self._clock.monotonic_ns() >= self._sweep_at_ns:
+            _run_now(self._sweeps)
+
+    def _sweep_if_due(self) -> float:
+        now_ns, duration_us = self._clock.monotonic_ns(), self.retention.duration_us
+        if now_ns >= self._sweep_at_ns or self._sweeps.failure:
+            interval_ns = SWEEP_NS if duration_us is None else duration_us * 1_000 // SWEEPS
+            self._sweep_at_ns = now_ns + min(SWEEP_NS, max(FIRST_SWEEP_NS, interval_ns))
+            self.sweep()
+            self._is_expiry_due = self._delays_expiry()
+            # The sweep may have freed the room that they lacked.
+            if self._is_expiry_due or self._checkpoints.failure:
+                self._checkpoints.run()
+            if self._merges.failure:
+                self._merges.run()
+        return max(0, self._sweep_at_ns - self._clock.monotonic_ns()) / 1e9
 
     def _expiry(self) -> Expiry | None:
         duration_us = self.retention.duration_us
@@ -372,40 +387,24 @@ class Checkpointer:
         return False
 
     def _merge(self) -> None:
-        with self._working, self._failures.watching("merge"):
+        with self._working:
             self._fold(at_rest=False)
 
     def start(self) -> None:
-        """Start the background thread that writes checkpoints and compacts adjacency."""
-        self._store.folds_elsewhere = True
-        self._thread = threading.Thread(target=self._run, name="memoradb-checkpoint", daemon=True)
-        self._thread.start()
+        """Write checkpoints, compact adjacency and sweep in the background from now on."""
+        self._store.folds_elsewhere = self._is_started = True
+        for job in self._jobs:
+            job.start(None)
+        self._sweeps.wake(max(0, self._sweep_at_ns - self._clock.monotonic_ns()) / 1e9)
         if self._unpacked():
             self.hurry()
 
-    def _run(self) -> None:
-        while True:
-            is_wanted = self._wanted.wait(max(0, self._sweep_at_ns - self._clock.monotonic_ns()) / 1e9)
-            if is_wanted:
-                self._wanted.clear()
-            if self._stopping.is_set():
-                return
-            # Each task has reported its exception, which must end neither the thread nor the other task.
-            with suppress(Exception):
-                self.rest()
-            with suppress(Exception):
-                if is_wanted and (self._is_urgent or self.due()):
-                    self._try()
-                elif is_wanted:
-                    self._merge()
-
     def stop(self) -> None:
-        """Stop the background thread, waiting for its current work to finish."""
-        self._stopping.set()
-        self._wanted.set()
-        if self._thread is not None:
-            self._thread.join()
-            self._thread = None
+        """Stop the background jobs, waiting for their current work, which no longer pauses."""
+        was_started, self._is_started = self._is_started, False
+        for job in self._jobs:
+            job.stop()
+        if was_started:
             self._store.folds_elsewhere = False
 
     def trim_log(self) -> None:
@@ -491,7 +490,7 @@ class Checkpointer:
             if self._checkpointed == self._store.position and not (is_short or is_forced or self._lacks_index):
                 if not self.retention.is_all and self._shipping is None:
                     self._forget()
-                self._failures.succeeded("checkpoint")
+                self._checkpoints.succeeded()
                 return None
             self._fold(at_rest=True)
             expiry = self._expiry()
@@ -540,7 +539,7 @@ class Checkpointer:
                 self._shipping.wake()
             if not self._has_backlog():
                 self._forget()
-            self._failures.succeeded("checkpoint")
+            self._checkpoints.succeeded()
             give_back_freed_memory()  # the deltas and arrays that files have replaced
             return written.manifest
 
@@ -565,8 +564,8 @@ class Checkpointer:
 
         def state_hash() -> str:
             small = snapshot.nodes_top + snapshot.relationships_top <= STATE_HASH_ELEMENTS
-            # The background thread runs because writers are busy, and hashing would compete with them.
-            has_time = not self._expects_takeover and threading.current_thread() is not self._thread
+            # A background job runs because writers are busy, and hashing would compete with them.
+            has_time = not self._expects_takeover and not any(job.is_current for job in self._jobs)
             return snapshot.state_hash(rest).hex() if small and has_time else ""
 
         return write_checkpoint(
@@ -587,7 +586,7 @@ class Checkpointer:
 
     def give_way(self) -> None:
         """In background mode, sleep for about as long as the last step ran, so other threads get the GIL."""
-        if self._thread is None or self._stopping.is_set():
+        if not self._is_started:
             return
         now = self._clock.monotonic_ns()
         if not 0 <= now - self._rested < WORK_NS:
@@ -647,16 +646,20 @@ class Checkpointer:
         """Apply retention and remove orphaned files, without a new checkpoint. A disk error is reported, not raised."""
         if self._shipping is not None:  # the directory is a cache, and reading its old files would fetch them
             return
-        with suppress(StorageError), self._failures.watching("retention"):
+        try:
             if self._has_backlog():
                 self._inventory.read(self.give_way)  # without keeping checkpoints waiting
             with self._working:
                 if self._writer.takes_checkpoints:
                     self._forget()
+        except StorageError as error:
+            self._sweeps.failed(error)
+        else:
+            self._sweeps.succeeded()
 
     def _has_backlog(self) -> bool:
-        """Return whether the background thread has yet to read the many checkpoints that an earlier release kept."""
-        return self._thread is not None and self._shipping is None and self._inventory.count_unread() > 2 * OLD_MAX
+        """Return whether the background job has yet to read the many checkpoints that an earlier release kept."""
+        return self._is_started and self._shipping is None and self._inventory.count_unread() > 2 * OLD_MAX
 
     def _remove_partial_files(self) -> None:
         """Remove what a failed checkpoint has written. If that fails too, the next sweep does it."""
@@ -743,3 +746,10 @@ def _distance(earlier: Summary, later: Summary) -> float:
     """Return the log between two checkpoints, in spacings."""
     by_bytes = (later.log_bytes - earlier.log_bytes) / SPACING_BYTES
     return max(by_bytes, (later.transaction - earlier.transaction) / SPACING_TRANSACTIONS)
+
+
+def _run_now(job: Job) -> None:
+    """Take a job's step in the calling thread. Any failure is reported, and an unexpected one is raised too."""
+    error = job.run()
+    if error is not None and not isinstance(error, StorageError | SnapshotTooOld | ConsensusError):
+        raise error

@@ -21,7 +21,7 @@ from memoradb.core.cancellation import uninterrupted
 from memoradb.core.errors import MemoraDBError, ReadOnlyDatabase, StorageError
 from memoradb.core.mappings import is_blocked
 
-from ..background import reason_of
+from ..background.job import Policy
 from ..checkpoint.beginning import PAST, UNPURGED
 from ..checkpoint.manifest import manifest_numbers
 from ..disk.purged import forget_purged, read_purged, write_purged
@@ -34,8 +34,7 @@ if TYPE_CHECKING:
     from ..log.record import Record
     from ..log.rewrite import Change
 
-RETRY_SECONDS: Final = (0.5, 300.0)
-"""The first and the longest pause after a purge has failed."""
+POLICY: Final = Policy("purge", retry_seconds=(0.5, 300.0))
 PATIENCE_SECONDS: Final = 3.0
 """How long a purge waits for open transactions, which end with WriteConflict when the store is replaced."""
 _SLICE_SECONDS: Final = 0.01
@@ -62,7 +61,7 @@ class _Scrubbed(msgspec.Struct, frozen=True):
 
 
 class Purger:
-    """Purges one open database, in a thread that exists only while an erasure is pending."""
+    """Purges one open database, as a background job after ``start``."""
 
     def __init__(self, engine: Engine, log: PurgedLog | None) -> None:
         self._engine, self.log = engine, log
@@ -71,20 +70,21 @@ class Purger:
         self._is_outdated = False
         """Whether ``again`` was called since the latest purge began."""
         self._working = threading.Lock()
-        self._starting = threading.Lock()
         self._stopping = threading.Event()
-        self._thread: threading.Thread | None = None
-        self._is_started = False
+        self.job = engine.supervisor.add(POLICY, self._step, waiting=self._count_pending)
         self._purged: int | None = None
         self._scrubbed: _Scrubbed | None = None
-        self.failure: str | None = None
-        """Why the latest purge did not finish."""
         self.blank_questions: Callable[[], None] = self._remove_questions
         self.listeners: list[Callable[[], None]] = []
         """Called to drop what was cached from the files: when they are clean, and on Windows to unmap them."""
         self.afterwards: Callable[[], None] = lambda: None
         """Called when a purge is recorded, to send the clean files to another copy."""
-        self.register = Register(engine.vfs, engine.path)
+        self.register = Register(engine.vfs, engine.path, engine.supervisor.writing)
+
+    @property
+    def failure(self) -> str | None:
+        """Why the latest purge did not finish."""
+        return failure.reason if (failure := self.job.failure) else None
 
     @property
     def purged(self) -> int:
@@ -111,16 +111,17 @@ class Purger:
 
     def start(self) -> None:
         """Purge in the background from now on."""
-        self._is_started = True
-        self.touch()
+        if not self._stopping.is_set():
+            self.job.start(None)
+            self.touch()
 
     def touch(self) -> None:
-        """Start the thread if a purge is due. Call this when notes were published."""
-        if self._is_started and self.is_due:
-            with self._starting:
-                if self._thread is None and not self._stopping.is_set():
-                    self._thread = threading.Thread(target=self._run_until_clean, name="memoradb-purge", daemon=True)
-                    self._thread.start()
+        """Wake the job if a purge is due, unless it pauses after a failure. Call this when notes were published."""
+        if self.job.is_started and self.is_due and self.job.failure is None:
+            self.job.wake()
+
+    def _count_pending(self) -> int:
+        return max(0, latest(self._engine.store.snapshot().notes) - self.purged)
 
     def again(self) -> None:
         """Purge all erasures once more, because files have arrived from another copy. This does not wait."""
@@ -128,44 +129,28 @@ class Purger:
         self.touch()
 
     def pause(self, seconds: float) -> None:
-        """Let the purge advance. Without a thread, the caller runs it."""
-        if not self._is_started:
+        """Let the purge advance. Without the background job, the caller runs it."""
+        if not self.job.is_started and not self._stopping.is_set():
             self.attempt()
         self._stopping.wait(seconds)
 
     def finish(self) -> None:
-        """Stop the thread and run a pending purge. One that fails is left to the next opening."""
-        with self._starting:
-            if self._stopping.is_set():
-                return
+        """Stop the job and run a pending purge. One that fails is left to the next opening."""
+        if not self._stopping.is_set():
             self._stopping.set()
-            thread = self._thread
-        if thread is not None:
-            thread.join()
-        self.attempt()
+            self.job.stop()
+            self.attempt()
 
-    def _run_until_clean(self) -> None:
-        pause, pause_max = RETRY_SECONDS
-        while True:
-            if not self.attempt():
-                self._stopping.wait(pause)
-                pause = min(2 * pause, pause_max)
-            with self._starting:
-                if self._stopping.is_set() or not self.is_due:
-                    self._thread = None
-                    return
+    def _step(self) -> float | None:
+        self.run()
+        return 0.0 if self.is_due else None
 
     def attempt(self) -> bool:
         """Like ``run``, but report a failure and return False."""
-        try:
-            self.run()
-        except Exception as error:
-            self.failure = reason_of(error)
-            self._engine.background.failed("purge", error)
-            if not isinstance(error, MemoraDBError) and threading.current_thread() is not self._thread:
-                raise
-            return False
-        return True
+        error = self.job.run()
+        if error is not None and not isinstance(error, MemoraDBError):
+            raise error
+        return error is None
 
     def run(self) -> None:
         """Purge the pending erasures now.
@@ -184,9 +169,9 @@ class Purger:
                 self._drop_caches()
                 if engine.path is not None and not self._is_outdated:
                     write_purged(engine.vfs, engine.path, number)
-                self._purged, self._scrubbed, self.failure = number, None, None
+                self._purged, self._scrubbed = number, None
                 self.afterwards()
-            self._engine.background.succeeded("purge")
+            self.job.succeeded()
 
     def _drop_caches(self) -> None:
         """Drop whatever was cached from the files, here and in the layers above."""
@@ -261,7 +246,7 @@ class Purger:
         store = engine.private_store()
         number, gone, ever_gone = latest(store.notes), erased(store, self.purged), erased(store)
         scrub(store, engine.checkpointer.give_way)
-        for _ in range(int(PATIENCE_SECONDS / _SLICE_SECONDS) if self._is_started else 0):
+        for _ in range(int(PATIENCE_SECONDS / _SLICE_SECONDS) if self.job.is_started else 0):
             if not engine.open_transactions() or self._stopping.wait(_SLICE_SECONDS):
                 break
         engine.adopt(store)

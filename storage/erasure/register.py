@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 import threading
 from collections.abc import Callable, Collection, Iterable
-from contextlib import suppress
+from contextlib import AbstractContextManager, nullcontext, suppress
 from enum import StrEnum
 from typing import Final
 
@@ -135,8 +135,11 @@ def backups(targets: Collection[KnownTarget]) -> list[Copy]:
 class Register:
     """The copies of one database. ``path`` is None for a database in memory. Thread-safe."""
 
-    def __init__(self, vfs: Vfs, path: str | None) -> None:
-        self._vfs, self._path = vfs, path
+    def __init__(
+        self, vfs: Vfs, path: str | None, writing: Callable[[], AbstractContextManager[object]] = nullcontext
+    ) -> None:
+        """``writing`` is entered to record a copy's progress; see ``Supervisor.writing``."""
+        self._vfs, self._path, self._writing = vfs, path, writing
         self._lock = threading.RLock()
         self._unwritten: dict[str, Copy] = {}
         self.sources: dict[Kind, Callable[[], Iterable[Copy]]] = {}
@@ -172,7 +175,7 @@ class Register:
             if old and is_recent and replace(old, followed_us=copy.followed_us) == copy:
                 return
             self._unwritten[copy.key] = copy
-            with suppress(StorageError):
+            with self._writing(), suppress(StorageError):
                 self._write(copy)
 
     def give_up(self, name: str) -> list[Copy]:

@@ -8,7 +8,7 @@ from memoradb.core.clock import Clock
 from memoradb.core.errors import StorageError
 from memoradb.core.values import Value
 
-from ..background import BackgroundFailures
+from ..background.failures import BackgroundFailures
 from .setbacks import is_far_behind, notes_for, time_text
 
 

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import threading
 from collections import deque
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import numpy as np
@@ -88,8 +88,8 @@ class PopulatingIndex:
 
     def __init__(self, target: Index, is_resumed: bool = False) -> None:
         self.is_resumed = is_resumed
-        self.is_awaited = False
-        """Whether a search has asked for the resumed build."""
+        self.on_awaited: Callable[[], None] = lambda: None
+        """Called when a search asks for the resumed build."""
         self._filled = threading.Event()
         self._applying = threading.Lock()
         self.target = target
@@ -180,7 +180,7 @@ class PopulatingIndex:
 
     def restart(self, target: Index) -> None:
         """Restart with an empty ``target``, to be filled from a current snapshot. Requires the writer lock."""
-        self.target = target
+        self.target, self.failure = target, ""
         self.done = self.backlog = 0
         self._waiting.clear()
 
@@ -216,7 +216,7 @@ class PopulatingIndex:
 
     def awaited(self, position: int) -> Index:
         """Wait until a resumed build covers ``position``, and return its target. Any thread may call this."""
-        self.is_awaited = True
+        self.on_awaited()
         before_wait()
         while self.is_resumed and (not self._filled.wait(0.002) or self._apply_next(position)):
             check_cancelled()

@@ -5,48 +5,44 @@ It writes the superblock when idle, syncs under relaxed durability, and prealloc
 
 from __future__ import annotations
 
-import threading
 from typing import Final
 
 from memoradb.core.clock import Clock
 from memoradb.core.errors import StorageError
 
-from ..background import BackgroundFailures
+from ..background.job import Policy
+from ..background.supervisor import Supervisor
 from .writer import LogWriter
 
 IDLE_NS: Final = 100_000_000
 """Nanoseconds without a commit after which the log is idle. Also about what a crash loses in relaxed mode."""
 
 RETRY_SECONDS: Final = 60.0
-"""Seconds after which failed maintenance is retried, if no commit comes first."""
+"""Seconds after which failed maintenance is retried at the latest, if no commit comes first."""
 
 SEGMENTS_WAITING_MAX: Final = 4
 """Maximum number of full segments whose compression is deferred until the log is idle."""
 
+_POLICY: Final = Policy("log", (IDLE_NS / 1e9, RETRY_SECONDS))
+
 
 class IdleWatch:
-    """Schedules the maintenance of one log. ``rest`` does the work; ``start`` runs it in a background thread."""
+    """Schedules the maintenance of one log. ``rest`` does the work; after ``start``, a background job calls it."""
 
-    def __init__(self, writer: LogWriter, clock: Clock, failures: BackgroundFailures | None = None) -> None:
+    def __init__(self, writer: LogWriter, clock: Clock, supervisor: Supervisor) -> None:
         self._writer = writer
         self._clock = clock
-        self._touched = threading.Event()
-        self._due = threading.Event()
-        self._stopping = False
         self._last_ns = clock.monotonic_ns()
-        self._thread: threading.Thread | None = None
-        self.failures = failures or BackgroundFailures()
+        self._is_scheduled = False
+        """Whether a step is due soon, so that a commit need not wake the job."""
+        self.job = supervisor.add(_POLICY, self._step, waiting=lambda: writer.appended - writer.durable)
 
     def touch(self) -> None:
         """Record a commit, which restarts the idle timer."""
         self._last_ns = self._clock.monotonic_ns()
-        if not self._touched.is_set():
-            self._touched.set()
-
-    def wake(self) -> None:
-        """Request maintenance without waiting for the log to become idle."""
-        self._due.set()
-        self._touched.set()
+        if not self._is_scheduled:
+            self._is_scheduled = True
+            self.job.wake(IDLE_NS / 1e9)
 
     def rest(self, patient: bool = False) -> bool:
         """Run due maintenance and, if the log is idle, update the superblock. Return whether it was idle.
@@ -68,42 +64,25 @@ class IdleWatch:
             if writer.is_failed:
                 raise
             has_failed = True  # retried later, at the latest when a commit needs the segment
-            self.failures.failed("log", error)
+            self.job.failed(error)
         if idle:
             writer.mark()
         if idle and not has_failed:  # only an idle log has tried all of its work
-            self.failures.succeeded("log")
+            self.job.succeeded()
         return idle
 
     def start(self) -> None:
-        """Start a background thread that calls ``rest`` until ``stop``."""
-        self._thread = threading.Thread(target=self._run, name="memoradb-idle", daemon=True)
-        self._writer.on_due = self.wake
-        self._thread.start()
+        """Maintain the log in the background from now on."""
+        self._writer.on_due = self.job.wake
+        self.job.start(None)
 
-    def _run(self) -> None:
-        while True:
-            self._touched.wait(RETRY_SECONDS if self.failures.is_failing("log") else None)
-            self._due.wait(IDLE_NS / 1e9)
-            if self._stopping:
-                return
-            self._due.clear()
-            self._touched.clear()
-            try:
-                idle = self.rest(patient=True)
-            except Exception as error:
-                self.failures.failed("log", error)
-                if self._writer.is_failed:
-                    return  # the writer reports the failure to the next committer
-                idle = False
-            if not idle:
-                self._touched.set()
-
-    def stop(self) -> None:
-        """Stop the background thread and wait for it to exit."""
-        self._writer.on_due = None
-        self._stopping = True
-        self.wake()
-        if self._thread is not None:
-            self._thread.join()
-            self._thread = None
+    def _step(self) -> float | None:
+        self._is_scheduled = False
+        try:
+            is_idle = self.rest(patient=self.job.failure is None)  # a retry must try all of the work
+        finally:
+            if self._writer.is_failed:  # the writer reports that to the next committer
+                self.job.cancel()
+        if not is_idle:
+            return IDLE_NS / 1e9
+        return None if self.job.failure is None else RETRY_SECONDS

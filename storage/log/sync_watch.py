@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable
-from contextlib import suppress
 from typing import Final
+
+from ..background.job import Policy
+from ..background.supervisor import Supervisor
 
 STALL_SECONDS: Final = 5.0
 """The age from which the disk counts as stalled: a warning is logged, and a server is unhealthy."""
@@ -15,18 +17,16 @@ REVIEW_SECONDS: Final = 1.0
 
 
 class SyncWatch:
-    """Logs the start and the end of each stall. It has its own thread, since any that uses the disk may hang."""
+    """Logs the start and the end of each stall. It is a job of its own, since any that uses the disk may hang."""
 
-    def __init__(self, path: str | None) -> None:
+    def __init__(self, path: str | None, supervisor: Supervisor) -> None:
         self.age: Callable[[], float] = lambda: 0.0
         """Returns the seconds for which the oldest unsynced commit has waited, or 0. It must not block."""
-        self.runs_in_background = False
         self._path = path
         self._lock = threading.Lock()
         self._is_stalled = False
-        self._touched = threading.Event()
-        self._stopping = threading.Event()
-        self._thread: threading.Thread | None = None
+        self._is_scheduled = False
+        self.job = supervisor.add(Policy("sync_watch"), self._step)
 
     def review(self) -> bool:
         """Return whether the disk is stalled, and log it if that has changed."""
@@ -46,26 +46,10 @@ class SyncWatch:
 
     def touch(self) -> None:
         """Announce a commit. The caller holds the writer lock."""
-        if self._touched.is_set() or not self.runs_in_background:
-            return
-        with suppress(RuntimeError):  # the system refuses another thread; the next commit tries again
-            if self._thread is None:
-                thread = threading.Thread(target=self._run, name="memoradb-sync-watch", daemon=True)
-                thread.start()
-                self._thread = thread
-            self._touched.set()
+        if not self._is_scheduled:
+            self._is_scheduled = True
+            self.job.wake(REVIEW_SECONDS)
 
-    def _run(self) -> None:
-        while not self._stopping.is_set():
-            self._touched.wait()
-            self._touched.clear()
-            while not self._stopping.wait(REVIEW_SECONDS):
-                if not self.review() and not self.age():
-                    break
-
-    def stop(self) -> None:
-        """End the thread."""
-        self._stopping.set()
-        self._touched.set()
-        if self._thread is not None:
-            self._thread.join()
+    def _step(self) -> float | None:
+        self._is_scheduled = False
+        return REVIEW_SECONDS if self.review() or self.age() else None

@@ -1,6 +1,9 @@
 """Background builds of large indexes, vector graphs and written words, which do not block writers.
 
 Only an open database has a builder. Historical views fill indexes synchronously and build no graphs.
+Each index that is being built has a job. Independent graphs of one index get further ones while cores and memory are
+free; a graph is always built by one thread.
+
 Closing discards an unfinished build, or the current step of a graph. Recovery leaves it to the next builder.
 """
 
@@ -8,6 +11,7 @@ from __future__ import annotations
 
 import atexit
 import threading
+import time
 from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext, suppress
 from functools import partial
@@ -16,17 +20,22 @@ from weakref import ref
 
 from memoradb.core.cancellation import CURRENT, Cancellation, check_cancelled
 from memoradb.core.clock import SystemClock
-from memoradb.core.errors import Cancelled, SnapshotTooOld, StorageError
+from memoradb.core.errors import Cancelled, SnapshotTooOld
+from memoradb.core.forks import reset_in_children
 from memoradb.core.heap import give_back_freed_memory
 
-from ..background import BackgroundFailures, Task
+from ..background.job import Job, Policy, Step
+from ..background.supervisor import Supervisor
 from ..index.declared import Postponed
 from ..index.index import Index
 from ..index.populating import ONLINE_ROWS_MIN, PopulatingIndex
 from ..index.rebuilt import RebuiltIndex
+from ..vector_costs import IMAGE_BYTES_MAX
+from .free_cores import FREE_CORES
 from .search_indexes import fulltext, is_fulltext, is_vector, vector_index
 
 if TYPE_CHECKING:
+    from ..memory_limit import MemoryPool
     from .graph_store import GraphStore
     from .snapshot import Snapshot
 
@@ -46,36 +55,58 @@ EXIT_SECONDS: Final = 2.0
 """Maximum wait for a cancelled build when the program ends without closing the database."""
 
 PATIENCE_SECONDS: Final = 0.005
-"""Interval at which a build checks whether it should resume, or can publish its index between commits."""
+"""Interval at which a build checks whether it can publish its index between commits."""
 
 RESUME_SECONDS: Final = 0.25
 """Delay of a resumed build that no search waits for, so that it does not slow opening and the first statements."""
 
 
+GRAPH_BUILD_BYTES: Final = 3 * IMAGE_BYTES_MAX
+"""The most that a step of a graph's build holds: the joined codes, the library's working copy and the new image."""
+
+_RETRY_SECONDS: Final = 5.0, 300.0
+_INDEX: Final = Policy("index", _RETRY_SECONDS)
+_GRAPH: Final = Policy("vector_graph", _RETRY_SECONDS)
+
+
 class _While(Cancellation):
-    """A token that cancels a build once it is no longer wanted."""
+    """A token that cancels a build once it is no longer wanted, and reports the build's processor time."""
 
     def __init__(self, is_wanted: Callable[[], bool]) -> None:
         super().__init__(SystemClock())
         self._is_wanted = is_wanted
+        self._reported_ns = time.thread_time_ns()
+
+    def report(self) -> None:
+        reported_ns, self._reported_ns = self._reported_ns, time.thread_time_ns()
+        FREE_CORES.add(self._reported_ns - reported_ns)
 
     def check(self) -> None:
+        self.report()
         if not self._is_wanted():
             raise Cancelled("The index was dropped, or the database is closing.")
 
 
 class IndexBuilder:
-    """Runs one thread per index build."""
+    """Runs the builds of one store as background jobs."""
 
     def __init__(
-        self, store: GraphStore, write_lock: AbstractContextManager[Any], rows_min: int = ONLINE_ROWS_MIN
+        self,
+        store: GraphStore,
+        write_lock: AbstractContextManager[Any],
+        supervisor: Supervisor,
+        rows_min: int = ONLINE_ROWS_MIN,
     ) -> None:
         self._store = store
         self._write_lock = write_lock
+        self._supervisor = supervisor
         self._rows_min = rows_min
-        self._threads: dict[Index, threading.Thread] = {}
-        """The running builds. Guarded by ``_completed``."""
-        self.failures = BackgroundFailures()
+        self._jobs: dict[Job, Index] = {}
+        """The unfinished builds. Guarded by ``_completed``."""
+        self._failed: set[Job] = set()
+        """Those of them that wait for a retry."""
+        self.memory: MemoryPool | None = None
+        """Limits the number of graphs of one index that are built at once."""
         self._stopping = threading.Event()
         self._completed = threading.Condition()
         self.pace: Callable[[int], None] = lambda _: None
@@ -84,6 +115,10 @@ class IndexBuilder:
         """Called when a build has made something that a checkpoint should store."""
         self.on_rebuilt: Callable[[], None] = lambda: None
         """Called when the first use of an index has built a part that the latest checkpoint lacks."""
+        reset_in_children(self)
+
+    def _after_fork(self) -> None:
+        self._completed, self._jobs, self._failed = threading.Condition(), {}, set()
 
     def takes(self, rows: int) -> bool:
         """Return whether an index over ``rows`` elements should be built in the background."""
@@ -91,7 +126,12 @@ class IndexBuilder:
 
     def start(self, index: PopulatingIndex, snapshot: Snapshot) -> None:
         """Start building ``index`` from ``snapshot``. The writer calls this, then queues later changes."""
-        self._spawn(index, lambda: self._populate(index, snapshot))
+        with self._completed:
+            # In a list, so that the job does not keep the snapshot's undo for the whole build.
+            job = self._add(index, _INDEX, partial(self._populate, index, [snapshot]))
+            if job is not None:
+                job.waiting, index.on_awaited = lambda: index.total - index.done + index.backlog, job.wake
+                job.start(RESUME_SECONDS if index.is_resumed else 0.0)
 
     def resume(self) -> None:
         """Start the builds that recovery has postponed, and continue unfinished graphs."""
@@ -112,102 +152,123 @@ class IndexBuilder:
     def renew(self) -> None:
         """Start work on the graphs and written words that indexes lack. Any thread may call this."""
         for index in self._store.indexes.values():
-            if is_vector(index) and index not in self._threads and index.is_due(self._store.position):
-                self._spawn(index, partial(self._link, index))
+            if is_vector(index) and index.is_due(self._store.position):
+                self._ensure_job(index, _GRAPH, partial(self._link, index), 0.0)
             elif is_fulltext(index) and index.lacks_written_words:
-                self._spawn(index, partial(self._add_written_words, index))
+                self._ensure_job(index, _INDEX, partial(self._add_written_words, index), RESUME_SECONDS)
 
     def is_building(self, name: str | None) -> bool:
-        """Return whether a thread is working on an index, or on any if ``name`` is None."""
+        """Return whether a job is working on an index, or on any if ``name`` is None."""
         with self._completed:
-            return any(name in (None, index.definition.name) for index in self._threads)
+            working = (index for job, index in self._jobs.items() if job not in self._failed)
+            return any(name in (None, index.definition.name) for index in working)
 
-    def _spawn(self, index: Index, build: Callable[[], bool]) -> None:
-        """Run ``build`` in a thread, unless the index has one. It returns whether it has succeeded."""
+    def _ensure_job(self, index: Index, policy: Policy, build: Step, seconds: float) -> None:
+        """Start a job for an index that has none, or retry its failed one now."""
+        with self._completed:
+            jobs = [job for job, built in self._jobs.items() if built is index]
+            if all(job in self._failed for job in jobs):
+                job = jobs[0] if jobs else self._add(index, policy, build)
+                if job is not None:
+                    self._failed.discard(job)
+                    job.start(seconds)
 
-        def run() -> None:
-            CURRENT.set(_While(lambda: self._is_wanted(index)))
-            has_succeeded = False
+    def _add(self, index: Index, policy: Policy, build: Step) -> Job | None:
+        """Return a job that ends when ``build`` returns None, or None if the builder has stopped. Requires the lock."""
+        if self._stopping.is_set():
+            return None
+        is_done = False
+
+        def step() -> float | None:
+            nonlocal is_done
+            with self._completed:
+                self._failed.discard(job)
+            previous, seconds = CURRENT.set(token := _While(partial(self._is_wanted, index))), None
             try:
-                has_succeeded = build()
+                with suppress(Cancelled), FREE_CORES.building():
+                    seconds = build()
             finally:
-                with self._completed:
-                    del self._threads[index]
-                    if not self._threads:
-                        atexit.unregister(self._join)
-                    if has_succeeded:
-                        self.renew()
-                    self._completed.notify_all()
+                token.report()
+                CURRENT.reset(previous)
+            is_done = seconds is None
+            return seconds
 
-        with self._completed:
-            if index not in self._threads and not self._stopping.is_set():
-                thread = threading.Thread(target=run, name=f"memoradb index {index.definition.name}", daemon=True)
-                thread.start()
-                self._threads[index] = thread
-                atexit.register(self._join, EXIT_SECONDS)  # a thread that returns from C++ during exit would abort
+        def after_step() -> None:
+            with self._completed:
+                if is_done or self._stopping.is_set():
+                    self._remove(job)
+                    self.renew()
+                elif job.failure is not None or not self._is_wanted(index):
+                    self._failed.add(job)
+                self._completed.notify_all()
 
-    def _link(self, index: vector_index.VectorIndex) -> bool:
-        """Run one step of a graph's build. After a failure, searches scan and later writes cause a retry."""
-        head, name, has_linked = self._store.head(), index.definition.name, False
-        try:
-            with suppress(SnapshotTooOld):
-                has_linked = index.build_step(vector_index.Source(head.property, head.position))
-        except Cancelled:
-            return False
-        except Exception as error:  # the library may raise anything
-            self._report("vector_graph", index, error)
-            return False
-        if has_linked:
-            self.failures.succeeded("vector_graph", name)
-            if not index.is_due(head.position):
-                give_back_freed_memory()  # the previous image and the library's working copy
+        job = self._supervisor.add(policy, step, index.definition.name)
+        job.after_step, job.matters = after_step, _while_wanted(self, index)
+        if not self._jobs:
+            atexit.register(self._finish, EXIT_SECONDS)  # a thread that returns from C++ during exit would abort
+        self._jobs[job] = index
+        return job
+
+    def _remove(self, job: Job) -> None:
+        self._supervisor.remove(job)
+        self._jobs.pop(job, None)
+        self._failed.discard(job)
+        if not self._jobs:
+            atexit.unregister(self._finish)
+
+    def _link(self, index: vector_index.VectorIndex, is_extra: bool = False) -> float | None:
+        """Run one step of a graph's build. While it fails, searches scan.
+
+        An extra job ends after a step during which statements or the program have needed its core.
+        """
+        check_cancelled()
+        head, has_linked = self._store.head(), False
+        with suppress(SnapshotTooOld):
+            source = vector_index.Source(head.property, head.position)
+            has_linked = index.build_step(source, partial(self._add_extra_job, index))
+        if has_linked and not index.is_due(head.position):
+            give_back_freed_memory()  # the previous image and the library's working copy
         if index.unsaved_rows >= UNSAVED_ROWS_MAX:
             self.on_built()
-        return True
+        is_wanted = not is_extra or FREE_CORES.count >= 0
+        return 0.0 if is_wanted and index.is_due(self._store.position) else None
 
-    def _add_written_words(self, index: fulltext.FulltextIndex) -> bool:
-        """Complete an index of an earlier release. A search that needs the words meanwhile helps to add them."""
-        self._stopping.wait(RESUME_SECONDS)
-        try:
-            while index.lacks_written_words:
-                check_cancelled()
-                head = self._store.head()
-                with suppress(SnapshotTooOld):
-                    index.add_written_words(head, head.position)
-                self._stopping.wait(TURN_SECONDS)
-        except Cancelled:
-            return False
-        except Exception as error:
-            self._report("index", index, error)
-            return False
-        self.failures.succeeded("index", index.definition.name)
+    def _add_extra_job(self, index: vector_index.VectorIndex) -> None:
+        """Build another graph of an index at the same time, if there is a core and the memory for it."""
+        has_memory = self.memory is None or self.memory.free_bytes > (FREE_CORES.builds + 1) * GRAPH_BUILD_BYTES
+        if has_memory and FREE_CORES.count > 0:
+            with self._completed:
+                if job := self._add(index, _GRAPH, partial(self._link, index, is_extra=True)):
+                    job.start()
+
+    def _add_written_words(self, index: fulltext.FulltextIndex) -> float | None:
+        """Add to an index of an earlier release. A search that needs the words meanwhile helps to add them."""
+        check_cancelled()
+        head = self._store.head()
+        with suppress(SnapshotTooOld):
+            index.add_written_words(head, head.position)
+        if index.lacks_written_words:
+            return TURN_SECONDS
         self.on_built()
-        return True
-
-    def _report(self, task: Task, index: Index, error: Exception) -> None:
-        """Report a failed build for as long as its index exists, without keeping the index or the store alive."""
-        weak_builder, weak_index = ref(self), ref(index)
-
-        def matters() -> bool:
-            builder, failed = weak_builder(), weak_index()
-            return builder is not None and failed is not None and builder._is_wanted(failed)
-
-        self.failures.failed(task, error, index.definition.name, matters)
+        return None
 
     def cancel(self) -> None:
-        """Cancel unfinished builds without waiting for their threads, and start no more."""
-        self._stopping.set()
+        """Cancel unfinished builds without waiting for them, and start no more."""
+        with self._completed:
+            self._stopping.set()
+            for job in list(self._failed):
+                self._remove(job)
 
-    def _join(self, seconds: float | None = None) -> None:
+    def _finish(self, seconds: float | None = None) -> None:
         self.cancel()
         with self._completed:
-            threads = list(self._threads.values())
-        for thread in threads:
-            thread.join(seconds)
+            jobs = list(self._jobs)
+        for job in jobs:
+            job.finish(seconds)  # a build that has not begun must tell the searches that wait for it
 
     def stop(self) -> None:
-        """Cancel unfinished builds and join their threads. Do not call this with the writer lock held."""
-        self._join()
+        """Cancel unfinished builds and wait for them. Do not call this with the writer lock held."""
+        self._finish()
         if any(is_vector(index) and index.unsaved_rows for index in self._store.indexes.values()):
             self.on_built()
 
@@ -217,24 +278,20 @@ class IndexBuilder:
             self._completed.wait_for(lambda: done() or self._stopping.is_set(), seconds)
         return done()
 
-    def _populate(self, index: PopulatingIndex, snapshot: Snapshot) -> bool:
-        for _ in range(round(RESUME_SECONDS / PATIENCE_SECONDS) if index.is_resumed else 0):
-            if index.is_awaited or self._stopping.wait(PATIENCE_SECONDS):
-                break
+    def _populate(self, index: PopulatingIndex, snapshots: list[Snapshot]) -> None:
+        """Build an index from the snapshot that ``start`` was given, or in a retry from a new one."""
         try:
-            self._build(index, snapshot)
+            check_cancelled()
+            self._build(index, snapshots.pop() if snapshots else None)
         except Exception as error:
-            # The index stays FAILED until the database is reopened or the index is dropped and recreated.
-            index.fail(repr(error))
-        if index.failure and self._is_wanted(index):
-            self._report("index", index, StorageError(index.failure))
-        return not index.failure
+            index.fail(repr(error))  # it is FAILED until the next attempt
+            raise
 
-    def _build(self, index: PopulatingIndex, snapshot: Snapshot) -> None:
+    def _build(self, index: PopulatingIndex, snapshot: Snapshot | None) -> None:
         for attempt in range(1, ATTEMPTS + 1):
             last = attempt == ATTEMPTS
             with self._write_lock if last else nullcontext():
-                if attempt > 1:
+                if snapshot is None or attempt > 1:
                     with self._write_lock:
                         index.restart(self._store.make_index(index.definition))
                         snapshot = self._store.pin()
@@ -280,3 +337,14 @@ class IndexBuilder:
             if shown or gone:
                 return
             self._stopping.wait(PATIENCE_SECONDS)
+
+
+def _while_wanted(builder: IndexBuilder, index: Index) -> Callable[[], bool]:
+    """Return whether a failed build still matters, without keeping the index or the store alive."""
+    weak_builder, weak_index = ref(builder), ref(index)
+
+    def matters() -> bool:
+        builder, index = weak_builder(), weak_index()
+        return builder is not None and index is not None and builder._is_wanted(index)
+
+    return matters

@@ -13,7 +13,7 @@ A search scores the fresh rows and the segments' shortlists from the column, so 
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from itertools import pairwise
 from math import inf
@@ -107,8 +107,8 @@ class VectorIndex:
         self._deaths = 0
         """Counts a death after it is recorded in ``_last_death`` and ``_died``."""
         self._encoded = _Encoded()
-        self._sealing: Segment | None = None
-        """The segment that is being sealed, and must not be extended meanwhile."""
+        self._sealing: frozenset[Segment] = frozenset()
+        """The segments that builders are replacing, which nothing else may extend or seal meanwhile."""
         self.unsaved_rows = 0
         """Rows sealed since the last checkpoint."""
         self._pending: tuple[dict[str, Section], str] | None = None
@@ -293,41 +293,57 @@ class VectorIndex:
         fresh = self._top(position) - self._encoded.top
         return fresh > FRESH_ROWS_MAX or self._next_to_seal(position) is not None
 
-    def build_step(self, source: Source) -> bool:
+    def build_step(self, source: Source, on_more: Callable[[], None] = lambda: None) -> bool:
         """Encode or seal some rows, and return whether that sealed a segment.
 
-        Cancellable; may run beside searches and the writer, but in one thread only.
+        Cancellable; may run beside searches, the writer and other builders. ``on_more`` is called before the sealing
+        if another builder would find a graph of its own to work on.
         """
         self.settle()
         if self._encode(source):
             return False
         with self._lock:
-            segments, self._sealing = self._encoded.segments, None
+            segments = self._encoded.segments
             if (first := self._next_to_seal(source.position)) is None:
                 return False
             old = self._with_remainder(first, source.position)
-            self._sealing = old[-1]
-        library, rows = chosen(), self._surviving(np.concatenate([s.rows for s in old]), source.position)
-        base = segments[at - 1] if (at := segments.index(first)) else None
-        if base and (not base.is_sealed or len(base.rows) + len(rows) > self._capacity()):
-            base = None
-        if base and base.graph and type(base.graph) is not library:
-            base = None
+            rows = self._surviving(np.concatenate([s.rows for s in old]), source.position)
+            base = self._base_for(segments[at - 1], len(rows)) if (at := segments.index(first)) else None
+            claimed = frozenset(old if base is None else (base, *old))
+            self._sealing |= claimed
+            has_more = self._next_to_seal(source.position) is not None
+        try:
+            if has_more:
+                on_more()
+            return self._seal(old, base, rows, source)
+        finally:
+            with self._lock:
+                self._sealing -= claimed
+
+    def _base_for(self, before: Segment, rows: int) -> Segment | None:
+        """Return the segment ``before`` if its graph can take so many further rows."""
+        if not before.is_sealed or before in self._sealing or len(before.rows) + rows > self._capacity():
+            return None
+        return None if before.graph and type(before.graph) is not chosen() else before
+
+    def _seal(self, old: tuple[Segment, ...], base: Segment | None, rows: IntArray, source: Source) -> bool:
         new, base = self._extended(base, rows, source)
-        if new and (base or self._living >= HNSW_ROWS_MIN):
+        is_sealed = bool(new and (base or self._living >= HNSW_ROWS_MIN))
+        if new and is_sealed:
             later = max(0, min(self.count - 1 - new.rows.item(-1), self._capacity() - len(new.rows)))
             kept = base if base and base.quantiser is new.quantiser else None
-            new = sealed(new, kept, library, self._settings, later)
-            self.unsaved_rows += len(rows)
+            new = sealed(new, kept, chosen(), self._settings, later)
         with self._lock:
             self._swap((base, *old), new, 0, source.position)
-            self._sealing = None
-        return bool(new and new.is_sealed)
+            if is_sealed:
+                self.unsaved_rows += len(rows)
+        return is_sealed
 
     def _with_remainder(self, first: Segment, position: int) -> tuple[Segment, ...]:
         """Add the last segment to one that is due, if it follows it. Alone it may be too short ever to be sealed."""
         pair = self._encoded.segments[-2:]
         is_remainder = pair[0] is first and not pair[-1].is_sealed and pair[-1].rows[-1] < self._top(position)
+        is_remainder = is_remainder and pair[-1] not in self._sealing
         return pair if is_remainder and sum(len(s.rows) for s in pair) <= self._capacity() else (first,)
 
     def _capacity(self) -> int:
@@ -338,9 +354,9 @@ class VectorIndex:
         )
 
     def _next_to_seal(self, position: int) -> Segment | None:
-        """Return the first segment that is mostly dead, or is ready to be sealed."""
+        """Return the first segment that is mostly dead or ready to be sealed, and in no other builder's graph."""
         segments, top = self._encoded.segments, self._top(position)
-        for segment in segments:
+        for segment in self._unclaimed(segments):
             if segment.rows[-1] >= top:
                 break
             is_ready = segment is not segments[-1] or 4 * len(segment.rows) >= HNSW_ROWS_MIN
@@ -352,6 +368,23 @@ class VectorIndex:
                 return segment
         return None
 
+    def _unclaimed(self, segments: tuple[Segment, ...]) -> Iterable[Segment]:
+        """Leave out the segments that are being sealed, and the later ones that will join the same graph."""
+        if not (sealing := self._sealing):
+            return segments
+        found, capacity = [], self._capacity()
+        room = 0  # of the graph that a builder is working on
+        for segment in segments:
+            is_joining = not segment.is_sealed and len(segment.rows) <= room
+            if is_joining:
+                room -= len(segment.rows)
+            elif segment in sealing:
+                room = capacity - len(segment.rows)
+            else:
+                room = 0
+                found.append(segment)
+        return found
+
     def _encode(self, source: Source, fresh_max: int = FRESH_ROWS_MAX) -> bool:
         """Move some fresh rows into a segment. Return False if there are too few. Any thread may call this."""
         before = self._encoded
@@ -360,14 +393,14 @@ class VectorIndex:
             return False
         size = min(HNSW_ROWS_MIN, self._capacity())
         base = before.segments[-1] if before.segments else None
-        if base and (base.is_sealed or base is self._sealing or len(base.rows) >= size):
+        if base and (base.is_sealed or base in self._sealing or len(base.rows) >= size):
             base = None
         top = min(top, before.top + size - (len(base.rows) if base else 0))
         lender = next((segment for segment in reversed(before.segments) if segment.is_sealed), None)
         rows = self._surviving(np.arange(before.top, top), source.position)
         new, base = self._extended(base, rows, source, lender)
         with self._lock:
-            if self._encoded is before and (base is None or base is not self._sealing):
+            if self._encoded is before and base not in self._sealing:
                 self._swap((base,), new, top, source.position)
         return True
 

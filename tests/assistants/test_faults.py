@@ -24,6 +24,7 @@ from memoradb.exchange.typed_text import own_words
 from memoradb.memory.operations.health import health
 from memoradb.server.hook.events import parse
 from memoradb.sharing.holder import holder_of
+from memoradb.storage.background.job import Policy
 from tests.cli.command import memoradb as cli
 from tests.waiting import eventually
 
@@ -107,6 +108,15 @@ def test_failed_turns_are_told_once_a_session_and_arrive_once(machine, db, monke
     missed.catch_up(machine.store), missed.catch_up(machine.store)
     assert prompts(db) == ["Count the ducks", "Count the geese", "Count the swans"]
     assert "problem" not in machine.shown(session="later") and not db.memory.run(health, {}).problems
+
+
+def test_a_background_job_that_keeps_failing_is_told_once(machine, db, monkeypatch):
+    job = db.storage.supervisor.add(Policy("embedding"), lambda: None)
+    for _ in range(2):
+        job.failed(OSError("the model is away"))
+    assert "embedder" not in machine.shown()
+    monkeypatch.setattr("memoradb.storage.background.supervisor.LASTING_NS", 0)
+    assert ["The embedder failed" in machine.shown(session=name) for name in "ab"] == [True, False]
 
 
 def test_a_retry_leaves_out_a_turn_that_has_not_ended_and_drops_a_lost_transcript(machine, db, monkeypatch):

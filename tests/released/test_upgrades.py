@@ -5,7 +5,6 @@ import os
 import shutil
 import subprocess
 import sys
-import threading
 
 import pytest
 
@@ -85,10 +84,11 @@ def check_upgraded(db, ids):
     assert db.memory.get(ids["rent"]).status == "active"
 
 
-def await_upgrades():
-    for thread in threading.enumerate():
-        if thread.name == "memoradb-upgrades":
-            thread.join()
+def finish_upgrades(db):
+    job = db.backend.local().memory_layer().service(running.Upgrader).job
+    while job.due_ns is not None:
+        job.wake()
+        job.run_if_due()
 
 
 def test_opening_upgrades_once(store, ids):
@@ -135,34 +135,37 @@ def test_a_past_state_gives_every_memory_as_it_was(written, store, ids):
         assert len(past) == len(ids) + 1 and dict(map(tuple, past))[ids["dentist"]] == ["2023-03-20"]
 
 
+@pytest.mark.usefixtures("manual_jobs")
 def test_a_large_store_is_upgraded_in_the_background(store, ids, monkeypatch):
     monkeypatch.setattr(running, "BATCH", 2)
     with memoradb.open(store) as db:
-        await_upgrades()
+        finish_upgrades(db)
         check_upgraded(db, ids)
         assert not upgrading.missing(db.storage)
 
 
+@pytest.mark.usefixtures("manual_jobs")
 def test_an_interrupted_upgrade_goes_on_where_it_was(store, ids, monkeypatch):
     monkeypatch.setattr(running, "BATCH", 4)
-    monkeypatch.setattr(running, "run", lambda layer: None)  # as if the process ended first
     for _ in range(2):
-        with memoradb.open(store) as db:
-            await_upgrades()
+        with memoradb.open(store) as db:  # it ends before the job has taken a step
             assert upgrading.missing(db.storage) and db.memory.get(ids["dentist"]).refers_to == ["2023-03-20"]
     with memoradb.open(store) as db:  # the third batch of the ten memories
         check_upgraded(db, ids)
         assert not upgrading.missing(db.storage)
 
 
+@pytest.mark.usefixtures("manual_jobs")
 def test_a_store_opens_although_its_upgrade_fails_and_tries_again(store, ids, monkeypatch):
+    upgrade = running.upgrade
+
     def fail_once(*_):
-        monkeypatch.undo()
+        monkeypatch.setattr(running, "upgrade", upgrade)
         raise DiskFull("The disk is full.")
 
     monkeypatch.setattr(running, "upgrade", fail_once)
     with memoradb.open(store) as db:
-        await_upgrades()
+        finish_upgrades(db)
         check_upgraded(db, ids)
 
 

@@ -11,7 +11,7 @@ from tests.waiting import eventually
 CHECKPOINTER = "checkpoint.checkpointer.Checkpointer"
 TASKS = {
     "checkpoint": (f"{CHECKPOINTER}._write", lambda db: db.storage.checkpointer.hurry()),
-    "merge": (f"{CHECKPOINTER}._fold", lambda db: db.storage.checkpointer.sweep_soon()),
+    "merge": (f"{CHECKPOINTER}._fold", lambda db: db.storage.checkpointer._merges.wake()),
     "retention": (f"{CHECKPOINTER}._forget", lambda db: db.storage.checkpointer.sweep_soon()),
     "log": ("log.writer.LogWriter.tend", lambda db: db.execute("CREATE ()")),
     "index": ("store.index_builder.IndexBuilder._build", lambda db: db.execute("CREATE INDEX i FOR (a:A) ON (a.x)")),

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import logging
-import threading
 from collections.abc import Callable
 from contextlib import suppress
 from typing import Final
@@ -11,7 +10,9 @@ from typing import Final
 from msgspec import Struct
 
 from memoradb.core.clock import Clock, SystemClock
-from memoradb.core.errors import BackupError, ConfigurationError, MemoraDBError, StorageError
+from memoradb.core.errors import BackupError, ConfigurationError, StorageError
+from memoradb.storage.background.job import Policy
+from memoradb.storage.background.supervisor import Supervisor
 from memoradb.storage.disk.backup_targets import record_problem
 from memoradb.storage.disk.holds import Hold
 from memoradb.storage.disk.purged import read_purged
@@ -65,8 +66,12 @@ class Follower:
         keep: str | int | None = None,
         vfs: Vfs | None = None,
         clock: Clock | None = None,
+        supervisor: Supervisor | None = None,
     ) -> None:
-        """Prepare to follow ``path``. ``connect`` is called again after a failure; see ``back_up`` for the rest."""
+        """Prepare to follow ``path``. ``connect`` is called again after a failure; see ``back_up`` for the rest.
+
+        ``supervisor`` is that of the database, if this process has it open.
+        """
         self._path, self._connect, self._committed = path, connect, committed or int
         self._location = location
         """The target's location, under which erasures learn of failures."""
@@ -81,48 +86,48 @@ class Follower:
         self._hold: Hold | None = None
         self._sent_segment: int | None = None
         """The log's newest segment at the last successful round, or else at the first round."""
-        self._position = self._failures = self._sent_before = 0
-        self._error: str | None = None
-        self._explanation = ""
-        """The latest error with its hint, for the log."""
+        self._position = self._sent_before = 0
         self._level_ns = self._round_ns = self._clock.monotonic_ns()
-        self._stopping = threading.Event()
-        self._is_abandoned = False
-        self._thread = threading.Thread(target=self._run, name="memoradb-follower", daemon=True)
+        self._is_stopping = self._is_abandoned = False
+        self._supervisor = supervisor or Supervisor(path, self._clock)
+        # It needs no lock on the directory: a backup may run in any process.
+        policy = Policy("backup", (RETRY_SECONDS, RETRY_SECONDS), is_awaited=False)
+        self._job = self._supervisor.add(policy, self._scheduled_step, waiting=lambda: self.status().behind_positions)
 
     def start(self) -> None:
-        """Start the background thread."""
-        self._thread.start()
+        """Follow in the background from now on."""
+        self._job.start()
 
     def stop(self) -> None:
         """Send the last commits, if the target takes them in time, and stop."""
-        self._stopping.set()
-        if self._thread.ident is None:
-            self._thread.start()
-        self._thread.join(STOP_SECONDS)
+        self._is_stopping = True
+        self._job.finish(STOP_SECONDS)
         self._is_abandoned = True
-        behind = self.status().behind_positions
-        if behind and self._error:  # the next backup may fail too, and the backup's position may be unknown
-            _log.warning("The backup is not up to date, because its last attempt failed: %s", self._explanation)
+        behind, failure = self.status().behind_positions, self._job.failure
+        if behind and failure:  # the next backup may fail too, and the backup's position may be unknown
+            _log.warning("The backup is not up to date, because its last attempt failed: %s", failure.explanation)
         elif behind:
             _log.warning("The backup lacks the last %d log entries. The next backup sends them.", behind)
 
     def status(self) -> Status:
         """Return the current state, without waiting for the target."""
         behind = max(0, self._committed() - self._position)
-        is_behind = behind or (self._polls and self._error)
+        error = failure.reason if (failure := self._job.failure) else None
+        is_behind = behind or (self._polls and error)
         seconds = (self._clock.monotonic_ns() - self._level_ns) / 1e9 if is_behind else 0.0
         sent = self._sent_before + (sender.repository.sent_bytes if (sender := self._sender) else 0)
-        return Status(self._position, behind, seconds, sent, self._failures, self._error, self._hold is not None)
+        failures = self._supervisor.failures.counts["backup"]
+        return Status(self._position, behind, seconds, sent, failures, error, self._hold is not None)
 
-    def _run(self) -> None:
-        while not self._stopping.is_set():
+    def _scheduled_step(self) -> float | None:
+        if not self._is_stopping:
             self.step()
-            self._stopping.wait(RETRY_SECONDS if self._error else INTERVAL_SECONDS)
+            return RETRY_SECONDS if self._job.failure else INTERVAL_SECONDS
         if not self._is_abandoned:
             self._scrub.distrust()  # nothing checks the backup after this round
             self.step()
         self._replace_hold(None)
+        return None
 
     def step(self) -> None:
         """Run a round if one is due. A failure shows in the status and the log."""
@@ -131,15 +136,16 @@ class Follower:
             if self._sender and not self._polls and self._committed() <= self._position:
                 self._level_ns = now
                 is_purged = read_purged(self._vfs, self._path) > self._sender.purged
-                if not (is_purged or self._stopping.is_set() or now - self._round_ns >= IDLE_NS):
+                if not (is_purged or self._is_stopping or now - self._round_ns >= IDLE_NS):
                     return
             self._round()
-        except Exception as error:  # a thread that died would leave the status healthy
+        except Exception as error:  # the target may raise anything, and is connected again
             self._fail(error)
             return
-        if self._error:
+        if self._job.failure:
             _log.info("The backup has caught up.")
-        self._level_ns, self._round_ns, self._error = now, now, None
+        self._level_ns = self._round_ns = now
+        self._job.succeeded()
 
     def _round(self) -> None:
         if self._sent_segment is None:
@@ -160,12 +166,7 @@ class Follower:
             raise BackupError("The database was closed before its backup finished.")
 
     def _fail(self, error: Exception) -> None:
-        message, hint = (error.message, error.hint) if isinstance(error, MemoraDBError) else (repr(error), None)
-        self._explanation = f"{message} {hint}" if hint else message
-        if self._error is None:
-            _log.warning("The backup failed, and is retried: %s", self._explanation)
-        self._error, self._failures = message, self._failures + 1
-        record_problem(self._vfs, self._path, self._location, message)
+        record_problem(self._vfs, self._path, self._location, self._job.failed(error).reason)
         if sender := self._sender:  # connect again: an emptied target has also lost its keys
             self._sender, self._sent_before = None, self._sent_before + sender.repository.sent_bytes
         with suppress(StorageError):

@@ -1,17 +1,16 @@
-"""The thread that runs rounds in the process that holds a store. Until the first round, it loads nothing more."""
+"""The job that runs rounds in the process that holds a store. Until the first round, it loads nothing more."""
 
 from __future__ import annotations
 
-import logging
 import os
 import threading
-import time
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from memoradb.core.errors import DatabaseClosed, MemoraDBError
+from memoradb.core.errors import MemoraDBError
+from memoradb.storage.background.job import Policy
 from memoradb.storage.erasure.register import Copy, Kind
 
 from .arrivals import Arrivals
@@ -38,9 +37,8 @@ class Background:
         self._syncer: Syncer | None = None
         self._lock = threading.Lock()
         self._is_started = False
-        self._wake = threading.Event()
-        self._thread: threading.Thread | None = None
-        self._is_closing = False
+        policy = Policy("sync", (PAUSE_SECONDS, REMOTE_SECONDS), is_awaited=False)
+        self._job = storage.supervisor.add(policy, self._step, waiting=self._count_unsent)
         self.arrivals = Arrivals(storage, lambda: self.syncer.run(only_folders=True, yields=True))
         self._sent = storage.snapshot().position
         """The log position at the start of the last round that succeeded."""
@@ -55,7 +53,7 @@ class Background:
             return self._syncer
 
     def start(self) -> None:
-        """Make erasures wait for the targets, and start the thread. It is a daemon, since a target may hang."""
+        """Make erasures wait for the targets, and start the rounds."""
         with self._lock:
             if self._is_started:
                 return
@@ -63,11 +61,11 @@ class Background:
         self._storage.purger.register.sources |= {
             kind: partial(self._copies, kind) for kind in (Kind.TARGET, Kind.MACHINE)
         }
-        self._storage.purger.listeners.append(self._wake.set)
+        self._storage.purger.listeners.append(self._job.wake)
         is_manual = os.environ.get("MEMORADB_SYNC") == "manual" or (self._syncer and self._syncer.given)
         if self._storage.store.builder is not None and not is_manual:  # without a builder, the engine runs no threads
-            self._thread = threading.Thread(target=self._run, name="memoradb-sync", daemon=True)
-            self._thread.start()
+            self._storage.supervisor.commit_listeners.append(lambda: self._job.wake(PAUSE_SECONDS))
+            self._job.start(PAUSE_SECONDS)
             self.arrivals.is_on = True
 
     def _copies(self, kind: Kind) -> list[Copy]:
@@ -78,28 +76,15 @@ class Background:
     def finish(self) -> None:
         """Send what was written since the last round, so that a session's last memory does not stay behind."""
         with suppress(MemoraDBError):
-            if self._thread is not None and self._storage.snapshot().position != self._sent:
-                self._is_closing = True
-                self._wake.set()
-                self._thread.join(CLOSING_SECONDS)
+            if self._job.is_started and self._count_unsent():
+                self._job.finish(CLOSING_SECONDS)
 
-    def _run(self) -> None:
-        position, due, failure, is_last = -1, 0.0, "", False
-        while not is_last:
-            is_woken = self._wake.wait(PAUSE_SECONDS)
-            self._wake.clear()
-            is_last = self._is_closing
-            try:
-                now = self._storage.snapshot().position  # raises once the database is closed
-                if is_woken or is_last or now != position or time.monotonic() >= due:
-                    position, due = now, time.monotonic() + REMOTE_SECONDS
-                    self.syncer.run(yields=True)
-                    self._sent = now
-                    if all(os.path.isabs(settings.target) for _, settings in self.syncer.groups()):
-                        due = 0.0
-                    failure = ""
-            except DatabaseClosed:
-                return
-            except Exception as error:  # `sync status` shows it, and the next round tries again
-                if failure != (failure := str(error)):
-                    logging.getLogger("memoradb.sync").warning("Sync failed, and is retried: %s", failure)
+    def _count_unsent(self) -> int:
+        return self._storage.snapshot().position - self._sent
+
+    def _step(self) -> float:
+        position = self._storage.snapshot().position
+        self.syncer.run(yields=True)
+        self._sent = position
+        is_local = all(os.path.isabs(settings.target) for _, settings in self.syncer.groups())
+        return PAUSE_SECONDS if is_local else REMOTE_SECONDS

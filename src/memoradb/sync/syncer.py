@@ -478,7 +478,7 @@ class Syncer:
     def _keep(self, group: str, progress: _Progress) -> None:
         if progress != self._progress_of(group):
             self._progress[group] = progress
-            with suppress(StorageError):
+            with self._storage.supervisor.writing(), suppress(StorageError):
                 if self._storage.path is not None:
                     self._storage.vfs.write_atomically(self._progress_file(group), msgspec.json.encode(progress))
 

@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 import memoradb
+from memoradb.core.clock import ManualClock
 from memoradb.core.errors import ConfigurationError
 from memoradb.memory.embed.embedder import FunctionEmbedder
 from memoradb.memory.embed.upkeep import BATCH, PAUSE_SECONDS_MAX, REFUSALS_MAX, VectorUpkeep
@@ -204,3 +205,27 @@ def test_the_automatic_index_follows_the_length_of_the_vectors(db: memoradb.Data
     until_idle(VectorUpkeep(db, FunctionEmbedder(lambda texts: [[1.0] * 3] * len(texts))))
     search = "MATCH (m) SEARCH m IN (VECTOR INDEX memory_embedding FOR [1, 1, 1] LIMIT 9) RETURN m.content"
     assert db.execute(search).value() == "one"
+
+
+@pytest.mark.usefixtures("manual_jobs")
+def test_an_embedder_that_fails_to_tell_its_dimensions_is_reported_and_asked_again():
+    class Loading(FunctionEmbedder):
+        failure = None
+
+        @property
+        def dimensions(self):
+            if self.failure:
+                raise self.failure
+            return 2
+
+    embedder, clock = Loading(lengths), ManualClock()
+    with memoradb.open(None, embedder=embedder, clock=clock) as db:
+        db.memory.store("first")
+        db.storage.supervisor.run_due()
+        embedder.failure = OSError("the model is away")
+        db.memory.store("second")
+        for is_failing in (True, False):
+            clock.advance(10**9)
+            db.storage.supervisor.run_due()
+            assert db.storage.background.is_failing("embedding") == is_failing == ("second" not in vectors(db))
+            embedder.failure = None

@@ -30,7 +30,6 @@ from memoradb.storage.opening.check import check
 from tests import campaigns
 from tests.campaigns import seeds
 from tests.traces import traces
-from tests.waiting import eventually
 
 NUMBER, VECTOR = 0x5A5B_5C5D_5E5F_1234, [0.123456, -7.654321, 3.141592] * 6
 MARKERS = ["zanzib", "quixot", "heliotrop", str(NUMBER), struct.pack("<q", NUMBER)]
@@ -165,7 +164,8 @@ def test_files_that_arrive_during_or_after_a_purge_make_it_begin_again_even_afte
     assert (recorded, purger.purged) == ([0, 1], 1)
 
 
-def test_a_purge_that_fails_is_tried_again_after_longer_and_longer_pauses_and_logged_once(monkeypatch, caplog):
+@pytest.mark.usefixtures("manual_jobs")
+def test_a_purge_that_fails_is_tried_again_after_longer_and_longer_pauses_and_logged_once(caplog):
     graph, pauses = pending(), []
     purger = graph.engine.purger
 
@@ -174,22 +174,25 @@ def test_a_purge_that_fails_is_tried_again_after_longer_and_longer_pauses_and_lo
             raise StorageError(f"It is {'full' if len(pauses) < 4 else 'gone'}.")
 
     purger.blank_questions = fail_five_times
-    monkeypatch.setattr(module, "RETRY_SECONDS", (3, 30))
-    monkeypatch.setattr(purger._stopping, "wait", pauses.append)
+    supervisor = graph.engine.supervisor
+    supervisor.clock = clock = ManualClock()
     purger.start()
-    eventually(lambda: not purger.is_due)
-    purger.finish()
-    assert (pauses, purger.failure) == ([3, 6, 12, 24, 30], None)
+    while supervisor.run_due() and purger.is_due:
+        purger.touch()  # a commit does not shorten the pause
+        pauses.append((purger.job.due_ns - clock.monotonic_ns()) / 1e9)
+        clock.advance(purger.job.due_ns - clock.monotonic_ns())
+    assert (pauses, purger.failure) == ([0.5, 1, 2, 4, 8], None)
     assert caplog.messages == [f"/db: Erased data is still on the disk: It is {why}." for why in ("full", "gone")]
 
 
+@pytest.mark.usefixtures("manual_jobs")
 def test_a_started_purger_takes_up_each_later_erasure_by_itself():
     graph = pending()
     purger = graph.engine.purger
     purger.start()
     for cause in (lambda: None, lambda: erase(graph, graph("CREATE (n) RETURN id(n)")[0]), purger.again):
         cause()
-        eventually(lambda: not purger.is_due and purger._thread is None)
+        assert graph.engine.supervisor.run_due() and not purger.is_due
     assert purger.purged == 2
 
 
@@ -200,9 +203,10 @@ def test_finishing_purges_what_is_pending_and_leaves_all_later_work_to_the_next_
     purger.start()
     erase(graph, graph("CREATE (n) RETURN id(n)")[0])
     purger.finish()
-    assert (purger.purged, purger._thread) == (1, None)
+    assert (purger.purged, purger.job.is_started) == (1, False)
 
 
+@pytest.mark.usefixtures("manual_jobs")
 @pytest.mark.parametrize(("is_started", "ends_after", "waits"), [(True, 2, 2), (True, None, 5), (False, None, 0)])
 def test_a_purge_in_the_background_waits_a_while_for_open_transactions(monkeypatch, is_started, ends_after, waits):
     graph, pauses = pending(), []
@@ -216,8 +220,8 @@ def test_a_purge_in_the_background_waits_a_while_for_open_transactions(monkeypat
     monkeypatch.setattr(module, "PATIENCE_SECONDS", 0.055)
     monkeypatch.setattr(purger._stopping, "wait", wait)
     (purger.start if is_started else purger.run)()
-    eventually(lambda: not purger.is_due)
-    assert len(pauses) == waits
+    graph.engine.supervisor.run_due()
+    assert not purger.is_due and len(pauses) == waits
 
 
 @pytest.mark.parametrize(

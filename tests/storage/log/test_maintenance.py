@@ -1,6 +1,5 @@
 """Background maintenance of the log, driven by a manual clock."""
 
-import threading
 from pathlib import Path
 
 import pytest
@@ -8,6 +7,7 @@ import pytest
 from memoradb.core.clock import ManualClock
 from memoradb.core.columns import lift
 from memoradb.core.errors import CorruptionError, ReadOnlyDatabase
+from memoradb.storage.background.supervisor import Supervisor
 from memoradb.storage.disk.vfs import RealVfs
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine
@@ -61,14 +61,16 @@ def test_with_relaxed_durability_rest_makes_durable_what_was_acknowledged() -> N
     assert open_engine(vfs.crash()).snapshot().node_count() == 5
 
 
-def test_a_thread_rests_on_its_own_and_ends_with_the_engine(tmp_path: Path) -> None:
-    engine = Engine.open(str(tmp_path / "db"))
-    (thread,) = (t for t in threading.enumerate() if t.name == "memoradb-idle")
+@pytest.mark.usefixtures("manual_jobs")
+def test_the_job_rests_when_the_log_is_idle_and_then_waits_for_a_commit(tmp_path: Path) -> None:
+    engine = Engine.open(str(tmp_path / "db"), clock=(clock := ManualClock()))
     commit(engine, lambda view: view.create_nodes(1, [], {}))
-    eventually(lambda: read_superblock(RealVfs(), str(tmp_path / "db")).durable)
-    assert read_superblock(RealVfs(), str(tmp_path / "db")).durable == 1
+    for elapsed_ns, durable in ((IDLE_NS - 1, 0), (1, 1)):
+        clock.advance(elapsed_ns)
+        engine.supervisor.run_due()
+        assert read_superblock(RealVfs(), str(tmp_path / "db")).durable == durable
+    assert engine._idle.job.due_ns is None
     engine.close()
-    assert not thread.is_alive()
 
 
 def a_watch(durability: str = "strict") -> tuple[MemoryVfs, ManualClock, LogWriter, IdleWatch]:
@@ -77,7 +79,7 @@ def a_watch(durability: str = "strict") -> tuple[MemoryVfs, ManualClock, LogWrit
     reader = LogReader(vfs, "/log", UUID)
     list(reader.records())
     writer = LogWriter(vfs, "/log", UUID, reader, durability, "/super")
-    return vfs, clock, writer, IdleWatch(writer, clock)
+    return vfs, clock, writer, IdleWatch(writer, clock, Supervisor())
 
 
 def test_segments_are_set_aside_and_compressed_without_waiting_for_idleness(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -113,10 +115,10 @@ def test_what_fails_in_the_background_is_counted_and_tried_again(monkeypatch: py
         writer.append(b"text " * 100)
     vfs.faults.capacity_bytes = vfs.used_bytes()
     watch.rest()
-    assert watch.failures.counts["log"] == 1 and not any(header.compressed for header, _ in segments(vfs, "/log"))
+    assert watch.job.failure.attempts == 1 and not any(header.compressed for header, _ in segments(vfs, "/log"))
     vfs.faults.capacity_bytes = None
     watch.rest()
-    assert watch.failures.counts["log"] == 1 and writer.archive.compressed_bytes
+    assert watch.job.failure.attempts == 1 and writer.archive.compressed_bytes
 
 
 def test_a_sync_that_fails_in_the_background_stops_the_writer() -> None:

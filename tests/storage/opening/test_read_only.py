@@ -26,7 +26,7 @@ def killed(tmp_path: Path) -> Path:
         database.memory.store("Ada likes tea.")
         database.checkpoint()
         database.memory.store("Bo likes green tea.")
-        database.storage._idle.stop()  # so that no file changes during the copy
+        database.storage._idle.job.stop()  # so that no file changes during the copy
         database.storage.checkpointer.stop()
         return Path(shutil.copytree(tmp_path / "live", tmp_path / "store"))
 

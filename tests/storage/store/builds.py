@@ -15,7 +15,7 @@ class Gate:
     def __init__(self, engine: Engine) -> None:
         self.reached = threading.Event()
         self.opened = threading.Event()
-        builder = IndexBuilder(engine.store, engine.writer_lock, rows_min=100)
+        builder = IndexBuilder(engine.store, engine.writer_lock, engine.supervisor, rows_min=100)
         builder.pace = self._wait
         engine.store.builder = builder
 

@@ -16,6 +16,7 @@ from memoradb.core.errors import ArgumentError
 from memoradb.core.values import Value
 from memoradb.core.vectors import Vector
 from memoradb.storage.disk.section import Section
+from memoradb.storage.vector.vector_index import VectorIndex
 from tests.storage.internals import search_mode
 from tests.storage.vector.indexes import Stored, an_index, definition, random_rows, small_graphs
 
@@ -285,6 +286,30 @@ def test_single_values_are_indexed_like_a_batch(similarity: str) -> None:
     for slot, row in enumerate(rows):
         singly.add(np.array([slot]), [ListColumn([row])], 1)
     assert singly.contents() == an_index(rows, similarity).contents()
+
+
+@pytest.mark.parametrize("builders", [2, 3])
+def test_builders_that_overlap_make_the_same_graphs_as_one(builders: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    small_graphs(monkeypatch)
+    monkeypatch.setattr(VectorIndex, "_capacity", lambda _: 700)
+    rows = ListColumn(random_rows(2_400, 8, 1).tolist())
+
+    def built(builders: int) -> tuple[list[tuple[list[int], bytes]], int]:
+        index, deepest = Stored(definition("euclidean", 8)), 0
+        index.add(np.arange(len(rows)), [rows], 1)
+
+        def step(depth: int) -> None:
+            """Take a step, and let the next builder take one in the middle of it."""
+            nonlocal deepest
+            deepest = max(deepest, depth)
+            index.build_step(index.at(1), lambda: step(depth + 1) if depth < builders else None)
+
+        while index.is_due(1):
+            step(1)
+        return [(s.rows.tolist(), s.image.tobytes()) for s in index._encoded.segments], deepest
+
+    alone, _ = built(1)
+    assert len(alone) == 4 and built(builders) == (alone, builders)
 
 
 def test_a_scan_of_several_segments_is_exact(monkeypatch: pytest.MonkeyPatch) -> None:
