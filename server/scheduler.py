@@ -192,7 +192,7 @@ class Task(Cancellation):
             self._scheduler.pace(self, now)
 
     def for_commit(self) -> Cancellation | None:
-        return None if self.step_timer is None else _Commit(self._scheduler, self)
+        return _Commit(self._scheduler, self) if self.thread == threading.get_ident() else None
 
 
 class _Commit(Cancellation):

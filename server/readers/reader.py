@@ -19,7 +19,10 @@ from memoradb.memql.result import Shown, StatementResult
 from .messages import Advance, Cancel, Done, Failed, Open, Reply, Rows, Run, Started, encode, received
 
 POLL_SECONDS: Final = 0.01
-"""Interval between the cancellation checks of a statement that waits for a reader."""
+"""Interval at which one of the statements that wait for a reader checks for cancellation. Each check takes the
+interpreter from short requests, so the more statements wait, the less often each looks."""
+
+POLL_SECONDS_MAX: Final = 0.1
 
 PATIENCE_SECONDS: Final = 0.5
 """How long a statement waits for a reader to catch up."""
@@ -104,7 +107,7 @@ class Reader:
                 check()
                 before_wait()
                 try:
-                    reply = replies.get(timeout=POLL_SECONDS)
+                    reply = replies.get(timeout=min(POLL_SECONDS * len(self.statements), POLL_SECONDS_MAX))
                 except Empty:
                     if self._has_ended or monotonic() > start_by:
                         return None

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Generator, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 import numpy as np
 from msgspec import Struct
@@ -19,6 +19,7 @@ from memoradb.core.columns import Column, IntArray, ListColumn, packed_values
 from memoradb.core.errors import CorruptionError
 from memoradb.core.footprint import bitmap_bytes
 from memoradb.core.packed_vectors import PACKABLE, pack, unpacked
+from memoradb.core.pieces import slices
 from memoradb.core.values import Value
 
 from ..disk.section import ReadLater
@@ -29,12 +30,14 @@ from .layout import Layout, in_steps, is_dense, without_nulls
 from .overwrites import Overwrites
 from .row_map import NO_ROW
 from .undo import UndoLog
-from .values import STEP_ROWS
 
 if TYPE_CHECKING:
     from .stored import Stored
 
 _PLAIN = tuple(PLAIN_FORMS.values())
+
+UNDO_ROWS: Final = 2_048
+"""Old values that are recorded or dropped between two checks. That takes about 2 ms."""
 
 
 class Waste(Struct):
@@ -182,8 +185,7 @@ class PropertyColumn(ReadLater):
 
     def put_all(self, slots: IntArray, values: Column, position: int) -> None:
         """Overwrite distinct slots that readers can see, recording their old values first."""
-        for start in range(0, len(slots), STEP_ROWS):
-            part = slots[start : start + STEP_ROWS]
+        for part in slices(slots, UNDO_ROWS):
             listed, old = part.tolist(), packed_values(self.layout.gather(part))
             self.overwrites.add_all(listed, old, position)
             self._undo_log.note_all(self, listed, old, position)

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING
 from memoradb.core.clock import Clock
 from memoradb.core.footprint import value_bytes
 from memoradb.core.limits import UNDO_AGE_MS_MAX, UNDO_BYTES_MAX
+from memoradb.core.pieces import spend
 from memoradb.core.values import Value
 
 if TYPE_CHECKING:
@@ -88,6 +89,7 @@ class UndoLog:
         """Drop the records up to position ``oldest`` (all if None), then enforce the size and age limits."""
         records = self._records
         while records and (oldest is None or records[0][0] <= oldest):
+            spend(4 * len(records[0][2]))  # dropping an old value costs about as much as four cheap items
             self._drop()
         self._shrink()
         if self.clock is not None:
