@@ -102,7 +102,7 @@ def no_node(identity: object) -> EntityNotFound:
 def _repeated_id(identity: object) -> UniqueViolation:
     return UniqueViolation(
         f"Several nodes have the id {identity}, as when callers in different spaces have each used it.",
-        hint="Use a token that has only one of those spaces, or change an id with a statement.",
+        hint="Name one of those spaces in the header Memoradb-Spaces, or change an id with a statement.",
     )
 
 

@@ -5,15 +5,25 @@ from __future__ import annotations
 import threading
 from collections.abc import Hashable, Iterator
 from itertools import chain
-from typing import TYPE_CHECKING, Final
+from typing import Final, Protocol
 
 from memoradb.core.clock import Clock
 
-if TYPE_CHECKING:
-    from .scheduler import Task
-
 REVIEW_NS: Final = 100_000_000
 """Interval at which the time limits of the tasks that wait for a turn are checked."""
+
+
+class Task(Protocol):
+    """What a lane needs of ``scheduler.Task``."""
+
+    client: Hashable
+    used_ns: int
+    wake: threading.Event
+
+    @property
+    def is_stopped(self) -> bool: ...
+
+    def check_stopped(self) -> None: ...
 
 
 class Turns:

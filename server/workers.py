@@ -7,7 +7,7 @@ while, for example on the writer lock. It keeps its thread, which costs little w
 from __future__ import annotations
 
 import asyncio
-from collections import deque
+from collections import Counter, deque
 from collections.abc import Callable, Hashable
 from concurrent.futures import Future, wait
 from contextlib import suppress
@@ -30,6 +30,9 @@ ROOM: Final = 8
 CLIENT_THREADS_MAX: Final = 256
 """Maximum started tasks of one client, including long and blocked ones, but not those that have announced a wait."""
 
+SPARE_THREADS: Final = 16
+"""Further threads for a client's statements that are unlike those it is running, such as the one that ends them."""
+
 THREADS_MAX: Final = 2_048
 
 REVIEW_SECONDS: Final = 0.01
@@ -40,6 +43,7 @@ class _Job(NamedTuple):
     task: Task
     work: Callable[[], Any]
     done: asyncio.Future[Any]
+    text: str | None
 
 
 @dataclass(slots=True)
@@ -49,7 +53,31 @@ class _Share:
     waiting: deque[_Job] = field(default_factory=deque)
     room: dict[Task, float] = field(default_factory=dict)
     started: int = 0
+    texts: Counter[str | None] = field(default_factory=Counter)
+    """The started tasks, by their statement."""
     review: asyncio.TimerHandle | None = None
+
+    def take(self, threads_max: int) -> _Job | None:
+        """Remove and return the waiting job that starts next, if one may."""
+        job = None
+        if self.started < threads_max:
+            job = self.waiting.popleft()
+        elif self.started < threads_max + SPARE_THREADS:
+            job = next((job for job in self.waiting if job.text and not self.texts[job.text]), None)
+            if job is not None:
+                self.waiting.remove(job)
+        if job is not None:
+            self.started += 1
+            self.texts[job.text] += 1
+        return job
+
+    def end(self, job: _Job) -> None:
+        """Free the places of a job that has finished."""
+        self.room.pop(job.task, None)
+        self.started -= 1
+        self.texts[job.text] -= 1
+        if not self.texts[job.text]:
+            del self.texts[job.text]
 
 
 class Workers:
@@ -79,7 +107,7 @@ class Workers:
         done: asyncio.Future[T] = asyncio.get_running_loop().create_future()
         share = self._shares.get(task.client) or self._shares.setdefault(task.client, _Share())
         task.writer_lock = self._writer_lock
-        share.waiting.append(_Job(task, work, done))
+        share.waiting.append(_Job(task, work, done, task.tried))
         self.tasks.add(task)
         self._admit(task.client)
         try:
@@ -101,10 +129,14 @@ class Workers:
         """Ask long tasks to stand back until the loop has nothing left to do."""
         if not self._scheduler.tasks:
             return
+        try:
+            loop = asyncio.get_running_loop()
+        except RuntimeError:  # a worker has called its session, and is scheduled as a task
+            return
         self._scheduler.note_busy(self)
         is_watching, self._quiet_passes = self._quiet_passes is not None, 0
         if not is_watching:
-            asyncio.get_running_loop().call_soon(self._watch_loop)
+            loop.call_soon(self._watch_loop)
 
     def _watch_loop(self) -> None:
         """Run once in each pass of the loop, which is idle once a whole pass over the sockets has found no work."""
@@ -138,10 +170,8 @@ class Workers:
         if share.started >= threads_max:  # its waiting writers must leave a thread for the commit that they wait for
             asleep = sum(1 for task in self.tasks if task.is_waiting and task.thread and task.client == client)
             threads_max += min(asleep, WAITERS_MAX)
-        while share.waiting and len(share.room) < ROOM and share.started < threads_max:
-            job = share.waiting.popleft()
+        while share.waiting and len(share.room) < ROOM and (job := share.take(threads_max)):
             share.room[job.task] = now + LEASE_NS / 1e9
-            share.started += 1
             with suppress(RuntimeError):  # the system refuses another thread; the job stays queued for an existing one
                 running = self._executor.submit(self._work, [job])
                 if not (job.task.is_background or job.task.is_long or job.task.is_waiting):
@@ -181,10 +211,8 @@ class Workers:
     def _finish(self, job: _Job, value: object, error: BaseException | None) -> None:
         if not job.task.is_background:
             self.note_activity()  # for sending the response
-        share = self._shares[job.task.client]
-        share.room.pop(job.task, None)
+        self._shares[job.task.client].end(job)
         self._fresh.pop(job.task, None)
-        share.started -= 1
         self._settle(job, value, error)
         self._admit(job.task.client)
 

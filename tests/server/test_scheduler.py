@@ -269,9 +269,7 @@ def test_a_stopped_task_frees_its_values_before_its_error_reaches_the_loop() -> 
 
 
 @pytest.mark.parametrize("is_long", [False, True])
-def test_a_commit_is_whole_and_pauses_if_long_but_cannot_be_stopped(
-    tmp_path, monkeypatch, is_long
-) -> None:
+def test_a_commit_is_whole_and_pauses_if_long_but_cannot_be_stopped(tmp_path, monkeypatch, is_long) -> None:
     machine, pauses = Machine(), []
     task, apply = machine.task(), engine.apply
 

@@ -9,7 +9,7 @@ from memoradb.server import workers
 
 
 def a_task(**state):
-    return Mock(**{"client": "ada", "is_long": False, "is_waiting": False, "thread": 1} | state)
+    return Mock(**{"client": "ada", "is_long": False, "is_waiting": False, "thread": 1, "tried": "RETURN 1"} | state)
 
 
 @pytest.fixture
@@ -19,6 +19,7 @@ def started(monkeypatch):
     monkeypatch.setattr(workers, "LEASE_NS", 10**15)
 
     async def count(tasks):
+        threads.submit.reset_mock()
         pool = workers.Workers(Mock(), Mock())
         running = [asyncio.create_task(pool.run(task, Mock())) for task in tasks]
         await asyncio.sleep(0)
@@ -52,6 +53,14 @@ def test_a_task_loses_its_place_when_its_lease_is_over(started, monkeypatch):
 def test_a_client_gets_a_further_thread_for_each_of_its_own_that_waits(started, monkeypatch, state, count):
     monkeypatch.setattr(workers, "CLIENT_THREADS_MAX", 1)
     assert started(a_task(**state), a_task(), a_task()) == count
+
+
+def test_another_statement_starts_although_one_text_has_taken_all_threads_of_its_client(started, monkeypatch):
+    monkeypatch.setattr(workers, "CLIENT_THREADS_MAX", 2)
+    monkeypatch.setattr(workers, "SPARE_THREADS", 2)
+    flood = [a_task() for _ in range(5)]
+    assert started(*flood, a_task(tried="SHOW TRANSACTIONS"), a_task(tried="SHOW TRANSACTIONS")) == 3
+    assert started(*flood, *(a_task(tried=f"RETURN {number}") for number in range(2, 9))) == 4
 
 
 def test_the_loop_counts_as_busy_until_a_pass_finds_no_work():
