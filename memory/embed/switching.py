@@ -27,6 +27,9 @@ from .upkeep import IDLE_SECONDS, Database, VectorUpkeep, live_slots, memories
 class ChosenUpkeep(VectorUpkeep):
     """The upkeep of one chosen model, which is wanted, active, both or neither."""
 
+    # Its requests have time limits, and the download of a model may rightly take long.
+    _policy = msgspec.structs.replace(VectorUpkeep._policy, overdue_seconds=None)
+
     def __init__(self, database: Database, record: str, may_load: threading.Event | None = None) -> None:
         """Until ``may_load`` is set, the job waits, and no question gets a vector."""
         choice = msgspec.json.decode(record, type=Choice)

@@ -48,7 +48,8 @@ IDLE_SECONDS: Final = 5.0
 FOLLOWER_SECONDS: Final = 0.5
 """Interval at which the upkeep of a cluster's follower checks whether it leads."""
 _SCANNED: Final = 1_024
-_POLICY: Final = Policy("embedding", (1.0, PAUSE_SECONDS_MAX), is_awaited=False)
+OVERDUE_SECONDS: Final = 120.0
+"""Time after which a program's own function counts as hanging. That is twice the limit of a request to a service."""
 
 
 class Database(Protocol):
@@ -60,6 +61,8 @@ class Database(Protocol):
 
 class VectorUpkeep:
     """Tracks the memories that need a vector and embeds them batch by batch."""
+
+    _policy = Policy("embedding", (1.0, PAUSE_SECONDS_MAX), is_awaited=False, overdue_seconds=OVERDUE_SECONDS)
 
     def __init__(self, database: Database, embedder: Embedder) -> None:
         self._database = database
@@ -79,7 +82,8 @@ class VectorUpkeep:
         self._probes = 0
         self._awaits_commit = False
         """Whether a commit should wake the job."""
-        self.job = database.storage.supervisor.add(_POLICY, self._scheduled_step, embedder.name, lambda: self.waiting)
+        supervisor = database.storage.supervisor
+        self.job = supervisor.add(self._policy, self._scheduled_step, embedder.name, lambda: self.waiting)
 
     @property
     def error(self) -> str | None:
@@ -168,7 +172,7 @@ class VectorUpkeep:
         attempts = self.job.failed(error).attempts
         self._requeue(ids)
         asked = min(error.retry_seconds, PAUSE_SECONDS_MAX) if isinstance(error, Outage) else 0
-        return service_pause_seconds(attempts, asked, *_POLICY.retry_seconds)
+        return service_pause_seconds(attempts, asked, *self._policy.retry_seconds)
 
     def _embed(self, texts: dict[int, str]) -> dict[int, Packed]:
         matrix = checked_vectors(self._embedder.embed_many, texts.values(), self._embedder.name)

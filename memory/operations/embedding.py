@@ -82,12 +82,21 @@ def embedder(call: Call) -> Progress:
         error = None if call.context.caller.is_restricted else imposed.error
         return Progress(imposed.choice.name, active, ready=False, error=error)
     if wanted is None:
-        return Progress(None, active)
+        return Progress(None, active) if call.context.caller.is_restricted else _progress_of_passed(call, active)
     if call.context.caller.is_restricted:  # the counts and errors concern all spaces
         return Progress(wanted.questions.name, active, wanted.questions.name == active)
     unread = _unread(call, questions) if questions and wanted.is_ready else 0.0
     name, outdated = wanted.questions.name, wanted.model.is_outdated
     return Progress(name, active, wanted.is_ready, wanted.waiting, wanted.error, wanted.skipped, unread, outdated)
+
+
+def _progress_of_passed(call: Call, active: str | None) -> Progress:
+    """Report on the embedder that the program has passed to ``memoradb.open``, if any."""
+    for job in call.state.engine.storage.supervisor.jobs:
+        if (job.policy.task, job.name) == ("embedding", active) and job.is_started:
+            waiting, error = job.waiting(), failure.text if (failure := job.failure) else None
+            return Progress(None, active, not (waiting or error), waiting, error)
+    return Progress(None, active)
 
 
 def _unread(call: Call, questions: Questions) -> float:

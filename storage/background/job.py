@@ -39,6 +39,8 @@ class Policy(Struct, frozen=True):
     """The first and the longest pause after a step has raised. Each is twice as long as the one before."""
     is_awaited: bool = True
     """Whether closing waits for a running step. Any other job writes only in transactions or ``Supervisor.writing``."""
+    overdue_seconds: float | None = None
+    """The time after which a running step is reported as failing, for one that calls code without a time limit."""
 
 
 class Job:
@@ -163,10 +165,19 @@ class Job:
         return True
 
     def _run_taken(self, catches: type[BaseException]) -> None:
+        overdue_seconds = self.policy.overdue_seconds
+        if overdue_seconds is not None and self._supervisor.uses_threads:
+            TIMER.set(self._on_overdue, self._supervisor.monotonic_ns() + int(overdue_seconds * 1e9))
         try:
             self.run(catches)
         finally:
             self.is_stepping = False
+            if overdue_seconds is not None:
+                TIMER.clear(self._on_overdue)
+
+    def _on_overdue(self) -> None:
+        if self.is_stepping and self.is_started:
+            self.failed(TimeoutError(f"A call has not returned for {self.policy.overdue_seconds:g} seconds."))
 
     def _arrange(self) -> None:
         """See to it that the next step is taken when it is due. Requires the lock."""
@@ -214,6 +225,7 @@ class Job:
         with self._changed:
             self.is_started = self._is_finishing = False
             self._arrange()
+        TIMER.clear(self._on_overdue)
 
     def discard(self) -> None:
         """Cancel the job for good, and let go of what its step refers to, which may be a whole index."""

@@ -10,6 +10,7 @@ from typing import Final
 
 from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import DatabaseClosed
+from memoradb.core.forks import reset_in_children
 
 from .failures import BackgroundFailures, Failure
 from .job import Job, Policy, Step
@@ -33,6 +34,10 @@ class Supervisor:
         self._writing = threading.RLock()
         self.commit_listeners: list[Callable[[], None]] = []
         """Called after each commit has become visible, to wake the jobs that follow commits. They must be quick."""
+        reset_in_children(self)
+
+    def _after_fork(self) -> None:
+        self._writing = threading.RLock()
 
     def monotonic_ns(self) -> int:
         """Return the time by which jobs are due. Threads wait in real time, whatever the database's clock."""
@@ -65,7 +70,7 @@ class Supervisor:
         """Return the failure of a job that keeps failing, once until the job has worked again."""
         for job in self.jobs:
             failure, is_lasting = job.failure, self.monotonic_ns() - job.failing_since_ns >= LASTING_NS
-            if failure is not None and failure.attempts > 1 and is_lasting and not job.was_announced:
+            if failure is not None and is_lasting and not job.was_announced:
                 job.was_announced = True
                 return failure
         return None

@@ -185,3 +185,10 @@ def test_a_script_is_run_as_its_client_runs_it(home, monkeypatch):
     (home / "Documents/Cline/Hooks/UserPromptSubmit").chmod(0o600)
     with memoradb.open(home / "store"):
         assert "UserPromptSubmit, which cannot be started" in checked(1)
+
+
+def test_without_an_assistant_a_failing_job_of_the_stores_holder_is_shown(home, monkeypatch):
+    monkeypatch.setenv("MEMORADB_DATA", str(home / "served"))
+    with memoradb.open(home / "served") as database:
+        database.storage.background.failed("embedding", OSError("the model is away"))
+        assert "the model is away" in checked(1)

@@ -4,6 +4,7 @@ import errno
 import json
 import shutil
 import tarfile
+import time
 from pathlib import Path
 from unittest.mock import Mock, patch
 
@@ -13,6 +14,7 @@ from click.testing import _NamedTextIOWrapper
 import memoradb
 from memoradb.assistants.hook import command as hook
 from memoradb.backup.folder import Folder
+from memoradb.core.clock import ManualClock
 from memoradb.core.errors import ArgumentError, ConfigurationError, DiskFull, ForeignDirectory, TargetUnavailable
 from memoradb.fuzz.processes.store import environment
 from memoradb.memory.sync import replica, segments
@@ -22,7 +24,6 @@ from memoradb.sync.files import Files
 from tests.backup.stores import moto
 from tests.cli.command import memoradb as command
 from tests.sync.folders import SECRET, folder, holds, key, listing, manual, pair, send, settle, store, texts
-from tests.waiting import eventually
 
 __all__ = ["folder", "key", "manual", "pair", "store"]  # fixtures
 
@@ -336,23 +337,24 @@ def test_a_transaction_and_a_cluster_member_are_refused(pair, store, tmp_path):
         store("member").sync.init(tmp_path / "other")
 
 
+@pytest.mark.usefixtures("manual_jobs")
 def test_the_holder_runs_rounds_by_itself(pair, store, monkeypatch):
     a, b = pair
     a.close()
     monkeypatch.delenv("MEMORADB_SYNC")
-    monkeypatch.setattr(background, "PAUSE_SECONDS", 0.02)
     b.memory.store("Bob plays the oboe")
-    a = store("a")
+    b.sync.run()
+    a = store("a", clock=(clock := ManualClock(time.time_ns())))
     a.memory.store("Cy keeps bees")
-
-    def have_met():
-        b.sync.run()
-        return len(texts(a)) == len(texts(b)) == 3
-
-    eventually(have_met)
+    a.storage.supervisor.run_due()
+    assert b.sync.run().received == 0
+    clock.advance(int(background.PAUSE_SECONDS * 1e9))
+    a.storage.supervisor.run_due()
+    b.sync.run()
     assert len(texts(a)) == len(texts(b)) == 3
     a.memory.erase(text="bees")
-    a.execute("CALL db.awaitErasures(60)")
+    a.storage.supervisor.run_due()  # the end of the purge starts a round
+    a.execute("CALL db.awaitErasures(0)")
 
 
 @pytest.mark.parametrize(("place", "step"), [(Files, "list"), (replica, "exchange")])

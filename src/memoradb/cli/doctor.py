@@ -8,11 +8,15 @@ from pathlib import Path
 
 import click
 
+import memoradb
 from memoradb.assistants.doctor import Doctor, Health, Problem
 from memoradb.assistants.installed import launch_in_force, scope_in
 from memoradb.clients.setup.files import shown
+from memoradb.core.errors import MemoraDBError
 from memoradb.core.printable import printable
 from memoradb.core.repository import place_of
+from memoradb.memory.operations.health import health as health_operation
+from memoradb.sharing.holder import holder_of
 from memoradb.sharing.store import directory
 
 from .copies import copies_of, is_stopped_sync, line_of
@@ -66,6 +70,9 @@ def run() -> bool:
     if absent or not works:
         which = f"Not set up: {', '.join(absent)}." if absent else "No assistant is set up."
         click.echo(f"{which} Run `memoradb install`, unless you use a plugin.")
+    if not works:  # as on a server, where no assistant's check has asked the store
+        for problem in _holder_problems(directory(None, make=False)):
+            click.secho(printable(problem), fg="red")
     for store in sorted(stores or [directory(None, make=False)]):
         if stopped := _stopped_sync(store):
             works.append(False)
@@ -74,6 +81,17 @@ def run() -> bool:
             if copy["state"] in ("pending", "stopped") and not is_stopped_sync(copy):
                 click.echo(printable(line_of(copy)))
     return bool(works) and all(works)
+
+
+def _holder_problems(store: str) -> list[str]:
+    """Return what the process that has a store open knows to be wrong, such as a failing background job."""
+    if holder_of(store) is None:
+        return []
+    try:
+        with memoradb.open(store) as database:
+            return database.memory.run(health_operation, {}).problems
+    except MemoraDBError as error:
+        return [error.message]
 
 
 def _stopped_sync(store: str) -> str | None:

@@ -54,7 +54,7 @@ def command(model: str | None, data: str | None, url: str | None, token: str | N
         raise click.ClickException(f"{progress.error}\nThe process that holds the store keeps trying.")
     if not progress.ready:
         if progress.waiting:
-            click.echo(f"Memories that {progress.wanted} has yet to embed: {progress.waiting:,}.")
+            click.echo(f"Memories that {progress.wanted or progress.active} has yet to embed: {progress.waiting:,}.")
         click.echo("The model works in the background." if progress.waiting else f"{progress.wanted} is loading.")
         if not url:
             embed_in_background(directory(data))

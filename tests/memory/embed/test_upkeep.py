@@ -228,4 +228,6 @@ def test_an_embedder_that_fails_to_tell_its_dimensions_is_reported_and_asked_aga
             clock.advance(10**9)
             db.storage.supervisor.run_due()
             assert db.storage.background.is_failing("embedding") == is_failing == ("second" not in vectors(db))
+            ready, error = db.execute("CALL memory.embedder() YIELD ready, error RETURN ready, error").rows[0]
+            assert (ready, error) == ((False, "the model is away") if is_failing else (True, None))
             embedder.failure = None

@@ -143,3 +143,13 @@ def test_idle_databases_share_one_thread(tmp_path):
     assert [thread.name for thread in threading.enumerate()].count("memoradb-timer") == 1
     for database in databases:
         database.close()
+
+
+def test_a_step_that_hangs_is_reported_until_a_later_one_works():
+    supervisor, may_end = Supervisor(), threading.Event()
+    job = supervisor.add(Policy("embedding", overdue_seconds=0.01), lambda: may_end.wait() and 0.01)
+    job.start()
+    eventually(lambda: job.failure and "has not returned" in job.failure.reason)
+    may_end.set()
+    eventually(lambda: job.failure is None)
+    supervisor.close()

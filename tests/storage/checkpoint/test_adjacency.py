@@ -9,7 +9,6 @@ from memoradb.storage.checkpoint.manifest import DENSE_FORMAT
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from tests.storage.graphs import a_graph, link, star, unlink
 from tests.storage.workload import commit, open_engine
-from tests.waiting import eventually
 
 
 @pytest.mark.parametrize(("nodes", "deleted", "in_base"), [(50, [], 40), (5_000, [], 0), (50, [3], 0)])
@@ -41,10 +40,11 @@ def test_a_small_delta_is_merged_only_if_the_base_wastes_rows(engine, new_nodes,
 
 
 @pytest.mark.parametrize("limit", ["storage.graph.adjacency.EARLY_FOLD_MIN", "core.limits.CHECKPOINT_LOG_RECORDS"])
-def test_a_commit_wakes_the_background_thread_for_a_merge_or_a_checkpoint(engine, monkeypatch, limit):
+def test_a_commit_wakes_the_job_for_a_merge_or_a_checkpoint(manual_jobs, engine, monkeypatch, limit):
     checkpointer = engine.checkpointer
     checkpointer.start()
     engine.store.folds_elsewhere, written = True, checkpointer.count
     monkeypatch.setattr(f"memoradb.{limit}", 0)
     link(engine, "T", star(40))
-    eventually(lambda: checkpointer.count > written or engine.store.adjacency["T"].state.size == 80)
+    engine.supervisor.run_due()
+    assert checkpointer.count > written or engine.store.adjacency["T"].state.size == 80
