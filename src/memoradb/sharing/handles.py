@@ -28,6 +28,7 @@ from memoradb.memql.options import Options
 
 if TYPE_CHECKING:
     from memoradb.local import LocalBackend
+    from memoradb.memory.embed.choice import Chosen
     from memoradb.memql.changes import CommittedChanges
     from memoradb.memql.result import StatementResult
 
@@ -175,6 +176,11 @@ class HandleBackend:
     @property
     def is_inherited(self) -> bool:
         return self._database.backend.is_inherited
+
+    @property
+    def chosen_models(self) -> Chosen | None:
+        """The store's embedding models, if this process runs them."""
+        return getattr(self._database.backend, "chosen_models", None)
 
     @property
     def bookmark(self) -> int:

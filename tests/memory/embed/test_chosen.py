@@ -48,7 +48,9 @@ def test_the_commands_of_the_pages(tmp_path, served, heading):
 
 def test_later_holders_recall_by_meaning_and_stay_silent_otherwise(tmp_path, served):
     assert "a@2" in run(tmp_path, "reembed", "a", "--endpoint", served.url, "--revision", "2")
-    run(tmp_path, "store", "a dog barks")
+    with pytest.MonkeyPatch.context() as patch:  # the command that stores ends before the memory has its vector
+        patch.setattr(VectorUpkeep, "start", lambda self: None)
+        run(tmp_path, "store", "a dog barks")
     assert "barks" in run(tmp_path, "recall", "Hund?", "--format", "json")
     with memoradb.open(tmp_path) as db:
         assert (known(db), known(db, "Steuern?")) == (["a dog barks"], [])
