@@ -1,4 +1,4 @@
-"""What the system says about memory: how much this process may use, and how much it does."""
+"""What the system says about this process: the memory and the cores that it may use, and the memory that it does."""
 
 from __future__ import annotations
 
@@ -17,6 +17,11 @@ def machine_memory(root: Path = Path("/")) -> int | None:
     with suppress(OSError, ValueError, AttributeError):
         found.append(os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES"))
     return min(found, default=None)
+
+
+def usable_cores() -> int:
+    """Return the number of cores on which this process may run."""
+    return len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
 
 
 def _limit_files(root: Path) -> Iterator[Path]:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import math
-import os
 import threading
 import time
 from collections.abc import Callable, Generator
@@ -11,17 +10,13 @@ from contextlib import contextmanager
 from typing import Final
 
 from memoradb.core.forks import reset_in_children
+from memoradb.core.machine import usable_cores
 
 WINDOW_NS: Final = 200_000_000
 """Minimum time over which the other work is measured. It is several times the interval at which builds report."""
 
 IDLE_SHARE: Final = 0.2
 """The share of a core that other work may use without counting. Checkpoints of the builds themselves take some."""
-
-
-def usable_cores() -> int:
-    """Return the number of cores on which this process may run."""
-    return len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
 
 
 class FreeCores:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from itertools import groupby
 from typing import TYPE_CHECKING, Any
 
@@ -79,9 +79,9 @@ class MixedVectorIndex(VectorIndex):
     def is_due(self, position: int) -> bool:
         return any(part.is_due(position) for part in self._parts.values())
 
-    def build_step(self, source: Source) -> bool:
+    def build_step(self, source: Source, on_more: Callable[[], None] = lambda: None) -> bool:
         due = next((part for part in self._parts.values() if part.is_due(source.position)), None)
-        has_linked = due is not None and due.build_step(source)
+        has_linked = due is not None and due.build_step(source, on_more)
         self.unsaved_rows = sum(part.unsaved_rows for part in self._parts.values())
         return has_linked
 
