@@ -107,7 +107,7 @@ def paced_sorted(values: list[T], key: Callable[[T], Any], size: int) -> list[T]
     runs = [sorted(run, key=key) for run in timed_slices(values, size)]
     step_size = StepSize()
     while len(runs) > 1:
-        pairs = zip_longest(runs[::2], runs[1::2], fillvalue=[])
+        pairs = zip_longest(runs[::2], runs[1::2], fillvalue=list[T]())
         runs = [_merged(left, right, key, size, step_size) for left, right in pairs]
     return runs[0] if runs else []
 

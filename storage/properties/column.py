@@ -15,11 +15,11 @@ import numpy as np
 from msgspec import Struct
 from pyroaring import BitMap
 
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import Column, IntArray, ListColumn, packed_values
 from memoradb.core.errors import CorruptionError
 from memoradb.core.footprint import bitmap_bytes
 from memoradb.core.packed_vectors import PACKABLE, pack, unpacked
-from memoradb.core.pieces import slices
 from memoradb.core.values import Value
 
 from ..disk.section import ReadLater
@@ -185,7 +185,9 @@ class PropertyColumn(ReadLater):
 
     def put_all(self, slots: IntArray, values: Column, position: int) -> None:
         """Overwrite distinct slots that readers can see, recording their old values first."""
-        for part in slices(slots, UNDO_ROWS):
+        for start in range(0, len(slots), UNDO_ROWS):
+            check_cancelled()
+            part = slots[start : start + UNDO_ROWS]
             listed, old = part.tolist(), packed_values(self.layout.gather(part))
             self.overwrites.add_all(listed, old, position)
             self._undo_log.note_all(self, listed, old, position)
