@@ -60,7 +60,6 @@ PATIENCE_SECONDS: Final = 0.005
 RESUME_SECONDS: Final = 0.25
 """Delay of a resumed build that no search waits for, so that it does not slow opening and the first statements."""
 
-
 GRAPH_BUILD_BYTES: Final = 3 * IMAGE_BYTES_MAX
 """The most that a step of a graph's build holds: the joined codes, the library's working copy and the new image."""
 
@@ -236,7 +235,9 @@ class IndexBuilder:
     def _add_extra_job(self, index: vector_index.VectorIndex) -> None:
         """Build another graph of an index at the same time, if there is a core and the memory for it."""
         has_memory = self.memory is None or self.memory.free_bytes > (FREE_CORES.builds + 1) * GRAPH_BUILD_BYTES
-        if has_memory and FREE_CORES.count > 0:
+        # Otherwise each retry of a failing build would add a job that fails too.
+        is_failing = self._supervisor.failures.latest("vector_graph", index.definition.name) is not None
+        if has_memory and not is_failing and FREE_CORES.count > 0:
             with self._completed:
                 if job := self._add(index, _GRAPH, partial(self._link, index, is_extra=True)):
                     job.start()
