@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import hashlib
+import mmap
 import sys
 
 from fastcrc import crc32
@@ -21,6 +22,9 @@ ZSTD_MAGIC = b"\x28\xb5\x2f\xfd"
 
 _PIECE_BYTES = 16_000
 """Bytes checksummed per call. From 16 KiB the library releases the GIL, which a busy process is slow to give back."""
+
+_PIECE_BYTES = 1 << 17
+"""The input of one step of ``compress_mapped``, which is one block of Zstandard."""
 
 
 def crc32c(data: bytes | bytearray | memoryview, seed: int = 0) -> int:
@@ -83,8 +87,28 @@ def unzigzag(value: int) -> int:
 
 def compress(data: bytes | memoryview, level: int) -> bytes:
     """Return one Zstandard frame with a checksum."""
+    return zstd.compress(data, options=_options(level))
+
+
+def compress_mapped(prefix: bytes, data: memoryview, level: int) -> memoryview:
+    """Return ``prefix`` and then such a frame, in memory of their own.
+
+    Megabytes that were freed in the heap would leave a gap, whose pages later allocations would keep in use.
+    """
+    compressor = zstd.ZstdCompressor(options=_options(level))
+    compressor.set_pledged_input_size(len(data))
+    # Zstandard adds at most one part in 256, and a header. Pages that are not written take no memory.
+    buffer = mmap.mmap(-1, len(prefix) + len(data) + len(data) // 256 + _PIECE_BYTES)
+    buffer.write(prefix)
+    for start in range(0, len(data), _PIECE_BYTES):
+        buffer.write(compressor.compress(data[start : start + _PIECE_BYTES]))
+    buffer.write(compressor.flush())
+    return memoryview(buffer)[: buffer.tell()]
+
+
+def _options(level: int) -> dict[int, int]:
     parameter = zstd.CompressionParameter
-    return zstd.compress(data, options={parameter.compression_level: level, parameter.checksum_flag: 1})
+    return {parameter.compression_level: level, parameter.checksum_flag: 1}
 
 
 def decompress(frame: bytes | memoryview, bytes_max: int | None = None) -> bytes:

@@ -130,7 +130,7 @@ def _crash(failure: threading.ExceptHookArgs) -> None:
 
 def main() -> None:
     """Serve the parent process until it closes the pipe."""
-    keep_freed_memory(os.environ)
+    keep_freed_memory(os.environ, is_own_process=True)
     threading.excepthook = _crash
     messages = received(sys.stdin.buffer)
     if (opened := next(messages, None)) is not None:

@@ -87,11 +87,11 @@ class Archive:
             check_room(self._vfs, self._directory, len(packed), borrows=True)
             self._in_use.add(number)
             with unless_in_use():
-                self._vfs.write_atomically(path, packed)
+                self._vfs.write_parts(path, [packed])
                 self._sizes[number] = len(packed)
                 self._in_use.remove(number)
 
-    def _compressed(self, number: int, path: str) -> bytes | None:
+    def _compressed(self, number: int, path: str) -> memoryview | None:
         """Return a segment's compressed form, unless it has it already or is damaged. No mapping outlives the call."""
         following = f"{self._directory}/{segment_name(number + 1)}"
         try:

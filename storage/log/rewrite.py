@@ -53,4 +53,4 @@ def _rewritten(vfs: Vfs, path: str, following: str, change: Change) -> bytes | N
     if not parts:
         return None
     whole = memoryview(b"".join((*parts, data[copied:offset])))
-    return compress(whole, replace(header, bytes=max(header.bytes, len(whole))), len(whole))
+    return bytes(compress(whole, replace(header, bytes=max(header.bytes, len(whole))), len(whole)))

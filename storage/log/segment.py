@@ -150,9 +150,10 @@ def decode_header(data: memoryview, path: str) -> SegmentHeader:
     )
 
 
-def compress(data: memoryview, header: SegmentHeader, end: int) -> bytes:
+def compress(data: memoryview, header: SegmentHeader, end: int) -> memoryview:
     """Return the compressed form of a sealed segment whose last record ends at ``end``."""
-    return encode_header(replace(header, compressed=True)) + codec.compress(data[header.size : end], COMPRESSION_LEVEL)
+    prefix = encode_header(replace(header, compressed=True))
+    return codec.compress_mapped(prefix, data[header.size : end], COMPRESSION_LEVEL)
 
 
 def decompress(data: memoryview, header: SegmentHeader, path: str) -> memoryview:

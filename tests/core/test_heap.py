@@ -5,6 +5,8 @@ import sys
 
 import pytest
 
+from bench.parts import alone
+from bench.turnover.run import THREADS
 from memoradb.core.heap import keep_freed_memory
 
 FAULTS = """
@@ -34,3 +36,10 @@ def test_arrays_that_come_and_go_get_the_same_memory_again() -> None:
 @pytest.mark.parametrize("name", ["MALLOC_TRIM_THRESHOLD_", "MALLOC_MMAP_THRESHOLD_", "GLIBC_TUNABLES"])
 def test_who_has_settings_for_the_allocator_keeps_them(name: str) -> None:
     assert not keep_freed_memory({name: "1"})
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="it reads /proc")
+@pytest.mark.parametrize("is_own_process", [True, False])
+def test_ten_threads_in_turn_keep_little_more_than_one(is_own_process: bool) -> None:
+    readings = alone("bench.turnover.run", "readings_of_threads", is_own_process)
+    assert readings[THREADS - 1] <= (2 if is_own_process else 2.5) * readings[0]

@@ -118,7 +118,7 @@ def test_a_segment_made_small_holds_the_same_bytes() -> None:
     header = replace(HEADER, groups=GROUPS)
     records = b"record " * 500
     data = encode_header(header) + records + bytes(1_000)
-    packed = compress(memoryview(data), header, header.size + len(records))
+    packed = bytes(compress(memoryview(data), header, header.size + len(records)))
     assert len(packed) < len(data) // 5
     found = decode_header(memoryview(packed), "f")
     assert found == replace(header, compressed=True)
@@ -128,7 +128,7 @@ def test_a_segment_made_small_holds_the_same_bytes() -> None:
 
 def test_a_damaged_small_segment_is_corruption_or_holds_the_same_bytes() -> None:
     records = bytes(range(256)) * 8
-    packed = compress(memoryview(encode_header(HEADER) + records), HEADER, HEADER.size + len(records))
+    packed = bytes(compress(memoryview(encode_header(HEADER) + records), HEADER, HEADER.size + len(records)))
     header = decode_header(memoryview(packed), "f")
     found = 0
     for at in range(header.size, len(packed)):
@@ -147,7 +147,7 @@ def test_a_damaged_small_segment_is_corruption_or_holds_the_same_bytes() -> None
 
 def test_a_small_segment_that_claims_to_be_larger_than_it_was_is_not_unpacked() -> None:
     records = bytes(1 << 22)
-    packed = compress(memoryview(encode_header(HEADER) + records), HEADER, HEADER.size + len(records))
+    packed = bytes(compress(memoryview(encode_header(HEADER) + records), HEADER, HEADER.size + len(records)))
     header = decode_header(memoryview(packed), "f")
     with pytest.raises(CorruptionError, match="larger"):
         decompress(memoryview(packed), header, "f")
