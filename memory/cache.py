@@ -11,9 +11,12 @@ from msgspec.structs import replace
 from numpy.typing import NDArray
 from pyroaring import BitMap
 
+from memoradb.core.array_sets import is_in
 from memoradb.core.arrays import distinct, largest, slots_of
 from memoradb.core.columns import IntArray
 from memoradb.core.growth import grown
+from memoradb.storage.graph.bitmaps import contained
+from memoradb.storage.merge_policy import ENTRIES
 from memoradb.storage.store.snapshot import Snapshot
 from memoradb.storage.view import GraphView
 
@@ -117,6 +120,9 @@ class Cache(Struct):
             unknown = distinct(slots.compress(known.take(places, mode="clip") != slots))
             if not len(unknown):
                 return values.take(places, axis=0)
+            if isinstance(view, Snapshot) and ENTRIES.is_wasteful(view.node_count(), len(known) - view.node_count()):
+                is_alive = ~contained(known, view.deleted_nodes) | is_in(known, slots)
+                known, values = known.compress(is_alive), values.compress(is_alive, axis=0)
             gaps = known.searchsorted(unknown)
             known, values = np.insert(known, gaps, unknown), np.insert(values, gaps, compute(unknown), axis=0)
         self._last = _Entries(stamp, known, values)

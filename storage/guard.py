@@ -46,7 +46,7 @@ def guarded(plain: Snapshot, spaces: Spaces, lineage: Lineage | None) -> Guarded
     if state is None or position != plain.position:
         state = _state(plain, hidden_in(plain, spaces, lineage, state["hidden"] if state else None))
         if plain.position > position:
-            known.put(key, (plain.position, state), _state_bytes(state))
+            known.put(key, (plain.position, state), _state_bytes(plain, state))
         else:  # the searches of a later state may have passed over elements that still have a key here
             state["hidden"].users.clear()
     return Guarded(plain, spaces, state)
@@ -67,7 +67,7 @@ def guarded_past(past: Snapshot, present: Snapshot, spaces: Spaces) -> Snapshot:
 def _state(plain: Snapshot, hidden: Hidden) -> dict[str, Any]:
     """Return the attributes that differ from the plain snapshot's. They do not refer to it, which would keep undo."""
     dead_nodes = plain.deleted_nodes | hidden.nodes
-    nodes, relationships = plain.nodes_top - len(dead_nodes), plain.relationship_count() - len(hidden.live)
+    nodes, relationships = plain.nodes_top - len(dead_nodes), plain.relationship_count() - len(hidden.relationships)
     return {
         "hidden": hidden,
         "_nodes": BitMap(range(plain.nodes_top)) - dead_nodes,
@@ -84,12 +84,12 @@ def _state(plain: Snapshot, hidden: Hidden) -> dict[str, Any]:
     }
 
 
-def _state_bytes(state: dict[str, Any]) -> int:
+def _state_bytes(plain: Snapshot, state: dict[str, Any]) -> int:
     """Estimate the size of a state, with the masks and label sets that its readers will add."""
     hidden: Hidden = state["hidden"]
-    bitmaps = [hidden.foreign, hidden.flagged, hidden.nodes, hidden.relationships, hidden.live]
+    bitmaps = [hidden.foreign, hidden.flagged, hidden.nodes, hidden.relationships]
     bitmaps += [state[name] for name in ("_nodes", "_dead_nodes", "_dead_relationships")]
-    return STATE_BYTES + sum(map(bitmap_bytes, bitmaps)) + hidden.nodes_top + hidden.relationships_top
+    return STATE_BYTES + sum(map(bitmap_bytes, bitmaps)) + sum(map(plain.mask_size, Element))
 
 
 class Guarded(Snapshot):
@@ -232,8 +232,12 @@ class Guarded(Snapshot):
         self, name: str, queries: Sequence[Sequence[float]], k: int, candidates: BitMap | None, effort: float
     ) -> list[VectorHits]:
         if hidden := self._hidden_in(name):
-            top = self.nodes_top if hidden is self.hidden.nodes else self.relationships_top
-            candidates = hidden.flip(0, top) if candidates is None else candidates - hidden
+            if candidates is not None:
+                candidates = candidates - hidden
+            elif hidden is self.hidden.nodes:
+                candidates = self.nodes()
+            else:
+                candidates = self.deleted_relationships.flip(0, self.relationships_top)
         return self._plain.vector_searches(name, queries, k, candidates, effort)
 
     def text_reader(self, name: str) -> TextReader:

@@ -91,7 +91,7 @@ class LaterWords:
         quoted: Iterable[int],
     ) -> None:
         self._call, self._corpus, self._projects, self._question = call, corpus, projects, question
-        self._filters = [*filters, self._are_current]
+        self._filters = filters
         self._weights: dict[str, float] = {}
         self._places: dict[tuple[int, str], BoolArray] = {}
         self._nearest: list[list[Later]] = []
@@ -160,7 +160,7 @@ class LaterWords:
         # Only for the best turn: a second search by meaning found no further change.
         meaning = meaning_of(self._call, corpus, np.array(turns[0]))
         wanted, passes = scores.max(axis=0) > 0, np.zeros(corpus.version.count, np.bool_)
-        passes[passing(corpus.index.rows(wanted | is_later[0] if meaning else wanted), self._filters)] = True
+        passes[self._passing(corpus.index.rows(wanted | is_later[0] if meaning else wanted))] = True
         if meaning and (among := is_later[0] & passes).any():
             rows = meaning.nearest(CANDIDATES_MAX, [among.take])
             scores[0, rows] += MEANING_WEIGHT * np.fmax(0.0, meaning.closeness(meaning.scores(rows)))
@@ -232,7 +232,11 @@ class LaterWords:
     def _first_rows(self, slots: IntArray) -> IntArray:
         """Return the first passages of those of some messages that may be quoted."""
         _, rows = self._corpus.rows_of(distinct(slots.compress(slots >= 0)))
-        return passing(rows.compress(self._corpus.version.columns["part"].take(rows) == 0), self._filters)
+        return self._passing(rows.compress(self._corpus.version.columns["part"].take(rows) == 0))
+
+    def _passing(self, rows: IntArray) -> IntArray:
+        # Storing the method with the filters would make a cycle that keeps the snapshot, and so deleted data.
+        return passing(rows, [*self._filters, self._are_current])
 
     def _are_current(self, rows: IntArray) -> BoolArray:
         return self._corpus.admits(Audience.SEARCH, rows) & ~have_lapsed(self._corpus, self._call, rows)

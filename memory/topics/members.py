@@ -74,8 +74,9 @@ class Members:
         self.view = call.context.view
         self.reader = text_reader(self.view, call.state, MEMORY_TEXT)
         self.current = self._read_current(call)
-        self.genres = np.zeros(self.view.nodes_top, np.int64)
-        """For each current memory, a number for its kind of text: who speaks, and whether in a project."""
+        self.slots = slots_of(self.current)
+        self.genres = np.zeros(len(self.slots), np.int64)
+        """For each of those slots, a number for its kind of text: who speaks, and whether in a project."""
         self.declared: dict[str, Declared] = {}
         self._joined: dict[str, list[str]] = {}
         self._found: dict[str, BitMap] = {}
@@ -116,11 +117,15 @@ class Members:
 
     @cached_property
     def conversations(self) -> IntArray:
-        """For each current memory, the slot of its session, or else its own."""
-        slots, found = slots_of(self.current), np.arange(self.view.nodes_top)
-        sessions = self.view.expand(slots, ["IN_SESSION"], Direction.OUT)
-        found[slots[sessions.source_position]] = sessions.node
+        """For each of ``slots``, the slot of its session, or else its own."""
+        found = self.slots.copy()
+        sessions = self.view.expand(self.slots, ["IN_SESSION"], Direction.OUT)
+        found[sessions.source_position] = sessions.node
         return found
+
+    def conversations_of(self, memories: IntArray) -> IntArray:
+        """Return the ``conversations`` of some current memories."""
+        return self.conversations[self.slots.searchsorted(memories)]
 
     def _join(self, names: list[str]) -> None:
         keys = sorted({key for name in names for key in self.names(topic_key(name))})
@@ -138,7 +143,7 @@ class Members:
     def _read_speakers(self) -> None:
         if not self.current:
             return
-        current = slots_of(self.current)
+        current = self.slots
         columns: list[Any] = [self.view.property(Element.NODE, current, key) for key in ("speaker", "role", "project")]
         codes, _ = group_rows(columns, None, len(current))
         groups, _ = rows_by_code(codes)
@@ -155,7 +160,7 @@ class Members:
             else:
                 voice = "person"
                 self.declared.setdefault(self.key(speaker), Declared(speaker, "person")).said |= bitmap_of(slots)
-            self.genres[slots] = genres.setdefault((voice, project is not None), len(genres))
+            self.genres[rows] = genres.setdefault((voice, project is not None), len(genres))
 
     def _read_tags(self, tags: list[Any]) -> None:
         links = self.view.expand(self._slots([node for node, *_ in tags]), ["ABOUT"], Direction.IN)

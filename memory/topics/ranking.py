@@ -19,7 +19,7 @@ from memoradb.core.arrays import distinct, run_starts, slots_of
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import IntArray
 from memoradb.core.pieces import checked, paced
-from memoradb.storage.graph.bitmaps import mask_of
+from memoradb.storage.graph.bitmaps import contained
 from memoradb.storage.view import Element
 
 from ..model.headings import is_note
@@ -63,22 +63,20 @@ class Spread:
         self._members = members
         version, corpus = members.reader.version, members.reader.corpus()
         rows = corpus.rows()
-        rows = rows[mask_of(members.current, members.view.nodes_top)[version.slots[rows]]]
-        slots = version.slots[rows]
+        rows = rows[contained(version.slots[rows], members.current)]
+        places = members.slots.searchsorted(version.slots[rows])
         of_memory = members.conversations
-        current = slots_of(members.current)
         said = sum(len(topic.said) for topic in members.declared.values())
-        if not _are_many(of_memory[current]) and 2 * said > len(current):
-            of_memory = np.zeros_like(of_memory)
-            of_memory[current] = np.arange(len(current)) // STRETCH
-        self.is_telling = _are_many(of_memory[current])
-        all_conversations = distinct(of_memory[slots])
-        conversations = all_conversations.searchsorted(of_memory[slots])
+        if not _are_many(of_memory) and 2 * said > len(of_memory):
+            of_memory = np.arange(len(of_memory)) // STRETCH
+        self.is_telling = _are_many(of_memory)
+        all_conversations = distinct(of_memory[places])
+        conversations = all_conversations.searchsorted(of_memory[places])
         step = max(1, len(all_conversations) // RATED_CONVERSATIONS)
         kept = conversations % step == 0
-        rows, slots, conversations = rows[kept], slots[kept], conversations[kept] // step
+        rows, places, conversations = rows[kept], places[kept], conversations[kept] // step
         # A cell is what one genre has in one conversation.
-        pairs = conversations << 32 | members.genres[slots]
+        pairs = conversations << 32 | members.genres[places]
         cells = distinct(pairs)
         self._conversation, self._genre = cells >> 32, cells & 0xFFFFFFFF
         self._cell = np.full(version.count, -1)
@@ -145,7 +143,7 @@ def declared(members: Members, among: BitMap) -> tuple[list[str], list[str]]:
             people[key] = len((topic.said | topic.tagged) & among)
         elif tagged := topic.tagged & among:
             # An import tags each item of a note with the note's title, which alone makes no subject.
-            conversations = set(members.conversations[slots_of(tagged)].tolist())
+            conversations = set(members.conversations_of(slots_of(tagged)).tolist())
             if len(conversations) > 1 or not is_note(members.view.item(Element.NODE, min(conversations), "id")):
                 tags[key] = len(conversations)
     return most_first(people), most_first(tags)

@@ -103,7 +103,7 @@ def _sample(members: Members, memories: BitMap) -> Iterator[str]:
     view, slots = members.view, slots_of(memories)
     # By rank, since ids depend on other spaces. These multiples spread evenly, and one more memory hardly changes them.
     slots = slots[np.arange(len(slots)) // RUN * _GOLDEN % 1 * len(slots) < SAMPLE_MAX]
-    sessions = members.conversations[slots]
+    sessions = members.conversations_of(slots)
     names = view.property(Element.NODE, sessions, "id").values()
     columns = [view.property(Element.NODE, slots, key).values() for key in ("key", "heading", "sources")]
     read = view.property_reader(Element.NODE, "content")  # one by one, since each may be long

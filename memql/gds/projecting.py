@@ -6,7 +6,9 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
+from pyroaring import BitMap
 
+from memoradb.core.arrays import slots_of
 from memoradb.core.columns import Column, Kind, TypedColumn, lift
 from memoradb.core.errors import ArgumentError, TypeMismatch
 from memoradb.core.footprint import column_bytes
@@ -15,9 +17,11 @@ from memoradb.core.semantics import type_name
 from memoradb.core.values import NodeRef, Value
 from memoradb.core.vector_columns import VectorColumn
 from memoradb.core.vectors import Vector
+from memoradb.storage.graph.bitmaps import contained
 from memoradb.storage.view import Element
 
 from ..as_of import is_timed
+from ..exec.runtime.sparse_array import SparseArray
 from ..functions.registry import function
 from ..options import Options as StatementOptions
 from ..procedures.registry import Rows, procedure
@@ -134,16 +138,16 @@ class _Native:
     def copy(self, memory: Held) -> tuple[Any, ...]:
         """Return the ids, labels, node properties and relationships."""
         view = self._context.view
-        masks = {name: np.zeros(view.nodes_top, np.bool_) for name in self.labels}
-        for name, one in self.labels.items():
-            found = view.nodes() if one["label"] == "*" else view.nodes_with_label(one["label"])
-            masks[name][np.asarray(found.to_array(), np.int64)] = True
-        slots = np.flatnonzero(np.any(list(masks.values()), axis=0))
+        members = {
+            name: view.nodes() if one["label"] == "*" else view.nodes_with_label(one["label"])
+            for name, one in self.labels.items()
+        }
+        slots = slots_of(BitMap().union(*members.values()))
         ids = view.ids(Element.NODE, slots)
         order = np.argsort(ids, kind="stable")
-        slots, numbers = slots[order], np.full(view.nodes_top, -1, np.int32)
-        numbers[slots] = np.arange(len(slots))
-        labels, parts = {name: mask[slots] for name, mask in masks.items()}, {}
+        slots, numbers = slots[order], SparseArray(view.nodes_top, np.int32)
+        numbers.put(slots, np.arange(1, len(slots) + 1))  # 0 is for the nodes that are left out
+        labels, parts = {name: contained(slots, nodes) for name, nodes in members.items()}, {}
         for name, label in self.labels.items():
             positions = np.flatnonzero(labels[name])
             for key, one in label["properties"].items():
@@ -154,14 +158,14 @@ class _Native:
         properties = {key: spread(some, len(slots)) for key, some in parts.items()}
         return ids[order], labels, properties, {name: self._edges(one, numbers) for name, one in self.types.items()}
 
-    def _edges(self, type: Options, numbers: Array) -> Edges:
+    def _edges(self, type: Options, numbers: SparseArray) -> Edges:
         view = self._context.view
         slots = view.relationships(None if type["type"] == "*" else [type["type"]])
         source, target = np.empty((2, len(slots)), np.int32)
         for start in range(0, len(slots), STEP_CELLS):
             self._context.check()
             some = slice(start, start + STEP_CELLS)
-            source[some], target[some] = (numbers[ends] for ends in view.endpoints(slots[some]))
+            source[some], target[some] = (numbers.take(ends) - 1 for ends in view.endpoints(slots[some]))
         if self.options["validateRelationships"]:
             _check_ends(source, target)
         kept, values, merges = (source >= 0) & (target >= 0), {}, {}

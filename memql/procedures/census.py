@@ -17,12 +17,13 @@ from msgspec import Struct, field
 from memoradb.core.arrays import distinct, slots_of
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import Column, ConstantColumn, IntArray, ListColumn, StringColumn, TypedColumn
-from memoradb.core.name_sets import NameSets
 from memoradb.core.pieces import slices
 from memoradb.core.temporal_columns import TemporalColumn
 from memoradb.core.values import Value
 from memoradb.core.vector_columns import VectorColumn
 from memoradb.storage.view import Element, GraphView
+
+from ..exec.runtime.sparse_array import SparseArray
 
 STEP_ROWS_MIN: Final = 1 << 10
 STEP_ROWS_MAX: Final = 1 << 16
@@ -89,18 +90,18 @@ def by_pattern(view: GraphView) -> Grouping[Pattern]:
     return grouping
 
 
-def _labels_by_slot(view: GraphView) -> NameSets:
-    """Return the sorted labels of every node slot. Unlike in ``labels_of``, a label costs only its own nodes."""
-    codes = np.zeros(view.nodes_top, np.int64)
+def _labels_by_slot(view: GraphView) -> tuple[SparseArray, list[Labels]]:
+    """Return each node's code, and each code's sorted labels. Unlike in ``labels_of``, a label costs only its nodes."""
+    codes = SparseArray(view.nodes_top, np.int64)
     sets: list[Labels] = [()]
     for label in view.labels():
         check_cancelled()
         nodes = slots_of(view.nodes_with_label(label))
         before = codes.take(nodes)
         extended = distinct(before)
-        codes[nodes] = len(sets) + extended.searchsorted(before)
+        codes.put(nodes, len(sets) + extended.searchsorted(before))
         sets += [(*sets[code], label) for code in extended.tolist()]
-    return NameSets(codes, sets)
+    return codes, sets
 
 
 def group_sizes(slots: IntArray, grouping: Grouping[Name]) -> Counter[Name]:

@@ -127,6 +127,10 @@ class AdjacencyState(Struct):
         return row.stop - row.start + (chains.length.item(newest) if newest >= 0 else 0)
 
 
+UNUSED: Final = AdjacencyState()
+"""The state of each type that has no relationships any more. Nothing is added to it."""
+
+
 class Merge(Struct, frozen=True):
     """A new state, with the delta that it replaces and the deleted relationships that it has left out."""
 
@@ -138,6 +142,8 @@ class Merge(Struct, frozen=True):
 class Adjacency:
     """The adjacency of one relationship type. Supports one writer and concurrent readers."""
 
+    __slots__ = ("_origin", "state")
+
     def __init__(self) -> None:
         self.state = AdjacencyState()
         self._origin: Section | None = None
@@ -145,6 +151,8 @@ class Adjacency:
 
     def append(self, sources: NDArray[Any], targets: NDArray[Any], relationships: IntArray, nodes: int = 0) -> None:
         """Add relationships in slot order. Large batches go directly into a new base for ``nodes`` nodes."""
+        if self.state is UNUSED:
+            self.state = AdjacencyState()
         new = (sources.astype(np.int32), targets.astype(np.int32), relationships.astype(np.int32))
         if len(relationships) <= DELTA_EDGES_MAX:
             self.state.delta.append(*new)
@@ -156,7 +164,14 @@ class Adjacency:
 
     def append_one(self, source: int, target: int, relationship: int) -> None:
         """Add a single relationship to the delta."""
+        if self.state is UNUSED:
+            self.state = AdjacencyState()
         self.state.delta.append_one(source, target, relationship)
+
+    def release(self) -> bool:
+        """Free the arrays of a type whose relationships are all deleted, and return whether it had any."""
+        old, self.state, self._origin = self.state, UNUSED, None
+        return old is not UNUSED
 
     def delete(self, relationships: IntArray) -> None:
         """Note deleted relationships, which the next base will leave out."""
@@ -218,7 +233,12 @@ class Adjacency:
     def installed(self, state: AdjacencyState, section: Section) -> None:
         """Map the base from its new checkpoint file, unless it has been replaced since. Writer only."""
         now = self.state
-        if self._origin is section or now.delta is not state.delta or section.metadata != _metadata(now):
+        if (
+            now is UNUSED
+            or self._origin is section
+            or now.delta is not state.delta
+            or section.metadata != _metadata(now)
+        ):
             return
         outgoing, incoming = _mapped(section)
         self.state = replace(now, outgoing=outgoing, incoming=incoming)
@@ -227,6 +247,9 @@ class Adjacency:
     def load(self, section: Section, fresh: Section | None) -> None:
         """Restore the base lazily from ``section``, and the delta from ``fresh``."""
         top, size = section.metadata["top"], section.metadata["count"]
+        if not size and fresh is None:
+            self.release()
+            return
         self.state, self._origin = AdjacencyState(*_mapped(section), Delta(size), top, size), section
         if fresh is not None:
             self.state.delta.append(*(fresh.arrays[name] for name in FRESH))

@@ -69,3 +69,14 @@ def below(slots: BitMap, top: int) -> BitMap:
     if not len(slots) or slots.max() < top:
         return slots
     return BitMap() if slots.min() >= top else slots & BitMap(range(top))
+
+
+def slots_except(excluded: BitMap, start: int, stop: int) -> IntArray:
+    """Return the slots of a range that are not ``excluded``, in time that follows the result.
+
+    >>> slots_except(BitMap([0, 2, 9]), 1, 5)
+    array([1, 3, 4])
+    """
+    if start >= stop or not excluded.range_cardinality(start, stop):
+        return np.arange(start, stop)
+    return slots_of(BitMap(range(start, stop)) - excluded)

@@ -21,8 +21,9 @@ from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import IntArray
 from memoradb.core.limits import DELTA_EDGES_MAX
 
+from ..merge_policy import ENTRIES
 from .adjacency import Adjacency, AdjacencyState, merged
-from .bitmaps import contained
+from .bitmaps import slots_except
 from .slots import RelationshipTable
 
 TYPES_MIN: Final = 3
@@ -55,8 +56,7 @@ class _Combined:
         self.deletions_min = len(deleted)
         """A snapshot with fewer deletions needs relationships that are no longer here."""
         self.adjacency = Adjacency()
-        slots = self._own(np.arange(top))
-        slots = slots.compress(~contained(slots, deleted)).astype(np.int32)
+        slots = self._own(slots_except(deleted, 0, top)).astype(np.int32)
         for step in merged(AdjacencyState(), (table.source.take(slots), table.target.take(slots), slots), 0, BitMap()):
             check_cancelled()
             if step is not None:
@@ -103,6 +103,18 @@ class CombinedAdjacency:
         combined = self._combined or self._finished
         return 0 if combined is None else combined.adjacency.state.memory_bytes
 
+    def release_if_wasteful(self, deletions: int) -> None:
+        """Drop the adjacency if most of it may be deleted, since only readers would merge it."""
+        if self._lock.acquire(blocking=False):
+            try:
+                if (combined := self._combined) is not None:
+                    state = combined.adjacency.state
+                    dead = deletions - combined.deletions_min
+                    if ENTRIES.is_wasteful(state.size + state.delta.count - dead, dead):
+                        self._combined = None
+            finally:
+                self._lock.release()
+
     def states(
         self, by_type: Mapping[str, AdjacencyState], top: int, deleted: BitMap, sources: int
     ) -> list[AdjacencyState] | None:
@@ -133,8 +145,9 @@ class CombinedAdjacency:
 
     def _built(self, by_type: Mapping[str, AdjacencyState], top: int, deleted: BitMap) -> _Combined | None:
         """Build the adjacency, if the visits so far have paid for it and enough types would share it."""
-        if self._finished is None and self._spent_edges >= top + BUILD_EDGES_MIN:
-            build_shared(partial(self._build, by_type, top, deleted), top)
+        live = top - len(deleted)
+        if self._finished is None and self._spent_edges >= live + BUILD_EDGES_MIN:
+            build_shared(partial(self._build, by_type, top, deleted), live)
         finished, self._finished = self._finished, None
         return finished
 

@@ -6,7 +6,7 @@ The result for one snapshot is extended to the next, so a commit costs a reader 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
 import numpy as np
@@ -21,7 +21,7 @@ from memoradb.core.limits import BATCH_ROWS
 from memoradb.core.spaces import ALL, DEFAULT_SPACE, GLOBAL_LABELS, SPACE, WITHHELD, Spaces, SpaceSet
 from memoradb.core.values import Value
 
-from ..graph.bitmaps import below, bitmap_of, contained
+from ..graph.bitmaps import below, bitmap_of, contained, slots_except
 from ..view import Element, GraphView
 
 if TYPE_CHECKING:
@@ -59,10 +59,12 @@ class Lineage(Protocol):
 
 
 class Hidden(Struct):
-    """The hidden slots, live or not. Do not modify its bitmaps."""
+    """The hidden elements that are not deleted. Do not modify its bitmaps."""
 
     stamp: object = None
     """The ``property_stamp`` of the properties that decide."""
+    deletions: int = 0
+    """The number of deleted nodes and relationships."""
     nodes_top: int = 0
     relationships_top: int = 0
     foreign: BitMap = field(default_factory=BitMap)
@@ -71,10 +73,8 @@ class Hidden(Struct):
     """The nodes with ``withheld: true``, if these are hidden."""
     nodes: BitMap = field(default_factory=BitMap)
     relationships: BitMap = field(default_factory=BitMap)
-    live: BitMap = field(default_factory=BitMap)
-    """The hidden relationships that are not deleted."""
     counts: Counter[str] = field(default_factory=Counter)
-    """Their number by type."""
+    """The number of those relationships by type."""
     family: object = field(default_factory=object)
     """Shared by all results that agree on the elements that they have in common."""
     users: dict[tuple[Element, str], tuple[int, Any, bool]] = field(default_factory=dict)
@@ -112,8 +112,9 @@ def hidden_in(
     stamp = plain.property_stamp((SPACE, WITHHELD) if spaces.hides_withheld else (SPACE,))
     if known is None or stamp is None or stamp != known.stamp or not _precedes(known, plain):
         known = Hidden()
-    foreign, flagged = known.foreign.copy(), known.flagged.copy()
-    for slots in _batches(known.nodes_top, plain.nodes_top):
+    deleted = plain.deleted_nodes
+    foreign, flagged = known.foreign - deleted, known.flagged - deleted
+    for slots in _batches(deleted, known.nodes_top, plain.nodes_top):
         if spaces.read != ALL:
             foreign |= bitmap_of(slots.compress(~inside(plain.property(Element.NODE, slots, SPACE), spaces.read)))
         if spaces.hides_withheld:
@@ -126,29 +127,30 @@ def hidden_in(
     nodes |= flagged if denial is None else denial.nodes
     if foreign and DEFAULT_SPACE in spaces.read and lineage is not None:
         nodes |= lineage.with_foreign(plain, foreign)
-    if below(nodes, known.nodes_top) != known.nodes:
+    nodes -= deleted
+    if below(nodes, known.nodes_top) != known.nodes - deleted:
         known = Hidden()
-    relationships = known.relationships.copy()
-    for slots in _batches(known.relationships_top, plain.relationships_top) if nodes else ():
+    deleted = plain.deleted_relationships
+    relationships = known.relationships - deleted
+    for slots in _batches(deleted, known.relationships_top, plain.relationships_top) if nodes else ():
         starts, ends = plain.endpoints(slots)
         is_hidden = contained(starts, nodes) | contained(ends, nodes)
         relationships |= bitmap_of(slots.compress(is_hidden))
-    live = relationships - plain.deleted_relationships
-    tops, counts = (plain.nodes_top, plain.relationships_top), _counts(plain, live, known)
+    extent, counts = (_deletions(plain), plain.nodes_top, plain.relationships_top), _counts(plain, relationships, known)
     return Hidden(
-        stamp, *tops, foreign, flagged, nodes, relationships, live, counts, known.family, known.users.copy(), denial
+        stamp, *extent, foreign, flagged, nodes, relationships, counts, known.family, known.users.copy(), denial
     )
 
 
-def _counts(plain: Snapshot, live: BitMap, known: Hidden) -> Counter[str]:
+def _counts(plain: Snapshot, relationships: BitMap, known: Hidden) -> Counter[str]:
     """Count some relationships by type, from how they differ from those that ``known`` has counted."""
-    if live == known.live:
+    if relationships == known.relationships:
         return known.counts
     counts = known.counts.copy()
-    for sign, slots in ((1, live - known.live), (-1, known.live - live)):
+    for sign, slots in ((1, relationships - known.relationships), (-1, known.relationships - relationships)):
         for code, count in counted(plain.type_codes(slots_of(slots))):
             counts[plain.store.types[code]] += sign * count
-    return counts
+    return +counts  # without the types that have none
 
 
 def _withheld(plain: Snapshot, slots: IntArray) -> IntArray:
@@ -158,10 +160,19 @@ def _withheld(plain: Snapshot, slots: IntArray) -> IntArray:
     return slots.compress(np.array([flag is True for flag in flags], np.bool_))
 
 
+def _deletions(plain: Snapshot) -> int:
+    return len(plain.deleted_nodes) + len(plain.deleted_relationships)
+
+
 def _precedes(known: Hidden, plain: Snapshot) -> bool:
+    if known.deletions > _deletions(plain):  # the snapshot still sees elements that ``known`` has left out
+        return False
     return known.nodes_top <= plain.nodes_top and known.relationships_top <= plain.relationships_top
 
 
-def _batches(start: int, stop: int) -> Sequence[IntArray]:
-    check_cancelled()
-    return [np.arange(first, min(first + 16 * BATCH_ROWS, stop)) for first in range(start, stop, 16 * BATCH_ROWS)]
+def _batches(deleted: BitMap, start: int, stop: int) -> Iterator[IntArray]:
+    """Yield the live slots of a range."""
+    slots = slots_except(deleted, start, stop)
+    for first in range(0, len(slots), 16 * BATCH_ROWS):
+        check_cancelled()
+        yield slots[first : first + 16 * BATCH_ROWS]

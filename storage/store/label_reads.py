@@ -15,6 +15,7 @@ from memoradb.core.limits import BATCH_ROWS
 from memoradb.core.name_sets import NameSets
 
 from ..graph.bitmaps import bitmap_of, contained
+from ..view import Element
 from .names import Names
 from .pinned import MASK_SLOTS_PER_LOOKUP, Pinned
 
@@ -54,7 +55,7 @@ class LabelReads(Pinned):
             return np.zeros(len(slots), np.bool_)
         if len(slots) < 64:
             return contained(slots, bitmap)
-        return self._members(label, bitmap, self.nodes_top, slots)
+        return self._members(label, bitmap, Element.NODE, slots)
 
     def label_reader(self, label: str) -> Callable[[int], bool]:
         return self.nodes_with_label(label).__contains__
@@ -82,7 +83,7 @@ class LabelReads(Pinned):
             return NameSets.of_rows([tuple([name for name, nodes in near if slot in nodes]) for slot in few])
         before = self._labels_read
         self._labels_read += len(slots)
-        if before <= self.nodes_top < before + len(slots):
+        if before <= self.nodes_top < before + len(slots) and self.mask_size(Element.NODE):
             self._all_labels = self._encode_all_labels()
         if self._all_labels is None:
             return self._label_sets(slots)

@@ -17,10 +17,11 @@ from memoradb.core.arrays import all_true, distinct, slots_of
 from memoradb.core.columns import BoolArray, IntArray
 
 from ..graph.adjacency import AdjacencyState, Listed, list_hops
-from ..graph.bitmaps import contained
+from ..graph.bitmaps import contained, slots_except
 from ..graph.sums import listed_sums, neighbour_sums
 from ..view import (
     Direction,
+    Element,
     HopReader,
     Hops,
     Neighbours,
@@ -62,11 +63,12 @@ class RelationshipReads(Pinned):
             parts = [part for state in states for part in (state.outgoing.relationship, state.delta.edges()[2])]
             slots = np.sort(np.concatenate(parts)).astype(np.int64)
             return self._without_dead(slots[: slots.searchsorted(self.relationships_top)])
-        slots = np.arange(self.relationships_top)
-        if types is not None:
-            codes = [self.store.type_codes[t] for t in types if t in self._adjacency]
-            slots = slots.compress(is_in(self.store.relationships.type_code[: self.relationships_top], codes))
-        return self._without_dead(slots)
+        slots = slots_except(self._dead_relationships, 0, self.relationships_top)
+        if types is None:
+            return slots
+        type_code = self.store.relationships.type_code
+        own = type_code[: len(slots)] if len(slots) == self.relationships_top else type_code.take(slots)
+        return slots.compress(is_in(own, [self.store.type_codes[t] for t in types if t in self._adjacency]))
 
     def _without_dead(self, slots: IntArray) -> IntArray:
         if not len(self._dead_relationships) or not len(slots):
@@ -78,7 +80,7 @@ class RelationshipReads(Pinned):
         dead = self._dead_relationships
         if len(relationships) < 64:
             return ~contained(relationships, dead)
-        return ~self._members(None, dead, self.relationships_top, relationships)
+        return ~self._members(None, dead, Element.RELATIONSHIP, relationships)
 
     def relationship_type(self, slots: IntArray) -> list[str]:
         types = self.store.types

@@ -23,7 +23,7 @@ from memoradb.core.columns import Column, ConstantColumn, IntArray
 from memoradb.core.steps import StepSize
 
 from ..distributions import DegreeSummary, ValueSummary, places_of, summary_of, summary_of_degrees
-from ..graph.bitmaps import bitmap_of, contained, mask_of
+from ..graph.bitmaps import bitmap_of, contained
 from ..view import LISTED_TYPES_MAX, Direction, Element, EndsLabelled, Follows, GraphView
 from .facts import ends_of, loops_of
 from .null_proofs import NullProofs
@@ -329,7 +329,7 @@ class SnapshotStatistics(ViewStatistics):
             nodes = nodes.take(places_of(count, max(1, count * COUNTED_EDGES // size)))
         direction = Direction.OUT if outgoing else Direction.IN
         found = self._snapshot.expand(nodes, None if type is None else [type], direction)
-        inside = int(mask_of(far, self._snapshot.nodes_top).take(found.node).sum())
+        inside = int(contained(found.node, far).sum())
         return inside if len(nodes) == count else round(inside * size / max(1, len(found.node)))
 
     def _degree_sum(self, members: BitMap | None, type: str | None, outgoing: bool) -> int:

@@ -224,3 +224,12 @@ def test_hidden_spaces_change_no_answer(seeds):
 
 def test_they_do_change_the_owners_answers():
     assert all(any(differences(seed, is_restricted=False)) for seed in range(3))
+
+
+def test_an_older_snapshot_with_the_same_slots_still_hides_what_was_deleted_since():
+    with memoradb.open() as db:
+        db.execute("CREATE ({space: 'ours'})-[:R]->({space: 'theirs'})")
+        older, spaces = db.snapshot(), Spaces.of("ours")
+        db.execute("MATCH (n {space: 'theirs'}) DETACH DELETE n")
+        for view in (db.snapshot().guarded(spaces), older.guarded(spaces)):
+            assert (view.node_count(), view.relationship_count()) == (1, 0)
