@@ -74,6 +74,8 @@ class Cache(Generic[K, V]):
         self._loading = SingleFlight()
         self._bytes = 0
         self._hits = self._misses = 0
+        self.on_resize: Callable[[int], None] = lambda size: None
+        """Told the size in bytes after each change, with the lock held."""
 
     def get(self, key: K) -> V | None:
         """Return the value of ``key``, or None on a miss."""
@@ -109,6 +111,7 @@ class Cache(Generic[K, V]):
         self._bytes += size
         for gone in self._policy.add(key, size):
             self._bytes -= self._entries.pop(gone)[1]
+        self.on_resize(self._bytes)
 
     def get_or_load(self, key: K, load: Callable[[], tuple[V, int]], check: Callable[[], None] = lambda: None) -> V:
         """Return the value of ``key``; on a miss, call ``load`` for the value and its size.
@@ -131,12 +134,14 @@ class Cache(Generic[K, V]):
         """Remove ``key`` if it is cached."""
         with self._lock:
             self._forget(key)
+            self.on_resize(self._bytes)
 
     def clear(self) -> None:
         """Remove all entries without resetting the counters."""
         with self._lock:
             for key in list(self._entries):
                 self._forget(key)
+            self.on_resize(self._bytes)
 
     def _forget(self, key: K) -> None:
         found = self._entries.pop(key, None)

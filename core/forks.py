@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import os
+import threading
+from collections.abc import Callable, Sequence
 from typing import Protocol
 from weakref import WeakSet
 
@@ -23,6 +25,24 @@ class Resettable(Protocol):
         ...
 
 
+class Holdable(Resettable, Protocol):
+    """An object with background work that a child must not inherit half done."""
+
+    def _before_fork(self) -> Callable[[], None] | None:
+        """Hold that work at a safe point, and return the function that lets it go on in the parent."""
+        ...
+
+
+class _Held(threading.local):
+    """What the forking thread holds."""
+
+    resumes: Sequence[Callable[[], None] | None] = ()
+
+
+_held = _Held()
+_holdable: WeakSet[Holdable] = WeakSet()
+_holding = threading.RLock()
+"""Keeps two forking threads from waiting for each other."""
 _kept: WeakSet[Open] = WeakSet()
 _reset: WeakSet[Resettable] = WeakSet()
 
@@ -37,7 +57,27 @@ def reset_in_children(owner: Resettable) -> None:
     _reset.add(owner)
 
 
+def hold_during_forks(owner: Holdable) -> None:
+    """Register ``owner`` so that a fork first calls its ``_before_fork``, and the child its ``_after_fork``."""
+    with _holding:
+        _holdable.add(owner)
+    reset_in_children(owner)
+
+
+def _hold() -> None:
+    _holding.acquire()
+    _held.resumes = [owner._before_fork() for owner in list(_holdable)]  # pyright: ignore[reportPrivateUsage]
+
+
+def _resume() -> None:
+    resumes, _held.resumes = _held.resumes, ()
+    for resume in filter(None, resumes):
+        resume()
+    _holding.release()
+
+
 def _replace() -> None:
+    _resume()
     # Redirect instead of closing: objects in the child still hold the number and would later close an unrelated file.
     empty = os.open(os.devnull, os.O_RDWR)
     for file in _kept:
@@ -49,4 +89,4 @@ def _replace() -> None:
 
 
 if hasattr(os, "register_at_fork"):  # Windows has no fork
-    os.register_at_fork(after_in_child=_replace)
+    os.register_at_fork(before=_hold, after_in_parent=_resume, after_in_child=_replace)

@@ -1,4 +1,4 @@
-"""Whether MemoraDB may tune the interpreter: its garbage collector and its switch interval.
+"""Whether MemoraDB may tune the interpreter: its garbage collector, its switch interval and its arenas.
 
 These settings affect a whole process. MemoraDB's own commands allow tuning when they start; any other program that
 imports MemoraDB keeps its settings.

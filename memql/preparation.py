@@ -54,8 +54,8 @@ VARIANTS_MAX: Final = 32
 Dynamic labels are exempt, because their general plan cannot use an index.
 """
 
-PLAN_BYTES, PLAN_BYTES_A_CHARACTER, TEXT_BYTES = 5_000, 70, 800
-"""The memory of a cached plan, what each character of its statement adds, and that of a text that shares the plan."""
+PLAN_BYTES, PLAN_BYTES_A_CHARACTER, TEXT_BYTES = 10_000, 200, 800
+"""The memory of a compiled plan, what each character of its statement adds, and that of a text that shares it."""
 
 _EXECUTE: Final = StatementMode.EXECUTE
 _COMMENT: Final = r"//[^\n]*+|(?>/\*.*?\*/)"

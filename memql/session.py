@@ -36,6 +36,7 @@ from memoradb.core.errors import (
     OutcomeUnknown,
     TransactionLost,
 )
+from memoradb.core.heap import share_freed_memory
 from memoradb.core.isolation import STATEMENT_CHECKS
 from memoradb.core.origin import Origin
 from memoradb.core.outcomes import depends_on_data
@@ -475,6 +476,7 @@ class QueryEngine:
         caller: Context | None = None,
     ) -> Context:
         """Build the context in which operators run."""
+        share_freed_memory()
         return Context(
             view,
             parameters,

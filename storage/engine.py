@@ -75,8 +75,9 @@ from .store.graph_store import GraphStore
 from .store.index_builder import IndexBuilder
 from .store.long_values import LongValues
 from .store.prepared import ROWS_MIN, prepared
+from .store.reclaimer import Reclaimer
 from .store.replay import Replay
-from .store.search_indexes import is_vector, vector_index
+from .store.search_indexes import is_fulltext, is_vector, vector_index
 from .store.snapshot import Snapshot
 from .store.spaces_cache import SpacesCache
 from .transactions.contender import written_by
@@ -158,7 +159,7 @@ class Engine:
         self.cipher = None if path is None else find_cipher(vfs, path)
         """The data key, if the store is encrypted."""
         self.memory.decrypted_bytes = self.cipher and self.cipher.decrypted_bytes
-        store.hubs.count_in(self.memory)
+        self._count_caches(store)
         self.memory.measure(store)
         self.space = DiskSpace(vfs, path) if path is not None else None
         self.size_quota: SizeQuota | None = None
@@ -211,6 +212,9 @@ class Engine:
             clock=self._clock,
         )
         """Access to past states and changes."""
+        self.history.count_in(self.memory)
+        self.reclaimer = Reclaimer(lambda: self.store, self.memory, self.writer_lock, self.supervisor)
+        self.memory.reclaim_now = self._reclaim_if_lost
         self._long_values = LongValues()
         self._idle: IdleWatch | None = None
         self.checkpointer: Checkpointer | None = None
@@ -231,10 +235,11 @@ class Engine:
             )
             self.checkpointer.cipher = self.cipher
             self.checkpointer.memory = self.memory
+            self.reclaimer.make_pass = self.checkpointer.reclaim
             assert self.space is not None
             self.checkpointer.on_expired = self.history.expire
             self.space.on_low = self.checkpointer.sweep_soon
-            self.space.tail_bytes = self.checkpointer.tail_bytes
+            self.space.unsaved_bytes = self.checkpointer.unsaved_bytes
             self.space.on_long_tail = self.checkpointer.checkpoint_soon
         self._purger: Purger | None = None
         self._making_purger = threading.RLock()
@@ -392,6 +397,7 @@ class Engine:
     def start_background(self) -> None:
         """Start the jobs that build indexes and write checkpoints."""
         self._start_builder(self.store)
+        self.reclaimer.job.start(None)
         if self.checkpointer is not None:
             self.checkpointer.start()
             self.sync_watch.job.start(None)
@@ -630,6 +636,7 @@ class Engine:
             self._idle.touch()
         if self.checkpointer is not None:
             self.checkpointer.touch()
+        self.reclaimer.touch()
 
     def submit(self, transaction: Transaction) -> Committed:
         """Run the first half of ``commit``: validate, log and apply.
@@ -726,7 +733,7 @@ class Engine:
         check_commit(self.store, transaction, changeset if indexes is None else indexes.catch_up())
         past, sequencer = self.memory_records, self._sequencer
         if self.space is not None:
-            self.space.admit(changeset, len(payload))
+            self.space.admit(changeset, len(payload), self.store.indexes.values())
         quota = self.size_quota
         growth = None if quota is None else quota.admit(self.store, transaction, changeset)
         logged = self._sealed(payload)
@@ -746,6 +753,7 @@ class Engine:
                     logged = self._sealed(payload)
                 position = self._appended = sequencer.append(logged, time_us)
                 self._commit_clock.log_us = time_us
+            self.sync_watch.touch()  # again, since the watch may have looked just before the append
             number = sequencer.transaction
             # History comes first, because another committer may publish the changeset as soon as it is applied.
             if past is not None:
@@ -895,6 +903,7 @@ class Engine:
                     self.checkpointer.add_replay(self._clock.monotonic_ns() - began)
                 if self.store.folds_elsewhere:
                     self.checkpointer.touch()
+            self.reclaimer.touch()
 
     def replace_store(self, store: GraphStore, checkpointed: int | None = None) -> None:
         """Continue with ``store``, a committed state at or after the published one, dropping unpublished changes.
@@ -909,7 +918,7 @@ class Engine:
             store.succeed(old)
             store.lineage = old.lineage
             old.hubs.count_in(None)
-            store.hubs.count_in(self.memory)
+            self._count_caches(store)
             if self.checkpointer is not None:
                 self.checkpointer.replace_store(store, checkpointed)
             if old.builder is not None:
@@ -921,6 +930,7 @@ class Engine:
             with self._timing:
                 self.store, self._appended = store, store.position
             self.memory.measure(store)
+            self.reclaimer.restart()
             if self.size_quota is not None:
                 self.size_quota.forget()
         self.drop_caches()
@@ -999,8 +1009,27 @@ class Engine:
                 self.writer_lock.release()
         self._published()
 
+    # --- memory
+
+    def _count_caches(self, store: GraphStore) -> None:
+        store.hubs.count_in(self.memory)
+        for name, cache in (("values", store.decoded), ("spaces", store.measured.by_spaces)):
+            cache.on_resize = self.memory.count_cache(name, cache.clear)
+        self.memory.count_cache("searches", self._drop_search_caches)  # their indexes report their size
+
+    def _drop_search_caches(self) -> None:
+        for index in self.store.indexes.values():
+            if is_fulltext(index):
+                index.drop_caches()
+        if self.writer_lock.try_acquire():  # otherwise the next writer that is short of memory measures
+            try:
+                self.memory.measure(self.store)
+            finally:
+                self.writer_lock.release()
+
     def _measure_memory(self) -> None:
         """Handle memory pressure: re-measure the graph and request a checkpoint to move data into files."""
+        self.reclaimer.await_pass()
         self.writer_lock.acquire(check_cancelled)
         try:
             self.memory.measure(self.store)
@@ -1008,6 +1037,15 @@ class Engine:
             self.writer_lock.release()
         if self.checkpointer is not None:
             self.checkpointer.hurry()
+
+    def _reclaim_if_lost(self) -> None:
+        if self.reclaimer.may_free:
+            self._reclaim_now()
+
+    def _reclaim_now(self) -> None:
+        before_wait()
+        with uninterrupted(), signals.held():
+            self.reclaimer.run()
 
     def settle(self) -> None:
         """Merge adjacency deltas into their bases and seal the indexes. Call this after a bulk load."""
@@ -1030,7 +1068,7 @@ class Engine:
     def checkpoint(self) -> None:
         """Write the latest state to files, so that recovery can skip the log up to here.
 
-        Reads and writes continue concurrently.
+        Reads and writes continue concurrently. A database without files only frees what was deleted.
 
         Raises:
             DiskFull: the disk is full; the log still holds all data.
@@ -1038,6 +1076,8 @@ class Engine:
         """
         if self.path is not None:
             self._check_writable()
+        if not self.supervisor.is_closing:
+            self.reclaimer.release_dropped_snapshots()
         if self.checkpointer is not None:
             self.writer_lock.surrender()  # a checkpoint in progress may be waiting for the calling statement
             token = CURRENT.get()
@@ -1049,6 +1089,8 @@ class Engine:
 
             with signals.held():
                 self.checkpointer.checkpoint(check)
+        elif not self.supervisor.is_closing:
+            self._reclaim_now()
 
     def long_values(self) -> Mapping[str, int]:
         """Return the mean bytes of each property that is too long for a full batch. Usually there is none."""

@@ -10,7 +10,8 @@ commit never fails for lack of memory. Deletes reserve nothing, so a graph at it
 Sorts, aggregations and joins share what is left, and spill to disk beyond it. They never make a write fail. A
 statement whose values cannot spill is refused once they exceed what is left by more than its allowance.
 
-The cached bitmaps of hubs count as part of the graph. They are dropped before a write or a statement is refused.
+Caches count as part of the graph. They are dropped before a write or a statement is refused. A write also waits until
+what was deleted has been freed.
 """
 
 from __future__ import annotations
@@ -96,11 +97,11 @@ class MemoryTotal:
         self.pools: weakref.WeakKeyDictionary[MemoryPool, None] = weakref.WeakKeyDictionary()
 
     def drop_caches(self) -> None:
-        """Empty the cache of every pool. The caller must not hold the lock, which a cache takes after its own."""
+        """Empty the caches of every pool. The caller must not hold the lock, which a cache takes after its own."""
         with self.lock:
             pools = list(self.pools)
         for pool in pools:
-            pool.drop_cache()
+            pool.drop_caches()
 
 
 class MemoryPool:
@@ -115,8 +116,9 @@ class MemoryPool:
         """Bytes reserved by open transactions."""
         self.decrypted_bytes: Callable[[], int] | None = None
         """Measures the arrays that an encrypted store has decrypted, which reads add to as well."""
-        self.drop_cache: Callable[[], None] = lambda: None
-        """Frees what ``resize_cache`` has reported."""
+        self.reclaim_now: Callable[[], None] = lambda: None
+        """Frees deleted data and calls ``measure``, as the last step before a write is refused."""
+        self._caches: dict[str, CacheShare] = {}
         self._cached = 0
         self._decrypted = 0
         self._measured = 0
@@ -160,11 +162,18 @@ class MemoryPool:
                 before, self._decrypted = self._decrypted, self.decrypted_bytes()
                 self._total.bytes += self._decrypted - before
 
-    def resize_cache(self, size: int) -> None:
-        """Record that the bitmaps of hubs take ``size`` bytes."""
+    def count_cache(self, name: str, clear: Callable[[], None]) -> Callable[[int], None]:
+        """Count a cache in place of the last one of that name, and return the function that takes its new sizes."""
         with self._lock:
-            self._total.bytes += size - self._cached
-            self._cached = size
+            if (old := self._caches.get(name)) is not None:
+                old.close()
+            share = self._caches[name] = CacheShare(self, clear)
+        return share.resize
+
+    def drop_caches(self) -> None:
+        """Empty this pool's caches. The caller must not hold the lock."""
+        for share in list(self._caches.values()):
+            share.clear()
 
     def share(self) -> MemoryShare:
         """Create a transaction's reservation, which is released when it is garbage-collected."""
@@ -184,9 +193,10 @@ class MemoryPool:
         if self.decrypted_bytes is not None:
             self._count_decrypted()
         if limit is not None and self._total.bytes + size > limit:
-            self._measure_now()  # the estimate ignores memory freed by deletes and checkpoints
-            if self._total.bytes + size > limit:
-                self._total.drop_caches()
+            # The estimate ignores memory that deletes and checkpoints have freed, so measuring often suffices.
+            for relieve in (self._measure_now, self._total.drop_caches, self.reclaim_now):
+                if self._total.bytes + size > limit:
+                    relieve()
         with self._lock:
             if limit is not None and self._total.bytes + size > limit:
                 raise MemoryLimitExceeded(
@@ -229,6 +239,34 @@ class MemoryPool:
             self._total.bytes += found - self._measured - self._grown
             self._measured, self._grown = found, 0
             self._measure_due = max(MEASURE_BYTES_MIN, found * MEASURE_FRACTION)
+
+
+class CacheShare:
+    """One cache's part of a pool. It refers to the pool weakly, so that a snapshot does not keep its engine alive."""
+
+    def __init__(self, pool: MemoryPool, clear: Callable[[], None]) -> None:
+        self._pool: Callable[[], MemoryPool | None] = weakref.ref(pool)
+        self._clear = weakref.WeakMethod(clear)
+        self._bytes = 0
+
+    def resize(self, size: int) -> None:
+        """Record that the cache holds ``size`` bytes."""
+        if size != self._bytes and (pool := self._pool()) is not None:
+            with pool._lock:
+                if self._pool() is pool:  # it may have been closed meanwhile
+                    pool._cached += size - self._bytes
+                    pool._total.bytes += size - self._bytes
+                    self._bytes = size
+
+    def clear(self) -> None:
+        """Empty the cache."""
+        if (clear := self._clear()) is not None:
+            clear()
+
+    def close(self) -> None:
+        """Stop counting the cache. Requires the pool's lock."""
+        self.resize(0)
+        self._pool = lambda: None
 
 
 class WorkingMemory:

@@ -24,6 +24,7 @@ from memoradb.core.origin import Origin
 from memoradb.core.retry import ATTEMPTS
 from memoradb.core.rng import Random, SystemRandom
 from memoradb.core.spaces import Spaces
+from memoradb.core.tuning import is_tuning_allowed
 from memoradb.memory.attribute import HasMemory
 from memoradb.memql.options import PLAIN_OPTIONS, Options
 
@@ -514,7 +515,7 @@ def open_here(
         from memoradb.memory.embed.embedder import as_embedder
 
         given = as_embedder(embedder)
-    keep_freed_memory(os.environ)
+    keep_freed_memory(os.environ, is_tuning_allowed())
     engine = (opener or Engine.open)(
         None if path is None else str(Path(path).absolute()),  # the working directory may change later
         clock=clock,

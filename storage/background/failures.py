@@ -15,6 +15,7 @@ from memoradb.core.forks import reset_in_children
 Task: TypeAlias = Literal[
     "checkpoint",
     "merge",
+    "reclaim",
     "retention",
     "log",
     "sync_watch",
@@ -42,6 +43,7 @@ class _Report(NamedTuple):
 _REPORTS: Final[dict[Task, _Report]] = {
     "checkpoint": _Report("Writing a checkpoint failed"),
     "merge": _Report("Merging new relationships failed"),
+    "reclaim": _Report("Freeing deleted data failed"),
     "retention": _Report("Removing old history failed"),
     "log": _Report("Maintenance of the log failed"),
     "sync_watch": _Report("Watching for a stalled disk failed"),

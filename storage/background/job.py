@@ -13,6 +13,7 @@ from msgspec import Struct
 
 from memoradb.core.errors import DatabaseClosed
 from memoradb.core.forks import reset_in_children
+from memoradb.core.heap import give_back_own_arena
 from memoradb.core.retry import service_pause_seconds
 
 from .failures import Failure, Task
@@ -203,6 +204,7 @@ class Job:
     def _serve(self) -> None:
         while self._await_step():
             self._run_taken(BaseException)  # an embedder may raise SystemExit or CancelledError
+            give_back_own_arena()
 
     def _await_step(self) -> bool:
         """Wait for a step that is due soon. If there is none, give up the thread and return False."""

@@ -7,6 +7,7 @@ Start with ``checkpointer``, which schedules and writes checkpoints while transa
 - ``container`` is the file format of a section; ``packed`` is its compressed form for older checkpoints.
 - ``manifest`` lists a checkpoint's files, and verifies and garbage-collects them; ``files`` writes and maps them.
 - ``retention`` decides how much history is kept, and ``thinning`` which checkpoints; ``inventory`` removes the rest.
+- ``outgrown`` takes the indexes of deleted data out of old checkpoints.
 - ``expiry`` asks for the checkpoints and log segments by which a duration ends on time.
 - ``beginning`` finds the checkpoint at which history begins.
 """

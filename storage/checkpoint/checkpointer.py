@@ -1,7 +1,7 @@
 """Writes checkpoints and compacts adjacency while transactions continue.
 
     pack      once after an upgrade, move vectors out of list columns, taking the writer lock for each piece
-    reclaim   give up unused values, and copy the others of wasteful files and columns as far as there is room
+    reclaim   give up unused values; copy the others of wasteful files, columns and indexes as far as there is room
     fold      merge large adjacency deltas into new bases, taking the writer lock only to install each
     pin       capture the latest state under the lock, then wait until it is committed
     write     write sections and manifest without the lock; undo supplies values overwritten in the meantime
@@ -26,12 +26,13 @@ import threading
 import time
 from collections.abc import Callable, Generator
 from contextlib import AbstractContextManager, contextmanager, suppress
+from functools import partial
 from typing import TYPE_CHECKING, Final, Protocol
 
 from memoradb.core import limits
 from memoradb.core.cancellation import uninterrupted
 from memoradb.core.clock import Clock
-from memoradb.core.errors import ConsensusError, CorruptionError, SnapshotTooOld, StorageError
+from memoradb.core.errors import ConsensusError, CorruptionError, DiskFull, SnapshotTooOld, StorageError
 from memoradb.core.garbage import collect_all
 from memoradb.core.heap import give_back_freed_memory
 
@@ -43,7 +44,7 @@ from ..log.place import LogPlace, place_before
 from ..log.segment import segment_numbers
 from ..properties.budget import Budget
 from ..properties.pieces import FILE_BYTES
-from ..properties.reclaim import reclaim
+from ..store.reclaimer import reclaim_columns, reclaim_structures
 from .contents import Pin, dump, installing
 from .expiry import SWEEPS, Expiry, OpeningJump
 from .files import Written, write_checkpoint
@@ -59,6 +60,7 @@ from .manifest import (
     usable_part,
     verify_checkpoint,
 )
+from .outgrown import drop_outgrown_indexes, outgrown_indexes
 from .retention import HistoryPoint, Retention, SteadyTime
 from .thinning import OLD_MAX, Summary, thinned
 
@@ -97,6 +99,9 @@ SPACING_TRANSACTIONS: Final = 50_000
 """Transactions between old checkpoints that are retained, if reached before ``SPACING_BYTES``."""
 CROWDING_SHARE: Final = 8
 """Files that only an old checkpoint has crowd the disk if they exceed one part in this many of its spare room."""
+COPIED_BYTES: Final = 16 << 20
+"""Memory for the copies of a pass between checkpoints. A store at its limit gets as much, or it could not shrink."""
+
 THROTTLE_SECONDS: Final = 1.0
 """The longest that one commit waits for a checkpoint on a disk that is filling up."""
 FIRST_SWEEP_NS: Final = 1_000_000_000
@@ -329,9 +334,10 @@ class Checkpointer:
     def _unsaved_commits(self) -> int:
         return self._store.position - (self._usable or 0)
 
-    def tail_bytes(self) -> int:
-        """Return the size of the log since the latest checkpoint, which is about what the next one adds."""
-        return self._writer.bytes - self._bytes_counted
+    def unsaved_bytes(self) -> int:
+        """Estimate what the next checkpoint adds: as much as the log since the latest one, and the indexes' part."""
+        in_indexes = sum(index.unsaved_bytes for index in self._store.indexes.values())
+        return self._writer.bytes - self._bytes_counted + in_indexes
 
     def checkpoint_soon(self) -> None:
         """Make a checkpoint due, because a later one might not fit on the disk."""
@@ -468,7 +474,7 @@ class Checkpointer:
         if borrows and budget.refused_bytes > FILE_BYTES and not budget.fits(budget.refused_bytes):
             collect_all()  # a removed file keeps its space for as long as garbage, such as a closed store, maps it
         while rounds and budget.refused_bytes:
-            budget = self._budget(borrows, self.tail_bytes(), rest)
+            budget = self._budget(borrows, self.unsaved_bytes(), rest)
             latest = self._checkpoint(check, False, borrows, budget) or latest
             rounds -= 1
             if budget.refused_bytes < least_refused:
@@ -476,7 +482,7 @@ class Checkpointer:
         return latest
 
     def _budget(self, borrows: bool, changed_bytes: int, rest: Callable[[], None]) -> Budget:
-        memory_bytes = math.inf if self.memory is None else self.memory.free_bytes
+        memory_bytes = math.inf if self.memory is None else max(self.memory.free_bytes, COPIED_BYTES)
         return Budget(spare_bytes(self._vfs, self._path, borrows) - changed_bytes, memory_bytes, rest)
 
     def _checkpoint(self, check: Callable[[], None], is_forced: bool, borrows: bool, budget: Budget) -> Manifest | None:
@@ -499,7 +505,7 @@ class Checkpointer:
                 if ends_segment:
                     self._writer.end_segment()
                 if self._shipping is not None:
-                    self._shipping.prepare(self._store)
+                    self._shipping.prepare()
                 point = self._writer.point_at(self._store.position)
                 pin = Pin(self._store, self.format(), budget)
                 replay_ns, lacked_index = self._replay_ns, self._lacks_index
@@ -571,7 +577,7 @@ class Checkpointer:
         return write_checkpoint(
             self._vfs,
             self._path,
-            dump(pin),
+            dump(pin, partial(spare_bytes, self._vfs, self._path)),
             self._store.uuid,
             place,
             at,
@@ -608,19 +614,21 @@ class Checkpointer:
                 self._checkpointed = None
 
     def _reclaim(self, budget: Budget) -> None:
-        """Free the property values that no snapshot can read. Past states come from earlier checkpoints and the log."""
-        if self.format() <= DENSE_FORMAT:
-            return
-        store = self._store
-        with self._lock:
-            store.prune()
-            unreadable = {element: store.unreadable(element) for element in store.columns}
-        for element, dead in unreadable.items():
-            for column in list(store.columns[element].values()):
-                with suppress(CorruptionError):  # as in ``_pack``
-                    if reclaim(column, dead, budget, self._lock, self.format() > UNBOUNDED_FORMAT):
-                        self._checkpointed = None
-                        store.key_indexes[element].clear()
+        """Free what no snapshot can read."""
+        store, format = self._store, self.format()
+        has_changed = format > DENSE_FORMAT and reclaim_columns(store, budget, self._lock, format > UNBOUNDED_FORMAT)
+        if reclaim_structures(store, budget, self._lock, has_files=True) or has_changed:
+            self._checkpointed = None
+
+    def reclaim(self, waits: bool) -> None:
+        """Free memory between checkpoints. Large copies are left to those, since they stay in memory until then."""
+        if self._working.acquire(waits):
+            try:
+                budget = self._budget(False, self.unsaved_bytes(), self.give_way)
+                budget.memory_bytes = min(budget.memory_bytes, COPIED_BYTES)
+                self._reclaim(budget)
+            finally:
+                self._working.release()
 
     def _fold(self, at_rest: bool) -> None:
         """Merge large adjacency deltas into new bases."""
@@ -684,6 +692,8 @@ class Checkpointer:
         if any(c.position == horizon and c.segment > first for c in checkpoints):
             self._verify(checkpoints[-1].number)
         self._inventory.collect(checkpoints, kept)
+        if self.retention.bytes is not None and self._shipping is None:
+            checkpoints = self._without_outgrown_indexes([c for c in checkpoints if c.number in kept])
         sizes = [sum(checkpoint.sizes) for checkpoint in checkpoints[-KEPT:]]
         if sizes[0] - sizes[-1] > min(sizes[-1], FILE_BYTES) or self._crowding_bytes(checkpoints[-KEPT:])[0]:
             self._checkpointed = None  # the next checkpoint replaces this fallback, even without a commit
@@ -697,6 +707,18 @@ class Checkpointer:
         # Encrypted files do not compress, and shipped ones might have to be fetched first.
         if self.cipher is None and self._shipping is None:
             self._inventory.pack_cold([c for c in checkpoints if c.number in kept], self.give_way)
+
+    def _without_outgrown_indexes(self, checkpoints: list[Summary]) -> list[Summary]:
+        """Free the old checkpoints' indexes of deleted data, and return the checkpoints as they are then."""
+        newest, has_changed = checkpoints[-1], False
+        if outgrown_indexes(checkpoints[-KEPT:][0], newest):
+            self._checkpointed = None  # the fallback stays whole, until the next checkpoint replaces it
+        for old in checkpoints[:-KEPT]:
+            with suppress(DiskFull):  # the next sweep tries again
+                has_changed |= drop_outgrown_indexes(self._vfs, self._path, old, newest)
+        if has_changed:
+            self._inventory.collect(checkpoints := self._inventory.read())
+        return checkpoints
 
     def _verify(self, number: int) -> None:
         """Before log is removed, make sure that the checkpoint which replaces it is intact and durable."""

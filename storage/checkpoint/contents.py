@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
 from functools import partial
+from math import inf
 from typing import Any, Final
 
 import numpy as np
@@ -66,8 +67,11 @@ class Pin:
             columns.release()
 
 
-def dump(pin: Pin) -> Iterator[Section]:
+def dump(pin: Pin, room_bytes: Callable[[bool], float] = lambda borrows: inf) -> Iterator[Section]:
     """Yield the pinned state as sections, in short steps and without locking.
+
+    ``room_bytes`` tells what is left on the disk, with or without the part of the reserve that may be borrowed. An
+    index that does not fit is left out, since only a checkpoint can free a full disk. Opening builds it again.
 
     Raises:
         SnapshotTooOld: concurrent writes caused undo that the pin needs to be discarded.
@@ -95,13 +99,14 @@ def dump(pin: Pin) -> Iterator[Section]:
     yield from pin.requests
     if snapshot.notes:
         yield Section("nodes/notes", {"notes": np.frombuffer(encode(snapshot.notes), np.uint8)}, {})
-    for i, index in enumerate(pin.indexes.values()):
-        prefix = _index_section(index.definition, i)
-        if is_fulltext(index):
+    searches = {_index_section(index.definition, i): index for i, index in enumerate(pin.indexes.values())}
+    for prefix, index in searches.items():
+        if is_fulltext(index) and index.unsaved_bytes <= max(0, room_bytes(True)):
             yield from index.dump(prefix, snapshot.position, with_written=pin.format > TERMS_ONLY_FORMAT)
-        else:
-            yield from index.dump(prefix, snapshot.position)
-        snapshot.check_undo()
+    for prefix, index in searches.items():  # last, since their graphs are the easiest to do without
+        if is_vector(index):
+            yield from index.dump(prefix, snapshot.position, room_bytes(False))
+    snapshot.check_undo()
     if pin.format > UNINDEXED_FORMAT:
         yield from pin.derived.dump()
 
@@ -159,6 +164,8 @@ def _load(sections: dict[str, Section], postpones: bool = False) -> GraphStore:
             rows = [sections[f"{_ROWS}-{chunk}"] for chunk in chunks_of(table.count)]
             table.load_rows(rows, types["code"])
         load_columns(folder, sections, partial(store.column, element), store.decoded)
+        for key, _ in store.used_columns(element):
+            store.release_column(element, key)
     if ERASURES in store.notes:  # earlier releases did not count these ids as used
         store.retire_erased_ids(store.notes.items())
     labels = sections["nodes/labels"]

@@ -60,8 +60,10 @@ class _IndexPin:
         self._members: dict[str, BitMap] = {}
 
     def dump(self, snapshot: Snapshot, names: _SegmentNames) -> Iterator[Section]:
+        definition = self._index.definition
         with suppress(CorruptionError):  # a damaged column must not prevent checkpoints of the others
-            for segment in self._segments(snapshot):
+            source = Source(snapshot.store, definition, covered_in(snapshot, definition), snapshot.position)
+            for segment in self._index.renewed_segments(self.segments, source):
                 section = names.named(segment.section)
                 self._members[section.name] = segment.members
                 segment.members.run_optimize()
@@ -69,22 +71,6 @@ class _IndexPin:
         if self._members:
             arrays = {name: np.frombuffer(members.serialize(), np.uint8) for name, members in self._members.items()}
             yield Section(self._name, arrays, {"segments": list(arrays)})
-
-    def _segments(self, snapshot: Snapshot) -> Iterator[Segment]:
-        """Yield the segments that stay, and then new ones. These absorb the wasteful ones, and the last small ones."""
-        index = self._index
-        source = Source(snapshot.store, index.definition, covered_in(snapshot, index.definition), snapshot.position)
-        parts = self.segments.among(source.pending)
-        kept = [part for part in parts if part.outdated <= len(part.members)]
-        for part in kept:
-            source.pending -= part.members
-        if len(kept) == len(parts) and not index.is_worth_storing(source):
-            yield from kept
-            return
-        while kept and not kept[-1].section.metadata["full"] and len(kept[-1].members) <= 2 * len(source.pending):
-            source.pending |= kept.pop().members
-        yield from kept
-        yield from index.new_segments(source)
 
     def installed(self, sections: Mapping[str, Section]) -> None:
         if self._index.segments.changed is self.segments.changed:  # otherwise it lacks some changes since the pin

@@ -127,6 +127,19 @@ def read_manifest(vfs: Vfs, directory: str, number: int) -> Manifest:
     return decode_manifest(vfs.read(path), path, number)
 
 
+def current_manifest(vfs: Vfs, directory: str, known: Manifest) -> Manifest | None:
+    """Read a manifest again, since an old one may be rewritten. Return None if it is damaged or gone."""
+    try:
+        manifest = read_manifest(vfs, directory, known.number)
+    except CorruptionError:
+        return None
+    except StorageError:
+        if vfs.exists(f"{directory}/metadata/{manifest_name(known.number)}"):
+            raise
+        return None
+    return manifest if manifest.position == known.position else None  # a repaired member reuses numbers
+
+
 def decode_manifest(raw: bytes, path: str, number: int) -> Manifest:
     """Validate the contents of a manifest's file. Raises like ``read_manifest``."""
     try:

@@ -9,8 +9,6 @@ from typing import Final
 from memoradb.core.limits import SEGMENT_BYTES, SEGMENT_BYTES_FIRST
 
 from ..log.writer import LogWriter
-from ..store.graph_store import GraphStore
-from ..store.search_indexes import is_fulltext
 from .manifest import Manifest
 
 TAIL_FRACTION: Final = 0.75
@@ -20,8 +18,6 @@ HISTORY_SHARE: Final = 256
 """The tail may also be one part in this many of the whole log, so that a long history has few segments."""
 SEGMENT_SHARE: Final = 4
 """A checkpoint begins a segment if the current one holds more than one part in this many of a full tail."""
-DEAD_FRACTION: Final = 1 / 3
-"""The most of a full-text index in a checkpoint that may be earlier versions of texts."""
 LARGE_COMMIT_BYTES: Final = 64 << 10
 WAIT_SECONDS: Final = 1.0
 """How long a large commit waits for a checkpoint that is due. Otherwise such commits would outrun the checkpoints."""
@@ -40,11 +36,8 @@ class Shipping:
         self._bytes_seen = writer.bytes
         self._is_throttling = False
 
-    def prepare(self, store: GraphStore) -> None:
+    def prepare(self) -> None:
         """Separate the present from the past, just before a checkpoint pins it. Requires the writer lock."""
-        for index in store.indexes.values():
-            if is_fulltext(index):
-                index.dumped_dead_max = DEAD_FRACTION
         if self._writer.place.offset_bytes > self.tail_bytes_max // SEGMENT_SHARE:
             self._writer.begin_segment(SEGMENT_BYTES_FIRST)
 

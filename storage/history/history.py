@@ -18,6 +18,7 @@ from memoradb.core.spaces import Spaces
 
 from ..changeset import Changeset
 from ..disk.vfs import Vfs
+from ..memory_limit import MemoryPool
 from ..store.graph_store import GraphStore
 from ..store.requests import RequestTable
 from ..store.snapshot import Snapshot
@@ -122,6 +123,10 @@ class History:
         whole = History(self._records, self._present, forgets=True, clock=self._clock)
         whole._change_index = self._change_index
         return whole
+
+    def count_in(self, pool: MemoryPool) -> None:
+        """Count the cached states towards a memory limit."""
+        self._views.on_resize = pool.count_cache("past states", self._views.clear)
 
     def forget(self) -> None:
         """Drop the cached states and entries, because the log or a checkpoint was rewritten."""

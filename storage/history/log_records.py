@@ -6,6 +6,7 @@ import bisect
 import threading
 from collections import deque
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from typing import Final
 
 from msgspec import Struct
@@ -15,7 +16,7 @@ from memoradb.core.errors import BackupError, CorruptionError, HistoryUnavailabl
 from memoradb.core.limits import HISTORY_MARK_RECORDS
 
 from ..checkpoint.beginning import beginning
-from ..checkpoint.manifest import Manifest, manifest_numbers, read_manifest
+from ..checkpoint.manifest import Manifest, current_manifest, manifest_numbers, read_manifest
 from ..checkpoint.opener import open_store
 from ..checkpoint.packed import cold_cache
 from ..disk.vfs import Vfs
@@ -192,10 +193,8 @@ class LogRecords:
 
     def base(self, position: int, postpones: bool = False) -> GraphStore:
         for manifest in self._nearest(position):
-            try:
-                return open_store(self._vfs, self._path, manifest, self._cold, postpones)
-            except CorruptionError:
-                continue  # an older checkpoint plus more replay gives the same state
+            if (store := self._opened(manifest, postpones)) is not None:
+                return store  # otherwise an older checkpoint plus more replay gives the same state
         horizon = self.horizon
         if horizon:
             raise HistoryUnavailable(
@@ -204,6 +203,15 @@ class LogRecords:
                 hint="The setting `history` says how much of the past is kept.",
             )
         return GraphStore(self._uuid, postpones)
+
+    def _opened(self, known: Manifest, postpones: bool) -> GraphStore | None:
+        """Open a checkpoint, or return None if it is damaged or gone. It may lose its indexes at any moment."""
+        tried = None
+        while (manifest := current_manifest(self._vfs, self._path, known)) and manifest != tried:
+            with suppress(CorruptionError):
+                return open_store(self._vfs, self._path, manifest, self._cold, postpones)
+            tried = manifest
+        return None
 
     def state_at(self, position: int, postpones: bool = False, keeps_requests: bool = True) -> GraphStore:
         """Rebuild the store at a committed position, by default with a request table."""

@@ -22,15 +22,17 @@ from memoradb.core.pieces import checked
 from memoradb.core.semantics import equivalence_key, is_equal_to_itself, order_key
 from memoradb.core.values import Value
 
-from ..graph.bitmaps import contained
+from ..graph.bitmaps import bitmap_of, contained
+from ..merge_policy import VALUES
 from ..view import IndexDefinition
 from .composite_run import CompositeRun, run_of_rows
 from .condition import Condition, Keys
 from .frozen import FROZEN_ROWS_MIN, TOGETHER_MIN
 from .interval import EVERYTHING, Cut, Interval
-from .ordered import OrderedIndex
+from .ordered import SLOT_BYTES, OrderedIndex
 from .postings import Postings, listed, pairs_of
 from .prefix_table import PrefixTable
+from .reclaiming import Reclaiming
 
 Key = tuple[Any, ...]
 """A tuple with one equivalence key per indexed property."""
@@ -42,9 +44,12 @@ class CompositeIndex(OrderedIndex):
     def __init__(self, definition: IndexDefinition) -> None:
         super().__init__(definition)
         self._run: CompositeRun | None = None
-        self._entries = Postings(_order_keys)
-        self._prefixes = [PrefixTable(self._entries, width) for width in range(1, len(definition.keys))]
         self._elements = 0
+        self._use(Postings(_order_keys))
+
+    def _use(self, entries: Postings) -> None:
+        self._entries = entries
+        self._prefixes = [PrefixTable(entries, width) for width in range(1, len(self.definition.keys))]
 
     def __len__(self) -> int:
         return self.size[1]
@@ -53,7 +58,8 @@ class CompositeIndex(OrderedIndex):
     def size(self) -> tuple[int, int]:
         """The number of (elements, distinct keys). A key in both the run and the dictionary counts twice."""
         self.settle()
-        return self._elements, len(self._entries.held) + (0 if self._run is None else self._run.distinct)
+        run = self._run
+        return self._elements, len(self._entries.held) + (0 if run is None else run.distinct)
 
     @property
     def memory_bytes(self) -> int:
@@ -62,6 +68,10 @@ class CompositeIndex(OrderedIndex):
         keys = NUMBER_BYTES * len(self.definition.keys) * (len(entries.held) + len(entries.values))
         keys += sum(table.memory_bytes for table in self._prefixes)
         return super().memory_bytes + keys + entries.memory_bytes + (0 if run is None else run.memory_bytes)
+
+    @property
+    def unsaved_bytes(self) -> int:
+        return SLOT_BYTES * self.segments.lacking(self._elements)
 
     # --- changes
 
@@ -119,9 +129,34 @@ class CompositeIndex(OrderedIndex):
         if self._run is not None and slot < self._run.top:
             self._run.gone.add(slot)  # safe, since a slot has at most one row in the run
 
+    def prune(self, oldest: int | None) -> None:
+        super().prune(oldest)
+        if self._entries.is_wasteful:
+            self._use(self._entries.compacted())
+
+    def reclaim(self, reclaiming: Reclaiming) -> bool:
+        """Build the run again if it has many tombstones, or keeps a dictionary that its column has replaced."""
+        if (old := self._run) is None:
+            return super().reclaim(reclaiming)
+        with reclaiming.lock:
+            source, gone = reclaiming.source(self.definition), old.gone.copy()
+        if VALUES.is_wasteful(max(0, len(old) - len(gone)), len(gone)) or source.has_replaced(old.dictionaries):
+            slots = old.slots.astype(np.int64)
+            slots = slots.compress(~contained(slots, gone))
+            typed, values = source.typed(slots)
+            new = run_of_rows(typed, values) if len(typed) else None
+            with reclaiming.lock:
+                # An element that the writer has changed meanwhile has a tombstone, whichever values were read.
+                changed = old.gone - gone
+                if bitmap_of(slots) <= (changed if new is None else changed | bitmap_of(new.slots)):
+                    if new is not None:
+                        new.gone = changed
+                    self._run = new
+        return super().reclaim(reclaiming)
+
     def contents(self) -> dict[Any, Any]:
         self.settle()
-        in_run = () if self._run is None else self._run.items()
+        in_run = () if (run := self._run) is None else run.items()
         return self._entries.contents((key_of(values), slots) for values, slots in in_run)
 
     def changed_since(self, position: int) -> BitMap:
@@ -146,7 +181,7 @@ class CompositeIndex(OrderedIndex):
         if (key := _sought_key(values)) is None:
             return []
         found = listed(self._entries.held.get(key))
-        if self._run is not None and (frozen := self._run.find(values)):
+        if (run := self._run) is not None and (frozen := run.find(values)):
             found = sorted({*found, *frozen}) if found else frozen
         gone = self.removals.since(position)
         return sorted({*found, *gone}) if gone else found
@@ -155,9 +190,9 @@ class CompositeIndex(OrderedIndex):
         """Return the (row, slot) pairs whose latest leading values equal a row of ``columns``, in any order."""
         self.settle()
         owners, slots = (np.array(found, np.int64) for found in self._held_all(columns))
-        if self._run is None:
+        if (run := self._run) is None:
             return owners, slots
-        in_run, of_run = self._run.find_all(columns)
+        in_run, of_run = run.find_all(columns)
         return np.concatenate([in_run, owners]), np.concatenate([of_run, slots])
 
     def _held_all(self, columns: Sequence[Sequence[Value]]) -> tuple[list[int], list[int]]:
@@ -176,7 +211,7 @@ class CompositeIndex(OrderedIndex):
         self.settle()
         if len(keys) >= TOGETHER_MIN:
             return not len(self.seek_all(list(zip(*keys, strict=True)))[1])
-        if self._run is not None and any(map(self._run.find, keys)):
+        if (run := self._run) is not None and any(map(run.find, keys)):
             return False
         return self._entries.held.keys().isdisjoint(keys)
 
@@ -192,7 +227,7 @@ class CompositeIndex(OrderedIndex):
             found = self._entries.within(_interval(condition))
         else:
             found = np.array(self._held_all([[value] for value in condition.equal])[1], np.int64)
-        frozen = np.zeros(0, np.int64) if self._run is None else self._run.candidates(condition)
+        frozen = np.zeros(0, np.int64) if (run := self._run) is None else run.candidates(condition)
         removed = self.removals.since(position)  # read last: the writer records a removal before making it
         return distinct(np.concatenate([frozen, found, np.array(removed, np.int64)]))
 

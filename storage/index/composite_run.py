@@ -18,7 +18,7 @@ from pyroaring import BitMap
 
 from memoradb.core.attributes import cached_property
 from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import BoolArray, Column, IntArray, Kind, StringColumn, TypedColumn
+from memoradb.core.columns import BoolArray, Column, Dictionary, IntArray, Kind, StringColumn, TypedColumn
 from memoradb.core.footprint import array_bytes
 from memoradb.core.temporal_columns import TemporalColumn
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Value
@@ -34,6 +34,8 @@ Stretch: TypeAlias = tuple[int, int]
 
 class _Numbers:
     """A key column of a run. Among rows that agree in the earlier keys, the ``nulls`` come last."""
+
+    dictionary: Dictionary | None = None
 
     def __init__(self, keys: NDArray[Any], nulls: BoolArray | None, coding: Coding = NUMBERS) -> None:
         self.nulls = nulls
@@ -91,7 +93,7 @@ class _Strings(_Numbers):
     """A string key column of a run, stored as ranks in sort order."""
 
     def __init__(self, column: StringColumn) -> None:
-        self._dictionary = column.dictionary
+        self.dictionary = self._dictionary = column.dictionary
         self._ranks = column.dictionary.ranks()
         super().__init__(self._ranks.astype(np.int32)[column.codes], column.nulls())
 
@@ -154,6 +156,11 @@ class CompositeRun:
     def memory_bytes(self) -> int:
         """Estimated memory use in bytes."""
         return array_bytes(self.slots, *self._arrays) + self.gone.__sizeof__()
+
+    @property
+    def dictionaries(self) -> list[Dictionary | None]:
+        """The dictionary of each key that has strings."""
+        return [part.dictionary for part in self._parts]
 
     def equal(self, values: Sequence[Value]) -> Stretch:
         """Return the range of rows whose leading keys are equivalent to ``values``."""

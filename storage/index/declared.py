@@ -12,6 +12,7 @@ from memoradb.core.values import Value
 from ..changeset import Changeset
 from ..disk.section import Section
 from ..view import ONLINE, IndexDefinition, IndexState
+from .reclaiming import Reclaiming
 from .segments import Segments
 
 if TYPE_CHECKING:
@@ -39,6 +40,10 @@ class Declared:
         return 0
 
     @property
+    def unsaved_bytes(self) -> int:
+        return 0
+
+    @property
     def is_settled(self) -> bool:
         return True
 
@@ -62,6 +67,9 @@ class Declared:
         """Do nothing."""
 
     def prune(self, oldest: int | None) -> None: ...
+
+    def reclaim(self, reclaiming: Reclaiming) -> bool:
+        return False
 
     def seal(self) -> None: ...
 

@@ -30,6 +30,7 @@ from memoradb.core.semantics import order_key
 from memoradb.core.values import Value
 
 from ..graph.bitmaps import bitmap_of, contained
+from ..merge_policy import VALUES
 from .interval import Cut, Interval
 from .ordered import sorted_rows
 from .run_keys import NUMBERS, Coding, keys_of
@@ -317,6 +318,11 @@ class Frozen(Struct, frozen=True):
     top: int = 0
     """An exclusive upper bound on the slots in all runs."""
 
+    @property
+    def is_wasteful(self) -> bool:
+        """Whether there are enough tombstones for ``settled``."""
+        return VALUES.is_wasteful(max(0, sum(map(len, self.runs)) - len(self.gone)), len(self.gone))
+
     def with_run(self, run: Run) -> Frozen | None:
         """Return a copy with a run of higher slots merged in, or None if its string dictionary differs."""
         runs = list(self.runs)
@@ -326,15 +332,18 @@ class Frozen(Struct, frozen=True):
             return None
         top = max(self.top, int(run.slots.max()) + 1)
         for i in range(len(runs) - 1, -1, -1):
-            if len(runs[i]) <= 2 * len(run) and (joined := runs[i].joined(run)) is not None:
+            if VALUES.joining([len(runs[i])], len(run)) and (joined := runs[i].joined(run)) is not None:
                 run = joined
                 del runs[i]
         return Frozen((*runs, run), self.gone, top)
 
     def settled(self) -> Frozen:
         """Return a compacted copy without the removed slots."""
+        if not self.gone:
+            return self
         gone = slots_of(self.gone)
-        return Frozen(tuple(rest for run in self.runs if (rest := run.without(gone)) is not None), top=self.top)
+        runs = tuple(rest for run in self.runs if (rest := run.without(gone)) is not None)
+        return Frozen(runs, top=self.top if runs else 0)
 
     def find(self, value: Value) -> list[int]:
         """Return the live slots that have ``value``, ascending."""

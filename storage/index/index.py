@@ -16,6 +16,7 @@ from memoradb.core.values import Value
 from ..changeset import Changeset
 from ..disk.section import Section
 from ..view import IndexDefinition, IndexState
+from .reclaiming import Reclaiming
 
 if TYPE_CHECKING:
     from ..store.graph_store import GraphStore
@@ -34,6 +35,11 @@ class Index(Protocol):
     @property
     def memory_bytes(self) -> int:
         """Estimated memory use in bytes, computed without visiting each entry."""
+        ...
+
+    @property
+    def unsaved_bytes(self) -> int:
+        """Estimated size of what the next checkpoint adds for this index."""
         ...
 
     @property
@@ -67,6 +73,13 @@ class Index(Protocol):
 
     def prune(self, oldest: int | None) -> None:
         """Drop entries that only snapshots before ``oldest`` need. None means that there are no snapshots."""
+        ...
+
+    def reclaim(self, reclaiming: Reclaiming) -> bool:
+        """Free the dead entries that take too long for ``prune``, and return whether that calls for a checkpoint.
+
+        Call this without the writer lock.
+        """
         ...
 
     def seal(self) -> None:

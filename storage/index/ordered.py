@@ -7,7 +7,7 @@ and stays valid when a dictionary is rebuilt. Loading gathers the values in that
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from typing import Any
+from typing import Any, Final
 
 import numpy as np
 from numpy.typing import NDArray
@@ -20,6 +20,9 @@ from memoradb.core.columns import BoolArray, Column, IntArray
 from ..graph.bitmaps import bitmap_of
 from .rebuilt import RebuiltIndex
 from .segments import SEGMENT_ROWS_MAX, SEGMENT_ROWS_MIN, Segment, Source
+
+SLOT_BYTES: Final = 4
+"""The size of an element in a stored segment."""
 
 
 class OrderedIndex(RebuiltIndex):

@@ -24,6 +24,7 @@ from memoradb.core.spatial import EARTH_RADIUS_M, WGS_84, WGS_84_3D, Point
 from memoradb.core.values import Value
 
 from ..graph.bitmaps import contained
+from ..merge_policy import ENTRIES
 from ..view import IndexDefinition
 from .condition import Condition, InBox, Near
 from .rebuilt import RebuiltIndex
@@ -37,6 +38,9 @@ FRESH_POINTS_MIN = 256
 
 SEGMENT_POINTS_MAX = 1 << 16
 """Maximum elements in a segment, whose file then has 1.5 MB."""
+
+POINT_BYTES = 24
+"""The size of a point in a stored segment."""
 
 _EARTH = (WGS_84, WGS_84_3D)
 _EVERYWHERE = (-math.inf, math.inf)
@@ -105,6 +109,10 @@ class PointIndex(RebuiltIndex):
         tiles = sum(array_bytes(t.x, t.y, t.slots) for t in self._tiles.values())
         return super().memory_bytes + tiles + ENTRY_BYTES * len(self._fresh) + bitmap_bytes(self._stale)
 
+    @property
+    def unsaved_bytes(self) -> int:
+        return POINT_BYTES * self.segments.lacking(self._packed - len(self._stale) + len(self._fresh))
+
     # --- changes
 
     def add(self, slots: IntArray, values: Sequence[Column], position: int) -> None:
@@ -125,8 +133,15 @@ class PointIndex(RebuiltIndex):
             self._pack_if_due()
 
     def _pack_if_due(self) -> None:
-        if len(self._fresh) <= max(FRESH_POINTS_MIN, self._packed // 8):
-            return
+        if len(self._fresh) > max(FRESH_POINTS_MIN, self._packed // 8):
+            self._repack()
+
+    def prune(self, oldest: int | None) -> None:
+        super().prune(oldest)
+        if ENTRIES.is_wasteful(self._packed - len(self._stale), len(self._stale)):
+            self._repack()
+
+    def _repack(self) -> None:
         parts = [_rows(self._fresh.items())]
         for srid, known in self._tiles.items():
             kept = ~contained(known.slots, self._stale)

@@ -32,6 +32,7 @@ from ..graph.bitmaps import bitmap_of
 from ..view import ONLINE, Element, IndexDefinition, IndexState
 from .index import Index
 from .rebuilt import RebuiltIndex
+from .reclaiming import Reclaiming
 from .segments import Source
 
 if TYPE_CHECKING:
@@ -115,6 +116,11 @@ class PopulatingIndex:
         """Estimated bytes used by the target index and the queued changes."""
         return self.target.memory_bytes + CHANGE_BYTES * self.backlog
 
+    @property
+    def unsaved_bytes(self) -> int:
+        """What the target has so far. The first checkpoint after the build adds it."""
+        return self.target.unsaved_bytes
+
     # --- called by the writer
 
     @property
@@ -151,6 +157,10 @@ class PopulatingIndex:
 
     def prune(self, oldest: int | None) -> None:
         """Do nothing: the target is pruned only after it goes online."""
+
+    def reclaim(self, reclaiming: Reclaiming) -> bool:
+        """Do nothing, as in ``prune``."""
+        return False
 
     def contents(self) -> dict[Any, Any]:
         """Return no entries, since the index is not online yet."""

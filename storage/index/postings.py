@@ -2,7 +2,8 @@
 
 A key has one slot, a short list that is replaced on each change, or a bitmap that changes in place and that readers
 copy. The writer only logs new keys. Readers that need the order insert those into it, and drop the removed keys that
-they come across.
+they come across. Once most logged keys are removed, the index continues with a ``compacted`` copy. A reader may finish
+with the original, which has all changes up to its snapshot.
 """
 
 from __future__ import annotations
@@ -22,6 +23,7 @@ from memoradb.core.columns import IntArray
 from memoradb.core.footprint import ENTRY_BYTES
 from memoradb.core.pieces import ITEMS, checked, paced_sorted
 
+from ..merge_policy import ENTRIES
 from .interval import Interval
 from .sorted_keys import SortedKeys
 
@@ -69,9 +71,10 @@ class Postings:
 
     def __init__(self, order_key: Callable[[Any], Any]) -> None:
         values: dict[Any, Any] = {}
+        self._order_key = order_key
         self.held: dict[Any, Held] = {}
         self.values = values
-        """The original value, for keys that differ from it. It outlives its key, since a reader may still need it."""
+        """The original value, for keys that differ from it. It outlives its key, which the order may still have."""
         self._log: list[Any] = []
         """All keys in insertion order. A key that was removed and reinserted appears twice."""
         self._order = 0, SortedKeys.of([], lambda key: order_key(values.get(key, key)))
@@ -79,8 +82,22 @@ class Postings:
 
     @property
     def memory_bytes(self) -> int:
-        """Estimated bytes of the tables, without the keys and slots that they refer to."""
-        return 8 * (len(self._log) + self._order[0]) + ENTRY_BYTES * (len(self.held) + len(self.values))
+        """Estimated bytes of the tables and of the keys in the log, without the slots."""
+        return 8 * self._order[0] + ENTRY_BYTES * (len(self._log) + len(self.values))
+
+    @property
+    def is_wasteful(self) -> bool:
+        """Whether enough keys were removed for ``compacted``."""
+        return ENTRIES.is_wasteful(len(self.held), len(self._log) - len(self.held))
+
+    def compacted(self) -> Postings:
+        """Return a copy without the removed keys. It shares the bitmaps, and sorts its keys when they are needed."""
+        copy = Postings(self._order_key)
+        copy.held = dict(self.held.items())  # ``copy`` would keep the size of the table
+        copy._log = list(copy.held)
+        converted = list(filter(self.values.__contains__, copy._log)) if self.values else []
+        copy.values.update(zip(converted, map(self.values.__getitem__, converted), strict=True))
+        return copy
 
     # --- changes
 

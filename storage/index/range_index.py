@@ -32,18 +32,19 @@ from memoradb.core.values import Value
 from ..graph.bitmaps import below, bitmap_of
 from ..view import IndexDefinition, RangeBound
 from .condition import Condition, Keys, between
-from .frozen import FROZEN_ROWS_MIN, TOGETHER_MIN, Frozen, run_of
+from .frozen import FROZEN_ROWS_MIN, TOGETHER_MIN, Frozen, StringRun, run_of
 from .interval import Interval, earliest
-from .ordered import OrderedIndex
+from .ordered import SLOT_BYTES, OrderedIndex
 from .postings import Held, Postings, listed, pairs_of
 from .rebuilt import REMOVAL_BYTES
+from .reclaiming import Reclaiming
+from .segments import Source
 
 GROUP_ROWS_MIN = 64
 """Minimum rows for which an insertion groups equal values first and handles each value once."""
 
-GONE_PART = 4
-GONE_MIN = 4_096
-"""Runs are compacted once tombstones exceed (slots + GONE_MIN) / GONE_PART: a quarter of the slots plus 1,024."""
+GONE_MIN = 1_024
+"""Tombstones from which a commit compacts the runs. Fewer slow no read down, and are left to ``reclaim``."""
 
 _UNIQUE_KINDS = frozenset((int, str, *KINDS))
 """Types that have no special cases such as NaN or 1 = 1.0."""
@@ -94,6 +95,10 @@ class RangeIndex(OrderedIndex):
         others = NUMBER_BYTES * max(0, len(self._members) - sum(map(len, runs))) + self._entries.memory_bytes
         removed = super().memory_bytes + REMOVAL_BYTES * len(self._removed) + (gone.__sizeof__() if gone else 0)
         return sum(run.memory_bytes for run in runs) + others + removed
+
+    @property
+    def unsaved_bytes(self) -> int:
+        return SLOT_BYTES * self.segments.lacking(len(self._members))
 
     # --- changes
 
@@ -231,7 +236,7 @@ class RangeIndex(OrderedIndex):
 
     def _settle_runs(self) -> None:
         """Compact the runs if they have too many tombstones."""
-        if len(self._frozen.gone) * GONE_PART > self._frozen.top + GONE_MIN:
+        if len(self._frozen.gone) >= GONE_MIN and self._frozen.is_wasteful:
             self._frozen = self._frozen.settled()
 
     def _remove(self, slot: int, value: Value, position: int) -> None:
@@ -247,6 +252,35 @@ class RangeIndex(OrderedIndex):
         self.removals.prune(oldest)
         if self._removed:
             self._removed = [] if oldest is None else self._removed_since(oldest)
+        if self._entries.is_wasteful:
+            self._entries = self._entries.compacted()
+
+    def reclaim(self, reclaiming: Reclaiming) -> bool:
+        """Compact the runs, and move strings to their column's new dictionary, so that the old one is freed."""
+        with reclaiming.lock:
+            if self._frozen.is_wasteful:
+                self._frozen = self._frozen.settled()
+            source = reclaiming.source(self.definition)
+            dictionaries = (run.dictionary for run in self._frozen.runs if isinstance(run, StringRun))
+            if not source.has_replaced([next(dictionaries, None)]):  # all runs have the same
+                return super().reclaim(reclaiming)
+            old = self._frozen = self._frozen.settled()
+        strings = [run for run in old.runs if isinstance(run, StringRun)]
+        if strings:
+            self._recode(old, strings, source, reclaiming)
+        return super().reclaim(reclaiming)
+
+    def _recode(self, old: Frozen, strings: list[StringRun], source: Source, reclaiming: Reclaiming) -> None:
+        slots = np.concatenate([run.slots for run in strings], dtype=np.int64)
+        typed, values = source.typed(slots)
+        new = run_of(typed, values[0]) if len(typed) else None
+        if not isinstance(new, StringRun):
+            return
+        others = (run for run in old.runs if run not in strings)
+        with reclaiming.lock:
+            # An element that the writer has changed meanwhile has a tombstone, whichever value was read.
+            if self._frozen is old and bitmap_of(slots) <= bitmap_of(new.slots) | old.gone:
+                self._frozen = Frozen((new, *others), old.gone, old.top)
 
     def _removed_since(self, position: int) -> list[_Removal]:
         removed = self._removed

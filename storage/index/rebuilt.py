@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from itertools import takewhile
 from operator import call
 from typing import TYPE_CHECKING, Any
 
@@ -14,8 +15,10 @@ from memoradb.core.values import Value
 from ..changeset import Changeset
 from ..disk.derived import verified
 from ..disk.section import Section
+from ..merge_policy import ENTRIES
 from ..view import ONLINE, IndexDefinition, IndexState
 from .condition import Condition
+from .reclaiming import Reclaiming
 from .removals import Removals
 from .segments import SEGMENT_ROWS_MIN, Arrays, Segment, Segments, Source
 
@@ -76,6 +79,11 @@ class RebuiltIndex:
         """Estimated bytes used by the removed entries. Subclasses add their own structures."""
         return REMOVAL_BYTES * len(self.removals)
 
+    @property
+    def unsaved_bytes(self) -> int:
+        """Estimated size of the segments that the next checkpoint adds."""
+        raise NotImplementedError
+
     def fill_later(self, fill: Fill, run: RunBuild = call) -> None:
         """Defer building the index until first use, when ``fill`` supplies the data."""
         self._fill, self._run_build = fill, run
@@ -133,6 +141,13 @@ class RebuiltIndex:
         """Drop the removed entries that only snapshots before ``oldest`` need."""
         self.removals.prune(oldest)
 
+    def reclaim(self, reclaiming: Reclaiming) -> bool:
+        """Forget the segments of a store without files. Otherwise each checkpoint renews them."""
+        if not reclaiming.has_files:
+            with reclaiming.lock:
+                self.segments = Segments()
+        return False
+
     def seal(self) -> None:
         """Do nothing: these indexes need no optimisation step."""
         return None
@@ -154,6 +169,21 @@ class RebuiltIndex:
     def new_segments(self, source: Source) -> Iterator[Segment]:
         """Build segments of the pending elements, one at a time. This neither reads nor changes the index."""
         raise NotImplementedError
+
+    def renewed_segments(self, segments: Segments, source: Source) -> Iterator[Segment]:
+        """Yield the segments that stay, and then new ones. These absorb the wasteful ones, and the last small ones."""
+        parts = segments.among(source.pending)
+        kept = [part for part in parts if not part.is_wasteful]
+        for part in kept:
+            source.pending -= part.members
+        if len(kept) == len(parts) and not self.is_worth_storing(source):
+            yield from kept
+            return
+        not_full = takewhile(lambda part: not part.section.metadata["full"], reversed(kept))
+        for _ in range(ENTRIES.joining([len(part.members) for part in not_full], len(source.pending))):
+            source.pending |= kept.pop().members
+        yield from kept
+        yield from self.new_segments(source)
 
     def attach(self, segments: Sequence[tuple[Segment, Arrays]]) -> None:
         """Fill an empty index with the members of segments."""

@@ -7,7 +7,7 @@ segment, come from the log's tail, or were in a damaged file.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 import numpy as np
@@ -19,11 +19,12 @@ from pyroaring import BitMap
 from memoradb.core.array_sets import is_in
 from memoradb.core.arrays import slots_of
 from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import Column, ConstantColumn, IntArray
+from memoradb.core.columns import Column, ConstantColumn, Dictionary, IntArray
 from memoradb.core.values import Value
 
 from ..disk.section import Section
 from ..graph.bitmaps import bitmap_of, contained, mask_of
+from ..merge_policy import ENTRIES
 from ..properties.forms import Form
 from ..view import IndexDefinition
 
@@ -58,6 +59,11 @@ class Segment(Struct, frozen=True):
         """The number of elements that are no longer members."""
         return self.section.metadata["rows"] - len(self.members)
 
+    @property
+    def is_wasteful(self) -> bool:
+        """Whether enough elements are outdated to build the segment again."""
+        return ENTRIES.is_wasteful(len(self.members), self.outdated)
+
     def rows(self, arrays: Arrays) -> Arrays:
         """Return the members' rows of parallel arrays, one of which is ``slots``."""
         if not self.outdated:
@@ -82,6 +88,11 @@ class Segments(Struct, frozen=True):
         if not self.changed:
             return self
         return Segments(tuple(replace(part, members=part.members - self.changed) for part in self.parts))
+
+    def lacking(self, elements: int) -> int:
+        """Return how many of an index's ``elements`` are in no segment that has a file."""
+        saved = (part.members for part in self.parts if part.section.file is not None)
+        return max(0, elements - sum(members.difference_cardinality(self.changed) for members in saved))
 
     def among(self, slots: BitMap) -> list[Segment]:
         """Return the segments that list some of ``slots`` as members, restricted to those."""
@@ -128,6 +139,13 @@ class Source:
             for start in range(0, len(slots), step):
                 check_cancelled()
                 yield column.gather(slots[start : start + step], self.position).values()
+
+    def has_replaced(self, dictionaries: Sequence[Dictionary | None]) -> bool:
+        """Return whether the column of a key now has another dictionary than the one given for it."""
+        for column, old in zip(self._columns, dictionaries, strict=True):
+            if old is not None and column is not None and column.layout.values.state.dictionary not in (old, None):
+                return True
+        return False
 
     def lacks_string_order(self) -> bool:
         """Return whether a key has many strings, and no intact order of them in the latest checkpoint."""

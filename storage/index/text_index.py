@@ -25,6 +25,7 @@ from ..graph.bitmaps import bitmap_of
 from ..view import IndexDefinition
 from .condition import Condition, TextMatch
 from .rebuilt import RebuiltIndex
+from .reclaiming import Reclaiming
 from .segments import Arrays, Segment, Source
 from .trigrams import END, START, posting_lists, segments_of, starting_with, trigrams, with_all, with_short
 
@@ -67,6 +68,10 @@ class TextIndex(RebuiltIndex):
         """Estimated memory use in bytes, without mapped segments."""
         lists = self._lists
         return super().memory_bytes + POSTING_BYTES * len(lists.recent) + lists.bytes + bitmap_bytes(self._all)
+
+    @property
+    def unsaved_bytes(self) -> int:
+        return self._lists.bytes
 
     # --- changes
 
@@ -135,6 +140,23 @@ class TextIndex(RebuiltIndex):
         self._lists = _lists_of(segments)
         for segment, arrays in segments:
             self._all |= bitmap_of(arrays["slots"]) & segment.members
+
+    def reclaim(self, reclaiming: Reclaiming) -> bool:
+        """In a store without files, renew the wasteful segments as a checkpoint would."""
+        if reclaiming.has_files:
+            return False
+        with reclaiming.lock:
+            segments = self.segments = self.segments.current()
+            if not any(part.is_wasteful for part in segments.parts):
+                return False
+            source = reclaiming.source(self.definition, reclaiming.store.covered(self.definition))
+        parts: list[Segment] = []
+        for part in self.renewed_segments(segments, source):
+            parts.append(part)
+            reclaiming.budget.rest()
+        with reclaiming.lock:
+            self.installed(parts)
+        return False
 
     def installed(self, parts: Sequence[Segment]) -> None:
         """Also search the new files from now on, and free the bitmaps that they replace."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from memoradb.core.errors import HistoryUnavailable
 
-from ..checkpoint.manifest import Manifest, manifest_name, map_data
+from ..checkpoint.manifest import Manifest, current_manifest, manifest_name, map_data
 from ..checkpoint.packed import cold_cache
 from ..disk.holds import Hold
 from ..disk.vfs import Vfs
@@ -37,8 +37,9 @@ def hold_checkpoint(vfs: Vfs, path: str, manifest: Manifest) -> HeldCheckpoint:
         HistoryUnavailable: the checkpoint has been removed.
     """
     held = HeldCheckpoint(vfs, path, manifest)
-    # Garbage collection removes a manifest before it looks for holds, so it will see this one.
-    if vfs.exists(f"{path}/metadata/{manifest_name(manifest.number)}"):
+    # Garbage collection removes or rewrites a manifest before it looks for holds, so it will see this one.
+    current = current_manifest(vfs, path, manifest)
+    if current is not None and set(held.files) <= {file.path for file in current.files}:
         return held
     held.release()
     raise HistoryUnavailable(f"{path} does not have the checkpoint to hold.", horizon=0)

@@ -225,8 +225,10 @@ class OwnIndexes:
         if _is_own(view, name):
             return own
         if dirty := private.dirty:
-            top = view.changes.chunks(private.index.definition.element).base
-            candidates = dirty.flip(0, top) if candidates is None else candidates - dirty
+            element, base = private.index.definition.element, view.base
+            deleted = base.deleted_nodes if element is Element.NODE else base.deleted_relationships
+            live = deleted.flip(0, view.changes.chunks(element).base) if candidates is None else candidates
+            candidates = live - dirty
         committed = view.base.vector_searches(name, queries, k, candidates, effort)
         return [_best(first, second, k) for first, second in zip(own, committed, strict=True)]
 

@@ -7,12 +7,8 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from math import inf
-from typing import Final
 
 from msgspec import Struct
-
-WASTE_SHARE: Final = 4
-"""A file or a column is rewritten once it has lost one value or byte for this many that it has."""
 
 
 class Budget(Struct):

@@ -25,7 +25,8 @@ from memoradb.core.errors import CorruptionError
 from memoradb.core.values import Value
 
 from ..disk.section import Section
-from .budget import WASTE_SHARE, Budget
+from ..merge_policy import VALUES
+from .budget import Budget
 from .pieces import FILE_BYTES, PIECE, cuts, decoded, encoded_nulls, weights
 
 _NO_ROWS: Final = BitMap()
@@ -157,7 +158,7 @@ def wasteful(extents: Sequence[Extent]) -> Iterator[list[Extent]]:
     """Yield the extents of each file that is worth rewriting, those with the least to copy first."""
     for group in sorted(by_file(extents), key=live_bytes):
         live = live_bytes(group)
-        if (group[0].file_bytes - live) * WASTE_SHARE > live and group[0].file.is_intact():
+        if VALUES.is_wasteful(live, group[0].file_bytes - live) and group[0].file.is_intact():
             yield group
 
 

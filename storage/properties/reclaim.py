@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext
-from math import inf
 from typing import Final
 
 from pyroaring import BitMap
@@ -16,11 +15,15 @@ from pyroaring import BitMap
 from memoradb.core.columns import packed_values
 from memoradb.core.footprint import stored_values_bytes
 
-from .budget import WASTE_SHARE, Budget
+from ..merge_policy import ANY_WASTE, VALUES
+from .budget import Budget
 from .column import PropertyColumn, Waste
 from .extents import live_bytes, wasteful
 from .forms import Form
 from .layout import in_steps, is_dense
+
+LISTED_SHARE: Final = 4
+"""A column that could be a window is rebuilt once one in this many of its values needs a binary search."""
 
 UNUSED_SHARE: Final = 8
 """A dictionary is worth rebuilding once unused strings are one part in this many of its column's files."""
@@ -38,7 +41,7 @@ def reclaim(
     if is_upgraded:
         column.survey(rest, lock)
     if gone := column.owners & dead:
-        is_decided = len(gone) * WASTE_SHARE >= len(column.owners) or (is_bounded and column.layout.is_bulky)
+        is_decided = VALUES.is_wasteful(len(column.owners), len(gone)) or (is_bounded and column.layout.is_bulky)
         size = 0 if is_decided else _loose_bytes(column, gone, rest)
         if is_bounded:
             _clear(column, gone, lock, rest)
@@ -72,7 +75,7 @@ def purge(column: PropertyColumn, dead: BitMap, rest: Callable[[], None]) -> Non
     _clear(column, dead, nullcontext(), rest)
     values.needs_purge = True
     if values.vectors is not None:
-        for number in values.vectors.wasteful(inf):
+        for number in values.vectors.wasteful(ANY_WASTE):
             values.vectors.compact(number)
             rest()
 
@@ -94,7 +97,7 @@ def _compact_files(column: PropertyColumn, budget: Budget, lock: AbstractContext
     values, is_due = column.layout.values, False
     if values.vectors is not None:
         with lock:
-            blocks = values.vectors.wasteful(WASTE_SHARE)
+            blocks = values.vectors.wasteful(VALUES)
         for number, size in blocks.items():
             if budget.take(size, is_in_memory=True):
                 with lock:
@@ -134,12 +137,14 @@ def _loose_bytes(column: PropertyColumn, slots: BitMap, rest: Callable[[], None]
 
 def _has_lost_much(column: PropertyColumn) -> bool:
     waste = column.waste
-    return waste.rows * WASTE_SHARE > len(column.owners) or waste.bytes * WASTE_SHARE > column.layout.values.bytes
+    if VALUES.is_wasteful(len(column.owners), waste.rows):
+        return True
+    return VALUES.is_wasteful(column.layout.values.bytes, waste.bytes)
 
 
 def _is_wasteful(column: PropertyColumn) -> bool:
     is_sparse = not is_dense(len(column.layout.rows), 2 * len(column.owners))
-    return _has_lost_much(column) or is_sparse or column.is_filled(WASTE_SHARE)
+    return _has_lost_much(column) or is_sparse or column.is_filled(LISTED_SHARE)
 
 
 def _has_unused_strings(column: PropertyColumn, rest: Callable[[], None]) -> bool:

@@ -27,6 +27,7 @@ from memoradb.core.values import Value
 from memoradb.core.vector_columns import ROW_BITS, ROW_MASK, Block, VectorColumn, block_rows
 
 from ..disk.section import ReadLater, Section
+from ..merge_policy import MergePolicy
 
 LAYOUTS_MAX: Final = 32
 """Maximum layouts per property. Each needs files of its own, so lists of further lengths are not packed."""
@@ -218,12 +219,12 @@ class VectorHeap(ReadLater):
         first, rows = number << ROW_BITS, self._blocks[number].count
         return rows - self._dead.range_cardinality(first, first + rows)
 
-    def wasteful(self, share: float) -> dict[int, int]:
-        """Return the living bytes of each block that has more than one dead row for ``share`` living ones."""
+    def wasteful(self, policy: MergePolicy) -> dict[int, int]:
+        """Return the living bytes of each block that is worth rewriting."""
         found: dict[int, int] = {}
         for number, block in self._blocks.items() if self._dead else ():
             living = self._living_count(number)
-            if block.count - living > living / share:
+            if policy.is_wasteful(living, block.count - living):
                 found[number] = living * block.layout.row_bytes
         return found
 

@@ -115,9 +115,10 @@ def _add_node(store: GraphStore, new: NewNodes, position: int) -> None:
     """Add a single node. Fast path for the common case."""
     slot = store.nodes.count
     properties = new.properties
-    columns = store.columns[Element.NODE]
+    columns, unused = store.columns[Element.NODE], store.unused_column
     for key in sorted(properties) if len(properties) > 1 else properties:
-        column = columns.get(key) or store.column(Element.NODE, key)
+        if (column := columns.get(key, unused)) is unused:
+            column = store.column(Element.NODE, key)
         column.append_one(slot, properties[key].item(0))
     store.nodes.append_one(new.first_id)
     labels = store.labels

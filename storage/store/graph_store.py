@@ -30,8 +30,8 @@ from memoradb.core.footprint import bitmap_bytes
 from memoradb.core.limits import DELTA_EDGES_MAX
 from memoradb.core.values import Value
 
-from ..graph.adjacency import Adjacency, AdjacencyState
-from ..graph.bitmaps import bitmap_of, mask_of
+from ..graph.adjacency import UNUSED, Adjacency, AdjacencyState
+from ..graph.bitmaps import bitmap_of, slots_except
 from ..graph.combined import CombinedAdjacency
 from ..graph.deletions import RecentDeletions
 from ..graph.slots import ElementTable, RelationshipTable
@@ -66,6 +66,9 @@ PRUNE_CHANGES = 1_024
 
 RENEW_CHANGES = 512
 """Number of changed elements between two checks for vector graphs to build."""
+
+NAME_BYTES, COLUMN_BYTES, ADJACENCY_BYTES = 200, 2_300, 3_400
+"""The fixed memory of a label, type or key, and what the objects of a key and a type add while they are in use."""
 
 Rows = tuple[IntArray, list[Column]]
 """Slots and their indexed values, one column per key."""
@@ -107,6 +110,8 @@ class GraphStore:
         self.decoded = decoded_cache()
         """Cache of decoded values from file-backed columns."""
         self.columns: dict[Element, dict[str, PropertyColumn]] = {Element.NODE: {}, Element.RELATIONSHIP: {}}
+        self.unused_column = PropertyColumn(self.undo)
+        """Stands for each key that no element has any more. Nothing writes to it."""
         self.key_indexes = {element: KeyIndex() for element in Element}
         self.indexes: dict[str, Index] = {}
         self.notes: dict[str, Value] = {}
@@ -123,7 +128,7 @@ class GraphStore:
         self.is_fold_due = False
         """Whether the writer has left a merge to that thread."""
         self._states: dict[str, AdjacencyState] | None = None
-        self._changes = 0
+        self._changes = self._all_changes = 0
         self._snapshots: list[weakref.ref[Snapshot]] = []
         """Weak references to all snapshots. Dead ones are removed periodically."""
         self._unpublished: deque[Snapshot] = deque()
@@ -217,6 +222,7 @@ class GraphStore:
         """Advance the head after applying ``changed`` elements, and queue it for publishing. Writer only."""
         self.position = position
         self._changes += changed
+        self._all_changes += changed
         self._prune_due -= changed
         if self._changes * 5 > self.nodes.count + self.relationships.count + 100:
             # A sudden change skips a generation, because plans of the previous one may serve a little longer.
@@ -228,6 +234,11 @@ class GraphStore:
         if self._renew_due <= 0 and self.builder is not None:
             self._renew_due = RENEW_CHANGES
             self.builder.renew()
+
+    @property
+    def losses(self) -> int:
+        """A number that grows by one with each deletion and each change to an existing element."""
+        return self._all_changes - self.nodes.count - self.relationships.count
 
     def publish(self, position: int) -> None:
         """Show new readers the committed changes up to ``position``. Callers must serialize calls."""
@@ -255,8 +266,8 @@ class GraphStore:
         if self._prune_due <= 0:
             self.prune()
 
-    def prune(self) -> None:
-        """Drop the old versions that no snapshot needs. Writer only."""
+    def prune(self) -> int:
+        """Drop the old versions that no snapshot needs, and return the oldest readable position. Writer only."""
         oldest = min((snapshot.position for snapshot in self._living()), default=None)
         self.undo.prune(oldest)
         if oldest is not None:
@@ -264,15 +275,19 @@ class GraphStore:
         for index in self.indexes.values():
             index.prune(oldest)
         self._prune_due = max(PRUNE_CHANGES, len(self.undo))
+        return self.position if oldest is None else oldest
 
     @property
     def memory_bytes(self) -> int:
         """Estimated memory use of the graph, summed from per-structure totals without visiting elements."""
         parts: list[Any] = [self.nodes, self.relationships, self.combined, self.deletions, self.hubs]
         parts += self.indexes.values()
-        parts += [adjacency.state for adjacency in self.adjacency.values()]
-        parts += [column for columns in self.columns.values() for column in columns.values()]
-        return sum(part.memory_bytes for part in parts) + sum(map(bitmap_bytes, self.labels.values())) + self.undo.bytes
+        states = [adjacency.state for adjacency in self.adjacency.values() if adjacency.state is not UNUSED]
+        columns = [column for element in Element for _, column in self.used_columns(element)]
+        names = len(self.labels) + len(self.types) + sum(map(len, self.columns.values()))
+        fixed = NAME_BYTES * names + ADJACENCY_BYTES * len(states) + COLUMN_BYTES * len(columns)
+        size = sum(part.memory_bytes for part in (*parts, *states, *columns))
+        return fixed + size + sum(map(bitmap_bytes, self.labels.values())) + self.undo.bytes
 
     # --- relationships
 
@@ -333,18 +348,48 @@ class GraphStore:
             adjacency.fold(self.nodes.count)
         self.refresh()
 
+    def compact_topology(self) -> None:
+        """Free the adjacency of the types without relationships, and compress the sets of dead slots. Writer only."""
+        has_changed = False
+        for type, adjacency in self.adjacency.items():
+            if not self.live_by_type[type]:
+                has_changed |= adjacency.release()
+        self.combined.release_if_wasteful(len(self.relationships.dead))
+        for table in (self.nodes, self.relationships):
+            if table.dead and (dead := table.dead.copy()).run_optimize():  # a copy, since readers may iterate over it
+                table.dead = dead
+        if has_changed:
+            self.refresh()
+
     # --- properties
 
     def column(self, element: Element, key: str) -> PropertyColumn:
         """Return the column of a property key, creating it on first use."""
         columns = self.columns[element]
         found = columns.get(key)
-        if found is None:
+        if found is None or found is self.unused_column:
             index = self.key_indexes[element]
-            found = columns[key] = PropertyColumn(self.undo, partial(index.add, len(columns)))
-            index.numbers[key] = len(index.keys)
-            index.keys.append(key)
+            new = PropertyColumn(self.undo, partial(index.add, index.numbers.get(key, len(columns))))
+            if found is not None:
+                new.last_change = found.last_change
+            columns[key] = new
+            if found is None:
+                index.numbers[key] = len(index.keys)
+                index.keys.append(key)
+            return new
         return found
+
+    def used_columns(self, element: Element) -> list[tuple[str, PropertyColumn]]:
+        """Return the keys that have a column of their own, with it. Any thread may call this."""
+        return [item for item in self.columns[element].copy().items() if item[1] is not self.unused_column]
+
+    def release_column(self, element: Element, key: str) -> None:
+        """Keep only the name of a key if no snapshot can read a value of it. Writer only."""
+        column, unused = self.columns[element][key], self.unused_column
+        if column.is_surveyed and not column.owners and not column.overwrites:
+            # Caches compare this position with their own, so it must not fall.
+            unused.last_change = max(unused.last_change, column.last_change)
+            self.columns[element][key] = unused
 
     # --- indexes
 
@@ -457,8 +502,8 @@ class GraphStore:
             return slots_of(self.covered(definition))
         table = self.relationships
         codes = [self.type_codes[type] for type in definition.labels if type in self.type_codes]
-        slots = np.flatnonzero(is_in(table.type_code[: table.count], codes))
-        return slots.compress(~mask_of(table.dead, table.count).take(slots)) if len(table.dead) else slots
+        slots = slots_except(table.dead, 0, table.count)
+        return slots.compress(is_in(table.type_code.take(slots), codes))
 
     def indexed_values(self, definition: IndexDefinition) -> Rows:
         """Return the slots that an index covers and their latest values, one column per key."""

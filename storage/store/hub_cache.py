@@ -5,7 +5,7 @@ from __future__ import annotations
 import threading
 import weakref
 from collections import OrderedDict
-from collections.abc import Hashable
+from collections.abc import Callable, Hashable
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from msgspec import Struct
@@ -61,14 +61,15 @@ class HubCache:
         self._bytes = 0
         self._pool: weakref.ref[MemoryPool] | None = None
         """Weak, so that a snapshot does not keep its engine alive."""
+        self._on_resize: Callable[[int], None] = lambda size: None
 
     def count_in(self, pool: MemoryPool | None) -> None:
         """Start empty, and report the size to ``pool`` from now on."""
         with self._lock:
             self._shrink(0)
             self._pool = None if pool is None else weakref.ref(pool)
-        if pool is not None:
-            pool.drop_cache = self.clear
+            if pool is not None:
+                self._on_resize = pool.count_cache("hubs", self.clear)
 
     @property
     def memory_bytes(self) -> int:
@@ -120,5 +121,4 @@ class HubCache:
         while self._sets and self._bytes > capacity:
             _, evicted = self._sets.popitem(last=False)
             self._bytes -= evicted.size_bytes
-        if self._pool is not None and (pool := self._pool()) is not None:
-            pool.resize_cache(self._bytes)
+        self._on_resize(self._bytes)

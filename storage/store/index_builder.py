@@ -227,6 +227,9 @@ class IndexBuilder:
             has_linked = index.build_step(source, partial(self._add_extra_job, index))
         if has_linked and not index.is_due(head.position):
             give_back_freed_memory()  # the previous image and the library's working copy
+        if index.has_unused_rows:  # now, since they cannot be dropped during a step
+            with self._write_lock:
+                self._store.prune()
         if index.unsaved_rows >= UNSAVED_ROWS_MAX:
             self.on_built()
         is_wanted = not is_extra or FREE_CORES.count >= 0

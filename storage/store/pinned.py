@@ -9,7 +9,7 @@ from pyroaring import BitMap
 from memoradb.core.columns import BoolArray, IntArray
 from memoradb.core.errors import SnapshotTooOld
 
-from ..graph.bitmaps import looked_up, mask_of
+from ..graph.bitmaps import contained, looked_up, mask_of
 from ..view import (
     Element,
     Fact,
@@ -22,6 +22,9 @@ if TYPE_CHECKING:
 
 MASK_SLOTS_PER_LOOKUP: Final = 50
 """Looking a slot up in a bitmap takes 180 ns, and building the mask of a dense one 3.4 ns for each slot."""
+
+MASK_SLOTS_PER_ELEMENT: Final = 16
+"""Slots for each live element up to which masks are built. Beyond, they would follow the deleted elements."""
 
 
 class Pinned:
@@ -60,10 +63,19 @@ class Pinned:
                 hint="Run it again; it will read the newest state.",
             )
 
-    def _members(self, name: str | None, bitmap: BitMap, size: int, slots: IntArray) -> BoolArray:
+    def mask_size(self, element: Element) -> int:
+        """Return the length of a mask by slot, or 0 if too few of the slots are alive to be worth one."""
+        table = self.store.table(element)  # its latest state, in which nothing is hidden
+        if table.count > MASK_SLOTS_PER_ELEMENT * (table.count - len(table.dead)):
+            return 0
+        return self.nodes_top if element is Element.NODE else self.relationships_top
+
+    def _members(self, name: str | None, bitmap: BitMap, element: Element, slots: IntArray) -> BoolArray:
         """Return which ``slots`` are in a bitmap. Its mask is built only once the lookups have cost as much."""
         mask = self._masks.get(name)
         if mask is None:
+            if not (size := self.mask_size(element)):
+                return contained(slots, bitmap)
             lookups = self._lookups[name] = self._lookups.get(name, 0) + len(slots)
             if lookups * MASK_SLOTS_PER_LOOKUP < size:
                 return looked_up(slots, bitmap)

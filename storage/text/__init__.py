@@ -2,7 +2,8 @@
 
 - Storage: ``table`` holds the rows, with a ``stream`` of their terms and their ``written`` words. A ``segment`` has
   tokens and postings, and ``dictionaries`` the words and partitions. ``settings`` makes rows from values, cutting long
-  texts into ``passages``. A commit's rows are ``prepared`` before it takes the writer lock.
+  texts into ``passages``. A commit's rows are ``prepared`` before it takes the writer lock. ``compaction`` drops
+  dead rows, and ``dump`` lists the files.
 - Search: ``query_syntax`` parses a ``query``, with ``query_words`` for the operators within a word. ``matching``
   evaluates it, ``corpus`` gives postings and statistics, ``links`` the neighbours of rows, and ``scoring`` finds the
   best ones, with the ``ceilings`` of common terms. ``phrases`` steps over the parts of identifiers.

@@ -11,10 +11,11 @@ from collections.abc import Callable, Container, Iterable
 from functools import reduce
 from itertools import chain
 from operator import iconcat
-from typing import Final, TypeAlias, TypeVar
+from typing import Any, Final, TypeAlias, TypeVar
 
 from memoradb.core.pieces import checked
 
+from ..merge_policy import ENTRIES
 from . import stemming
 from .detection import LANGUAGES, leading, stop_lists_for, votes_of
 from .stop_words import STOP_LISTS
@@ -23,6 +24,8 @@ from .unspaced import UNSPACED, grams, korean_stems, topic_grams
 
 T = TypeVar("T")
 Terms: TypeAlias = tuple[str, ...]
+
+_DIGIT: Final = re.compile(r"\d")
 
 _CACHED_MAX: Final = 131_072
 """Maximum entries in a token cache; about 25 MB."""
@@ -33,6 +36,18 @@ class TokenCache(dict[str, T]):
 
     def __init__(self, compute: Callable[[str], T]) -> None:
         self._compute = compute
+        self._unused = 0
+
+    def note_unused(self, count: int) -> None:
+        """Count words that an index has lost. Once they may be most of the cache, drop the tokens with digits.
+
+        Those are mostly ids, which never return. Other words do, and are slow to stem again.
+        """
+        self._unused += count
+        if ENTRIES.is_wasteful(len(self) - self._unused, self._unused):
+            self._unused = 0
+            for token in filter(_DIGIT.search, list(self)):
+                self.pop(token, None)
 
     def __missing__(self, token: str) -> T:
         found = self._compute(token)
@@ -74,6 +89,11 @@ class Analyzer:
         self._root = stemming.ROOTS.get(language or "")
         self.stop_words = frozenset(self._lower(normalized(word)) for word in stop_words)
         self._terms, self._variants = TokenCache(self._terms_of), TokenCache(self._variants_of)
+
+    @property
+    def caches(self) -> list[TokenCache[Any]]:
+        """The caches that indexing fills."""
+        return [self._terms, self._variants]
 
     def __call__(self, text: str) -> list[str]:
         """Return what an index holds of a text: its terms in order, then its variants."""
@@ -235,6 +255,10 @@ class ConversationAnalyzer(Analyzer):
         self._votes = TokenCache(votes_of)
         self._russian = Analyzer(split, (), "russian", folds=True)
         self._tagged = {vote: _tagged_stems(language, vote) for vote, language in LANGUAGES.items()}
+
+    @property
+    def caches(self) -> list[TokenCache[Any]]:
+        return [*super().caches, self._votes, *self._russian.caches, *self._tagged.values()]
 
     def searched(self, asked: list[str], tagged: bool = True) -> list[tuple[str, Terms, Terms]]:
         found = super().searched(asked)

@@ -281,10 +281,10 @@ class Corpus:
     def containing(self, bounds: Numbers) -> tuple[IntArray, Numbers]:
         """Given some tokens' ``bounds``, return the (position of the token, row) pairs in the corpus, ascending."""
         begins, ends = bounds.T
-        sizes, lists = ends - begins, [segment.inverted().rows for segment in self.version.segments]
+        sizes, segments = ends - begins, self.version.segments
         found = sizes.nonzero()
         pieces = zip(found[1].tolist(), begins[found].tolist(), ends[found].tolist(), strict=True)
-        rows = np.concatenate([_NO_ROWS, *[lists[segment][begin:end] for segment, begin, end in pieces]])
+        rows = np.concatenate([_NO_ROWS, *[segments[at].rows_at(slice(begin, end)) for at, begin, end in pieces]])
         numbers = np.arange(len(sizes)).repeat(sizes.sum(axis=1))
         if self.visible is None and not self._has_newer_rows:
             return numbers, rows
@@ -307,10 +307,13 @@ class Corpus:
         for segment, bounds in zip(self.version.segments, self.bounds(tokens).tolist(), strict=True):
             lists, is_newer = segment.inverted(), segment.stop > self.version.count
             for (rows, counts), (begin, end) in zip(pieces, bounds, strict=True):
-                stop = begin + lists.rows[begin:end].searchsorted(self.version.count) if is_newer else end
-                if begin < stop:
-                    rows.append(lists.rows[begin:stop])
-                    counts.append(lists.counts[begin:stop])
+                if begin == end:
+                    continue
+                own = segment.rows_at(slice(begin, end))
+                if is_newer:
+                    own = own[: own.searchsorted(self.version.count)]
+                rows.append(own)
+                counts.append(lists.counts[begin : begin + len(own)])
         return [(np.concatenate(r), np.concatenate(c)) if r else (_NO_ROWS, _NO_COUNTS) for r, c in pieces]
 
     # --- scores

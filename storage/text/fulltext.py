@@ -1,9 +1,9 @@
-"""The full-text index as the store sees it: changes, compaction and checkpoints. ``reader`` searches it."""
+"""The full-text index as the store sees it: changes, reclaiming and checkpoints. ``reader`` searches it."""
 
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from operator import call
 from typing import TYPE_CHECKING, Any
@@ -20,12 +20,16 @@ from memoradb.core.values import Value
 from ..changeset import Changeset
 from ..disk.section import Section
 from ..index.rebuilt import Fill, RunBuild, differences
+from ..index.reclaiming import Reclaiming
+from ..merge_policy import ENTRIES
 from ..view import ONLINE, GraphView, IndexDefinition, IndexState
+from .compaction import Finish, copied, has_wasteful_dictionaries, without_dead_segments
+from .dump import Dump
 from .links import Graph
 from .prepared import Prepared
 from .reader import Cached, TextReader
 from .settings import Settings
-from .table import COPIED_ROWS, LATEST, Dump, Row, Table
+from .table import LATEST, Row, Table
 
 if TYPE_CHECKING:
     from ..store.graph_store import GraphStore
@@ -39,9 +43,8 @@ class FulltextIndex:
         self._settings = Settings(definition)
         self._cached = Cached(Table(len(definition.fields)))
         self._prepared = Prepared()
-        self._compaction: Generator[None, None, Table] | None = None
-        self.dumped_dead_max = 1.0
-        """The share of dead rows above which ``dump`` takes the time to leave them out."""
+        self._has_dropped_rows = True
+        """Whether words may have lost their last use since they were last counted."""
         self._dumped: Table | None = None
         """The table that the checkpoint in progress holds."""
         self._pending: Dump | None = None
@@ -62,6 +65,11 @@ class FulltextIndex:
     def memory_bytes(self) -> int:
         """Estimated memory use in bytes."""
         return self._cached.memory_bytes
+
+    @property
+    def unsaved_bytes(self) -> int:
+        """Estimated size of what the next checkpoint adds."""
+        return self._cached.table.unsaved_bytes
 
     def reader(self, position: int, graph: Graph | None = None) -> TextReader:
         """Return the index as of ``position``, where the relationships are those of ``graph``."""
@@ -93,7 +101,7 @@ class FulltextIndex:
         self.settle()
         if not (self._prepared.drafts and self._adopted(slots, [column.values() for column in values], position)):
             self._cached.table.extend(self._rows(slots, values, position))
-        self._changed(len(slots))
+        self._cached.release()
 
     def _adopted(self, slots: IntArray, values: Sequence[Sequence[Value]], position: int) -> bool:
         """Append the draft of some elements, given their values by key. Return whether there is one."""
@@ -119,26 +127,40 @@ class FulltextIndex:
             self._prepared.drafts and self._adopted(np.array([slot]), [[value] for value in new], position)
         ):
             table.extend(self._settings.rows(slot, new, position, self._prepared.texts))
-        self._changed(1)
+        self._cached.release()
 
     def prune(self, oldest: int | None) -> None:
-        """Begin a compaction if most rows are dead for every reader. The following changes carry it out."""
-        table, oldest = self._cached.table, LATEST if oldest is None else oldest
-        if self._compaction is None and 2 * table.extent(oldest)[1] > table.count + COPIED_ROWS:
-            self._compaction = table.compacted(oldest)
-            self._changed(1)
+        """Do nothing: dropping rows takes a copy, which is left to ``reclaim``."""
 
-    def _changed(self, elements: int) -> None:
-        """Advance a compaction faster than the table grows."""
-        self._cached.release()
-        compaction, self._compaction = self._compaction, None  # an error abandons it
-        if compaction is not None:
-            try:
-                for _ in range(1 + 2 * elements // COPIED_ROWS):
-                    next(compaction)
-                self._compaction = compaction
-            except StopIteration as end:
-                self._cached = Cached(end.value)
+    def reclaim(self, reclaiming: Reclaiming) -> bool:
+        """Drop the rows that no reader sees, where that pays; see ``compaction``."""
+        pending = self._pending
+        if pending is not None and self._is_current(pending) and pending.has_wasteful_segment():
+            self.settle()
+        table, budget = self._cached.table, reclaiming.budget
+        old = table.at(reclaiming.oldest)
+        if not table.written.is_complete(old):  # a backfill relies on the numbers of the rows
+            is_wasteful = ENTRIES.is_wasteful(table.count - len(old.dead), len(old.dead))
+            return is_wasteful and self._continue_with(copied(table, reclaiming.oldest, budget), reclaiming)
+        has_changed = len(old.dead) > 0 and self._continue_with(without_dead_segments(table, old, budget), reclaiming)
+        self._has_dropped_rows |= has_changed
+        table = self._cached.table
+        if self._has_dropped_rows and has_wasteful_dictionaries(table):
+            return self._continue_with(copied(table, reclaiming.oldest, budget), reclaiming) or has_changed
+        self._has_dropped_rows = False
+        return has_changed
+
+    def _continue_with(self, finish: Finish | None, reclaiming: Reclaiming) -> bool:
+        if finish is not None:
+            with reclaiming.lock:
+                old, self._cached = self._cached.table, Cached(finish())
+            if (lost := len(old.terms.vocabulary) - len(self._cached.table.terms.vocabulary)) > 0:
+                self._settings.note_unused_words(lost)
+        return finish is not None
+
+    def drop_caches(self) -> None:
+        """Free what searches have derived."""
+        self._cached.clear()
 
     def seal(self) -> None:
         return None
@@ -193,23 +215,20 @@ class FulltextIndex:
         if pending is not None and pending.head.name == prefix and (with_written or not pending.written):
             return pending.sections()
         self.settle()
-        table, position = self._cached.table, LATEST if position is None else position
-        rows, deaths = table.extent(position)
-        if deaths > self.dumped_dead_max * rows:
-            table = table.living(position)
-        else:
-            self._dumped = table
-        return table.dump(prefix, position, self._settings.origin, with_written).sections()
+        table = self._dumped = self._cached.table
+        return table.dump(
+            prefix, LATEST if position is None else position, self._settings.origin, with_written
+        ).sections()
 
     def installed(self, sections: Mapping[str, Section], prefix: str) -> None:
         """Replace segments in memory with the files written for the last ``dump``. Writer only."""
         table, self._dumped = self._dumped, None
-        if table is not None:
-            table.installed(Dump.among(sections, prefix))
+        if table is not None and (dump := Dump.among(sections, prefix)) is not None:
+            table.installed(dump)
             self._cached.release()
 
     def load(self, sections: dict[str, Section], prefix: str) -> bool:
-        self._pending = Dump.among(sections, prefix) if prefix in sections else None
+        self._pending = Dump.among(sections, prefix)
         return self._pending is not None
 
     def fill_later(self, fill: Fill, run: RunBuild = call) -> None:
@@ -228,7 +247,7 @@ class FulltextIndex:
 
     def _is_current(self, dump: Dump) -> bool:
         """Return whether a checkpoint has the words of the current analyzer, or must serve since nothing else can."""
-        return self._fill is None or dump.head.metadata.get("words") == self._settings.origin
+        return self._fill is None or dump.origin == self._settings.origin
 
     def _build(self) -> None:
         with uninterrupted(), self._settling:

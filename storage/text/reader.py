@@ -54,6 +54,11 @@ class Cached(Struct):
         """Drop what refers to the table's former segments."""
         self.version, self.corpora = None, {}
 
+    def clear(self) -> None:
+        """Drop all that readers can derive again."""
+        self.release()
+        self.links, self.ceilings = (), None
+
 
 class TextReader:
     """A full-text index as one view sees it. Without a ``graph``, rows have no neighbours."""
@@ -148,7 +153,8 @@ class TextReader:
         allowed = None if candidates is None else mask_of(candidates, version.slots.max() + 1)
         rows, scores = scorer.best(k, allowed, self._ceilings)
         if matching is not None and len(rows) < min(k, len(matching)):  # a match by negation has no score
-            last = version.last_rows().take(slots_of(matching - bitmap_of(version.slots.take(rows)))[: k - len(rows)])
+            unscored = slots_of(matching - bitmap_of(version.slots.take(rows)))[: k - len(rows)]
+            last = version.rows_by_slot().take(unscored)
             rows = np.append(rows, last - version.columns["part"].take(last))
             scores = np.append(scores, np.zeros(len(last)))
         if not query.explained:
@@ -169,7 +175,7 @@ class TextReader:
             for token, segment in product((known * stream.fields).tolist(), stream.segments):
                 lists = segment.inverted()
                 begin, end = lists.offsets.take(lists.keys.searchsorted(np.array([token, token + 1], np.int32)))
-                rows = lists.rows[begin:end]
+                rows = segment.rows_at(slice(begin, end))
                 found.append(rows.compress(rows < stop))
         return self.corpus().among(np.concatenate(found))
 
@@ -204,11 +210,11 @@ class TextReader:
         documents, occurrences = np.zeros((2, len(names)), np.int64)
         for segment in version.segments:
             check_cancelled()
-            lists = segment.inverted()
-            seen = alive.take(lists.rows, mode="clip")
+            lists, rows = segment.inverted(), segment.rows_at(slice(None))
+            seen = alive.take(rows, mode="clip")
             terms = np.repeat(lists.keys.astype(np.int64) // version.fields, np.diff(lists.offsets))[seen]
             np.add.at(occurrences, terms, lists.counts[seen].astype(np.int64))
-            np.add.at(documents, distinct(terms << 32 | lists.rows[seen]) >> 32, 1)
+            np.add.at(documents, distinct(terms << 32 | rows[seen]) >> 32, 1)
         used = np.flatnonzero(documents).tolist()
         return [TextTerm(names[term], documents.item(term), occurrences.item(term)) for term in paced(used)]
 

@@ -1,6 +1,9 @@
 """Segments: the tokens of consecutive rows in text order, and the inverted lists derived from them.
 
 A token is ``term number * fields + field number``. The text order serves phrases, so postings need no positions.
+
+When dead rows are dropped, later rows get lower numbers. Their segments keep their arrays and files, and only note the
+``shift``. So postings must be read through ``Segment.rows_at``.
 """
 
 from __future__ import annotations
@@ -17,11 +20,12 @@ from memoradb.core.allocation import require
 from memoradb.core.arrays import distinct, run_starts
 from memoradb.core.attributes import cached_property
 from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import IntArray, ragged_positions
+from memoradb.core.columns import BoolArray, IntArray, ragged_positions
 from memoradb.core.footprint import array_bytes
 from memoradb.core.pieces import in_runs
 
 from ..disk.section import Section
+from ..merge_policy import ENTRIES, MergePolicy
 
 Numbers: TypeAlias = NDArray[Any]
 """An array of any numeric type."""
@@ -32,6 +36,15 @@ SIZE_MAX: Final = 1 << 20
 """Maximum size of a merged segment, which limits a merge to about 15 ms."""
 GROWTH: Final = 4
 """A segment is merged with the newer ones unless it is over this many times their size."""
+TOKEN_BYTES: Final = 4
+POSTING_BYTES: Final = 5
+KEY_BYTES: Final = 8
+"""The sizes in a file of a token, of a row in a token's postings, and of the start of those postings."""
+
+
+def merge_policy(size_max: int) -> MergePolicy:
+    """Return the policy for segments of up to this size."""
+    return MergePolicy(ENTRIES.dead_per_live, GROWTH, size_max)
 
 
 class Inverted(Struct, frozen=True):
@@ -52,8 +65,12 @@ class Segment:
         if tokens is not None:
             self.tokens = tokens
         self.size = starts.item(-1) + len(starts)
+        self.shift = 0
+        """What to add to a row in the postings."""
         self.section: Section | None = None
         """The checkpoint section that the arrays are mapped from."""
+        self.first_word = 0
+        """The number of the first word that this section adds to the vocabulary."""
 
     @cached_property
     def tokens(self) -> Numbers:
@@ -63,17 +80,17 @@ class Segment:
         return np.sort(pairs.repeat(lists.counts)).astype(np.int32)
 
     @staticmethod
-    def mapped(section: Section) -> Segment:
-        """Return the segment whose ``arrays`` a checkpoint holds."""
+    def mapped(section: Section, first: int, first_word: int) -> Segment:
+        """Return the segment whose ``arrays`` a checkpoint holds, and which now begins with the row ``first``."""
         arrays = section.arrays
         inverted = Inverted(*(arrays[name] for name in Inverted.__struct_fields__))
-        segment = Segment(section.metadata["first"], arrays["starts"], arrays.get("tokens"), inverted)
-        segment.section = section
+        segment = Segment(first, arrays["starts"], arrays.get("tokens"), inverted)
+        segment.shift, segment.section, segment.first_word = first - section.metadata["first"], section, first_word
         return segment
 
     def arrays(self) -> Mapping[str, Numbers]:
         """Return the arrays for a checkpoint, which needs the ``tokens`` too if their order matters."""
-        return {"starts": self.starts, **asdict(self.inverted())}
+        return {"starts": self.starts, **asdict(self._unshifted())}
 
     @property
     def memory_bytes(self) -> int:
@@ -81,8 +98,23 @@ class Segment:
         tokens = [self.tokens] if "tokens" in vars(self) else []
         return array_bytes(self.starts, *tokens, *(astuple(self._inverted) if self._inverted else ()))
 
+    def file_bytes(self, has_tokens: bool) -> int:
+        """Estimate the size of the ``arrays``, and of the tokens if they are stored too."""
+        tokens, lists = self.starts.item(-1), self._inverted
+        postings, keys = (tokens, tokens) if lists is None else (len(lists.rows), len(lists.keys))
+        size = self.starts.nbytes + POSTING_BYTES * postings + KEY_BYTES * keys
+        return size + TOKEN_BYTES * tokens if has_tokens else size
+
+    def rows_at(self, places: slice | Numbers) -> Numbers:
+        """Return the rows at some places of the postings."""
+        rows = self.inverted().rows[places]
+        return rows + np.int32(self.shift) if self.shift else rows
+
+    def _unshifted(self) -> Inverted:
+        return replace(self.inverted(), rows=self.rows_at(slice(None)))
+
     def inverted(self) -> Inverted:
-        """Return the postings, computing them on first use."""
+        """Return the postings, computing them on first use. Their rows lack the ``shift``."""
         if self._inverted is None:
             pairs = np.arange(self.first, self.stop).repeat(self.starts[1:] - self.starts[:-1])
             pairs |= self.tokens.astype(np.int64) << 32
@@ -101,19 +133,32 @@ class Segment:
     def is_consistent(self) -> bool:
         """Return whether the postings are those of the tokens."""
         fresh = Segment(self.first, self.starts, self.tokens)
-        return all(map(np.array_equal, astuple(self.inverted()), astuple(fresh.inverted())))
+        return all(map(np.array_equal, astuple(self._unshifted()), astuple(fresh.inverted())))
 
     def below(self, stop: int) -> Segment:
         """Return the segment without the rows from ``stop`` on."""
         if stop >= self.stop:
             return self
         starts = self.starts[: stop - self.first + 1]
-        return Segment(self.first, starts, self.tokens[: starts[-1]], self._inverted and _below(self._inverted, stop))
+        return Segment(
+            self.first, starts, self.tokens[: starts[-1]], self._inverted and _below(self._unshifted(), stop)
+        )
 
     def shifted(self, rows: int) -> Segment:
-        """Return the segment with row numbers that are higher by ``rows``."""
-        inverted = self._inverted and replace(self._inverted, rows=self._inverted.rows + np.int32(rows))
-        return Segment(self.first + rows, self.starts, self.tokens, inverted)
+        """Return the segment with row numbers that are higher by ``rows``. It shares the arrays and the file."""
+        if not rows:
+            return self
+        segment = Segment(self.first + rows, self.starts, vars(self).get("tokens"), self._inverted)
+        segment.section, segment.first_word = self.section, self.first_word
+        if segment._inverted is not None:  # otherwise they are computed for the new rows
+            segment.shift = self.shift + rows
+        return segment
+
+    def only(self, kept: BoolArray) -> Segment:
+        """Return a segment of the rows that a mask over its own selects."""
+        lengths = np.diff(self.starts)
+        starts = np.concatenate(([0], lengths[kept].cumsum()))
+        return Segment(self.first, starts, self.tokens[kept.repeat(lengths)] if kept.any() else np.zeros(0, np.int32))
 
     def any_of(self, wanted: Numbers) -> tuple[Numbers, Numbers]:
         """Return the rows that have any of some distinct tokens, ascending, and how many occurrences each has."""
@@ -121,7 +166,7 @@ class Segment:
         lists = inverted.keys.searchsorted(wanted)
         lists = lists.compress(lists < inverted.keys.searchsorted(wanted, "right"))
         places = ragged_positions(inverted.offsets, lists)[1]
-        counts = np.bincount(inverted.rows.take(places) - self.first, inverted.counts.take(places))
+        counts = np.bincount(self.rows_at(places) - self.first, inverted.counts.take(places))
         rows = np.flatnonzero(counts > 0)
         return rows + self.first, counts.take(rows)
 
@@ -154,7 +199,7 @@ class Segment:
         inverted = self.inverted()
         begins, ends = inverted.offsets.take(inverted.keys.searchsorted((wanted, wanted + 1)))
         rarest = int((ends - begins).argmin())
-        return inverted.rows[begins[rarest] : ends[rarest]]
+        return self.rows_at(slice(begins[rarest], ends[rarest]))
 
     def phrase(self, wanted: Numbers, word_ends: WordEnds | None = None) -> IntArray:
         """Return the row of each occurrence of a sequence of tokens, ascending."""
@@ -186,15 +231,15 @@ def extended(segments: Sequence[Segment], new: Segment) -> tuple[Segment, ...]:
     """Return ``segments`` followed by ``new``, with the small ones at the end merged."""
     kept = list(segments)
     if kept and max(kept[-1].size, new.size) < OPEN_SIZE:
-        new = _joined((kept.pop(), new))
+        new = joined((kept.pop(), new))
     if new.size < OPEN_SIZE:
         return *kept, new
     new.inverted()
-    parts, size = [new], new.size
-    while kept and kept[-1].size <= min(GROWTH * size, SIZE_MAX - size):
-        parts.insert(0, kept.pop())
-        size += parts[0].size
-    return *kept, (new if len(parts) == 1 else _joined(parts, _merged([part.inverted() for part in parts])))
+    count = merge_policy(SIZE_MAX).joining([segment.size for segment in reversed(kept)], new.size)
+    if not count:
+        return *kept, new
+    parts = [*kept[-count:], new]
+    return *kept[:-count], joined(parts, _merged([part._unshifted() for part in parts]))
 
 
 def _below(inverted: Inverted, stop: int) -> Inverted:
@@ -209,10 +254,12 @@ def _run_edges(ordered: Numbers) -> IntArray:
     return np.concatenate((run_starts(ordered), (len(ordered),)))
 
 
-def _joined(parts: Sequence[Segment], inverted: Inverted | None = None) -> Segment:
-    starts = [parts[0].starts]
+def joined(parts: Sequence[Segment], inverted: Inverted | None = None) -> Segment:
+    """Return one segment with the rows of several. Its postings are computed on first use, unless they are given."""
+    starts, tokens = [parts[0].starts], parts[0].starts[-1]
     for part in parts[1:]:
-        starts.append(part.starts[1:] + starts[-1][-1])
+        starts.append(part.starts[1:] + tokens)
+        tokens = tokens + part.starts[-1]
     return Segment(parts[0].first, np.concatenate(starts), np.concatenate([part.tokens for part in parts]), inverted)
 
 

@@ -58,6 +58,11 @@ class Settings:
 
         return f"{LAYOUT} {origin_of_words(*self._analyzer)}"
 
+    def note_unused_words(self, count: int) -> None:
+        """Run ``TokenCache.note_unused`` for the analyzer and the spelling, which other indexes may share."""
+        for cache in (*self.analyze.caches, self.spelling.cache):
+            cache.note_unused(count)
+
     def analysed(self, text: str) -> Analysed:
         """Cut a text into passages, if the index has them, and these into terms and written words."""
         found: Analysed = []

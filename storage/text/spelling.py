@@ -36,13 +36,13 @@ class Spelling:
 
     def __init__(self, analyzer: Analyzer) -> None:
         self._analyzer = analyzer
-        self._words = TokenCache(self._words_of)
+        self.cache = TokenCache(self._words_of)
 
     def __call__(self, text: str) -> list[str]:
         """Return the written words of a text."""
         if len(text) > PIECE:
             return list(chain.from_iterable(map(self, pieces(text))))
-        return looked_up(self._words, self._chunks(text))
+        return looked_up(self.cache, self._chunks(text))
 
     def of(self, text: str) -> str:
         """Return some characters as written words spell them."""

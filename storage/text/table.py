@@ -5,7 +5,7 @@ Rows and their deaths are appended in log order, so the state at a log position 
 
 from __future__ import annotations
 
-from collections.abc import Generator, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import Final
 
 import numpy as np
@@ -17,18 +17,17 @@ from memoradb.core.footprint import array_bytes
 from memoradb.core.growth import grown
 from memoradb.core.values import Value
 
-from ..disk.section import Section
+from ..index.slot_rows import SlotRows
 from .dictionaries import Groups, Vocabulary
+from .dump import Dump
 from .segment import Numbers, Segment
-from .stream import Stream, decoded, encoded, renumbered
+from .stream import Rewrite, Stream, decoded, encoded, renumbered
 from .written import WrittenWords
 
 LATEST: Final = 1 << 62
 """A log position beyond every commit."""
 APPENDED_SIZE: Final = 1 << 16
 """Tokens appended per step."""
-COPIED_ROWS: Final = 64
-"""Rows copied per step of a compaction."""
 
 _COLUMNS: Final = ("slot", "part", "field", "start", "stop", "group", "partition")
 
@@ -75,6 +74,16 @@ class Version:
         last[self.slots.take(rows)] = rows
         return last
 
+    def rows_by_slot(self) -> SlotRows:
+        """Return the same as ``last_rows``, in memory that follows the live rows."""
+        found, rows = SlotRows(), np.flatnonzero(self.alive())
+        found.put(self.slots.take(rows), rows)
+        return found
+
+    def unused_groups(self) -> int:
+        """Count the groups that no row has."""
+        return len(self.groups.values) - int(np.count_nonzero(np.bincount(self.columns["group"])))
+
     def tokens(self, row: int) -> Numbers:
         """Return a row's tokens in text order."""
         return self.terms.tokens(row)
@@ -96,16 +105,28 @@ class Table:
         self.columns: dict[str, Numbers] = {n: np.zeros(0, np.int64 if n == "slot" else np.int32) for n in names}
         self.count = self.deaths = 0
         self.born = self.dead = self._died = np.zeros(0, np.int64)
-        self._last: Numbers | None = None
-        """The writer's ``last_rows``, built on the first removal."""
+        self._last: SlotRows | None = None
+        """The writer's ``rows_by_slot``, built on the first removal."""
         self._shares_dictionaries = False
 
     @property
     def memory_bytes(self) -> int:
         """Estimated memory use in bytes."""
         rows = array_bytes(*(column[: self.count] for column in (self.born, *self.columns.values())))
-        parts = (self.terms, self.written, self.groups)
-        return rows + array_bytes(self.dead, self._died) + sum(part.memory_bytes for part in parts)
+        parts = (self.terms, self.written, self.groups, self._last)
+        return rows + array_bytes(self.dead, self._died) + sum(part.memory_bytes for part in parts if part is not None)
+
+    @property
+    def row_bytes(self) -> int:
+        """The size of a row's columns."""
+        return sum(column.itemsize for column in self.columns.values())
+
+    @property
+    def unsaved_bytes(self) -> int:
+        """Estimated size of the files that the next checkpoint adds."""
+        rows = sum(segment.stop - segment.first for segment in self.terms.segments if segment.section is None)
+        written = sum(stream.unsaved_bytes(has_tokens=False) for stream in self.written.streams)
+        return self.terms.unsaved_bytes(has_tokens=True) + written + self.row_bytes * rows
 
     def extent(self, position: int) -> tuple[int, int]:
         """Return the numbers of rows and of deaths up to ``position``."""
@@ -168,41 +189,38 @@ class Table:
             self.columns[name] = _appended(column, first, values)
         self.born = _appended(self.born, first, born)
         if self._last is not None:
-            slots = self.columns["slot"][first:stop]
-            self._last = grown(self._last, slots.max() + 1, len(self._last), -1)
-            self._last[slots] = np.arange(first, stop)
+            self._last.put(self.columns["slot"][first:stop], np.arange(first, stop))
         self.count = stop
 
     def remove(self, slot: int, position: int) -> None:
         """End the rows of an element, if it has any."""
         if self._last is None:
-            self._last = self.at(LATEST).last_rows()
-        if slot < len(self._last) and (last := self._last.item(slot)) >= 0:
-            self._last[slot] = -1
+            self._last = self.at(LATEST).rows_by_slot()
+        if (last := self._last.get(slot)) >= 0:
+            self._last.remove(slot)
             rows = range(last - self.columns["part"].item(last), last + 1)
             self.dead = _appended(self.dead, self.deaths, rows)
             self._died = _appended(self._died, self.deaths, [position] * len(rows))
             self.deaths += len(rows)
 
-    def compacted(self, oldest: int) -> Generator[None, None, Table]:
-        """Copy the rows that are visible at ``oldest`` or later to a new table. Changes may occur between steps."""
-        copy, old = Table(self.fields), self.at(oldest)
-        kept, stop = np.flatnonzero(old.alive()), old.count
-        has_words = self.written.is_complete(old)
-        while copy.count < len(kept) or stop < self.count:
-            if copy.count == len(kept):
-                kept, stop = np.append(kept, np.arange(stop, self.count)), self.count
-            copy.extend(map(self.at(LATEST).row, kept[copy.count : copy.count + COPIED_ROWS].tolist()))
-            if copy.count < len(kept):
-                yield
-        later = slice(len(old.dead), self.deaths)
-        copy.dead, copy._died = kept.searchsorted(self.dead[later]), self._died[later].copy()
-        copy.deaths = len(copy.dead)
-        if not has_words:
-            copy.written = WrittenWords(self.fields, lacking=copy.count)
+    def without(self, is_dropped: BoolArray, rewrite: Rewrite) -> Table:
+        """Return a table without the dead rows of a mask over all rows; see ``Stream.without``. Writer only."""
+        copy, kept = Table(self.fields), np.flatnonzero(~is_dropped)
+        copy.terms, copy.groups = self.terms.without(is_dropped, rewrite), self.groups
+        copy.written = self.written.without(is_dropped, rewrite)
+        copy.columns = {name: column.take(kept) for name, column in self.columns.items()}
+        copy.born, copy.count = self.born.take(kept), len(kept)
+        copy.take_deaths(self, kept)
         return copy
 
-    def living(self, position: int, slots: IntArray | None = None) -> Table:
+    def take_deaths(self, other: Table, kept: IntArray) -> None:
+        """Record the deaths of another table, of whose rows this one has those that are ``kept``. Writer only."""
+        dead = other.dead[: other.deaths]
+        is_kept = is_in(dead, kept)
+        self.dead, self._died = kept.searchsorted(dead.compress(is_kept)), other._died[: other.deaths].compress(is_kept)
+        self.deaths = len(self.dead)
+
+    def living(self, position: int, slots: IntArray | None = None, rest: Callable[[], None] = lambda: None) -> Table:
         """Return a new table with only the rows that are alive at ``position``, and only their words and groups.
 
         With ``slots``, only the rows of those elements are kept. Any thread may call it.
@@ -211,15 +229,24 @@ class Table:
         alive = version.alive()
         if slots is not None:
             alive &= is_in(version.slots, slots)
-        rows = np.flatnonzero(alive)
-        copy.terms.append_from(version.terms, alive)
-        copy.written = self.written.kept(version, alive)
+        if not self.written.is_complete(version):
+            copy.written = WrittenWords(self.fields, lacking=int(np.count_nonzero(alive)))
+        copy.append_from(version, alive, rest)
+        return copy
+
+    def append_from(self, version: Version, kept: BoolArray, rest: Callable[[], None] = lambda: None) -> None:
+        """Append the rows of another table that a mask selects. They lack written words while this table does."""
+        self.terms.append_from(version.terms, kept, rest)
+        if not self.written.is_lacking:
+            for stream in version.written.streams:
+                # A stored row has its words in the order of their numbers, which may be their order in an erased text.
+                self.written.newest.append_from(stream, kept, rest, sorts_words=True)
+        rows = np.flatnonzero(kept)
         columns = {name: column.take(rows) for name, column in version.columns.items()}
         groups, values = columns["group"], version.groups.values
-        columns["group"] = renumbered(groups, lambda group: copy.groups.numbers(values[group])[0])
-        columns["partition"] = renumbered(groups, lambda group: copy.groups.numbers(values[group])[1])
-        copy._publish(columns.values(), version.born.take(rows))
-        return copy
+        columns["group"] = renumbered(groups, lambda group: self.groups.numbers(values[group])[0])
+        columns["partition"] = renumbered(groups, lambda group: self.groups.numbers(values[group])[1])
+        self._publish(columns.values(), version.born.take(rows))
 
     @staticmethod
     def forked(version: Version) -> Table:
@@ -248,25 +275,22 @@ class Table:
             return columns | {"tokens": segment.tokens}
 
         terms = list(version.terms.dump(prefix, version.count, row_arrays))
-        metadata: dict[str, Value] = {"words": origin, "segments": len(terms)}
-        written: list[list[Section]] = []
+        written = []
         if with_written and self.written.is_complete(version):
             for number, stream in enumerate(self.written.streams):
                 written.append(list(stream.dump(f"{prefix}-written-{number}", version.count, lambda _: {})))
-            metadata["written"] = list(map(len, written))
         groups = self.groups.values[: version.columns["group"].max(initial=-1) + 1]
         arrays = {"dead": version.dead, "groups": encoded(list(map(list, groups)))}
-        return Dump(Section(prefix, arrays, metadata), terms, written)
+        return Dump.of(prefix, arrays, origin, terms, written)
 
     def installed(self, dump: Dump) -> None:
         """Map the segments that are unchanged since ``dump`` from their files. Writer only."""
-        self.terms.installed(dump.terms)
-        for stream, sections in zip(self.written.streams, dump.written, strict=False):
-            stream.installed(sections)
+        self.terms.installed(dump.terms, 0)
+        self.written.installed(dump.written)
 
     def load(self, dump: Dump) -> None:
         """Fill an empty table with the output of ``dump``."""
-        self.terms = Stream.loaded(self.fields, dump.terms)
+        self.terms = Stream.loaded(self.fields, dump.terms, 0)
         self.groups = Groups(decoded(dump.head.arrays["groups"]))
         for name, column in self.columns.items():
             self.columns[name] = np.concatenate([column[:0], *(part.arrays[name] for part in dump.terms)])
@@ -275,30 +299,6 @@ class Table:
             self.written.load(dump.written)
         else:
             self.written = WrittenWords(self.fields, lacking=self.count)
-
-
-class Dump(Struct, frozen=True):
-    """The sections of a table in a checkpoint."""
-
-    head: Section
-    terms: list[Section]
-    written: list[list[Section]]
-    """The sections of each stream of written words. There is no stream if the checkpoint lacks these words."""
-
-    @staticmethod
-    def among(sections: Mapping[str, Section], prefix: str) -> Dump:
-        """Find a table among the sections of a checkpoint."""
-        head = sections[prefix]
-        terms = [sections[f"{prefix}-{number}"] for number in range(head.metadata.get("segments", 0))]
-        written = [
-            [sections[f"{prefix}-written-{stream}-{number}"] for number in range(count)]
-            for stream, count in enumerate(head.metadata.get("written", ()))
-        ]
-        return Dump(head, terms, written)
-
-    def sections(self) -> list[Section]:
-        """Return all sections."""
-        return [*self.terms, *(section for stream in self.written for section in stream), self.head]
 
 
 def _appended(array: Numbers, used: int, values: Sequence[int] | Numbers) -> Numbers:

@@ -18,7 +18,7 @@ from memoradb.core.columns import BoolArray
 
 from ..disk.section import Section
 from .segment import Segment
-from .stream import Stream
+from .stream import Rewrite, Stream, first_rows
 
 if TYPE_CHECKING:
     from .table import Version
@@ -97,14 +97,10 @@ class WrittenWords:
                     self._skipped[first : segment.stop] = ~alive[first : segment.stop]
                     self._filled = segment.stop
 
-    def kept(self, version: Version, rows: BoolArray) -> WrittenWords:
-        """Return a copy that has only the words of some live rows of a state. Not for a fork."""
-        if not self.is_complete(version):
-            return WrittenWords(self._fields, lacking=int(np.count_nonzero(rows)))
+    def without(self, is_dropped: BoolArray, rewrite: Rewrite) -> WrittenWords:
+        """Return the complete words without some rows; see ``Stream.without``. Not for a fork."""
         copy = WrittenWords(self._fields)
-        for stream in self.streams:
-            # A stored row has its words in the order of their numbers, which may be their order in an erased text.
-            copy.newest.append_from(stream, rows, sorts_words=True)
+        copy.streams = [stream.without(is_dropped, rewrite) for stream in self.streams]
         return copy
 
     def forked(self, version: Version) -> WrittenWords:
@@ -120,7 +116,18 @@ class WrittenWords:
         *earlier, newest = streams
         if newest and newest[-1].metadata["terms"] > CONTINUED_WORDS_MAX:
             earlier, newest = streams, ()
-        self.streams = [*(Stream.deferred(self._fields, one) for one in earlier), Stream.loaded(self._fields, newest)]
+        first, self.streams = 0, []
+        for sections in earlier:
+            self.streams.append(Stream.deferred(self._fields, sections, first))
+            first = first_rows(sections, first)[-1]
+        self.streams.append(Stream.loaded(self._fields, newest, first))
+
+    def installed(self, streams: Sequence[Sequence[Section]]) -> None:
+        """Map the segments that are unchanged since these sections were made. Writer only."""
+        first = 0
+        for stream, sections in zip(self.streams, streams, strict=False):
+            stream.installed(sections, first)
+            first = first_rows(sections, first)[-1]
 
     def _bounded(self, stop: int) -> list[tuple[Stream, int]]:
         return [*self._borrowed, *((stream, stop) for stream in self.streams)]

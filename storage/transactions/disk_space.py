@@ -4,14 +4,14 @@ Once only the *reserve* is free, only deletes may commit. Reads and exports to o
 rechecked after part of it has been written, and before any refusal. If another program fills the disk between checks,
 the log rejects the commit atomically.
 
-Only a checkpoint frees space, and it must first write what the log holds. So room for that counts as used, and
-checkpoints come more often as the disk fills.
+Only a checkpoint frees space, and it must first write what the log holds, and what the indexes have made of it. So
+room for that counts as used, and checkpoints come more often as the disk fills.
 """
 
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Final
 
 from memoradb.core.errors import DiskFull
@@ -20,12 +20,22 @@ from memoradb.core.limits import DISK_RESERVE_BYTES
 from ..changeset import Changeset
 from ..disk.reserve import reserve_bytes
 from ..disk.vfs import Vfs
+from ..index.index import Index
+from ..index.upkeep import touches
+from ..view import IndexKind
 
 LOOK_BYTES_MAX: Final = 4 << 20
 """Maximum number of bytes written between two checks of free space."""
 
 TAIL_SHARE: Final = 8
 """One part in this many of the reserve stands for the next checkpoint's new values. It may borrow half."""
+
+INDEX_GROWTH: Final = {IndexKind.FULLTEXT: 3, IndexKind.TEXT: 2}
+"""What an index of texts may add for each byte of a commit. A word of six letters takes 14 bytes in a full-text index.
+Other indexes add less than the values, and count once they have the entries."""
+
+INDEXED_BYTES_MIN: Final = 1 << 12
+"""Smaller commits are not examined for that. The next check of free space counts what they have added."""
 
 
 class DiskSpace:
@@ -40,10 +50,10 @@ class DiskSpace:
         self.has_been_low = False
         self.on_low: Callable[[], None] = lambda: None
         """Called when space becomes low. It must not block."""
-        self.tail_bytes: Callable[[], int] = lambda: 0
-        """Returns the size of the log since the latest checkpoint."""
+        self.unsaved_bytes: Callable[[], int] = lambda: 0
+        """Returns what the next checkpoint adds to the disk."""
         self.on_long_tail: Callable[[], None] = lambda: None
-        """Called when a checkpoint of that log would take much of the free space. It must not block."""
+        """Called when that checkpoint would take much of the free space. It must not block."""
         self._unasked = 0
         """Bytes that may be written before the next check."""
         self._refused = 0
@@ -71,14 +81,17 @@ class DiskSpace:
 
     def _owed(self) -> int:
         """Return the bytes beyond the reserve that the next checkpoint needs."""
-        return max(0, self.tail_bytes() - self.reserve // TAIL_SHARE)
+        return max(0, self.unsaved_bytes() - self.reserve // TAIL_SHARE)
 
-    def admit(self, changeset: Changeset, size: int) -> None:
-        """Check that a commit of ``size`` bytes may be written to the log.
+    def admit(self, changeset: Changeset, size: int, indexes: Iterable[Index] = ()) -> None:
+        """Check that a commit of ``size`` bytes may be written to the log, and later to the files of ``indexes``.
 
         Raises:
             DiskFull: the commit would use the reserve, and it does more than delete.
         """
+        if size >= INDEXED_BYTES_MIN and not only_deletes(changeset):
+            kinds = (index.definition.kind for index in indexes if touches(changeset, index.definition))
+            size += size * sum(INDEX_GROWTH.get(kind, 0) for kind in kinds)
         with self._lock:
             self._unasked -= size
             if self._unasked >= 0:

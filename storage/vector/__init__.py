@@ -1,7 +1,8 @@
 """Nearest-neighbour search over vectors.
 
-vector_index    start here: which vectors a snapshot sees, and which segment to build next
-mixed           an index without a declared dimension, made of one for each length
+vector_index    the index as the store sees it
+mixed           an index without a declared dimension, which has a table for each length
+table           start here: which vectors a snapshot sees, and which segment to build next
 segment         an immutable run of quantised vectors, and its stored form
 copies          members of a segment that share a code
 sealing         whether a segment gets a graph, and how widely that is searched

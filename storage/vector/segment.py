@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Iterable, Iterator, Mapping
+from copy import copy
 from dataclasses import dataclass, field, replace
 from math import inf
 from typing import Any, Final
@@ -167,6 +168,17 @@ class Segment:
         private += 0 if self.copies is None else self.copies.memory_bytes
         return private + self.image.nbytes + array_bytes(self.rows, self.errors, self.squares, self.signs)
 
+    @property
+    def file_bytes(self) -> int:
+        """The size of the sections of ``dump``."""
+        return self.image.nbytes + self.errors.nbytes + self.squares.nbytes + self.signs.nbytes
+
+    def with_rows(self, rows: IntArray) -> Segment:
+        """Return the segment with other row numbers. It shares all else, including the list of files and the lock."""
+        segment = copy(self)
+        segment.rows, segment.living = rows, None
+        return segment
+
     def members_of(self, rows: IntArray) -> IntArray:
         """Return the members for ascending ``rows``, all of which the segment holds."""
         first = self.rows.item(0)
@@ -273,7 +285,7 @@ class Segment:
     def dump(self, name: str) -> list[Section]:
         """Return the segment as sections, without its row numbers."""
         if self.saved and self.saved[0].name == name:
-            return self.saved
+            return self.saved.copy()
         arrays = {"centre": self.quantiser.centre, "errors": self.errors, "squares": self.squares, "signs": self.signs}
         if self.copies is not None:
             arrays["code_of"] = self.copies.code_of.astype(np.int32)

@@ -16,7 +16,7 @@ def encode_section(section: Section) -> bytes:
 def search_mode(index: VectorIndex) -> str:
     """Return ``hnsw`` if the index has an HNSW graph, otherwise ``exact``."""
     index.settle()
-    return "hnsw" if any(segment.graph for segment in index._encoded.segments) else "exact"
+    return "hnsw" if any(segment.graph for segment in segments_of(index)) else "exact"
 
 
 def as_written(sections) -> list[Section]:
@@ -26,3 +26,8 @@ def as_written(sections) -> list[Section]:
         size = sum(array.nbytes for array in section.arrays.values())
         found.append(section if section.file else replace(section, file=DataFile(section.name, "", size, "")))
     return found
+
+
+def segments_of(index) -> list:
+    """Return the segments of a vector index."""
+    return [segment for table in index.tables.values() for segment in table._encoded.segments]

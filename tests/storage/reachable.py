@@ -1,11 +1,13 @@
-"""Measure memory by visiting every reachable object: the reference for ``GraphStore.memory_bytes``."""
+"""Measure memory by visiting every reachable object: the reference for what the code estimates, and for leaks."""
 
 from __future__ import annotations
 
+import gc
 import sys
 import types
 import weakref
-from collections import deque
+from collections import Counter, deque
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 import numpy as np
@@ -13,44 +15,53 @@ from pyroaring import BitMap
 
 from memoradb.core.footprint import array_bytes, bitmap_bytes
 
-FOREIGN = (
-    type, types.ModuleType, types.FunctionType, types.MethodType, types.BuiltinFunctionType, weakref.ref,
-    weakref.WeakSet, memoryview, property,
-)  # fmt: skip
+SHARED = (type, types.ModuleType, types.CodeType, types.FrameType, weakref.ref, memoryview, property)
+CALLABLE = (types.FunctionType, types.MethodType, types.BuiltinFunctionType, weakref.WeakSet)
 
 
 def reachable_bytes(root: object) -> int:
-    total = 0
-    seen: set[int] = set()
-    waiting: list[Any] = [root]
-    while waiting:
-        item = waiting.pop()
-        if isinstance(item, FOREIGN) or id(item) in seen:
-            continue
-        seen.add(id(item))
-        if isinstance(item, np.ndarray):
-            if isinstance(item.base, np.ndarray):
-                waiting.append(item.base)
-            else:
-                total += array_bytes(item)
-        elif isinstance(item, BitMap):
-            total += bitmap_bytes(item)
-        else:
-            total += sys.getsizeof(item)
-            if isinstance(item, dict):
-                waiting.extend(item.keys())
-                waiting.extend(item.values())
-            elif isinstance(item, (list, tuple, set, frozenset, deque)):
-                waiting.extend(item)
-            waiting.extend(attributes(item))
-    return total
+    """Return the size of an object with its contents, but without what its callbacks belong to."""
+    return bytes_by_field({"": root}, SHARED + CALLABLE).total()
 
 
-def attributes(item: Any) -> list[Any]:
-    found = list(getattr(item, "__dict__", {}).values())
+def bytes_by_field(roots: Mapping[str, object], ignored: tuple[type, ...] = SHARED) -> Counter[str]:
+    """Charge each reachable object to the nearest ``Class.field`` of MemoraDB, or else to the name of its root."""
+    sizes = Counter[str]()
+    seen: dict[int, object] = {}  # keeps them alive, or a new object could take an id
+    for root in roots.items():
+        waiting: deque[tuple[str, Any]] = deque([root])
+        while waiting:
+            owner, item = waiting.popleft()
+            if id(item) in seen or issubclass(type(item), ignored):
+                continue
+            seen[id(item)] = item
+            sizes[owner] += own_bytes(item)
+            if type(item).__module__.startswith("memoradb."):
+                waiting.extend((f"{type(item).__name__}.{name}", value) for name, value in fields(item))
+            waiting.extend((owner, part) for part in contents(item))
+    return sizes
+
+
+def own_bytes(item: Any) -> int:
+    if type(item) is np.ndarray:
+        return 0 if isinstance(item.base, np.ndarray) else array_bytes(item)
+    return bitmap_bytes(item) if type(item) is BitMap else sys.getsizeof(item)
+
+
+def fields(item: Any) -> Iterator[tuple[str, Any]]:
+    if type(item).__dictoffset__:
+        yield from list(vars(item).items())
     for kind in type(item).__mro__:
-        slots = kind.__dict__.get("__slots__", ())
-        for name in (slots,) if isinstance(slots, str) else slots:
-            if name not in ("__weakref__", "__dict__") and hasattr(item, name):
-                found.append(getattr(item, name))
-    return found
+        for name, member in vars(kind).items():
+            if type(member) is types.MemberDescriptorType and hasattr(item, name):
+                yield name, getattr(item, name)
+
+
+def contents(item: Any) -> list[Any]:
+    if type(item) is np.ndarray:
+        return [item.base] if isinstance(item.base, np.ndarray) else []
+    if type(item) is types.FunctionType:  # not its globals
+        return [item.__closure__, item.__defaults__]
+    if issubclass(type(item), dict):  # the collector skips keys that are strings
+        return [part for pair in list(dict.items(item)) for part in pair]
+    return gc.get_referents(item)

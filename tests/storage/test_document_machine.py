@@ -5,6 +5,7 @@ It complements ``test_state_machine``, whose past states must keep their hashes 
 
 import random
 from contextlib import ExitStack, suppress
+from functools import partial
 
 from hypothesis import HealthCheck, settings
 from hypothesis import strategies as st
@@ -36,13 +37,16 @@ class Documents(RuleBasedStateMachine):
         self.erased = set()
         self.indexes = set()
         self.next_id = 0
+        self.reader = None
+        """An open transaction, with the model and the indexes that it sees."""
 
     def _open(self, vfs):
         self.vfs, self.engine = vfs, open_engine(vfs)
+        self.reader = None
         self.queries = QueryEngine(self.engine)
 
-    def _run(self, text, parameters):
-        return list(self.queries.execute(text, parameters).rows())
+    def _run(self, text, parameters, transaction=None):
+        return list(self.queries.execute(text, parameters, transaction=transaction).rows())
 
     def _write(self, text, **parameters):
         if transaction := self.queries.execute(text, parameters).summary.transaction:
@@ -54,7 +58,7 @@ class Documents(RuleBasedStateMachine):
     @initialize(choice=CHOICES)
     def make(self, choice):
         # So few documents fill several files and index segments only under tiny thresholds.
-        names = [*thresholds.under("storage.properties"), *thresholds.under("storage.index")]
+        names = thresholds.under("storage.properties", "storage.index", "storage.text")
         self.cleanup.enter_context(thresholds.tiny([name for name in names if choice.random() < 0.85]))
         self._open(MemoryVfs(choice.randrange(1 << 32)))
         self.create(choice, 40)
@@ -97,6 +101,7 @@ class Documents(RuleBasedStateMachine):
         [id] = self._some(choice, 1)
         del self.model[id]
         self.erased.add(id)
+        self.reader = None  # a purge ends it
         self._write("MATCH (n {id: $id}) CALL db.erase(n) YIELD erasure RETURN 1", id=id)
         if crashes:
             self._lose_power_during(self.engine.purger.run, choice)
@@ -113,6 +118,15 @@ class Documents(RuleBasedStateMachine):
     def checkpoint_and_reclaim(self, times):
         for _ in range(times):
             self.engine.checkpoint()
+
+    @rule(choice=CHOICES)
+    def delete_most_and_reclaim(self, choice):
+        self.delete(choice, len(self.model) * 2 // 3)
+        self.engine.reclaimer.run()
+
+    @rule()
+    def begin_or_end_a_reader(self):
+        self.reader = None if self.reader else (self.engine.begin(), self.model.copy(), self.indexes.copy())
 
     @rule(choice=CHOICES)
     def write_during_a_checkpoint(self, choice):
@@ -153,6 +167,11 @@ class Documents(RuleBasedStateMachine):
         assert documents.read(self._run) == self.model
         documents.assert_indexes_agree_with_scans(self._run, self.indexes)
         assert list(inconsistencies(self.engine.store)) == []
+        if self.reader:
+            transaction, model, indexes = self.reader
+            run = partial(self._run, transaction=transaction)
+            assert documents.read(run) == model
+            documents.assert_indexes_agree_with_scans(run, indexes)
 
     def teardown(self):
         with self.cleanup:

@@ -36,6 +36,7 @@ from memoradb.storage.store.graph_store import GraphStore
 from memoradb.storage.store.snapshot import Snapshot
 from memoradb.storage.text.fulltext import FulltextIndex
 from memoradb.storage.text.table import Table
+from memoradb.storage.vector.table import VectorTable
 from memoradb.storage.vector.vector_index import VectorIndex
 from memoradb.storage.view import Direction, Element, GraphView, GraphWriter, IndexDefinition, IndexKind, RangeBound
 from tests import campaigns
@@ -138,7 +139,7 @@ STOPS = [
     (PointIndex, "replace"),
     (Table, "_append"),
     (FulltextIndex, "replace"),
-    (VectorIndex, "_append"),
+    (VectorTable, "_append"),
     (VectorIndex, "replace"),
     (Removals, "note"),
     (UndoLog, "note"),

@@ -158,7 +158,7 @@ def _fetch(
         last = f"{stage}/log/{segment_name(end.segment)}"
         data = uncompressed(memoryview(_vfs.read(last)), last)[: end.offset]
         if is_rewritten(data, last):  # readers correct a checkpoint's offset only in a compressed segment
-            data = compress(data, decode_header(data, last), len(data))
+            data = bytes(compress(data, decode_header(data, last), len(data)))
         _vfs.write_parts(last, [data])
     return end, size
 

@@ -14,6 +14,7 @@ from memoradb.storage.checkpoint.beginning import PAST, UNPURGED, past_end
 from memoradb.storage.checkpoint.manifest import (
     PACKED,
     Manifest,
+    current_manifest,
     encode_manifest,
     map_data,
     newest_manifests,
@@ -205,6 +206,7 @@ class Source(ExitStack):
         Raises:
             HistoryUnavailable: the checkpoint has been removed.
         """
+        manifest = current_manifest(self._vfs, self._path, manifest) or manifest  # it may have lost its indexes
         with self._hold(lambda: hold_checkpoint(self._vfs, self._path, manifest)):  # then the mappings keep the files
             manifest = without_damaged_indexes(self._vfs, self._path, manifest, is_copied)
             *paths, last = checkpoint_parts(manifest)

@@ -87,7 +87,7 @@ def test_a_member_that_refuses_writes_is_not_ok_but_still_works(member, monkeypa
 
     space = member.database.storage.space
     with monkeypatch.context() as patched:
-        patched.setattr(space, "tail_bytes", lambda: 1 << 60)  # the reserve itself is free
+        patched.setattr(space, "unsaved_bytes", lambda: 1 << 60)  # the reserve itself is free
         space.look()
         with pytest.raises(DiskFull):
             member.database.execute("CREATE (:Refused)")

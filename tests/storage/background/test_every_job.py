@@ -41,6 +41,7 @@ def busy_database(folder, **options):
     clear_record(storage)
     backend.resume_upgrades()
     backend.memory_layer().distiller.start()
+    storage.reclaimer.job.wake()
     storage.checkpointer.hurry()
     storage.checkpointer.sweep_soon()
     connect = partial(Backup(str(folder / "backup")).connect, storage.path)

@@ -7,7 +7,7 @@ import memoradb
 from memoradb.core.clock import ManualClock
 from memoradb.storage.store import index_builder
 from memoradb.storage.store.free_cores import FreeCores
-from memoradb.storage.vector import vector_index
+from memoradb.storage.vector.table import VectorTable
 from tests.storage.vector.indexes import small_graphs
 
 pytestmark = pytest.mark.usefixtures("manual_jobs")
@@ -16,7 +16,7 @@ pytestmark = pytest.mark.usefixtures("manual_jobs")
 def building(monkeypatch, cores, **options):
     """Return a database whose index of four graphs is still to be built."""
     small_graphs(monkeypatch)
-    monkeypatch.setattr(vector_index.VectorIndex, "_capacity", lambda _: 700)
+    monkeypatch.setattr(VectorTable, "_capacity", lambda _: 700)
     monkeypatch.setattr(index_builder, "FREE_CORES", FreeCores(cores, int, int))
     db = memoradb.open(clock=ManualClock(), **options)
     rows = np.random.default_rng(1).normal(size=(2_400, 8)).tolist()
@@ -48,7 +48,7 @@ def test_a_build_that_keeps_failing_gains_no_jobs_and_recovers(monkeypatch):
         for is_broken in (True, False):
             with monkeypatch.context() as patch:
                 if is_broken:
-                    patch.setattr(vector_index, "sealed", fail)
+                    patch.setattr("memoradb.storage.vector.table.sealed", fail)
                 for _ in range(5):
                     db.storage.supervisor.run_due()
                     db.backend.clock.advance(300 * 10**9)

@@ -71,9 +71,14 @@ def compare(view: Any, chance: random.Random) -> None:
 
 @pytest.mark.parametrize("seed", range(2))
 def test_every_state_scores_by_the_formula(seed, tmp_path, monkeypatch):
-    small = {"segment.OPEN_SIZE": 16, "segment.SIZE_MAX": 600, "scoring.SUMMED_POSTINGS": 2, "table.COPIED_ROWS": 8}
+    small = {
+        "segment.OPEN_SIZE": 16,
+        "segment.SIZE_MAX": 600,
+        "scoring.SUMMED_POSTINGS": 2,
+        "stream.REWRITTEN_SIZE_MAX": 150,
+    }
     small |= {"scoring.LOOK_UP_COST": 0, "scoring.COMMON": 3, "reader.CHANGED_MAX": 12, "prepared.DRAFT_CHARACTERS": 20}
-    for name, value in {**small, "fulltext.COPIED_ROWS": 8}.items():
+    for name, value in small.items():
         monkeypatch.setattr(f"memoradb.storage.text.{name}", value)
     monkeypatch.setattr("memoradb.storage.store.graph_store.PRUNE_CHANGES", 4)
     monkeypatch.setattr("memoradb.storage.engine.PACED_BYTES_MIN", 0)
@@ -96,6 +101,7 @@ def test_every_state_scores_by_the_formula(seed, tmp_path, monkeypatch):
                         tx.rollback()
                 if step == 6:
                     db.storage.checkpoint()
+                db.storage.reclaimer.job.run()
                 compare(db.snapshot(), chance)
                 compare(old, chance)
     assert check(str(tmp_path)).problems == []

@@ -61,7 +61,7 @@ def change_and_compare(db, chance):
 @seeds(quick=0, long=2, soak=100)
 def test_patterns_find_what_a_scan_finds_in_every_state(seeds, tmp_path, monkeypatch):
     monkeypatch.setattr(IndexBuilder, "renew", lambda _: None)
-    for name in ("text.segment.OPEN_SIZE", "text.table.COPIED_ROWS", "text.fulltext.COPIED_ROWS"):
+    for name in ("text.segment.OPEN_SIZE", "text.stream.REWRITTEN_SIZE_MAX"):
         monkeypatch.setattr(f"memoradb.storage.{name}", 4)
     monkeypatch.setattr("memoradb.storage.store.graph_store.PRUNE_CHANGES", 4)
     for seed in seeds:

@@ -80,7 +80,7 @@ def test_the_status_says_what_the_next_write_of_that_size_meets(tail, size):
     vfs = MemoryVfs()
     vfs.faults.capacity_bytes = 20 * MIB
     space = DiskSpace(vfs, "/db", 2 * MIB)
-    space.tail_bytes = lambda: tail
+    space.unsaved_bytes = lambda: tail
     outcomes = set()
     for used in [*range(10, 20), *range(19, 9, -1)]:
         vfs.overwrite("/f", bytes(used * MIB + MIB // 2))

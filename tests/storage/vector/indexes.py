@@ -24,7 +24,7 @@ def random_rows(count: int, dimensions: int, seed: int) -> np.ndarray:
 
 def link_from(patch: pytest.MonkeyPatch, rows: int) -> None:
     """Give an index of this many rows a graph, although a scan would be cheaper."""
-    patch.setattr("memoradb.storage.vector.vector_index.HNSW_ROWS_MIN", rows)
+    patch.setattr("memoradb.storage.vector.table.HNSW_ROWS_MIN", rows)
     patch.setattr("memoradb.storage.vector.sealing.ways", lambda *_: Ways(2, 1, 0))
 
 

@@ -48,7 +48,7 @@ def test_its_graphs_are_built_and_stored(tmp_path, monkeypatch):
     with memoradb.open(tmp_path) as db:
         store = db.storage.store
         assert [nearest(db, rows[i], 1) for i in (7, 403)] == [[7], [403]]
-        assert store.indexes["v"]._parts[32]._encoded.segments[0].graph
+        assert store.indexes["v"].tables[32]._encoded.segments[0].graph
         assert store.indexes["v"].verify(store) == []
 
 

@@ -16,8 +16,8 @@ from memoradb.core.errors import ArgumentError
 from memoradb.core.values import Value
 from memoradb.core.vectors import Vector
 from memoradb.storage.disk.section import Section
-from memoradb.storage.vector.vector_index import VectorIndex
-from tests.storage.internals import search_mode
+from memoradb.storage.vector.table import VectorTable
+from tests.storage.internals import search_mode, segments_of
 from tests.storage.vector.indexes import Stored, an_index, definition, random_rows, small_graphs
 
 numbers = st.integers(-4, 4).map(float)
@@ -272,7 +272,7 @@ def test_filters_keep_the_recall_and_few_vectors_are_read(monkeypatch: pytest.Mo
 def test_signs_are_not_trusted_on_data_without_structure(monkeypatch: pytest.MonkeyPatch) -> None:
     small_graphs(monkeypatch)
     rows, queries = random_rows(6_000, 128, 1), random_rows(60, 128, 2)
-    monkeypatch.setattr("memoradb.storage.vector.vector_index.HNSW_ROWS_MIN", len(rows))
+    monkeypatch.setattr("memoradb.storage.vector.table.HNSW_ROWS_MIN", len(rows))
     index = an_index(rows.tolist(), "euclidean")
     hits = [np.isin(((rows - q) ** 2).sum(axis=1).argsort()[:10], index.search(q, 10, 1).slots) for q in queries]
     assert np.mean(hits) >= 0.98
@@ -291,7 +291,7 @@ def test_single_values_are_indexed_like_a_batch(similarity: str) -> None:
 @pytest.mark.parametrize("builders", [2, 3])
 def test_builders_that_overlap_make_the_same_graphs_as_one(builders: int, monkeypatch: pytest.MonkeyPatch) -> None:
     small_graphs(monkeypatch)
-    monkeypatch.setattr(VectorIndex, "_capacity", lambda _: 700)
+    monkeypatch.setattr(VectorTable, "_capacity", lambda _: 700)
     rows = ListColumn(random_rows(2_400, 8, 1).tolist())
 
     def built(builders: int) -> tuple[list[tuple[list[int], bytes]], int]:
@@ -306,14 +306,14 @@ def test_builders_that_overlap_make_the_same_graphs_as_one(builders: int, monkey
 
         while index.is_due(1):
             step(1)
-        return [(s.rows.tolist(), s.image.tobytes()) for s in index._encoded.segments], deepest
+        return [(s.rows.tolist(), s.image.tobytes()) for s in segments_of(index)], deepest
 
     alone, _ = built(1)
     assert len(alone) == 4 and built(builders) == (alone, builders)
 
 
 def test_a_scan_of_several_segments_is_exact(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("memoradb.storage.vector.vector_index.HNSW_ROWS_MIN", 200)
+    monkeypatch.setattr("memoradb.storage.vector.table.HNSW_ROWS_MIN", 200)
     rows = random_rows(800, 32, 1)
     rows[250::50] *= 3  # their codes are clipped
     index = an_index(rows.tolist(), "euclidean")
@@ -351,7 +351,7 @@ def test_searches_between_writes_see_their_own_position(kind: str, monkeypatch: 
 @pytest.mark.parametrize("count", [730, 1_340])
 def test_a_build_links_its_last_few_rows_too(count: int, monkeypatch: pytest.MonkeyPatch) -> None:
     small_graphs(monkeypatch)
-    monkeypatch.setattr("memoradb.storage.vector.vector_index.HNSW_ROWS_MIN", 600)
+    monkeypatch.setattr("memoradb.storage.vector.table.HNSW_ROWS_MIN", 600)
     index = an_index(random_rows(count, 32, 1).tolist(), "cosine")
     index.seal()
     assert index.unsaved_rows == count

@@ -96,7 +96,7 @@ def test_copies_are_linked_once_and_each_is_found(dimensions: int, monkeypatch: 
 
 
 def test_a_graph_is_built_only_once_searches_would_use_it(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("memoradb.storage.vector.vector_index.HNSW_ROWS_MIN", 500)
+    monkeypatch.setattr("memoradb.storage.vector.table.HNSW_ROWS_MIN", 500)
     rows = topics(4_000, 32, 1)
     with monkeypatch.context() as patch:
         patch.delattr(Usearch, "add")
@@ -109,7 +109,7 @@ def test_a_graph_is_built_only_once_searches_would_use_it(monkeypatch: pytest.Mo
 
 
 def test_a_graph_that_does_not_suit_the_data_is_dropped_and_not_extended(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("memoradb.storage.vector.vector_index.HNSW_ROWS_MIN", 1_000)
+    monkeypatch.setattr("memoradb.storage.vector.table.HNSW_ROWS_MIN", 1_000)
     rows = random_rows(4_500, 96, 1)
     index = built(rows[:4_000])
     monkeypatch.delattr(Usearch, "add")
