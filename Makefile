@@ -269,12 +269,13 @@ options.sets = $(options.real)
 options.small = --only '$(ONLY)' --scale $(SCALE)
 options.social = --persons $(PERSONS) --engines $(ENGINES)
 options.storage = --only '$(ONLY)'
+options.turnover = --only '$(ONLY)'
 options.window = --memories $(MEMORIES) --stores '$(STORES)'
 options.years = --beam '$(BEAM)' --stores '$(STORES)' --only '$(ONLY)'
 options.tabular = --only '$(ONLY)' --scale $(SCALE) --rounds $(ROUNDS)
 before.retrieval = -$(PIP) apsw sqlite-vec tantivy
 after.cluster = $(if $(ONLY),,$(BIN)/python -m bench cluster faults)
-ONE_BLAS_THREAD := against beliefs ldbc manual mixed retrieval users
+ONE_BLAS_THREAD := against beliefs ldbc manual mixed retrieval turnover users
 COMPARING = --rounds $(ROUNDS) --scale $(SCALE) --packages '$(PACKAGES)'
 # With AGAINST, these subjects are tables of `bench against`.
 AS_TABLE = $(if $(AGAINST),$(if $(filter $*,real small),against '$(AGAINST)' --only $* --statements '$(ONLY)' $(COMPARING)))

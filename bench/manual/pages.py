@@ -162,6 +162,16 @@ def _sizing() -> Table:
     return table
 
 
+def _remains() -> Table:
+    sizes: dict[str, list[int]] = {}
+    for row in load(RESULTS / "turnover.json")["rows"]:
+        section, name, *_ = [*row["name"].split(": "), ""]
+        if section == "remains":
+            sizes.setdefault(name, []).append(max(0, round(row["measured"])))
+    header = ["Deleted", "Bytes in files", "Bytes in an in-memory database"]
+    return [header, *([name, *row] for name, row in sizes.items())]
+
+
 def _page_of(name: str) -> Path:
     begin = f"<!-- {name}: begin -->"
     found = [page for page in TOPICS.glob("*.md") if begin in page.read_text("utf-8")]
@@ -174,7 +184,8 @@ def blocks() -> dict[Path, dict[str, str]]:
     """Return the generated parts of each page, by name."""
     results = load(SAVED)["rows"]
     summary = {"figures": markdown(_summary({result["name"]: result["table"] for result in results}))}
-    pages = {README: summary, HEADLINES: summary, STORAGE: {"sizing": markdown(_sizing())}}
+    storage = {"sizing": markdown(_sizing()), "remains": markdown(_remains())}
+    pages = {README: summary, HEADLINES: summary, STORAGE: storage}
     for result in results:
         pages.setdefault(_page_of(result["name"]), {})[result["name"]] = _with_caption(result)
     return pages

@@ -78,6 +78,8 @@ class Graph:
     labels: int = 1
     keys: int = 1
     has_deletes: bool = False
+    is_mostly_deleted: bool = False
+    """Whether a hundred times as many nodes as it has have come and gone, each with a relationship."""
     has_supernode: bool = False
     document_length: int = 0
     """The characters of each of ``DOCUMENTS`` further nodes. They are in the same property as the people's names."""
@@ -109,6 +111,10 @@ CONDITIONS: Final = {
     "labels": (Case(), Case(Graph(labels=NAMES))),
     "keys": (Case(), Case(Graph(keys=NAMES))),
     "deletes": (Case(), Case(Graph(has_deletes=True))),
+    "mostly_deleted": (
+        Case(is_restricted=True, follows_commit=True),
+        Case(Graph(is_mostly_deleted=True), is_restricted=True, follows_commit=True),
+    ),
     "supernode": (Case(_LARGE), Case(replace(_LARGE, has_supernode=True))),
     "commit": (Case(_CROWDED), Case(_CROWDED, follows_commit=True)),
     "transaction": _crowded(Case(is_in_transaction=True)),
@@ -147,6 +153,7 @@ _SETUP: Final = (
     """UNWIND ['Ana repairs the boiler.', 'The boiler is in the cellar.', 'Bo likes tea.'] AS text
         CALL memory.store(text, {space: $space}) YIELD id RETURN id""",
 )
+_COME: Final = "UNWIND range(1, $count) AS i CREATE (n:Gone {space: 'theirs'})-[:TYPE0]->(n)"
 _DELETES: Final = (
     "MATCH (p:Person) CREATE (p)-[:OPENED]->(:Login {space: $space})",
     "MATCH (n:Login) DETACH DELETE n",
@@ -169,6 +176,9 @@ class Databases(ExitStack):
         people = self._people * graph.growth
         tagged = people - VILLAGE if graph.has_supernode else 20
         sizes = {"people": people, "village": VILLAGE, "names": NAMES, "tagged": tagged}
+        for _ in range(10 if graph.is_mostly_deleted else 0):
+            database.execute(_COME, {"count": 10 * people})
+            database.execute("MATCH (n:Gone) DETACH DELETE n")
         for text in _SETUP:
             database.execute(text, {"space": SPACE, **sizes, **vars(graph)})
         if graph.document_length:
