@@ -20,6 +20,7 @@ from pathlib import Path
 from typing import Final
 
 import memoradb
+from bench.against.commits import resolved, source_of
 from bench.application.run import free_port
 from bench.parts import alone, part
 from bench.report import Row, alternate, publish
@@ -33,6 +34,7 @@ GROWTH_MAX, BYTES_PER_DELETED = 1.05, 20
 """The memory that is allowed at the later one."""
 THREADS: Final = 10
 CALLERS: Final = 20
+WITHOUT_RECLAIMING: Final = "b323eea"
 REMAINS: Final = "remains: "
 """Begins the rows that the manual's section on sizing shows."""
 
@@ -215,7 +217,52 @@ def lookups(folder: Path, deleted: int = 10_000_000) -> Iterator[Row]:
             yield Row(f"{deleted:,} deleted nodes: {name}", times["aged"], times["young"], "none deleted", "ms")
 
 
-MEASURES: Final = {measure.__name__: measure for measure in (memory, threads, space, remains, lookups)}
+def written_mb() -> float:
+    counters = dict(line.split(": ") for line in Path("/proc/self/io").read_text().splitlines())
+    return int(counters["wchar"]) / 1e6
+
+
+@part
+def readings_of_writes(kind: str, count: int = 60_000, batch: int = 5_000) -> dict[str, float]:
+    """Return the megabytes that each phase of a store's life writes, with a checkpoint after each batch."""
+    replacing = f"UNWIND $rows AS row MATCH (n:Item {{id: row.id}}) SET n.value = {KINDS[kind].expression}"
+
+    def grow(first: int) -> None:
+        create(database, KINDS[kind], range(first, first + batch))
+
+    def replace(first: int, step: int = 3 * count // batch) -> None:
+        rows = [{"id": id, "value": KINDS[kind].value(count + id)} for id in range(first, count, step)]
+        database.execute(replacing, {"rows": rows})
+
+    phases = {
+        "growing": [partial(grow, first) for first in range(0, count, batch)],
+        "one change": [partial(replace, 1, count)],
+        "replacing a third": [partial(replace, first) for first in range(0, 3 * count // batch, 3)],
+    }
+    readings = {}
+    with tempfile.TemporaryDirectory() as folder, opened(folder) as database:
+        database.execute(KINDS[kind].index)
+        database.execute("CREATE INDEX FOR (n:Item) ON (n.id)")
+        for phase, steps in phases.items():
+            before = written_mb()
+            for step in steps:
+                step()
+                database.execute("CALL db.awaitIndexes()")
+                database.checkpoint()
+            readings[phase] = written_mb() - before
+    return readings
+
+
+def writes(folder: Path) -> Iterator[Row]:
+    """Compare the bytes that are written with those of the last release that gave nothing back."""
+    release = {"PYTHONPATH": str(source_of(resolved(WITHOUT_RECLAIMING)))}
+    for kind in KINDS:
+        now, before = (alone(__name__, "readings_of_writes", kind, env=env) for env in (None, release))
+        for phase, megabytes in now.items():
+            yield Row(f"written with a {kind} index: {phase}", megabytes, before[phase], WITHOUT_RECLAIMING, "MB")
+
+
+MEASURES: Final = {measure.__name__: measure for measure in (memory, threads, space, remains, lookups, writes)}
 
 
 def main() -> None:
