@@ -74,9 +74,9 @@ class MergePolicy(Struct, frozen=True):
 VALUES: Final = MergePolicy(dead_per_live=1 / 4)
 """For property values and sorted runs, which are quick to copy."""
 
-ENTRIES: Final = MergePolicy(dead_per_live=1)
-"""For the entries of an index, which stays within twice its fresh size. With the share of ``VALUES``, replacing a third
-of the texts would rewrite the whole of a full-text index."""
+ENTRIES: Final = MergePolicy(dead_per_live=3 / 4)
+"""For the entries of an index, which stays below twice its fresh size. With the share of ``VALUES``, replacing a third
+of the texts would rewrite the whole of a full-text index. With a share of 1, replacing all would not."""
 
 ANY_WASTE: Final = MergePolicy(dead_per_live=0)
 """For an erasure, and for parts that must follow a decision about others."""

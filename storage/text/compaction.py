@@ -1,6 +1,6 @@
 """Frees the rows of a full-text index that no reader sees, beside the writer.
 
-Segments that are mostly dead are rewritten, as many as there is room for. All others keep their files. Words and groups
+Segments with many dead rows are rewritten, as many as there is room for. All others keep their files. Words and groups
 are numbered for the whole table, so only a copy of all live rows frees those. That waits until they are a large part of
 the index, as they become if each text has words of its own.
 

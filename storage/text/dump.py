@@ -64,7 +64,7 @@ class Dump(Struct, frozen=True):
         return self.head.metadata.get("analyzer", self.head.metadata.get("words"))
 
     def has_wasteful_segment(self) -> bool:
-        """Return whether most rows of some segment are dead, without reading the segments."""
+        """Return whether some segment is worth rewriting, without reading the segments."""
         if not self.terms:
             return False
         bounds = first_rows(self.terms)

@@ -9,7 +9,7 @@ records only that. Other threads then move rows through three stages, without th
 
 A search scores the fresh rows and the segments' shortlists from the column, so scores are always exact.
 
-The builder leaves dead rows out of segments. Once most rows are in none, and no snapshot sees them, the index continues
+The builder leaves dead rows out of segments. Once many rows are in none, and no snapshot sees them, the index continues
 with a ``renumbered`` table. Searches that have begun finish with the old one.
 """
 
@@ -164,7 +164,7 @@ class VectorTable:
 
     @property
     def has_unused_rows(self) -> bool:
-        """Whether most rows are dead and in no segment, so that only old snapshots can prevent ``renumbered``."""
+        """Whether many rows are dead and in no segment, so that only old snapshots can prevent ``renumbered``."""
         used = max(self._living, sum(len(segment.rows) for segment in self._encoded.segments))
         return ENTRIES.is_wasteful(used, self.count - used)
 
@@ -382,7 +382,7 @@ class VectorTable:
         )
 
     def _next_to_seal(self, position: int) -> Segment | None:
-        """Return the first segment that is mostly dead or ready to be sealed, and in no other builder's graph."""
+        """Return the first segment that is wasteful or ready to be sealed, and in no other builder's graph."""
         segments, top = self._encoded.segments, self._top(position)
         for segment in self._unclaimed(segments):
             if segment.rows[-1] >= top:
@@ -395,7 +395,7 @@ class VectorTable:
         return None
 
     def has_wasteful_segment(self, position: int) -> bool:
-        """Return whether ``build_step`` has yet to replace a segment that is mostly dead."""
+        """Return whether ``build_step`` has yet to replace a segment that is wasteful."""
         return self.is_due(position) and any(self._is_wasteful(s, position) for s in self._encoded.segments)
 
     def _is_wasteful(self, segment: Segment, position: int) -> bool:

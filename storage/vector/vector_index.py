@@ -84,7 +84,7 @@ class VectorIndex:
             self.tables = {length: table.renumbered(position) for length, table in self.tables.items()}
 
     def reclaim(self, reclaiming: Reclaiming) -> bool:
-        """In a store without a builder, take its steps while some segment is mostly dead."""
+        """In a store without a builder, take its steps while some segment is wasteful."""
         if reclaiming.store.builder is None:
             with reclaiming.lock:
                 head = reclaiming.store.head()

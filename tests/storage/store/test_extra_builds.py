@@ -8,6 +8,7 @@ from memoradb.core.clock import ManualClock
 from memoradb.storage.store import index_builder
 from memoradb.storage.store.free_cores import FreeCores
 from memoradb.storage.vector.table import VectorTable
+from tests.storage.internals import segments_of
 from tests.storage.vector.indexes import small_graphs
 
 pytestmark = pytest.mark.usefixtures("manual_jobs")
@@ -37,7 +38,7 @@ def test_an_extra_job_needs_a_core_and_memory(monkeypatch, cores, limit, has_ext
             most = max(most, len(jobs))
             assert jobs[0].run_if_due()
         assert (most > 1) == has_extra
-        assert [bool(segment.graph) for segment in db.storage.store.indexes["v"]._encoded.segments] == [True] * 4
+        assert [bool(segment.graph) for segment in segments_of(db.storage.store.indexes["v"])] == [True] * 4
 
 
 def test_a_build_that_keeps_failing_gains_no_jobs_and_recovers(monkeypatch):

@@ -19,7 +19,7 @@ from memoradb.storage.index.condition import Keys, TextMatch
 from memoradb.storage.index.populating import PopulatingIndex
 from memoradb.storage.vector.vector_index import VectorIndex
 from memoradb.storage.view import Element, IndexDefinition, IndexKind
-from tests.storage.internals import search_mode
+from tests.storage.internals import search_mode, segments_of
 from tests.storage.killed import copy_as_if_killed
 from tests.storage.store.builds import Gate, finish_builds
 from tests.storage.vector.indexes import link_from
@@ -97,9 +97,11 @@ def test_a_worn_vector_graph_is_renewed_while_others_write(monkeypatch: pytest.M
         finish_builds(db)
         index = db.storage.store.indexes["v"]
         assert isinstance(index, VectorIndex) and search_mode(index) == "hnsw"
+        (worn,) = segments_of(index)
         db.execute("MATCH (m:M) SET m.e = [cos(m.i), m.i % 5, sin(m.i)]")
         finish_builds(db)
-        assert search_mode(index) == "hnsw" and index._encoded.segments[0].rows[0] == 1_500
+        (renewed,) = segments_of(index)
+        assert search_mode(index) == "hnsw" and renewed.graph is not worn.graph and len(renewed.rows) == 1_500
 
 
 VECTOR_INDEX = "CREATE VECTOR INDEX v FOR (n:P) ON (n.e) OPTIONS {indexConfig: {`vector.dimensions`: 3}}"

@@ -149,6 +149,7 @@ def test_overwritten_texts_do_not_pile_up():
         db.execute("UNWIND range(1, 300) AS k CREATE (:N {k: k})")
         for turn in range(12):
             db.execute("MATCH (n) SET n.t = toString(n.k + 1000 * $turn)", {"turn": turn})
+        db.checkpoint()  # makes the pass that the reclaimer's job would make within seconds
         version = db.snapshot().text_reader("i").version
         assert version.count == len(version.vocabulary) < 2_000
         assert len(db.snapshot().text_terms("i")) == 300

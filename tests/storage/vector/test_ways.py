@@ -8,8 +8,9 @@ from pyroaring import BitMap
 
 from memoradb.core.columns import ListColumn
 from memoradb.core.hnsw import Usearch
+from memoradb.storage.vector.table import VectorTable
 from tests import campaigns
-from tests.storage.internals import search_mode
+from tests.storage.internals import search_mode, segments_of
 from tests.storage.vector.indexes import Stored, an_index, random_rows, small_graphs
 
 with_each_library = pytest.mark.usefixtures("library")
@@ -61,7 +62,7 @@ def test_unrelated_items_and_random_queries_find_their_neighbours(seeds: range) 
 @with_each_library
 def test_segments_on_other_topics_are_scanned_only_for_unusual_queries(monkeypatch: pytest.MonkeyPatch) -> None:
     small_graphs(monkeypatch)
-    monkeypatch.setattr(Stored, "_capacity", lambda _: 900)
+    monkeypatch.setattr(VectorTable, "_capacity", lambda _: 900)
     rows = np.concatenate([topics(900, 64, seed) for seed in range(3)])
     index = built(rows)
     assert judged(index, rows, rows[1::100]) == (1.0, {"graph"})
@@ -87,7 +88,7 @@ def test_copies_are_linked_once_and_each_is_found(dimensions: int, monkeypatch: 
     sections = index.dump("v")
     for each in (index, index.reloaded(sections)):
         assert judged(each, rows, rows[1:1_200:35]) == (1.0, {"graph"})
-        assert [(len(segment.codes), segment.ef) for segment in each._encoded.segments] == [(961, 32)]
+        assert [(len(segment.codes), segment.ef) for segment in segments_of(each)] == [(961, 32)]
         assert each.search(rows[0], 3, 1, BitMap(range(7, 1_500))).slots.tolist() == [10, 15, 20]
         each.replace(0, [rows[0].tolist()], None, 2)
         assert each.search(rows[0], 3, 2).slots.tolist() == [5, 10, 15]
