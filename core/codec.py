@@ -23,7 +23,7 @@ ZSTD_MAGIC = b"\x28\xb5\x2f\xfd"
 _PIECE_BYTES = 16_000
 """Bytes checksummed per call. From 16 KiB the library releases the GIL, which a busy process is slow to give back."""
 
-_PIECE_BYTES = 1 << 17
+_BLOCK_BYTES = 1 << 17
 """The input of one step of ``compress_mapped``, which is one block of Zstandard."""
 
 
@@ -98,10 +98,10 @@ def compress_mapped(prefix: bytes, data: memoryview, level: int) -> memoryview:
     compressor = zstd.ZstdCompressor(options=_options(level))
     compressor.set_pledged_input_size(len(data))
     # Zstandard adds at most one part in 256, and a header. Pages that are not written take no memory.
-    buffer = mmap.mmap(-1, len(prefix) + len(data) + len(data) // 256 + _PIECE_BYTES)
+    buffer = mmap.mmap(-1, len(prefix) + len(data) + len(data) // 256 + _BLOCK_BYTES)
     buffer.write(prefix)
-    for start in range(0, len(data), _PIECE_BYTES):
-        buffer.write(compressor.compress(data[start : start + _PIECE_BYTES]))
+    for start in range(0, len(data), _BLOCK_BYTES):
+        buffer.write(compressor.compress(data[start : start + _BLOCK_BYTES]))
     buffer.write(compressor.flush())
     return memoryview(buffer)[: buffer.tell()]
 
