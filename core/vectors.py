@@ -27,6 +27,9 @@ from .values import Value
 SQUARES_MIN = 1e-250
 """The sum of squares below which a length could lose digits to underflow."""
 
+NONZERO_MIN = 1e-50
+"""A vector with an element of this size has a direction: the product of two such lengths does not underflow."""
+
 
 class Vector(Serializable, Struct, frozen=True, gc=False):
     """A vector of fixed dimension whose elements are rounded to float32 on construction.

@@ -240,7 +240,19 @@ class OnlyTypes(Struct, frozen=True):
     types: tuple[str, ...]
 
 
-Fact: TypeAlias = NeverNull | EndsLabelled | LoopFree | OnlyTypes
+class HasTypes(Struct, frozen=True):
+    """Every value of property ``key`` has one of ``classes``, whatever the label or type of its element.
+
+    With ``dimensions``, each is also a vector or a list of that many finite numbers, which are not all zero.
+    """
+
+    element: Element
+    key: str
+    classes: frozenset[type]
+    dimensions: int | None = None
+
+
+Fact: TypeAlias = NeverNull | HasTypes | EndsLabelled | LoopFree | OnlyTypes
 """An invariant of the data that lets a plan skip checks. ``store.facts`` evaluates it."""
 
 

@@ -127,6 +127,13 @@ class PropertyColumn(ReadLater):
 
         return read
 
+    def has_only(self, classes: frozenset[type], dimensions: int | None, position: int) -> bool:
+        """Return whether the values as of ``position`` are known to satisfy a ``view.HasTypes``."""
+        if not self.layout.values.has_only(classes, dimensions):
+            return False
+        old = self.overwrites.classes - {type(None)} if self.last_change > position else frozenset[type]()
+        return not old or (dimensions is None and old <= classes)
+
     def newest(self, slot: int) -> Value:
         """Return the latest value at ``slot``, which may not be committed yet."""
         layout = self.layout

@@ -64,6 +64,8 @@ _FORMS: dict[type, Form] = {
     str: Form.STRING,
     **{TYPES[kind]: form for form, kind in TEMPORAL_KINDS.items()},
 }
+CLASSES: dict[Form, type] = {form: kind for kind, form in _FORMS.items()}
+"""The class of the values that fit each typed form."""
 PLAIN_FORMS: dict[type, Form] = {int: Form.INTEGER, float: Form.FLOAT, bool: Form.BOOLEAN, str: Form.STRING}
 """Forms that use a single array and follow from the Python type alone."""
 _FROM_KIND = {Kind.INTEGER: Form.INTEGER, Kind.FLOAT: Form.FLOAT, Kind.BOOLEAN: Form.BOOLEAN}

@@ -56,6 +56,8 @@ class Overwrites:
     def __init__(self) -> None:
         self.by_slot: dict[int, tuple[tuple[int, Value], ...]] = {}
         """Per slot, (position of the overwrite, previous value), oldest first. Lists would cause full collections."""
+        self.classes = frozenset[type]()
+        """A superset of the classes of those values."""
         self._log = (0, array("q"), array("q"))
         """(number of entries trimmed, slots, positions) of the overwrites, in write order."""
         self._dropped = 0
@@ -66,6 +68,8 @@ class Overwrites:
 
     def add(self, slot: int, value: Value, position: int) -> None:
         """Record the old ``value`` of ``slot`` before it is overwritten at ``position``."""
+        if value.__class__ not in self.classes:
+            self.classes |= {value.__class__}
         self.by_slot[slot] = (*self.by_slot.get(slot, ()), (position, value))
         _, slots, positions = self._log
         slots.append(slot)
@@ -74,6 +78,7 @@ class Overwrites:
     def add_all(self, slots: Sequence[int], values: Sequence[Value], position: int) -> None:
         """Record the old values of distinct slots before they are overwritten at ``position``."""
         by_slot = self.by_slot
+        self.classes = self.classes.union(map(type, values))
         changes = list(zip(repeat(position), values))
         if by_slot.keys().isdisjoint(slots):
             by_slot.update(zip(slots, [(change,) for change in changes], strict=True))
@@ -94,6 +99,8 @@ class Overwrites:
                     del by_slot[slot]
                 else:
                     by_slot[slot] = tuple([change for change in changes if change[0] > position])
+        if not by_slot:
+            self.classes = frozenset()
         self._dropped += len(slots)
         dropped, logged, positions = self._log
         done = self._dropped - dropped

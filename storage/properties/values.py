@@ -39,6 +39,7 @@ from memoradb.core.growth import grown
 from memoradb.core.limits import MISFIT_FRACTION
 from memoradb.core.packed_vectors import PACKABLE, pack
 from memoradb.core.regions import CHUNK_ROWS, is_region
+from memoradb.core.semantics import TYPE_NAMES
 from memoradb.core.temporal_columns import (
     TemporalColumn,
     numbers_of,
@@ -56,6 +57,7 @@ from .chunks import Overwritten, chunk_sections, pinned_items
 from .dictionary import LookedUp, StringDictionary
 from .extents import Extent, chunk_extents, read_extents, within
 from .forms import (
+    CLASSES,
     EMPTY,
     PLAIN_FORMS,
     TEMPORAL_KINDS,
@@ -110,6 +112,8 @@ MISFIT_SEARCH_MIN = 512
 WHOLE_SHARE = 32
 """Scan the whole null mask if it is under this multiple of the requested slots: sequential reads are cheaper."""
 
+_NO_CLASSES = frozenset[type]((type(None),))
+
 
 def _run(slots: IntArray) -> slice | None:
     """Return the slots as a slice if they are a long enough consecutive run, otherwise None."""
@@ -160,6 +164,8 @@ class Values(ReadLater):
         """The form's sections in the last checkpoint."""
         self._value_bytes = 0
         """Total size of the in-memory values of a LIST column."""
+        self._list_classes: frozenset[type] | None = _NO_CLASSES
+        """A superset of the classes in a LIST column. None if its checkpoint does not name them."""
         self._look_at, self._look_at_bytes = DISTINCT_MIN, BULK_BYTES // 2
         """Dictionary sizes at which the mean string length is checked next."""
         self.vectors: VectorHeap | None = None
@@ -186,6 +192,15 @@ class Values(ReadLater):
         """Return the latest values at ``slots``."""
         column = self._gather(slots)
         return column if self.vectors is None else self.vectors.gather(slots, column)
+
+    def has_only(self, classes: frozenset[type], dimensions: int | None) -> bool:
+        """Return whether the latest values are known to satisfy a ``view.HasTypes``. Reads none of them."""
+        if self.vectors is not None and not self.vectors.has_only(classes, dimensions):
+            return False
+        allowed = classes if dimensions is None else frozenset[type]()  # only the heap knows the sizes of its lists
+        if self._stored_list is not None or (state := self.state).form is Form.LIST:
+            return self._list_classes is not None and self._list_classes - _NO_CLASSES <= allowed
+        return state.form is Form.EMPTY or (CLASSES[state.form] in allowed and not state.misfits)
 
     def is_null_in(self, start: int, stop: int) -> bool:
         """Return whether a range of slots is certain to have no value. Copies no values."""
@@ -281,6 +296,7 @@ class Values(ReadLater):
         state = self.state
         if state.form is Form.LIST:
             items = values.values()
+            self._note_classes(items)
             state.data[start:stop] = items
             self._dirty_rows.add_range(start, stop)
             self._value_bytes += stored_values_bytes(items)
@@ -376,6 +392,8 @@ class Values(ReadLater):
     def _put(self, slot: int, value: Value) -> None:
         state = self.state
         if state.form is Form.LIST:
+            if value.__class__ not in (self._list_classes or ()):
+                self._note_classes((value,))
             self._value_bytes += value_bytes(value, stored=True)
             self._value_bytes -= value_bytes(_in_memory(state.data, slot), stored=True)
             state.data[slot] = value
@@ -447,6 +465,10 @@ class Values(ReadLater):
 
     # --- forms
 
+    def _note_classes(self, values: Iterable[Value]) -> None:
+        if self._list_classes is not None:
+            self._list_classes = self._list_classes.union(map(type, values))
+
     def _reserve(self, length: int) -> None:
         state = self.state
         if state.form is Form.LIST:
@@ -489,6 +511,7 @@ class Values(ReadLater):
             for value in self._gather(np.arange(start, min(start + STEP_ROWS, self.length))).values()
         ]
         self._value_bytes = stored_values_bytes(values)
+        self._note_classes(values)
         self.state = State(Form.LIST, values)
 
     @property
@@ -571,6 +594,8 @@ class Values(ReadLater):
         metadata: dict[str, Value] = {"form": int(form), "length": pin.length}
         if form is Form.LIST:
             metadata["packed"] = not self.needs_packing
+            if (classes := self._list_classes) is not None and classes <= TYPE_NAMES.keys():
+                metadata["types"] = sorted(TYPE_NAMES[kind] for kind in classes)
         arrays: dict[str, NDArray[Any]] = {}
         if pin.is_bounded and form is Form.LIST:
             writer = ListWriter(name, pin.length, partial(pinned_items, state.data, overwritten), pin.budget)
@@ -676,6 +701,8 @@ class Values(ReadLater):
         self._mapped = {n for n, chunk in enumerate(chunks) if chunk.metadata["rows"] == CHUNK_ROWS}
         if head.metadata["form"] == Form.LIST:
             self.read_later(state=partial(_list_state, self.extents, self.length, cache))
+            names = head.metadata.get("types")
+            self._list_classes = names and frozenset(kind for kind, name in TYPE_NAMES.items() if name in names)
         else:
             self.read_later(state=partial(read_state, head, chunks, self._files, self._unread_order))
         self.needs_packing = head.metadata["form"] == Form.LIST and not head.metadata.get("packed")
@@ -700,7 +727,7 @@ class Values(ReadLater):
 
         def finish() -> None:
             if not has_others and not data.has_new_values:
-                self.length, self.state = 0, started(Form.LIST)
+                self.length, self.state, self._list_classes = 0, started(Form.LIST), _NO_CLASSES
                 self._dirty, self._dirty_rows, self._sections = set(), BitMap(), {}
                 self._files, self._stored_list, self.extents = (), None, tuple
             self.needs_packing = False

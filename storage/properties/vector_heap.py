@@ -21,10 +21,11 @@ from pyroaring import BitMap
 from memoradb.core.arrays import distinct, slots_of
 from memoradb.core.columns import Column, ConstantColumn, IntArray, ListColumn
 from memoradb.core.growth import grown
-from memoradb.core.packed_vectors import Layout, Packed
+from memoradb.core.packed_vectors import VECTOR, Layout, Packed
 from memoradb.core.regions import allocate
 from memoradb.core.values import Value
 from memoradb.core.vector_columns import ROW_BITS, ROW_MASK, Block, VectorColumn, block_rows
+from memoradb.core.vectors import NONZERO_MIN, Vector
 
 from ..disk.section import ReadLater, Section
 from ..merge_policy import MergePolicy
@@ -77,6 +78,7 @@ class HeapPin(Struct, frozen=True):
     """(number, block, rows, the section that already holds them)."""
     dead: bytes
     length: int
+    may_have_zero: bool
 
     def dump(self, name: str) -> Iterator[Section]:
         """Yield the checkpoint sections. The writer may run concurrently."""
@@ -86,7 +88,8 @@ class HeapPin(Struct, frozen=True):
                 section = Section(f"{name}-{number}", arrays, {"rows": rows})
             yield section
         blocks = [[number, *block.layout, rows] for number, block, rows, _ in self.blocks]
-        yield Section(name, {"dead": np.frombuffer(self.dead, np.uint8)}, {"blocks": blocks, "length": self.length})
+        metadata = {"blocks": blocks, "length": self.length, "nonzero": not self.may_have_zero}
+        yield Section(name, {"dead": np.frombuffer(self.dead, np.uint8)}, metadata)
 
 
 class VectorHeap(ReadLater):
@@ -104,8 +107,20 @@ class VectorHeap(ReadLater):
         self._dead = BitMap()
         """References to the rows that were replaced or removed."""
         self._pinned: HeapPin | None = None
+        self._layouts = frozenset[Layout]()
+        """A superset of the layouts of the vectors."""
+        self._may_have_zero = False
 
     # --- reading
+
+    def has_only(self, classes: frozenset[type], dimensions: int | None) -> bool:
+        """Return whether all vectors are known to satisfy a ``view.HasTypes``."""
+        if dimensions is not None and self._may_have_zero:
+            return False
+        return all(
+            (Vector if layout.tag == VECTOR else list) in classes and dimensions in (None, layout.dimensions)
+            for layout in self._layouts
+        )
 
     def gather(self, slots: IntArray, others: Column) -> Column:
         """Return the vectors at ``slots``, and the values of ``others`` for the slots without one."""
@@ -175,7 +190,10 @@ class VectorHeap(ReadLater):
         if number is None or slot < self.length or (block := self._blocks[number]).count >= block_rows(layout):
             return False
         self._reserve(slot + 1)
-        block.extend(np.array((slot,)), vector.numbers()[None])
+        numbers = vector.numbers()[None]
+        if abs(numbers.item(0)) < NONZERO_MIN:
+            self._note_zeros(numbers)
+        block.extend(np.array((slot,)), numbers)
         self._references[slot] = (number << ROW_BITS) + block.count - 1
         return True
 
@@ -188,11 +206,20 @@ class VectorHeap(ReadLater):
             if number is None or self._blocks[number].count >= capacity:
                 number = self._newest[layout] = next(n for n in count(1) if n not in self._blocks)
                 self._blocks = {**self._blocks, number: _StoredBlock(layout)}
+                self._layouts |= {layout}
             block = self._blocks[number]
             first, room = block.count, capacity - block.count
-            block.extend(slots[:room], source.read(rows[:room]))
+            numbers = source.read(rows[:room])
+            self._note_zeros(numbers)
+            block.extend(slots[:room], numbers)
             self._references[slots[:room]] = np.arange(first, block.count) + (number << ROW_BITS)
             slots, rows = slots[room:], rows[room:]
+
+    def _note_zeros(self, numbers: NDArray[Any]) -> None:
+        # The first number nearly always shows that a vector is not zero.
+        doubtful = numbers[np.abs(numbers[:, 0], dtype=np.float64) < NONZERO_MIN]
+        if len(doubtful) and np.abs(doubtful).max(axis=1).min().item() < NONZERO_MIN:
+            self._may_have_zero = True
 
     def _reserve(self, length: int) -> None:
         if length >= len(old := self._references):
@@ -245,7 +272,7 @@ class VectorHeap(ReadLater):
     def pin(self) -> HeapPin:
         """Capture the heap for a checkpoint. Writer only."""
         blocks = [(number, block, block.count, block.section) for number, block in self._blocks.items()]
-        self._pinned = HeapPin(blocks, self._dead.serialize(), self.length)
+        self._pinned = HeapPin(blocks, self._dead.serialize(), self.length, self._may_have_zero)
         return self._pinned
 
     def installed(self, name: str, sections: Sequence[Section]) -> None:
@@ -266,6 +293,7 @@ class VectorHeap(ReadLater):
             block = self._blocks[number] = _StoredBlock(Layout(tag, dimensions))
             block.load(by_name[f"{name}-{number}"], rows)
             self._newest[block.layout] = number
+        self._layouts, self._may_have_zero = frozenset(self._newest), not head.metadata.get("nonzero")
 
         def dead() -> BitMap:
             return BitMap.deserialize(head.arrays["dead"].tobytes())

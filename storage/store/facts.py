@@ -14,9 +14,10 @@ from msgspec import Struct
 from pyroaring import BitMap
 
 from memoradb.core.arrays import run_of
+from memoradb.core.errors import CorruptionError
 
 from ..graph.bitmaps import below, bitmap_of
-from ..view import Element, EndsLabelled, Fact, IndexDefinition, IndexKind, LoopFree, NeverNull, OnlyTypes
+from ..view import Element, EndsLabelled, Fact, HasTypes, IndexDefinition, IndexKind, LoopFree, NeverNull, OnlyTypes
 
 if TYPE_CHECKING:
     from ..graph.adjacency import AdjacencyState
@@ -48,10 +49,20 @@ def holds(fact: Fact, snapshot: Elements) -> bool:
             if any(_requires(definition, label, key) for definition in snapshot.indexes()):
                 return True
             return snapshot.store.measured.null_proofs.all_have(snapshot, label, key)
+        case HasTypes():
+            return _has_types(fact, snapshot)
         case OnlyTypes(types):
             return snapshot.counts_by_type.keys() <= set(types)
         case LoopFree(type):
             return not loops_of(type, snapshot)
+
+
+def _has_types(fact: HasTypes, snapshot: Elements) -> bool:
+    column = snapshot.store.columns[fact.element].get(fact.key)
+    try:
+        return column is None or column.has_only(fact.classes, fact.dimensions, snapshot.position)
+    except CorruptionError:  # the statement may never read the column
+        return False
 
 
 def _requires(definition: IndexDefinition, label: str, key: str) -> bool:
