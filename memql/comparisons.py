@@ -1,7 +1,7 @@
-"""The comparisons of a reading statement that may have a misspelt string, and when they are worth a check.
+"""The comparisons of a reading statement that may have a wrong string or type, and when they are worth a check.
 
-``spelling`` does the check, which reads stored values. A program whose lookups often find nothing must not pay for that
-each time, so the checks of a plan are limited to about the rate at which a person types statements.
+``spelling`` and ``different_types`` do the checks, which read stored values. A program whose lookups often find nothing
+must not pay for that each time, so the checks of a plan are limited to about the rate at which a person types.
 """
 
 from __future__ import annotations
@@ -26,14 +26,14 @@ CHECKS_AT_ONCE: Final = 3
 
 
 class TextComparison(Struct, frozen=True):
-    """A property that is compared with strings, or with parameters that may hold strings."""
+    """A property that is compared with strings, or with parameters."""
 
     element: Element
     labels: tuple[str, ...]
     """The labels or types of which the element has one. Empty if they are unknown."""
     key: str
     operator: str
-    """``=``, which also stands for ``<>``; ``IN``, ``CONTAINS``, ``STARTS WITH`` or ``ENDS WITH``."""
+    """``=``, which also stands for ``<>``; ``<``, which stands for any order; ``IN``; or an operator on strings."""
     literals: tuple[str, ...]
     parameters: tuple[str, ...]
 
@@ -60,10 +60,14 @@ class TextComparisons(Struct):
                 return
             if not self._take_turn(clock.monotonic_ns()):
                 return
-        from .spelling import SpellingCheck  # opening a database does not need it
+        from . import different_types, spelling  # opening a database does not need them
 
-        if found := SpellingCheck(view, disclosure, is_thorough=is_model).notifications(self.items, parameters):
-            result.summary.notifications = [*result.summary.notifications, *found]
+        with_strings = [item for item in self.items if item.operator != "<"]
+        found = spelling.SpellingCheck(view, disclosure, is_thorough=is_model).notifications(with_strings, parameters)
+        for item in self.items:
+            found += different_types.of_parameters(item, parameters, view)
+        if found:
+            result.summary.notifications = [*result.summary.notifications, *dict.fromkeys(found)]
 
     def _is_empty_aggregate(self, result: StatementResult) -> bool:
         """Return whether the only row has a zero, a null or an empty list."""

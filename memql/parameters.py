@@ -20,23 +20,6 @@ from memoradb.core.temporal import Date, DateTime, LocalDateTime, from_python
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Node, NodeRef, Path, PathRef, Relationship, Value
 
 from .host_values import cell_value, frame_rows, simplified
-from .types import Type
-
-_TYPES: dict[type, Type] = {
-    type(None): Type.NULL,
-    bool: Type.BOOLEAN,
-    int: Type.INTEGER,
-    float: Type.FLOAT,
-    str: Type.STRING,
-    bytes: Type.BYTES,
-    list: Type.LIST,
-    dict: Type.MAP,
-}
-
-
-def type_of(value: Value) -> Type:
-    """Return the static type of a value, or ANY if it is not a basic Python type."""
-    return _TYPES.get(type(value), Type.ANY)
 
 
 def normalise_parameters(parameters: Mapping[str, Any]) -> dict[str, Value]:

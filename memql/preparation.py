@@ -39,14 +39,13 @@ from .optimize.catalog import names_in, pinnable
 from .optimize.plan_cache import PlanCache
 from .optimize.plan_choice import PlanChoice
 from .optimize.planner import PhysicalPlan, RunState, plan
-from .parameters import type_of
 from .plan.logical import LogicalPlan
 from .plan.memo import remembering
 from .procedures.registry import ProcedureRegistry
 from .syntax.ast import StatementMode
 from .syntax.fingerprint import Fingerprint, fingerprint, places_in_text
 from .syntax.text import statement_text
-from .types import Type
+from .types import Type, type_of
 
 VARIANTS_MAX: Final = 32
 """The number of plans for one statement at which further values of its pinned parameters share a general plan.

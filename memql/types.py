@@ -9,11 +9,17 @@ from __future__ import annotations
 
 from enum import Flag, auto
 from functools import cache
-from typing import TYPE_CHECKING
+from math import isfinite
+from typing import TYPE_CHECKING, Final
+
+from msgspec import Struct
 
 from memoradb.core.errors import SemanticError
 from memoradb.core.spans import Span
+from memoradb.core.spatial import Point
+from memoradb.core.temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
 from memoradb.core.values import Value
+from memoradb.core.vectors import NONZERO_MIN, Vector
 
 
 class Type(Flag):
@@ -49,12 +55,72 @@ class Type(Flag):
         __or__, __and__ = cache(Flag.__or__), cache(Flag.__and__)
 
 
-_LITERALS = {bool: Type.BOOLEAN, int: Type.INTEGER, float: Type.FLOAT, str: Type.STRING}
+TYPES: Final[dict[type, Type]] = {
+    type(None): Type.NULL,
+    bool: Type.BOOLEAN,
+    int: Type.INTEGER,
+    float: Type.FLOAT,
+    str: Type.STRING,
+    bytes: Type.BYTES,
+    list: Type.LIST,
+    dict: Type.MAP,
+    Date: Type.DATE,
+    LocalTime: Type.LOCAL_TIME,
+    Time: Type.TIME,
+    LocalDateTime: Type.LOCAL_DATETIME,
+    DateTime: Type.DATETIME,
+    Duration: Type.DURATION,
+    Point: Type.POINT,
+    Vector: Type.VECTOR,
+}
 
 
 def literal_type(value: Value) -> Type:
     """Return the static type of a literal value."""
-    return _LITERALS.get(type(value), Type.NULL)
+    return TYPES.get(type(value), Type.NULL)
+
+
+def type_of(value: Value) -> Type:
+    """Return the static type of a value, or ANY for an element or a path."""
+    return TYPES.get(type(value), Type.ANY)
+
+
+@cache
+def classes_of(kind: Type) -> frozenset[type]:
+    """Return the Python classes of the values of a type, without elements and paths."""
+    return frozenset(of for of, own in TYPES.items() if own & kind)
+
+
+class Domain(Struct, frozen=True):
+    """Null and the values of a type, perhaps only some of them."""
+
+    type: Type
+    least: int | None = None
+    """A lower bound for integers."""
+    dimensions: int | None = None
+    """If given, only vectors and lists of that many finite numbers that are not all zero."""
+
+    def includes(self, kind: Type) -> bool:
+        """Return whether every value of a type is in the domain."""
+        if kind is Type.NULL:
+            return True
+        return self.least is None and self.dimensions is None and not kind._value_ & ~(self.type | Type.NULL)._value_
+
+    def __contains__(self, value: Value) -> bool:
+        if value is None:
+            return True
+        if type(value) not in classes_of(self.type):
+            return self.type is Type.ANY
+        if self.dimensions is not None:
+            return len(value) == self.dimensions and _has_direction(value)
+        return self.least is None or value >= self.least
+
+
+def _has_direction(numbers: Value) -> bool:
+    if not {int, float}.issuperset(map(type, numbers)):
+        return False
+    size = sum(map(abs, numbers))
+    return isfinite(size) and size > NONZERO_MIN * len(numbers)
 
 
 def require(kind: Type, allowed: Type, what: str, span: Span, error: str = "SyntaxError") -> None:

@@ -8,27 +8,27 @@ syntax, with its replacement.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from itertools import pairwise
 from typing import Final
 
 from memoradb.core.cancellation import check_cancelled
-from memoradb.core.semantics import type_name
 from memoradb.core.spans import Span
-from memoradb.core.temporal import Date, DateTime, LocalDateTime, LocalTime, Time
 from memoradb.storage.view import Element, IndexKind
 
 from ..conditions import Condition, NoneHasType, NoneLeads
+from ..different_types import KINDS, converter, never_comparable
 from ..notifications import NotificationKind, Remark
 from ..syntax import ast as a
 from ..syntax import ast_expr as e
 from ..syntax import ast_pattern as p
-from ..syntax.fingerprint import lifted_type
 from ..syntax.print_expressions import print_map_key
 from ..syntax.suggest import closest, is_typo
 from ..syntax.unquoted import backticks_hint
 from ..syntax.walk import walk
-from ..types import Type
+from ..types import Type, classes_of
 from . import empty_reads
 from .catalog import Catalog
+from .constant_types import constant_type
 from .uses import Choice, Uses, choices_of, conjuncts
 
 INDEX_ROWS_MIN: Final = 1_000
@@ -317,25 +317,22 @@ class _Reader:
         element = Element.NODE if isinstance(node, p.NodePattern) else Element.RELATIONSHIP
         pairs = list(node.properties.entries) if isinstance(node.properties, e.MapLiteral) else []
         for term in conjuncts(where):
-            if isinstance(term, e.Comparison) and len(term.operands) == 2:
-                for side, other in (term.operands, term.operands[::-1]):
+            for operands in pairwise(term.operands if isinstance(term, e.Comparison) else ()):
+                for side, other in (operands, operands[::-1]):
                     if isinstance(side, e.Property) and side.subject == node.variable:
                         pairs.append((side.key, other))
         for key, given in pairs:
             check_cancelled()
-            if (kind := _literal_kind(given)) is None:
+            if (kind := _constant_kind(given)) is None:
                 continue
             stored = self._catalog.examples(element, label.name, key)
-            if stored and all(_LITERAL_KINDS.get(type(value)) != kind for value in stored):
-                description = (
-                    f"{element.value.capitalize()}s `{label.name}` have {type_name(stored[0])} values in `{key}`, "
-                    f"which are never equal to, less than or greater than {kind}."
-                )
+            if stored and all(KINDS.get(type(value)) != kind for value in stored):
+                description = never_comparable(element, (label.name,), key, stored[0], kind)
                 quoted: tuple[Span, ...] = ()
-                if kind not in ("a number", "a boolean") and (function := _TEMPORAL_FUNCTIONS.get(type(stored[0]))):
+                if function := converter(stored[0], kind):
                     escaped = description.replace("{", "{{").replace("}", "}}")
                     description, quoted = f"{escaped} Write {function}({{}}).", (given.span,)
-                comparable = frozenset(type for type, other in _LITERAL_KINDS.items() if other == kind)
+                comparable = frozenset(type for type, other in KINDS.items() if other == kind)
                 condition = NoneHasType(comparable, element=element, labels=(label.name,), key=key)
                 self._mistake(NotificationKind.DIFFERENT_TYPES, description, node.span, condition, quoted)
 
@@ -398,14 +395,6 @@ class _Reader:
 
 
 _LOOK_UPS: Final = (IndexKind.RANGE, IndexKind.UNIQUE, IndexKind.KEY)
-_TEMPORAL_FUNCTIONS: Final[dict[type, str]] = {
-    kind: kind.__name__.lower() for kind in (Date, DateTime, LocalDateTime, Time, LocalTime)
-}
-"""The function that makes a value of each type from a string or another temporal value."""
-_LITERAL_KINDS: Final[dict[type | None, str]] = {
-    **{str: "a string", int: "a number", float: "a number", bool: "a boolean"},
-    **{kind: f"a {function}" for kind, function in _TEMPORAL_FUNCTIONS.items()},
-}
 
 
 def _nested_key(name: str, known: Sequence[str]) -> str | None:
@@ -413,12 +402,9 @@ def _nested_key(name: str, known: Sequence[str]) -> str | None:
     return next((key for key in known if name in key.split(".")), None)
 
 
-def _literal_kind(given: e.Expression) -> str | None:
-    if isinstance(given, e.FunctionCall) and given.name.lower() in _TEMPORAL_FUNCTIONS.values():
-        return f"a {given.name.lower()}"
-    if isinstance(given, e.Parameter):
-        return _LITERAL_KINDS.get(lifted_type(given.name))
-    return _LITERAL_KINDS.get(type(given.value)) if isinstance(given, e.Literal) else None
+def _constant_kind(given: e.Expression) -> str | None:
+    kinds = {KINDS.get(of) for of in classes_of(constant_type(given))}
+    return kinds.pop() if len(kinds) == 1 else None
 
 
 def _written(clause: e.Syntax) -> set[str]:

@@ -1,8 +1,9 @@
-"""Find where a statement compares a property with given strings; see ``memql.comparisons``."""
+"""Find where a statement compares a property with given strings or parameters; see ``memql.comparisons``."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from itertools import pairwise
 from typing import Final
 
 from memoradb.storage.view import Element
@@ -13,12 +14,15 @@ from ..syntax import ast_expr as e
 from ..syntax import ast_pattern as p
 from ..syntax.fingerprint import lifted_type
 from ..syntax.walk import walk
+from ..types import Type
+from .constant_types import constant_type
 from .uses import Choice, Uses, choices_of
 
 COMPARISONS_MAX: Final = 8
 """The comparisons of one statement that are checked."""
 
 _COMPARING: Final = frozenset((p.NodePattern, p.RelationshipPattern, e.Comparison, e.Binary))
+_ORDERS: Final = frozenset(("<", "<=", ">", ">="))
 
 
 def text_comparisons(query: e.Syntax, uses: Uses) -> TextComparisons | None:
@@ -43,10 +47,22 @@ def _in_node(node: e.Syntax, uses: Uses) -> Iterator[TextComparison]:
         case e.Comparison((left, right), ("=" | "<>",)):
             yield from _of_property(left, "=", right, uses)
             yield from _of_property(right, "=", left, uses)
+        case e.Comparison(operands, operators) if _ORDERS.issuperset(operators):
+            for left, right in pairwise(operands[:COMPARISONS_MAX]):
+                for read, given in ((left, _shifted(right)), (right, _shifted(left))):
+                    if isinstance(given, e.Parameter) and lifted_type(given.name) is None:
+                        yield from _of_property(read, "<", given, uses)
         case e.Binary("IN" | "CONTAINS" | "STARTS WITH" | "ENDS WITH" as operator, left, right):
             yield from _of_property(left, operator, right, uses)
         case _:
             pass
+
+
+def _shifted(given: e.Expression) -> e.Expression:
+    """Return ``x`` for ``x - duration(...)`` and the like, which have its type."""
+    while isinstance(given, e.Binary) and given.operator in ("+", "-") and constant_type(given.right) is Type.DURATION:
+        given = given.left
+    return given
 
 
 def _of_property(read: e.Expression, operator: str, given: e.Expression, uses: Uses) -> Iterator[TextComparison]:

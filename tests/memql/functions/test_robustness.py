@@ -12,8 +12,7 @@ from memoradb.core.semantics import type_name
 from memoradb.core.values import NodeRef, RelationshipRef
 from memoradb.memql.exec.runtime.context import Context
 from memoradb.memql.functions.registry import all_functions
-from memoradb.memql.parameters import type_of
-from memoradb.memql.types import Type
+from memoradb.memql.types import Type, type_of
 from tests.core.core_values import storable, strings  # pyright: ignore[reportMissingImports]
 
 DATABASE = memoradb.open(None)
