@@ -40,6 +40,10 @@ def write_with_hubs(documents: int, folder: Path) -> None:
     _write(tagged(documents), folder)
 
 
+def write_with_many_tags(documents: int, folder: Path) -> None:
+    _write(tagged(documents, 6 * TAGS), folder)
+
+
 def write_without_hubs(documents: int, folder: Path) -> None:
     _write(tagged(documents, documents // 10, skew=0.0), folder)
 

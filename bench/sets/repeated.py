@@ -23,6 +23,7 @@ from .statements import LARGEST, MIDDLE, ONE_SMALL, STATEMENTS
 
 GRAPHS: Final[dict[str, tuple[Callable[[int, Path], None], int]]] = {
     "hubs": (graph.write_with_hubs, graph.DOCUMENTS),
+    "many tags": (graph.write_with_many_tags, 100_000),
     "flat": (graph.write_without_hubs, 100_000),
     "searchable": (graph.write_searchable, 100_000),
 }
@@ -41,6 +42,15 @@ ABOUT_PAIRS: Final = {
     "one but not the other": f"{_PAIRS} MATCH (x)-[:HAS]->(t) WHERE NOT (y)-[:HAS]->(t) RETURN count(t)",
     "both, by `COUNT`": f"{_PAIRS} RETURN sum(COUNT {{ (x)-[:HAS]->(t)<-[:HAS]-(y) }})",
 }
+
+_BESIDE: Final = "MATCH (:Tag {ID: $a})<-[:HAS]-(d:Doc)-[:HAS]->(b:Tag) WHERE b.ID IN $others"
+CO_OCCURRING: Final = {
+    "by tag": f"{_BESIDE} RETURN b.ID, count(*) AS shared ORDER BY shared DESC, b.ID LIMIT 10",
+    "a mean": f"{_BESIDE} RETURN b.ID, avg(d.ID) AS mean ORDER BY mean DESC, b.ID LIMIT 10",
+    "in all": f"{_BESIDE} RETURN count(*)",
+}
+ANCHORS: Final = (1, 10, 100, 1_000, 10_000)
+"""The numbers of other tags beside one hub. They are the next largest, so the more there are, the smaller most are."""
 
 INDEXES: Final = {"vector": "VECTOR INDEX meaning FOR $vector", "text": "FULLTEXT INDEX words FOR 'w1 w2'"}
 SEARCHES: Final = {
@@ -99,6 +109,9 @@ def workload(stores: Stores, scale: float) -> Workload:
         "large tags after a commit": (after_a_commit, five),
         "search": (partial(reading, "searchable", LARGEST | {"vector": [1.0] * graph.DIMENSIONS}), searches),
     }
+    for count in ANCHORS:
+        values = {"a": 0, "others": list(range(1, count + 1))}
+        shapes[f"a hub and {count:,} anchors"] = partial(reading, "many tags", values), CO_OCCURRING
     statements = {}
     for shape, (prepared, texts) in shapes.items():
         statements |= {f"{shape}: {name}": partial(prepared, text) for name, text in texts.items()}

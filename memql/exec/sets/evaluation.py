@@ -50,10 +50,14 @@ class SetCosts(Struct, frozen=True):
 
     row_ns: float
     """What the ordinary plan spends on each candidate for the centre."""
+    fixed_ns: float
+    """What it spends whatever the degrees are, as message passing does."""
     member_ns: float
     """What only the plan by sets spends on each member."""
     term_ns: float
     """Preparing and evaluating one operand."""
+    anchor_row_ns: float
+    """What each further row of anchors costs besides its operands."""
     build_ns: float
     """Adding one relationship to the bitmap of its node."""
     list_ns: float
@@ -72,8 +76,6 @@ class SetQuery(Struct, frozen=True):
     costs: SetCosts
     walked: tuple[int, ...]
     """The hops of the star by which the ordinary plan may reach the centre."""
-    lists: tuple[str, ...]
-    """The parameters that must be lists, or else the ordinary plan may have to raise an error."""
 
 
 class _Declined(Exception):
@@ -86,6 +88,22 @@ class _Anchors(Struct, frozen=True):
     rows: Batch
     slots: list[IntArray]
     degrees: list[IntArray]
+
+    def walk(self, hop: int) -> int:
+        """Return the relationships of a hop's anchors. The ordinary plan walks those of a repeated anchor only once."""
+        if self.rows.length == 1:
+            return self.degrees[hop].item(0)
+        first_rows = np.unique(self.slots[hop], return_index=True)[1]
+        return int(self.degrees[hop].take(first_rows).sum())
+
+
+class _Matches(Struct, frozen=True):
+    """Matches of one anchor row: their centres unless they are only counted, and their weights unless all are 1."""
+
+    row: int
+    count: int
+    centres: IntArray | None
+    weights: IntArray | None
 
 
 class SetEvaluation:
@@ -107,8 +125,6 @@ class SetEvaluation:
 
     def prepare(self, argument: Batch, other_ns: float = inf) -> bool:
         """Return whether sets beat the ordinary plan for one argument row, and another way that costs ``other_ns``."""
-        if any(type(self._context.parameters.get(name)) is not list for name in self._query.lists):
-            return False
         self._other_ns = other_ns
         try:
             self._bind(argument)
@@ -127,9 +143,10 @@ class SetEvaluation:
         self._candidates = nodes * anchors.rows.length
         if star.hops:
             smallest = reduce(np.minimum, (anchors.degrees[hop] for hop in query.walked))
-            self._candidates = min(self._candidates, int(smallest.sum()))
-        self._ordinary_ns = self._candidates * self._costs.row_ns
-        self._spend(self._costs.term_ns)
+            self._candidates = min(self._candidates, int(smallest.sum()), *map(anchors.walk, query.walked))
+        self._ordinary_ns = max(self._costs.fixed_ns, self._candidates * self._costs.row_ns)
+        further_rows = 0 if star.is_union else anchors.rows.length - 1
+        self._spend(self._costs.term_ns + further_rows * self._costs.anchor_row_ns)
         self._terms = self._of_star(star, anchors, argument) if query.is_distinct else self._of_rows(star, anchors)
         self._rows = Batch.unit() if query.is_distinct else anchors.rows.only(query.columns)
         if self._costs.member_ns:
@@ -277,22 +294,36 @@ class SetEvaluation:
         return reduce(BitMap.__or__, self.result())
 
     def batches(self, is_counted: bool, within: BitMap | None = None) -> Iterator[Batch]:
-        """Yield the matches. If they are only counted, their number becomes the weight of their anchor row."""
-        query, size = self._query, self._context.rows_max
+        """Yield the matches. If they are only counted, their number becomes the weight of their anchor row.
+
+        The matches of several anchor rows share a batch, since each batch runs through all the operators above.
+        """
+        pending: list[_Matches] = []
+        count = 0
+        for matches in self._matches(is_counted, within):
+            if count + matches.count > self._context.rows_max:
+                yield self._batch(pending)
+                pending, count = [], 0
+            pending.append(matches)
+            count += matches.count
+        if pending:
+            yield self._batch(pending)
+
+    def _matches(self, is_counted: bool, within: BitMap | None) -> Iterator[_Matches]:
+        size = self._context.rows_max
         for row, members in enumerate(self.result(within)):
             if not members:
                 continue
-            parallel = [] if query.is_distinct else self._parallel(self._terms[row])
+            parallel = [] if self._query.is_distinct else self._parallel(self._terms[row])
             if is_counted:
                 counts = algebra.match_counts(members, parallel)
                 for start in range(0, len(counts), size):
                     piece = counts[start : start + size]
-                    yield self._repeated(row, len(piece), piece)
+                    yield _Matches(row, len(piece), None, piece)
                 continue
             for start in range(0, len(members), size):
                 slots = slots_of(members if len(members) <= size else members[start : start + size])
-                batch = self._repeated(row, len(slots), algebra.multiplicities(slots, parallel))
-                yield batch.with_columns({query.centre: node_column(slots)})
+                yield _Matches(row, len(slots), slots, algebra.multiplicities(slots, parallel))
 
     def _parallel(self, term: Term) -> list[NeighbourSet]:
         """Return the sets of those hops of an anchor row that have parallel relationships."""
@@ -301,6 +332,16 @@ class SetEvaluation:
         sets = [hop.read(self._context) for hop in hops if isinstance(hop, Neighbours)]
         return [found for found in sets if len(found.repeated)]
 
-    def _repeated(self, row: int, count: int, weights: IntArray | None) -> Batch:
-        batch = self._rows.take(np.full(count, row, np.int64))
-        return Batch(batch.columns, count, None, batch.weight if weights is None else multiplied(batch.weight, weights))
+    def _batch(self, parts: list[_Matches]) -> Batch:
+        batch = self._rows.take(np.repeat([part.row for part in parts], [part.count for part in parts]))
+        weight = batch.weight
+        if any(part.weights is not None for part in parts):
+            weights = [np.ones(part.count, np.int64) if part.weights is None else part.weights for part in parts]
+            weight = multiplied(weight, _joined(weights))
+        batch = Batch(batch.columns, batch.length, None, weight)
+        centres = [part.centres for part in parts if part.centres is not None]
+        return batch.with_columns({self._query.centre: node_column(_joined(centres))}) if centres else batch
+
+
+def _joined(arrays: list[IntArray]) -> IntArray:
+    return arrays[0] if len(arrays) == 1 else np.concatenate(arrays)
