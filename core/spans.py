@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import unicodedata
-from typing import Final
+from typing import ClassVar, Final
 
 from msgspec import Struct
 from msgspec.structs import astuple
@@ -20,10 +20,13 @@ NOWHERE: Final = Span(0, 0)
 
 
 class Located(Struct, frozen=True):
-    """Base class of tree nodes whose last field, ``span``, is their source location.
+    """Base class of tree nodes whose field ``span`` is their source location.
 
-    Equality, hashing and ``repr`` ignore the span.
+    Equality, hashing and ``repr`` ignore the span and any fields after it.
     """
+
+    IGNORED: ClassVar[int] = 1
+    """The number of those fields."""
 
     def __eq__(self, other: object) -> bool:
         return other.__class__ is self.__class__ and _said(self) == _said(other)  # pyright: ignore[reportArgumentType]
@@ -36,8 +39,8 @@ class Located(Struct, frozen=True):
         return f"{type(self).__name__}({', '.join(f'{name}={value!r}' for name, value in named)})"
 
 
-def _said(node: Struct) -> tuple[object, ...]:
-    return astuple(node)[:-1]
+def _said(node: Located) -> tuple[object, ...]:
+    return astuple(node)[: -node.IGNORED]
 
 
 class Position(Struct, frozen=True):

@@ -415,7 +415,9 @@ class QueryEngine:
                 prepared = structs.replace(prepared, has_stack_room=True)
                 return self.run(text, prepared, given, view, options, overlay, caller, engines)
         parameters = {**given, **prepared.literals} if prepared.literals else given
-        physical = prepared.plan.for_view(view, overlay, parameters) if prepared.plan.facts else prepared.plan
+        physical = prepared.plan
+        if physical.facts or physical.assumptions:
+            physical = physical.for_view(view, overlay, parameters)
         if overlay is not None and physical.logical.may_write and not options.read_only:
             physical = physical.for_writer(overlay)
         logical = physical.logical

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any, Final
 
+from . import named_conditions
 from .drawing import Draw
 from .expressions import SCALARS, Expressions
 from .grouped_matches import grouped_match
@@ -23,6 +24,9 @@ from .vocabulary import ID_KEY, LABELS, PARAMETERS, TYPES, VECTOR_KEY, WORDS
 
 ROWS_MAX = 400.0
 """Approximate limit on the intermediate rows of a query, since the reference interpreter matches by brute force."""
+
+_MIXED: Final = ("A", [1, 2], 1, None)
+"""The values of ``$mixed``, whose type differs between runs."""
 
 SORTED_ROWS = 30
 """The rows of a sort that is meant to spill: enough for several in most partitions."""
@@ -93,6 +97,13 @@ def generate_sharing_query(draw: Draw) -> Query:
     return Query(shared_subquery(draw))
 
 
+def generate_named_query(draw: Draw) -> Query:
+    """Generate a query with names for expressions that fail on some types, with values for its parameters."""
+    if draw.chance(12):
+        return _with_parameters(draw, Query(named_conditions.name_across_a_write(draw), writes=True))
+    return _with_parameters(draw, Query(draw.choice(named_conditions.READS)(draw), made_for="rules"))
+
+
 def generate_short_query(draw: Draw) -> Query:
     """Generate a statement that is likely to be compiled."""
     writes = draw.chance(20)
@@ -108,7 +119,7 @@ MIX: Final[tuple[Generator, ...]] = (
     generate_short_query,
     generate_query,
     generate_sharing_query,
-    generate_query,
+    generate_named_query,
 )
 """The generators that take turns in a campaign. Their number is prime, so that each meets every oracle."""
 
@@ -123,7 +134,7 @@ def _with_parameters(draw: Draw, query: Query) -> Query:
 def generate_parameters(draw: Draw, text: str) -> dict[str, Any]:
     """Generate values for the parameters of a generated statement."""
     named = {name: generate_value(draw, kind) for name, kind in PARAMETERS.items() if f"${name}" in text}
-    for name, options in (("label", (*LABELS, list(LABELS[:2]))), ("type", TYPES)):
+    for name, options in (("label", (*LABELS, list(LABELS[:2]))), ("type", TYPES), ("mixed", _MIXED)):
         if f"${name}" in text:
             named[name] = draw.choice(options)
     return named

@@ -1,4 +1,4 @@
-"""Rough per-row costs of expressions, used to evaluate cheap predicates first."""
+"""Rough per-row costs of expressions, used to evaluate cheap predicates first and expensive ones on few rows."""
 
 from __future__ import annotations
 
@@ -20,8 +20,11 @@ from ..plan.expr import (
     Subquery,
     Variable,
     children,
+    free_variables,
+    subqueries_in,
 )
 from ..plan.failure import cannot_fail
+from ..plan.properties import is_volatile
 from .constants import DEFAULT_COSTS, Costs
 
 _COMPARISONS: Final = frozenset(("=", "<>", "<", "<=", ">", ">=", "NOT", "XOR", "+", "-", "*", "id", "IN"))
@@ -36,6 +39,8 @@ def evaluation_ns(expr: Expr, costs: Costs = DEFAULT_COSTS) -> float:
             return 0.0
         case Property():
             own = costs.property_ns
+        case Call("IN", (_, Property(Variable()))):  # stored lists are Python objects
+            own = costs.call_ns
         case Call(name) if name in _COMPARISONS:
             own = costs.comparison_ns
         case Call(name) if name in _TEXT:
@@ -50,7 +55,17 @@ def evaluation_ns(expr: Expr, costs: Costs = DEFAULT_COSTS) -> float:
             return costs.subquery_ns
         case _:
             own = costs.comparison_ns
-    return own + sum(evaluation_ns(child, costs) for child in children(expr))
+    operands = sum(evaluation_ns(child, costs) for child in children(expr))
+    is_constant = not operands and not free_variables(expr)  # it is computed once
+    return 0.0 if is_constant and not is_volatile(expr) else own + operands
+
+
+def filter_ns(predicate: Expr, costs: Costs) -> float:
+    """Estimate the nanoseconds to test one row. All predicates that kernels evaluate quickly count the same."""
+    own = evaluation_ns(predicate, costs)
+    if own <= costs.apply_row_ns:
+        return costs.filter_row_ns
+    return costs.apply_row_ns if subqueries_in(predicate) else own
 
 
 def cheap_first(terms: Sequence[Expr], costs: Costs = DEFAULT_COSTS) -> list[Expr]:

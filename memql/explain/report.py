@@ -13,7 +13,7 @@ from ..plan.nodes import LogicalNode
 from ..rewrite.driver import RULES, Firing
 from ..rewrite.switches import ALTERNATIVES
 from .lines import PlanLine, Stages, logical_lines, physical_lines
-from .wording import alternative_in_words, fact_in_words, rule_in_words, statistic_in_words
+from .wording import alternative_in_words, assumption_in_words, fact_in_words, rule_in_words, statistic_in_words
 
 WARNED_FROM: Final = 10.0
 """The q-error above which PROFILE warns about an estimate."""
@@ -93,7 +93,7 @@ def report(plan: PhysicalPlan, profile: Profile | None = None, stages: Stages | 
         physical_lines(plan.root, profile, stages),
         _fired(plan),
         taken,
-        tuple(sorted(map(fact_in_words, plan.facts))),
+        tuple(sorted([*map(fact_in_words, plan.facts), *map(assumption_in_words, plan.assumptions)])),
         _statistics(plan),
         dict(sorted(plan.corrections.items())),
         plan.revision,

@@ -6,14 +6,29 @@ import re
 import sys
 import unicodedata
 from collections.abc import Sequence
+from functools import reduce
+from operator import or_
 from typing import Any, Final
 
 from memoradb.core.cancellation import check_cancelled
-from memoradb.storage.view import Direction, Element, EndsLabelled, Fact, Follows, LoopFree, NeverNull, OnlyTypes
+from memoradb.storage.view import (
+    Direction,
+    Element,
+    EndsLabelled,
+    Fact,
+    Follows,
+    HasTypes,
+    LoopFree,
+    NeverNull,
+    OnlyTypes,
+)
 
 from ..optimize.statistics_trace import Asked
+from ..plan.assumptions import Assumption
+from ..plan.printer import show
 from ..rewrite.rule import Rule
 from ..rewrite.switches import ALTERNATIVES
+from ..types import TYPES, Domain, Type, type_text
 
 SWITCHED_OFF_NS: Final = 1e15
 """The cost penalty, in nanoseconds, that makes the planner use a disabled strategy only as a last resort."""
@@ -144,10 +159,24 @@ def fact_in_words(fact: Fact) -> str:
             return f"Every (:{label}) has the property {key}."
         case EndsLabelled(type, outgoing, label):
             return f"Every [:{type}] {'leads to' if outgoing else 'comes from'} a (:{label})."
+        case HasTypes(element, key, classes, dimensions):
+            domain = Domain(reduce(or_, map(TYPES.__getitem__, classes), Type.NULL), dimensions=dimensions)
+            return f"The property {key} of a {element.value.lower()} is {_domain(domain)}."
         case OnlyTypes(types):
             return f"Every relationship is a [:{'|'.join(types)}]."
         case LoopFree(type):
             return f"No [:{type}] leads from a node to itself."
+
+
+def assumption_in_words(assumption: Assumption) -> str:
+    """Describe what a plan assumes of its parameters in one sentence."""
+    return f"{show(assumption.constant)} is {_domain(assumption.domain)}."
+
+
+def _domain(domain: Domain) -> str:
+    if domain.dimensions is not None:
+        return f"null or a vector of {domain.dimensions} dimensions that is not zero"
+    return f"null or {type_text(domain.type)}{'' if domain.least is None else f' of at least {domain.least}'}"
 
 
 def _node(labels: Sequence[str | None] | str | None) -> str:

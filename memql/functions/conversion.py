@@ -19,7 +19,7 @@ from memoradb.core.values import Value
 from memoradb.core.vectors import Vector
 
 from ..types import Type
-from .registry import TO_STRING_OF_ITEM, declare_operator, function
+from .registry import TO_STRING_OF_ITEM, declare_operator, function, safe
 
 
 def _written(value: Value) -> Value:
@@ -38,6 +38,14 @@ def _written(value: Value) -> Value:
 def _part(value: Value) -> str:
     return "null" if value is None else str(_written(value))
 
+
+_CONVERTIBLE = {
+    Type.INTEGER: Type.NUMBER | Type.STRING | Type.BOOLEAN,
+    Type.FLOAT: Type.NUMBER | Type.STRING,
+    Type.STRING: Type.NUMBER | Type.STRING | Type.BOOLEAN | Type.TEMPORAL | Type.DURATION,
+    Type.BOOLEAN: Type.INTEGER | Type.STRING | Type.BOOLEAN,
+}
+"""For each type, those that are converted to it without an error."""
 
 for _name, _convert, _result, _text in (
     ("toInteger", coercion.to_integer, Type.INTEGER, "The value as an integer; null for an unparsable string."),
@@ -69,8 +77,8 @@ for _name, _convert, _result, _text in (
         plain.__doc__ = text
         or_null.__doc__ = text + " Null also for types that cannot be converted."
         each.__doc__ = f"The list with every element converted by {name}OrNull."
-        function(name, (Type.ANY,), result)(plain)
-        function(f"{name}OrNull", (Type.ANY,), result)(or_null)
+        function(name, (Type.ANY,), result, safe_on=(safe(_CONVERTIBLE[result], result=result),))(plain)
+        function(f"{name}OrNull", (Type.ANY,), result, safe_on=True)(or_null)
         function(f"{name}List", (Type.LIST | Type.VECTOR if result & Type.NUMBER else Type.LIST,), Type.LIST)(each)
 
     _declare(_name, _convert, _result, _text)

@@ -16,7 +16,7 @@ from memoradb.core.values import Node, NodeRef, Path, PathRef, Relationship, Rel
 from memoradb.storage.view import Element
 
 from ..types import Type
-from .registry import function
+from .registry import function, safe
 
 _N, _R, _P = Type.NODE, Type.RELATIONSHIP, Type.PATH
 
@@ -64,7 +64,7 @@ def _element_id(context: Any, x: Value) -> Value:
     return context.view.element_id(element, slot)
 
 
-@function("labels", (_N,), Type.LIST, needs_context=True)
+@function("labels", (_N,), Type.LIST, needs_context=True, safe_on=True)
 def _labels(context: Any, x: Value) -> Value:
     """A node's labels."""
     if isinstance(x, Node):
@@ -122,13 +122,13 @@ def properties_of(context: Any, x: Value, name: str = "properties") -> dict[str,
     return context.view.properties(element, slot)
 
 
-@function("properties", (_N | _R | Type.MAP,), Type.MAP, needs_context=True)
+@function("properties", (_N | _R | Type.MAP,), Type.MAP, needs_context=True, safe_on=True)
 def _properties(context: Any, x: Value) -> Value:
     """All properties as a map."""
     return x if type(x) is dict and len(x) > SHORT_LIST else dict(properties_of(context, x))
 
 
-@function("keys", (_N | _R | Type.MAP,), Type.LIST, needs_context=True)
+@function("keys", (_N | _R | Type.MAP,), Type.LIST, needs_context=True, safe_on=True)
 def _keys(context: Any, x: Value) -> Value:
     """The names of all properties."""
     entries = properties_of(context, x, "keys")
@@ -137,7 +137,10 @@ def _keys(context: Any, x: Value) -> Value:
     return names
 
 
-@function("index", (Type.LIST | Type.MAP | _N | _R, Type.ANY), Type.ANY, needs_context=True)
+_ITEMS = safe(Type.LIST, Type.INTEGER, result=Type.ANY), safe(Type.MAP, Type.STRING, result=Type.ANY)
+
+
+@function("index", (Type.LIST | Type.MAP | _N | _R, Type.ANY), Type.ANY, needs_context=True, safe_on=_ITEMS)
 def _index(context: Any, subject: Value, key: Value) -> Value:
     """``subject[key]``: an element of a list, a value of a map, a property by name."""
     if isinstance(subject, (NodeRef, RelationshipRef)):
@@ -178,7 +181,7 @@ def _length(x: Value) -> Value:
     return len(x.relationships)
 
 
-@function("exists", (Type.ANY,), Type.BOOLEAN, null_propagates=False)
+@function("exists", (Type.ANY,), Type.BOOLEAN, null_propagates=False, safe_on=True)
 def _exists(x: Value) -> Value:
     """Whether a property exists, that is, is not null."""
     return x is not None

@@ -10,7 +10,7 @@ from memoradb.core.values import Value
 from memoradb.core.vectors import Vector
 
 from ..types import Type
-from .registry import function
+from .registry import function, safe
 
 _L, _I, _S = Type.LIST, Type.INTEGER, Type.STRING
 
@@ -22,7 +22,7 @@ def as_list(value: Value, name: str) -> list[Value]:
     raise TypeMismatch(f"{name}() takes a list, not {type_name(value)}.")
 
 
-@function("size", (_L | _S | Type.VECTOR,), _I)
+@function("size", (_L | _S | Type.VECTOR,), _I, safe_on=True)
 def _size(x: Value) -> Value:
     """The number of elements in a list or vector, or of characters in a string."""
     if type(x) is list or type(x) is str or type(x) is Vector:
@@ -30,27 +30,27 @@ def _size(x: Value) -> Value:
     raise TypeMismatch(f"size() takes a list or a string, not {type_name(x)}.")
 
 
-@function("head", (_L,), Type.ANY)
+@function("head", (_L,), Type.ANY, safe_on=True)
 def _head(x: Value) -> Value:
     """The first element of a list, or null if it is empty."""
     items = as_list(x, "head")
     return items[0] if items else None
 
 
-@function("last", (_L,), Type.ANY)
+@function("last", (_L,), Type.ANY, safe_on=True)
 def _last(x: Value) -> Value:
     """The last element of a list, or null if it is empty."""
     items = as_list(x, "last")
     return items[-1] if items else None
 
 
-@function("tail", (_L,), _L)
+@function("tail", (_L,), _L, safe_on=True)
 def _tail(x: Value) -> Value:
     """The list without its first element."""
     return sliced_list(as_list(x, "tail"), slice(1, None))
 
 
-@function("reverse", (_L | _S,), _L | _S)
+@function("reverse", (_L | _S,), _L | _S, safe_on=(safe(_L, result=_L), safe(_S, result=_S)))
 def _reverse(x: Value) -> Value:
     """The list or string in reverse order."""
     if type(x) is list:
@@ -77,7 +77,7 @@ def _range(start: Value, end: Value, step: Value = 1) -> Value:
     return joined_list((numbers,), "range()", item_bytes=32)
 
 
-@function("isEmpty", (_L | _S | Type.MAP,), Type.BOOLEAN)
+@function("isEmpty", (_L | _S | Type.MAP,), Type.BOOLEAN, safe_on=True)
 def _is_empty(x: Value) -> Value:
     """Whether a list, map or string is empty."""
     if type(x) in (list, str, dict):
@@ -85,7 +85,7 @@ def _is_empty(x: Value) -> Value:
     raise TypeMismatch(f"isEmpty() takes a list, a map or a string, not {type_name(x)}.")
 
 
-@function("nullIf", (Type.ANY, Type.ANY), Type.ANY, null_propagates=False)
+@function("nullIf", (Type.ANY, Type.ANY), Type.ANY, null_propagates=False, safe_on=True)
 def _null_if(a: Value, b: Value) -> Value:
     """Null if the two arguments are equal, otherwise the first argument."""
     return None if equals(a, b) is True else a

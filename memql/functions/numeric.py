@@ -25,7 +25,7 @@ from memoradb.core.semantics import type_name
 from memoradb.core.values import Value
 
 from ..types import Type
-from .registry import function
+from .registry import COUNT, function, safe
 
 _N, _F = Type.NUMBER, Type.FLOAT
 
@@ -37,14 +37,14 @@ def number(value: Value, name: str) -> float:
     raise TypeMismatch(f"{name}() takes a number, not {type_name(value)}.")
 
 
-@function("abs", (_N,), _N)
+@function("abs", (_N,), _N, safe_on=(safe(_F, result=_F),))
 def _abs(x: Value) -> Value:
     """The absolute value."""
     n = number(x, "abs")
     return checked(abs(n)) if isinstance(n, int) else abs(n)
 
 
-@function("sign", (_N,), Type.INTEGER)
+@function("sign", (_N,), Type.INTEGER, safe_on=True)
 def _sign(x: Value) -> Value:
     """The sign of a number: -1, 0 or 1."""
     n = number(x, "sign")
@@ -61,10 +61,10 @@ def _whole(rounding: Callable[[float], int], name: str) -> Callable[[Value], Val
 
 _ceil = _whole(math.ceil, "ceil")
 _ceil.__doc__ = "The number rounded up to a whole number, as a float."
-function("ceil", (_N,), _F, aliases=("ceiling",))(_ceil)
+function("ceil", (_N,), _F, aliases=("ceiling",), safe_on=True)(_ceil)
 _floor = _whole(math.floor, "floor")
 _floor.__doc__ = "The number rounded down to a whole number, as a float."
-function("floor", (_N,), _F)(_floor)
+function("floor", (_N,), _F, safe_on=True)(_floor)
 
 _DECIMALS_MAX: Final = 324
 """The most decimals in the shortest text of any float. Rounding to more changes nothing."""
@@ -83,7 +83,7 @@ _MODES: Final = {
 }
 
 
-@function("round", (_N, _N, Type.STRING), _F, required=1)
+@function("round", (_N, _N, Type.STRING), _F, required=1, safe_on=(safe(_N, COUNT, result=_F),))
 def _round(x: Value, precision: Value = None, mode: Value = None) -> Value:
     """The number rounded to optional decimals; without a mode, ties go up at 0 decimals, else away from 0."""
     n = float(number(x, "round"))
@@ -104,7 +104,7 @@ def _round(x: Value, precision: Value = None, mode: Value = None) -> Value:
     )
 
 
-@function("isNaN", (_N,), Type.BOOLEAN)
+@function("isNaN", (_N,), Type.BOOLEAN, safe_on=True)
 def _isnan(x: Value) -> Value:
     """Whether the number is NaN."""
     return math.isnan(number(x, "isNaN"))
@@ -121,7 +121,7 @@ def _real(name: str, compute: Callable[[float], float], description: str, aliase
             return math.inf
 
     evaluate.__doc__ = description
-    function(name, (_N,), _F, aliases=aliases)(evaluate)
+    function(name, (_N,), _F, aliases=aliases, safe_on=True)(evaluate)
 
 
 def _logarithm(base: Callable[[float], float]) -> Callable[[float], float]:
@@ -151,19 +151,19 @@ for _name, _compute, _text in (
     _real(_name, _compute, _text, ("ln",) if _name == "log" else ())
 
 
-@function("atan2", (_N, _N), _F)
+@function("atan2", (_N, _N), _F, safe_on=True)
 def _atan2(y: Value, x: Value) -> Value:
     """The angle of the point (x, y) in radians; y is the first argument."""
     return math.atan2(number(y, "atan2"), number(x, "atan2"))
 
 
-@function("pi", (), _F)
+@function("pi", (), _F, safe_on=True)
 def _pi() -> Value:
     """The ratio of a circle's circumference to its diameter."""
     return math.pi
 
 
-@function("e", (), _F)
+@function("e", (), _F, safe_on=True)
 def _e() -> Value:
     """The base of natural logarithms."""
     return math.e

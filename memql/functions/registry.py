@@ -21,7 +21,30 @@ from msgspec import Struct
 from memoradb.core.columns import Column
 from memoradb.core.values import Value
 
-from ..types import Type
+from ..types import Domain, Type
+
+COUNT: Final = Domain(Type.INTEGER, least=0)
+DIVISOR: Final = Domain(Type.INTEGER, least=1)
+DIRECTION: Final = Domain(Type.LIST | Type.VECTOR, dimensions=0)
+"""Vectors that are not zero. All such operands of a call must have the same number of dimensions."""
+
+
+class Safe(Struct, frozen=True):
+    """Operands on which a function raises no error, except for a limit on memory or size, and its result for them."""
+
+    operands: tuple[Domain, ...]
+    result: Type
+
+
+def safe(*operands: Type | Domain, result: Type) -> Safe:
+    """Declare operands on which a function cannot fail. Optional ones may be left out of a call."""
+    return Safe(tuple(Domain(kind) if isinstance(kind, Type) else kind for kind in operands), result)
+
+
+def _declared(cases: tuple[Safe, ...] | bool, parameters: tuple[Type, ...], result: Type) -> tuple[Safe, ...]:
+    if isinstance(cases, bool):
+        return (safe(*parameters, result=result),) if cases else ()
+    return cases
 
 
 class FunctionDefinition(Struct, frozen=True):
@@ -37,6 +60,7 @@ class FunctionDefinition(Struct, frozen=True):
         kernel: evaluates a family's function on columns, followed by the context; None leaves them to ``evaluate``.
         external: it waits for something outside the database, so it gets whole batches: ``evaluate`` takes the
             context and a column for each argument, and returns a column. It is never compiled or run on an event loop.
+        safe_on: the operands on which it cannot fail, so that the optimizer may move the call.
     """
 
     name: str
@@ -52,6 +76,7 @@ class FunctionDefinition(Struct, frozen=True):
     description: str = ""
     kernel: Callable[..., Column | None] | None = None
     external: bool = False
+    safe_on: tuple[Safe, ...] = ()
 
     @property
     def signature(self) -> str:
@@ -116,8 +141,12 @@ def function(
     aliases: tuple[str, ...] = (),
     aggregate: bool = False,
     kernel: Callable[..., Column | None] | None = None,
+    safe_on: tuple[Safe, ...] | bool = False,
 ) -> Callable[[Callable[..., Value]], Callable[..., Value]]:
-    """Register the decorated function under ``name`` and ``aliases``, which are case-insensitive."""
+    """Register the decorated function under ``name`` and ``aliases``, which are case-insensitive.
+
+    ``safe_on=True`` says that it cannot fail on any values of its ``parameters``.
+    """
 
     def declare(evaluate: Callable[..., Value]) -> Callable[..., Value]:
         description = (evaluate.__doc__ or "").strip().split("\n")[0]
@@ -135,6 +164,7 @@ def function(
                 aggregate,
                 description,
                 kernel,
+                safe_on=_declared(safe_on, parameters, result),
             )
             _FUNCTIONS[shown.lower()] = definition
         return evaluate
@@ -142,10 +172,17 @@ def function(
     return declare
 
 
-def declare_operator(name: str, evaluate: Callable[..., Value], operands: tuple[Type, ...], result: Type) -> None:
+def declare_operator(
+    name: str,
+    evaluate: Callable[..., Value],
+    operands: tuple[Type, ...],
+    result: Type,
+    safe_on: tuple[Safe, ...] | bool = False,
+) -> None:
     """Register an operator; ``evaluate`` must handle null operands itself."""
+    parameters, cases = tuple(operand | Type.NULL for operand in operands), _declared(safe_on, operands, result)
     _FUNCTIONS[name.lower()] = FunctionDefinition(
-        name, tuple(o | Type.NULL for o in operands), len(operands), False, result | Type.NULL, False, evaluate
+        name, parameters, len(operands), False, result | Type.NULL, False, evaluate, safe_on=cases
     )
 
 

@@ -15,7 +15,7 @@ from memoradb.core.values import Value
 
 from ..types import Type
 from .lists import as_list
-from .registry import function, lookup
+from .registry import COUNT, function, lookup, safe
 
 _S, _I = Type.STRING, Type.INTEGER
 
@@ -42,7 +42,7 @@ def _unary(name: str, compute: Callable[[str], str], description: str, *aliases:
         return strings.recased(compute, string(x, name))
 
     evaluate.__doc__ = description
-    function(name, (_S,), _S, aliases=aliases)(evaluate)
+    function(name, (_S,), _S, aliases=aliases, safe_on=True)(evaluate)
 
 
 _unary("toUpper", str.upper, "The string in upper case.", "upper")
@@ -57,7 +57,7 @@ def _trimmer(name: str, strip: Callable[[str, str | None], str], description: st
         return strings.trimmed(text, unwanted, left=strip is not str.rstrip, right=strip is not str.lstrip)
 
     evaluate.__doc__ = description
-    function(name, (_S, _S), _S, required=1)(evaluate)
+    function(name, (_S, _S), _S, required=1, safe_on=True)(evaluate)
 
 
 _trimmer("trim", str.strip, "The string without whitespace (or the given characters) at both ends.")
@@ -66,14 +66,14 @@ _trimmer("ltrim", str.lstrip, "The string without whitespace (or the given chara
 _trimmer("rtrim", str.rstrip, "The string without whitespace (or the given characters) at its end.")
 
 
-@function("left", (_S, _I), _S)
+@function("left", (_S, _I), _S, safe_on=(safe(_S, COUNT, result=_S),))
 def _left(x: Value, length: Value) -> Value:
     """The given number of characters from the start of a string."""
     text, count = string(x, "left"), _count(length, "left")
     return text[:count] if count <= SHORT_TEXT else strings.substring(text, 0, count)
 
 
-@function("right", (_S, _I), _S)
+@function("right", (_S, _I), _S, safe_on=(safe(_S, COUNT, result=_S),))
 def _right(x: Value, length: Value) -> Value:
     """The given number of characters from the end of a string."""
     count = _count(length, "right")
@@ -82,7 +82,7 @@ def _right(x: Value, length: Value) -> Value:
     return string(x, "right")[-count:] if count else ""
 
 
-@function("substring", (_S, _I, _I), _S, required=2)
+@function("substring", (_S, _I, _I), _S, required=2, safe_on=(safe(_S, COUNT, COUNT, result=_S),))
 def _substring(x: Value, start: Value, length: Value = None) -> Value:
     """The substring from a zero-based offset, optionally limited in length."""
     text, first = string(x, "substring"), _count(start, "substring")
@@ -90,7 +90,7 @@ def _substring(x: Value, start: Value, length: Value = None) -> Value:
     return text[first:stop] if stop <= SHORT_TEXT else strings.substring(text, first, stop)
 
 
-@function("replace", (_S, _S, _S, _I), _S, required=3)
+@function("replace", (_S, _S, _S, _I), _S, required=3, safe_on=(safe(_S, _S, _S, COUNT, result=_S),))
 def _replace(x: Value, search: Value, replacement: Value, limit: Value = None) -> Value:
     """The string with every occurrence of a substring replaced, or only the given number of them from the start."""
     text, old, new = string(x, "replace"), string(search, "replace"), string(replacement, "replace")
@@ -108,7 +108,7 @@ def _replace(x: Value, search: Value, replacement: Value, limit: Value = None) -
     return strings.replaced(text, old, new, count)
 
 
-@function("split", (_S, _S | Type.LIST), Type.LIST)
+@function("split", (_S, _S | Type.LIST), Type.LIST, safe_on=(safe(_S, _S, result=Type.LIST),))
 def _split(x: Value, delimiter: Value) -> Value:
     """The string split at a delimiter, or at any delimiter in a list."""
     text = string(x, "split")
@@ -124,7 +124,7 @@ def _split(x: Value, delimiter: Value) -> Value:
     return parts
 
 
-@function("string.indexOf", (_S, _S), _I)
+@function("string.indexOf", (_S, _S), _I, safe_on=True)
 def _index_of(x: Value, part: Value) -> Value:
     """The index of the first occurrence of a substring, or -1."""
     return string(x, "string.indexOf").find(string(part, "string.indexOf"))
@@ -149,7 +149,7 @@ def _as_in_apoc(name: str, *arguments: Value) -> Value:
     return definition.evaluate(None, *arguments)  # neither of them reads the context
 
 
-@function("char_length", (_S,), _I, aliases=("character_length",))
+@function("char_length", (_S,), _I, aliases=("character_length",), safe_on=True)
 def _char_length(x: Value) -> Value:
     """The number of characters in a string."""
     return len(string(x, "char_length"))
@@ -163,7 +163,7 @@ def _normalize(x: Value, form: Value = "NFC") -> Value:
     return strings.normalized(form, string(x, "normalize"))  # pyright: ignore[reportArgumentType]
 
 
-@function("ascii", (_S,), _I)
+@function("ascii", (_S,), _I, safe_on=True)
 def _ascii(x: Value) -> Value:
     """The Unicode code point of the first character; 0 for an empty string."""
     text = string(x, "ascii")

@@ -14,18 +14,19 @@ from memoradb.core.vectors import Vector
 
 from ..notifications import NotificationKind
 from ..types import Type
-from .registry import function
+from .registry import DIRECTION, function, safe
 
 _V = Type.LIST | Type.VECTOR
+_ON_DIRECTIONS = (safe(DIRECTION, DIRECTION, result=Type.FLOAT),)
 
 
-@function("vector.similarity.cosine", (_V, _V), Type.FLOAT)
+@function("vector.similarity.cosine", (_V, _V), Type.FLOAT, safe_on=_ON_DIRECTIONS)
 def _cosine(a: Value, b: Value) -> Value:
     """The cosine similarity of two vectors, scaled from 0 (opposite) to 1 (same direction)."""
     return vectors.cosine_similarity(a, b)
 
 
-@function("vector.similarity.euclidean", (_V, _V), Type.FLOAT)
+@function("vector.similarity.euclidean", (_V, _V), Type.FLOAT, safe_on=_ON_DIRECTIONS)
 def _euclidean(a: Value, b: Value) -> Value:
     """The Euclidean similarity of two vectors: 1 / (1 + squared distance)."""
     return vectors.euclidean_similarity(a, b)

@@ -22,6 +22,10 @@ from ..cost.constants import DEFAULT_COSTS, Costs
 from ..cost.corrections import Applied
 from ..cost.scope import EMPTY, Scope
 from ..cost.selectivity import Conditions, Selectivity
+from ..plan.assumptions import Assumption
+from ..plan.definitions import Definitions
+from ..plan.memo import remembered
+from ..plan.nodes import Argument, LogicalNode
 from ..plan.pattern import PatternGraph, PatternNode
 from ..rewrite.switches import ALTERNATIVES
 
@@ -43,6 +47,9 @@ def names_in(value: Value) -> str | list[str] | None:
 def pinnable(value: Value) -> str | list[str] | int | None:
     """Return ``value`` if a plan can be made for it: as names, or as the length of a path."""
     return value if type(value) is int else names_in(value)
+
+
+_definitions = remembered(Definitions)
 
 
 class PlanningCatalog:
@@ -76,6 +83,11 @@ class PlanningCatalog:
         self.used: set[str] = set()
         self._use_facts = use_facts
         self.facts: set[Fact] = set()
+        self.assumptions: set[Assumption] = set()
+        self.may_assume = False
+        """Whether the plan may depend on the types of its parameters."""
+        self.root: LogicalNode = Argument()
+        """The statement as it was bound."""
         self.pinned: dict[str, Value] = {}
         self.conditions: Conditions = {}
         self.patterns: list[PatternGraph] = []
@@ -89,6 +101,11 @@ class PlanningCatalog:
         if self._online is None:
             self._online = [i for i in self.view.indexes() if self.view.index_state(i.name).is_online]
         return self._online
+
+    @property
+    def definitions(self) -> Definitions:
+        """The origins of the statement's columns."""
+        return _definitions(self.root)
 
     def pin(self, parameter: str) -> str | list[str] | int | None:
         """Return the names or the length that a parameter holds, and record that the plan depends on the result."""
@@ -177,17 +194,21 @@ class PlanningCatalog:
         return tuple(
             label
             for label in labels
-            if not self._all([EndsLabelled(t, outgoing, label) for t in types for outgoing in ends])
+            if not self.relies_on([EndsLabelled(t, outgoing, label) for t in types for outgoing in ends])
         )
 
-    def _all(self, facts: Sequence[Fact]) -> bool:
-        """Return whether all ``facts`` hold, and record them only in that case."""
-        trial = self.trial()
-        if not all(map(trial.fact, facts)):
+    def relies_on(self, conditions: Collection[Fact | Assumption]) -> bool:
+        """Return whether all ``conditions`` hold, and record them only in that case."""
+        facts = [condition for condition in conditions if not isinstance(condition, Assumption)]
+        assumptions = [condition for condition in conditions if isinstance(condition, Assumption)]
+        if facts and not (self._use_facts and all(map(self.view.fact, facts))):
             return False
-        self.adopt(trial)
+        if assumptions and not (self.may_assume and all(item.holds(self.parameters) for item in assumptions)):
+            return False
+        self.facts.update(facts)
+        self.assumptions.update(assumptions)
         return True
 
     def loop_free(self, types: Sequence[str]) -> bool:
         """Return whether these relationship types are known to have no self-loops."""
-        return bool(types) and self._all([LoopFree(t) for t in types])
+        return bool(types) and self.relies_on([LoopFree(t) for t in types])

@@ -13,18 +13,22 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from memoradb.storage.view import Direction, LoopFree
+from memoradb.storage.view import Direction, Element, Follows, HasTypes, LoopFree
 
 from ..cost.cardinality import degree, label_rows, relationship_rows
+from ..cost.constants import Costs
+from ..cost.evaluation import evaluation_ns
+from ..cost.scope import Scope
 from ..exec.rows.project import Project
 from ..exec.runtime.operator import Alternative, Estimate, Operator
 from ..exec.scans.index_scan import NodeById, NodeIndexSeek
 from ..plan import nodes
-from ..plan.expr import Expr, Property, Variable, free_variables, rewrite_up, subqueries_in
+from ..plan.expr import TRUE, Expr, Property, Variable, free_variables, rewrite_up, subqueries_in
 from ..plan.failure import is_safe
 from ..plan.pattern import PatternGraph, PatternRelationship
 from ..plan.properties import is_volatile
 from ..plan.tree import First, TreeNode
+from ..types import Type, classes_of
 from .catalog import PlanningCatalog
 from .on_demand import factorised_tree, message_passing
 from .pattern_tree import TreeBuilder, fits_tree, predicates_on
@@ -39,6 +43,8 @@ HOPS_MAX: Final = 2
 
 NODES_MAX: Final = 12
 """The maximum number of pattern nodes. Without grouping keys, each is costed as the root."""
+
+_TEMPORAL: Final = classes_of(Type.TEMPORAL)
 
 
 def factorised(
@@ -66,6 +72,8 @@ def factorised(
         tuple(dict.fromkeys(m for a in items for m in factorised_tree.measures(a))),
         _candidate_rows(graph, catalog),
     )
+    if any(catalog.view.fact(HasTypes(Element.NODE, measure.key, _TEMPORAL)) for measure in carried):
+        return otherwise  # messages cannot carry such values, so the run would be wasted
     candidates: list[tuple[float, TreeNode, PlanningCatalog]] = []
     for root in roots:
         trial = catalog.trial()
@@ -230,6 +238,19 @@ def _loop_cost(node: TreeNode, checks_loops: bool, catalog: PlanningCatalog) -> 
     return cost
 
 
+def _test_ns(node: TreeNode, costs: Costs) -> float:
+    return max(costs.message_test_ns, evaluation_ns(node.predicate or TRUE, costs))
+
+
+def _selected_relationships(node: TreeNode, follows: Follows, catalog: PlanningCatalog) -> float:
+    """Estimate the relationships of the nodes that a leaf's or root's predicate selects, which may be hubs."""
+    if node.predicate is None:
+        return 0.0
+    about = Scope({node.variable: node.labels}, met_by={node.variable: follows})
+    everything = relationship_rows(catalog.statistics, None, follows.types, None, follows.direction)
+    return everything * catalog.selectivity_of(about).of(node.predicate)
+
+
 def _node_cost(node: TreeNode, catalog: PlanningCatalog) -> tuple[float, float]:
     statistics, costs = catalog.statistics, catalog.costs
     rows, cost = label_rows(statistics, node.labels), costs.operator_ns
@@ -239,9 +260,11 @@ def _node_cost(node: TreeNode, catalog: PlanningCatalog) -> tuple[float, float]:
     for edge in node.edges:
         below, more = (0.0, 0.0) if edge.is_plain else _node_cost(edge.node, catalog)
         if not tested and below * 8 > rows:
-            cost += rows * costs.message_test_ns
+            cost += rows * _test_ns(node, costs)
             rows, tested = rows * share, True
         mean = degree(statistics, node.labels, edge.types, (), edge.direction)
+        if tested and rows and not edge.is_plain:
+            mean = max(mean, _selected_relationships(node, Follows(edge.types, edge.direction), catalog) / rows)
         if edge.is_plain:
             cost += rows * costs.message_degree_ns
             rows *= min(1.0, mean)
@@ -253,8 +276,9 @@ def _node_cost(node: TreeNode, catalog: PlanningCatalog) -> tuple[float, float]:
         back = edge.direction.reversed
         numbers = 1 + (2 if edge.node.carries else 0)
         labels = edge.node.labels
+        selected = _selected_relationships(edge.node, Follows(edge.types, back), catalog)
         for _ in range(edge.high):
-            listed = reached * degree(statistics, labels, edge.types, (), back)
+            listed = max(selected, reached * degree(statistics, labels, edge.types, (), back))
             pulled = min(everything, rows * mean) if edge.high == 1 else everything
             work += min(listed * costs.message_list_ns, pulled * costs.message_add_ns) * numbers
             reached, labels = min(listed, float(statistics.nodes())), ()
@@ -265,6 +289,6 @@ def _node_cost(node: TreeNode, catalog: PlanningCatalog) -> tuple[float, float]:
         cost += work
         rows = min(rows, max(reached, 1.0))
     if not tested:
-        cost += rows * costs.message_test_ns
+        cost += rows * _test_ns(node, costs)
         rows *= share
     return rows, cost + rows * costs.message_node_ns * (len(node.edges) + len(node.measures))

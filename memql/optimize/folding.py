@@ -16,6 +16,7 @@ from msgspec.structs import replace
 from memoradb.storage.view import Follows
 
 from ..cost.cardinality import degree, degree_of_reached, relationship_rows
+from ..cost.evaluation import filter_ns
 from ..cost.scope import Scope
 from ..plan.expr import free_variables
 from ..plan.pattern import PatternGraph, PatternRelationship
@@ -201,7 +202,7 @@ def _estimated(
                 {node.variable: edge.labels}, met_by={node.variable: Follows(edge.types, edge.direction.reversed)}
             )
             kept = catalog.selectivity_of(about).of(node.predicate)
-            ways, cost = ways * kept, cost + leaves * catalog.costs.filter_row_ns
+            ways, cost = ways * kept, cost + leaves * filter_ns(node.predicate, catalog.costs)
         if node.edges:
             onward = Follows(edge.types, edge.direction)
             more, below = _estimated(node, edge.labels, leaves, catalog, [onward])

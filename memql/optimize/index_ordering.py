@@ -149,22 +149,13 @@ def _source(node: LogicalNode, key: e.Expr | None) -> _Source | None:
                     return _Source(node.graph, key, failing)
                 node = node.input
             case nodes.Projection(input, items):
-                failing += [item for _, item in items if not _is_safe_item(item)]
+                failing += [item for _, item in items if not is_safe(item)]
                 node, key = input, below(key, dict(items))
             case nodes.Apply(outer, inner) if plan_is_safe(inner):
                 node = outer
             case _:
                 break
     return None
-
-
-def _is_safe_item(item: e.Expr) -> bool:
-    """Extend ``is_safe`` to map projections, such as ``n{.title}``."""
-    match item:
-        case e.MergedMap() | e.MapOf() | e.AllProperties(e.Variable()) | e.Case(((e.IsNull(), _),)):
-            return all(map(_is_safe_item, e.children(item)))
-        case _:
-            return is_safe(item)
 
 
 def _indexed(source: _Source, catalog: PlanningCatalog) -> tuple[str, IndexDefinition] | None:

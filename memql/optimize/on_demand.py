@@ -25,6 +25,7 @@ if TYPE_CHECKING:
         physical_subquery,
         row_names,
         search_start,
+        shared_expressions,
         shared_hops,
         sharing,
         spellings,
@@ -64,6 +65,7 @@ else:
     physical_subquery = LazyModule("memoradb.memql.optimize.physical_subquery")
     row_names = LazyModule("memoradb.memql.optimize.row_names")
     set_planning = LazyModule("memoradb.memql.optimize.sets.planning")
+    shared_expressions = LazyModule("memoradb.memql.optimize.shared_expressions")
     shared_hops = LazyModule("memoradb.memql.optimize.shared_hops")
     sharing = LazyModule("memoradb.memql.optimize.sharing")
     spellings = LazyModule("memoradb.memql.optimize.spellings")

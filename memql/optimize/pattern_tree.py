@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 
 from msgspec import Struct, field
 
+from ..cost.evaluation import cheap_first
 from ..plan.expr import Expr, conjunction, free_variables, subqueries_in
 from ..plan.failure import cannot_fail
 from ..plan.pattern import PatternGraph, PatternRelationship
@@ -47,7 +48,7 @@ class TreeBuilder(Struct, frozen=True):
         return TreeNode(
             name,
             next(n.labels for n in self.graph.nodes if n.variable == name),
-            conjunction(predicates) if predicates else None,
+            conjunction(tuple(cheap_first(predicates, self.catalog.costs))) if predicates else None,
             tuple(self._edge(r, name) for r in children),
             tuple(m for m in self.measures if m.variable == name),
             self.rows.get(name, 1.0),

@@ -34,6 +34,7 @@ from ..plan.expr import (
     Call,
     Expr,
     Literal,
+    Property,
     Subquery,
     Variable,
     free_variables,
@@ -85,6 +86,7 @@ from .on_demand import (
     schema,
     search_start,
     set_planning,
+    shared_expressions,
     shared_hops,
     sharing,
     sort,
@@ -393,6 +395,11 @@ class PhysicalPlanner:
     def _projection(self, node: nodes.Projection, required: frozenset[str], context: PlanContext) -> Operator:
         # Unused items are never evaluated, even if they would fail: `WITH 1 / 0 AS x RETURN 1` succeeds.
         wanted = tuple((n, e) for n, e in node.items if n in required)
+        is_computed = any(type(e) not in (Variable, Property) for _, e in wanted)
+        if is_computed and self._catalog.enabled("shared_expressions"):
+            if shared := shared_expressions.with_shared_expression(node, required, self._costs):
+                self._catalog.use("shared_expressions")
+                return self._projection(shared, required, context)
         below = _read(e for _, e in wanted)
         if node.keep:
             below |= required - {n for n, _ in wanted}

@@ -6,17 +6,19 @@ if it asks whether that node reaches certain others.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping, Sequence
 
 from msgspec.structs import replace
 
+from ..cost.cardinality import degree, label_rows
+from ..cost.evaluation import filter_ns
 from ..exec.runtime.operator import Estimate, Operator
 from ..exec.scans.node_scan import ArgumentScan
 from ..exec.subqueries.uncorrelated import Once
 from ..exec.trees.semijoin import Semijoin
 from ..plan import nodes
-from ..plan.expr import Expr, free_variables
-from ..plan.failure import plan_is_safe
+from ..plan.expr import TRUE, Expr, free_variables
+from ..plan.failure import cannot_fail, plan_is_safe
 from ..plan.nodes import LogicalNode
 from ..plan.pattern import PatternGraph
 from ..plan.properties import graph_variables
@@ -56,13 +58,28 @@ def semijoin(
         left, (root, *others) = folding.graph, folding.trees
         if left.relationships or others or root.variable != source or any(node.pairs for node in root.nodes()):
             continue
+        if not all(map(cannot_fail, left.predicates)):
+            continue  # they would also run for nodes without a match
         catalog.adopt(folding.catalog)
         catalog.use("semijoin_exists")
-        argument = ArgumentScan(variables, estimate=Estimate(1.0))
+        argument, labels = ArgumentScan(variables, estimate=Estimate(1.0)), catalog.labels(graph)
         available = frozenset(variables)
         tested = plan_match(left, argument, catalog, frozenset((source,)), available, physical_expression)
-        return Semijoin(tested, search, root, estimate=search.estimate)
+        return Semijoin(tested, search, root, None, _probes_min(root, labels, catalog), estimate=search.estimate)
     return search
+
+
+def _probes_min(node: TreeNode, labels: Mapping[str, Sequence[str]], catalog: PlanningCatalog) -> float:
+    """Estimate how many searches from ``node`` meet an expensive predicate as often as a scan of its label does."""
+    most, statistics = 0.0, catalog.statistics
+    for edge in node.edges:
+        reached = _probes_min(edge.node, labels, catalog)
+        if filter_ns(edge.node.predicate or TRUE, catalog.costs) > catalog.costs.filter_row_ns:
+            reached = max(reached, label_rows(statistics, labels.get(edge.node.variable, ())))
+        if reached:
+            each = degree(statistics, labels.get(node.variable, ()), edge.types, (), edge.direction)
+            most = max(most, reached / max(1.0, each))
+    return most
 
 
 def _leads_to_anchor(graph: PatternGraph, source: str) -> bool:

@@ -15,6 +15,7 @@ from ..compiled.tier import SWITCH, Tier, is_point
 from ..cost.constants import DEFAULT_COSTS, Costs
 from ..cost.corrections import Applied
 from ..exec.runtime.operator import Operator
+from ..plan.assumptions import Assumption
 from ..plan.logical import LogicalPlan
 from ..plan.memo import remembering
 from ..plan.nodes import LogicalNode
@@ -57,8 +58,8 @@ class RunState(Struct):
 class PhysicalPlan(Struct, frozen=True):
     """An immutable executable plan, which several threads may run at once.
 
-    It is correct only on views in which its ``facts`` hold; use ``for_view``. ``corrections`` holds the feedback
-    factors that were applied to its estimates.
+    It is correct only for views and parameters for which its ``facts`` and ``assumptions`` hold; use ``for_view``.
+    ``corrections`` holds the feedback factors that were applied to its estimates.
     """
 
     logical: LogicalPlan
@@ -86,6 +87,7 @@ class PhysicalPlan(Struct, frozen=True):
     """The other values of the pinned parameters for which the statement has been planned."""
     probes: tuple[Probe, ...] = ()
     """The estimates that tell whether the plan suits other values; empty if it suits all."""
+    assumptions: tuple[Assumption, ...] = ()
     _variants: dict[str, PhysicalPlan] = field(default_factory=dict)
     """The cached results of ``for_view`` and ``for_writer``."""
 
@@ -114,31 +116,37 @@ class PhysicalPlan(Struct, frozen=True):
     def for_view(
         self, view: GraphView, planning: GraphView | None = None, parameters: Mapping[str, Value] | None = None
     ) -> PhysicalPlan:
-        """Return this plan if its facts hold in ``view``, or else a variant that uses the facts that do, or none.
+        """Return this plan if it is correct for the view and the values, or else a variant that needs less.
 
-        A variant is planned on ``planning`` if given, which keeps planning out of the read set of ``view``.
+        There are at most two variants, however often facts and types change. A variant is planned on ``planning`` if
+        given, which keeps planning out of the read set of ``view``.
         """
-        if not self.facts or all(map(view.fact, self.facts)):
+        parameters = parameters or {}
+        if self._is_correct(view, parameters):
             return self
         # One broken fact, as after the first self-loop, must not cost the plan its other facts.
-        if "other_facts" not in self._variants and any(map((planning or view).fact, self.facts)):
-            self._variants["other_facts"] = self.replanned(planning or view, parameters or {}, self.corrections)
+        if "other_facts" not in self._variants and (self.assumptions or any(map((planning or view).fact, self.facts))):
+            self._variants["other_facts"] = self.replanned(planning or view, parameters, self.corrections)
         other = self._variants.get("other_facts")
-        if other is not None and all(map(view.fact, other.facts)):
+        if other is not None and other._is_correct(view, parameters):
             return other
         if "without_facts" not in self._variants:
             self._variants["without_facts"] = self.replanned(
-                planning or view, parameters or {}, self.corrections, use_facts=False
+                planning or view, parameters, self.corrections, use_facts=False
             )
         return self._variants["without_facts"]
+
+    def _is_correct(self, view: GraphView, parameters: Mapping[str, Value]) -> bool:
+        for assumption in self.assumptions:
+            if not assumption.holds(parameters):
+                return False
+        return all(map(view.fact, self.facts))
 
     def for_writer(self, view: GraphView) -> PhysicalPlan:
         """Return a variant that treats procedures without a declared mode as writers."""
         if "as_writer" not in self._variants:
             logical = replace(self.logical, root=as_writer(self.logical.root), read_only=False, may_write=False)
-            self._variants["as_writer"] = plan(
-                logical, view, self.disabled_rules, parameters=self.pinned, costs=self.costs
-            )
+            self._variants["as_writer"] = plan(logical, view, self.disabled_rules, False, self.pinned, costs=self.costs)
         return self._variants["as_writer"]
 
 
@@ -157,13 +165,15 @@ def plan(
         logical: the output of the binder.
         view: any version of the graph. On other versions, ``for_view`` gives a correct but possibly slower plan.
         disabled_rules: the rewrite rules and physical alternatives to skip, for tests.
-        use_facts: whether to omit checks that facts about the view make redundant.
-        parameters: values to use for estimates; the plan is correct for others too, unless it pins them.
+        use_facts: whether to omit checks that facts about the view or the types of parameters make redundant.
+        parameters: values to use for estimates; the plan is correct for others too, unless it pins or assumes them.
         corrections: the factors learned from earlier runs.
         costs: the cost table of the database.
     """
     corrections = corrections or Applied()
     catalog = PlanningCatalog(view, use_facts and logical.read_only, disabled_rules, parameters, corrections, costs)
+    # The transactions of a batched statement share one plan, which no run chooses by its values.
+    catalog.root, catalog.may_assume = logical.root, use_facts and not logical.is_batched
     firings: list[Firing] | None = None
     asked: AskedStatistics | None = None
     if logical.verbose:
@@ -186,6 +196,7 @@ def plan(
         corrections.used,
         costs,
         pinned=catalog.pinned,
+        assumptions=tuple(catalog.assumptions),
         runs=RunState(watched=logical.read_only),
         reasons=None if firings is None or asked is None else Reasons(tuple(firings), asked.answers()),
         probes=probes_of(catalog, logical.parameters, _cost_ns(root))

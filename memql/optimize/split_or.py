@@ -11,8 +11,8 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from ..plan.expr import Call, Expr, IsNull, Or, Parameter, conjuncts, free_variables, subqueries_in
-from ..plan.failure import cannot_fail, is_safe
+from ..plan.expr import Call, Expr, IsNull, Or, conjuncts, free_variables, subqueries_in
+from ..plan.failure import cannot_fail
 from ..plan.pattern import PatternGraph
 from ..plan.properties import expressions_of
 from .catalog import PlanningCatalog
@@ -42,18 +42,10 @@ def split_patterns(graph: PatternGraph, catalog: PlanningCatalog) -> Iterator[li
 
 def _is_sought(terms: tuple[Expr, ...], graph: PatternGraph, catalog: PlanningCatalog) -> bool:
     """Return whether a lookup answers one of ``terms``, and no element can make them fail."""
-    if not all(map(_is_plain, terms)):
+    if not all(map(cannot_fail, terms)):
         return False
     reads = frozenset[str]().union(*map(free_variables, terms)) - graph.arguments
     selectivity = catalog.selectivity(graph)
     if any(access_paths(n, terms, catalog, selectivity)[1:] for n in graph.nodes if n.variable in reads):
         return True
     return any(relationship_paths(r, terms, catalog) for r in graph.relationships if r.variable in reads)
-
-
-def _is_plain(term: Expr) -> bool:
-    match term:
-        case Call("IN", (item, Parameter())):
-            return is_safe(item)
-        case _:
-            return cannot_fail(term)

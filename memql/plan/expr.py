@@ -13,7 +13,7 @@ from collections.abc import Callable, Collection
 from enum import Enum
 from functools import cache
 from operator import is_
-from typing import TYPE_CHECKING, Any, Final, TypeAlias
+from typing import TYPE_CHECKING, Any, ClassVar, Final, TypeAlias
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -24,6 +24,7 @@ from memoradb.core.spans import NOWHERE, Located, Span
 from memoradb.core.values import Value
 
 from ..syntax.ast_expr import QuantifierKind, SubqueryKind
+from ..types import Type
 
 if TYPE_CHECKING:
     from ..exec.runtime.operator import Operator
@@ -54,9 +55,13 @@ class Variable(Struct, frozen=True):
 class Property(Located, frozen=True):
     """``subject.key`` of a node, relationship, map, temporal value or point."""
 
+    IGNORED: ClassVar[int] = 2
+
     subject: Expr
     key: str
     span: Span = NOWHERE
+    safe_type: Type | None = None
+    """As in ``Call``."""
 
 
 class Call(Located, frozen=True):
@@ -68,9 +73,13 @@ class Call(Located, frozen=True):
     ``tolower``, ``vector.similarity.cosine``.
     """
 
+    IGNORED: ClassVar[int] = 2
+
     function: str
     arguments: tuple[Expr, ...]
     span: Span = NOWHERE
+    safe_type: Type | None = None
+    """The type of the result, once ``rewrite.mark_safe`` has shown that the call succeeds if its arguments do."""
 
 
 class And(Struct, frozen=True):
@@ -168,6 +177,8 @@ class ListComprehension(Struct, frozen=True):
     source: Expr
     predicate: Expr | None
     projection: Expr | None
+    has_list: bool = False
+    """Whether ``source`` is known to be a list or null."""
 
 
 class Quantifier(Struct, frozen=True):
@@ -177,6 +188,8 @@ class Quantifier(Struct, frozen=True):
     variable: str
     source: Expr
     predicate: Expr
+    has_list: bool = False
+    """Whether ``source`` is known to be a list or null."""
 
 
 class Reduce(Struct, frozen=True):
@@ -272,7 +285,7 @@ _NODES_MODULE: Final = __name__.replace(".expr", ".nodes")
 @cache
 def field_names(kind: type[Struct]) -> tuple[str, ...]:
     """Return the fields of a class that may hold expressions or plans; cached because rewriting calls it often."""
-    return tuple(name for name in kind.__struct_fields__ if name != "span")
+    return tuple(name for name in kind.__struct_fields__ if name not in ("span", "safe_type", "has_list"))
 
 
 def is_expression(value: object) -> bool:

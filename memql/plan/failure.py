@@ -1,7 +1,7 @@
 """Decide which expressions can never raise an error, so that the optimizer may evaluate them anywhere.
 
 Errors must occur as if rows were pulled lazily and in order. For example, a MATCH predicate must not raise an error for
-a partial match that is never completed.
+a partial match that is never completed. What depends on types is read from the marks of ``rewrite.mark_safe``.
 """
 
 from __future__ import annotations
@@ -11,15 +11,26 @@ from typing import Final
 from memoradb.core.cancellation import check_cancelled
 
 from ..syntax.ast_expr import SubqueryKind
+from ..types import Type
 from . import expr as e
 from . import nodes
+from .memo import remembered
 from .properties import expressions_of
 from .transform import children, is_logical
 
-_COMPARISONS: Final = frozenset(("=", "<>", "<", "<=", ">", ">=", "STARTS WITH", "ENDS WITH", "CONTAINS"))
-_OF_ELEMENTS: Final = frozenset(("id", "elementid", "type"))
+COMPARISONS: Final = frozenset(("=", "<>", "<", "<=", ">", ">=", "STARTS WITH", "ENDS WITH", "CONTAINS"))
+OF_ELEMENTS: Final = {"id": Type.INTEGER, "elementid": Type.STRING, "type": Type.STRING}
+"""The functions whose argument is assumed to be an element, with their results."""
 SAFE_AGGREGATES: Final = frozenset(("count", "collect", "min", "max"))
 """The aggregates that accept values of any type."""
+
+_PASSING_FILTERS: Final = frozenset(
+    (
+        *(nodes.Argument, nodes.Match, nodes.Selection, nodes.Projection, nodes.Aggregation),
+        *(nodes.Distinct, nodes.Sort, nodes.Unwind, nodes.Union, nodes.Apply),
+    )
+)
+"""The nodes into or below which rules push conditions."""
 
 
 def cannot_fail(predicate: e.Expr) -> bool:
@@ -27,12 +38,18 @@ def cannot_fail(predicate: e.Expr) -> bool:
     match predicate:
         case e.Literal(value):
             return value is None or isinstance(value, bool)
-        case e.Call(operator, arguments) if operator in _COMPARISONS:
+        case e.Call(operator, arguments) if operator in COMPARISONS:
             return all(map(is_safe, arguments))
         case e.Call("IN", (item, e.ListOf(items))):
             return is_safe(item) and all(map(is_safe, items))
-        case e.Call("NOT" | "XOR", operands) | e.And(operands) | e.Or(operands):
+        case e.Call(safe_type=Type.BOOLEAN) | e.Property(safe_type=Type.BOOLEAN):
+            return all(map(is_safe, e.children(predicate)))
+        case e.Call("NOT" | "XOR", operands) | e.And(operands) | e.Or(operands) | e.Coalesce(operands):
             return all(map(cannot_fail, operands))
+        case e.Quantifier(_, _, source, test, has_list):
+            return has_list and is_safe(source) and cannot_fail(test)
+        case e.Case(branches, otherwise):
+            return cannot_fail(otherwise) and all(cannot_fail(test) and cannot_fail(then) for test, then in branches)
         case e.IsNull(operand):
             return is_safe(operand)
         case e.HasLabels(e.Variable()) | e.Lenient():
@@ -49,12 +66,18 @@ def is_safe(value: e.Expr) -> bool:
     match value:
         case e.Literal() | e.Parameter() | e.Variable() | e.PathOf():
             return True
-        case e.Property(e.Variable()):
+        case e.Property(e.Variable()) | e.AllProperties(e.Variable()):
             return True
-        case e.Call(function, (e.Variable(),)) if function in _OF_ELEMENTS:
+        case e.Call() | e.Property() if value.safe_type is not None:
+            return all(map(is_safe, e.children(value)))
+        case e.Call(function, (e.Variable(),)) if function in OF_ELEMENTS:
             return True
-        case e.ListOf(items) | e.Coalesce(items):
+        case e.ListOf(items) | e.Coalesce(items) | e.MergedMap(items):
             return all(map(is_safe, items))
+        case e.ListComprehension(_, source, test, item, has_list):
+            return has_list and is_safe(source) and cannot_fail(test or e.TRUE) and is_safe(item or e.NULL)
+        case e.Case(branches, otherwise):
+            return is_safe(otherwise) and all(cannot_fail(test) and is_safe(then) for test, then in branches)
         case e.Subquery(_, plan) if is_logical(plan):
             return plan_is_safe(plan)  # pyright: ignore[reportArgumentType]
         case e.MapOf(entries):
@@ -68,10 +91,12 @@ def failing_parts(predicate: e.Expr) -> list[e.Expr]:
     match predicate:
         case e.Call("NOT" | "XOR", operands) | e.And(operands) | e.Or(operands):
             return [part for operand in operands for part in failing_parts(operand)]
-        case e.Call(operator, arguments) if operator in _COMPARISONS:
+        case e.Call(operator, arguments) if operator in COMPARISONS:
             parts = arguments
         case e.Call("IN", (item, e.ListOf(items))):
             parts = (item, *items)
+        case e.Call(safe_type=Type.BOOLEAN) | e.Property(safe_type=Type.BOOLEAN):
+            parts = e.children(predicate)
         case e.Call("IN", (item, items)):
             parts = (item, e.Call("IN", (e.Literal(None), items)))
         case _:
@@ -79,21 +104,29 @@ def failing_parts(predicate: e.Expr) -> list[e.Expr]:
     return [part for part in parts if not is_safe(part)]
 
 
+@remembered
 def plan_is_safe(plan: nodes.LogicalNode) -> bool:
     """Return whether ``plan`` only reads and none of its expressions can fail."""
-    match plan:
-        case nodes.Match():
-            holds = all(map(cannot_fail, expressions_of(plan)))
-        case nodes.Selection(_, predicate):
-            holds = cannot_fail(predicate)
+    return _node_is_safe(plan) and all(map(plan_is_safe, children(plan)))
+
+
+@remembered
+def may_filter_early(plan: nodes.LogicalNode) -> bool:
+    """Return whether a condition on the rows of ``plan`` would hide no error, however far it were pushed down."""
+    if type(plan) not in _PASSING_FILTERS:
+        return True
+    return _node_is_safe(plan) and all(map(may_filter_early, children(plan)))
+
+
+def _node_is_safe(node: nodes.LogicalNode) -> bool:
+    match node:
+        case nodes.Match() | nodes.Selection():
+            return all(map(cannot_fail, expressions_of(node)))
         case nodes.Limit(_, e.Literal()) | nodes.Skip(_, e.Literal()):
-            holds = True
+            return True
         case nodes.Aggregation(_, _, aggregates) if not all(a.function in SAFE_AGGREGATES for a in aggregates):
             return False
-        case nodes.Argument() | nodes.Distinct() | nodes.Union() | nodes.Apply() | nodes.Unwind():
-            holds = all(map(is_safe, expressions_of(plan)))
-        case nodes.Projection() | nodes.Aggregation() | nodes.Sort():
-            holds = all(map(is_safe, expressions_of(plan)))
+        case nodes.Top(_, _, e.Literal(), None | e.Literal()):
+            return all(map(is_safe, expressions_of(node)))
         case _:
-            return False
-    return holds and all(map(plan_is_safe, children(plan)))
+            return type(node) in _PASSING_FILTERS and all(map(is_safe, expressions_of(node)))

@@ -9,6 +9,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from memoradb.core.cancellation import check_cancelled
+from memoradb.core.limits import VECTOR_DIMENSIONS_MAX
 from memoradb.core.pieces import checked
 
 from ..functions.registry import family_of, lookup
@@ -317,6 +318,8 @@ def is_small(expr: e.Expr) -> bool:
     for part in found:
         if isinstance(part, e.Subquery):
             found.append(part.plan)
+        elif isinstance(part, e.ListOf) and _is_plain_list(part):
+            continue
         elif e.is_expression(part):
             found += e.children(part)
         elif is_logical(part):
@@ -324,6 +327,11 @@ def is_small(expr: e.Expr) -> bool:
         if len(found) > COPIED_NODES_MAX:
             return False
     return True
+
+
+def _is_plain_list(items: e.ListOf) -> bool:
+    """Return whether a list is one constant, such as a vector that is written out."""
+    return len(items.items) <= VECTOR_DIMENSIONS_MAX and all(type(item) is e.Literal for item in items.items)
 
 
 def is_volatile(expr: e.Expr) -> bool:
@@ -424,3 +432,13 @@ def argument_variables(inner: LogicalNode) -> tuple[str, ...]:
 
     visit(inner)
     return tuple(found)
+
+
+def pattern_arguments(plan: LogicalNode) -> frozenset[str]:
+    """Return the columns at which the patterns of a plan, outside its expressions, start from bound elements."""
+    own = frozenset[str]()
+    if isinstance(plan, nodes.Match):
+        own = plan.graph.arguments
+    elif isinstance(plan, nodes.PathSearch):
+        own = plan.path.variables
+    return own.union(*map(pattern_arguments, children(plan)))

@@ -9,6 +9,8 @@ fail, since EXISTS would miss an error in a later row. Helps because EXISTS stop
 
 from __future__ import annotations
 
+from typing import NamedTuple
+
 from msgspec.structs import replace
 
 from ..plan.expr import MIRRORED, Call, Expr, Literal, Subquery, rewrite_up
@@ -29,18 +31,31 @@ def count_to_exists(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
     return map_expressions(node, lambda expr: rewrite_up(expr, _asked))
 
 
-def _asked(expr: Expr) -> Expr:
+class ZeroTest(NamedTuple):
+    """A comparison that only asks whether ``number`` is above zero (``is_some``), or whether it is zero."""
+
+    number: Expr
+    is_some: bool
+
+
+def zero_test(expr: Expr) -> ZeroTest | None:
+    """Return what ``expr`` asks, if its other operand is a count and the answer depends only on that being zero."""
     match expr:
-        case Call(operator, (Subquery() as counted, Literal(int(bound)))):
+        case Call(operator, (count, Literal(bound))):
             pass
-        case Call(operator, (Literal(int(bound)), Subquery() as counted)):
+        case Call(operator, (Literal(bound), count)):
             operator = MIRRORED.get(operator, operator)
         case _:
-            return expr
-    plan = counted.plan
-    if counted.kind is not SubqueryKind.COUNT or isinstance(bound, bool) or not is_logical(plan):
-        return expr
-    if (operator, bound) not in _SOME | _NONE or not plan_is_safe(plan):  # pyright: ignore[reportArgumentType]
-        return expr
-    exists = replace(counted, kind=SubqueryKind.EXISTS)
-    return exists if (operator, bound) in _SOME else Call("NOT", (exists,), expr.span)
+            return None
+    if type(bound) is not int or (operator, bound) not in _SOME | _NONE:
+        return None
+    return ZeroTest(count, (operator, bound) in _SOME)
+
+
+def _asked(expr: Expr) -> Expr:
+    match zero_test(expr):
+        case ZeroTest(Subquery(SubqueryKind.COUNT, plan) as counted, is_some) if is_logical(plan):
+            if plan_is_safe(plan):  # pyright: ignore[reportArgumentType]
+                exists = replace(counted, kind=SubqueryKind.EXISTS)
+                return exists if is_some else Call("NOT", (exists,))
+    return expr

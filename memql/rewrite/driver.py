@@ -18,6 +18,7 @@ from ..plan import expr as e
 from ..plan.nodes import LogicalNode
 from ..plan.properties import expressions_of
 from ..plan.transform import children, is_logical, map_children
+from .aggregate_to_count import aggregate_to_count
 from .call_to_count import call_to_count
 from .conditions_to_hops import conditions_to_hops
 from .count_distinct_element import count_distinct_element
@@ -25,6 +26,7 @@ from .count_never_null import count_never_null
 from .count_optional_hits import count_optional_hits
 from .count_to_exists import count_to_exists
 from .drop_existing_not_null import drop_existing_not_null
+from .drop_unused_names import drop_unused_names
 from .endpoints_to_pattern import endpoints_to_pattern
 from .expressions import map_expressions
 from .fetch_after_top import fetch_after_top
@@ -32,16 +34,20 @@ from .fold_constants import fold_constants
 from .group_by_element import group_by_element
 from .label_tests_to_pattern import label_tests_to_pattern
 from .length_to_bounds import length_to_bounds
+from .lift_names import lift_names
+from .mark_safe import mark_safe
 from .merge_matches import merge_matches
 from .merge_projections import merge_projections
 from .min_length_to_shortest import min_length_to_shortest
 from .name_tests_to_pattern import name_tests_to_pattern
+from .optional_to_exists import optional_to_exists
 from .optional_to_match import optional_to_match
 from .order_by_distance_to_knn import order_by_distance_to_knn
 from .order_by_limit_to_top import order_by_limit_to_top
 from .order_terms import order_terms
 from .path_to_length import path_to_length
 from .push_filter_below_grouping import push_filter_below_grouping
+from .push_filter_below_match import push_filter_below_match
 from .push_filter_below_rows import push_filter_below_rows
 from .push_filter_down import push_filter_down
 from .push_filter_into_union import push_filter_into_union
@@ -63,8 +69,10 @@ RULES: Final[tuple[Rule, ...]] = (
     search_to_pattern,
     fold_constants,
     simplify_predicates,
+    mark_safe,
     quantifier_to_in,
     size_to_count,
+    aggregate_to_count,
     call_to_count,
     count_to_exists,
     simplify_exists,
@@ -73,9 +81,12 @@ RULES: Final[tuple[Rule, ...]] = (
     unwind_before_match,
     push_filter_into_union,
     optional_to_match,
+    optional_to_exists,
     push_filter_past_apply,
     unnest_apply,
     push_filter_down,
+    lift_names,
+    push_filter_below_match,
     endpoints_to_pattern,
     name_tests_to_pattern,
     label_tests_to_pattern,
@@ -98,6 +109,7 @@ RULES: Final[tuple[Rule, ...]] = (
     push_limit_down,
     merge_projections,
     order_terms,
+    drop_unused_names,
 )
 
 PASSES_MAX: Final = 10

@@ -19,10 +19,23 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from ..plan.expr import Call, Case, Expr, IsNull, MergedMap, Property, Subquery, Variable, children, free_variables
+from ..plan.expr import (
+    AllProperties,
+    Call,
+    Case,
+    Expr,
+    ListComprehension,
+    Property,
+    Quantifier,
+    Subquery,
+    Variable,
+    children,
+    free_variables,
+)
 from ..plan.failure import is_safe
 from ..plan.nodes import LogicalNode, Projection, SortKey, Top
 from ..plan.properties import is_volatile, writes
+from .order_by_distance_to_knn import sorts_by_similarity
 from .rule import RuleCatalog, rule
 
 
@@ -49,26 +62,24 @@ def fetch_after_top(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
 def _deferrable(items: tuple[tuple[str, Expr], ...], keys: tuple[SortKey, ...]) -> dict[str, Expr]:
     """Return the items that can be deferred and that no sort key reads."""
     read = frozenset[str]().union(*(free_variables(k.expression) for k in keys))
-    # Without its map, a Top by a similarity call could match ``order_by_distance_to_knn``, and become approximate.
-    with_maps = all(is_safe(key.expression) for key in keys)
-    unread = ((name, expr) for name, expr in items if name not in read)
-    return {name: expr for name, expr in unread if _may_wait(expr) or (with_maps and _is_safe_map(expr))}
+    later = {name: expr for name, expr in items if name not in read and _may_wait(expr)}
+    if sorts_by_similarity(keys):  # without these items, the Top could become an approximate search
+        return {name: expr for name, expr in later.items() if not _is_computed(expr)}
+    return later
 
 
-def _is_safe_map(expr: Expr) -> bool:
-    """Return whether ``expr`` is a map projection of a variable whose entries cannot fail."""
-    match expr:
-        case MergedMap((Case(((IsNull(Variable()), _),)), *parts)):
-            return all(isinstance(part, Case) or is_safe(part) for part in parts) and not is_volatile(expr)  # Case: .*
-        case _:
-            return False
+def _is_computed(expr: Expr) -> bool:
+    """Return whether ``expr`` does more than read, compare and list."""
+    if isinstance(expr, Call | Property) and expr.safe_type is not None:
+        return not isinstance(expr, Call) or expr.function not in ("properties", "labels")
+    return isinstance(expr, Case | Quantifier | ListComprehension) or any(map(_is_computed, children(expr)))
 
 
 def _may_wait(expr: Expr) -> bool:
     match expr:
         case Property(Variable()) | Call("properties" | "labels", (Variable(),)):
             return True
-        case Subquery():
+        case Subquery() | AllProperties():
             return is_safe(expr) and not is_volatile(expr)
         case _:
             return any(map(_may_wait, children(expr))) and is_safe(expr) and not is_volatile(expr)

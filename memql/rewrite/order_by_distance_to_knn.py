@@ -18,7 +18,7 @@ from memoradb.storage.view import Element, IndexDefinition, IndexKind
 
 from ..cost.selectivity import is_row_independent
 from ..plan.expr import Call, Expr, IsNull, Property, Variable
-from ..plan.nodes import Argument, LogicalNode, Match, Projection, Ranking, Search, SearchArm, Top
+from ..plan.nodes import Argument, LogicalNode, Match, Projection, Ranking, Search, SearchArm, SortKey, Top
 from .rule import RuleCatalog, rule
 
 SIMILARITIES = {"vector.similarity.cosine": "cosine", "vector.similarity.euclidean": "euclidean"}
@@ -38,6 +38,11 @@ def order_by_distance_to_knn(node: LogicalNode, catalog: RuleCatalog) -> Logical
             return replace(node, input=replace(projection, input=search))
         case _:
             return node
+
+
+def sorts_by_similarity(keys: tuple[SortKey, ...]) -> bool:
+    """Return whether this rule might apply to a sort if less stood between it and its pattern."""
+    return len(keys) == 1 and type(key := keys[0].expression) is Call and key.function in SIMILARITIES
 
 
 def _is_read(item: Expr, variable: str) -> bool:

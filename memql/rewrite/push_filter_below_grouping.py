@@ -17,7 +17,21 @@ an index, and rejected rows are never grouped.
 
 from __future__ import annotations
 
-from ..plan.expr import Expr, HasLabels, Property, Subquery, Variable, children, conjunction, conjuncts, free_variables
+from ..plan.expr import (
+    AllProperties,
+    Call,
+    Expr,
+    HasLabels,
+    ListComprehension,
+    Property,
+    Quantifier,
+    Subquery,
+    Variable,
+    children,
+    conjunction,
+    conjuncts,
+    free_variables,
+)
 from ..plan.failure import SAFE_AGGREGATES, cannot_fail, is_safe
 from ..plan.nodes import Aggregation, Distinct, LogicalNode, Selection
 from ..plan.properties import bound_elements
@@ -55,7 +69,7 @@ def _parted(
     """Split the conjuncts into those to push down, rewritten over the input columns, and the rest."""
 
     def lowered(term: Expr) -> Expr | None:
-        if not free_variables(term) <= keys.keys() or not cannot_fail(term) or not _of_groups(term, elements):
+        if not free_variables(term) <= keys.keys() or not cannot_fail(term) or not is_same_for_equals(term, elements):
             return None
         moved = below(term, keys)
         return None if moved is None or not cannot_fail(moved) else moved
@@ -63,14 +77,18 @@ def _parted(
     return parted(conjuncts(predicate), lowered)
 
 
-def _of_groups(expr: Expr, elements: frozenset[str]) -> bool:
+def is_same_for_equals(expr: Expr, elements: frozenset[str]) -> bool:
     """Return whether ``expr`` has the same result for equal values: it may only access the contents of elements."""
     match expr:
         case Property(Variable(name)) | HasLabels(Variable(name)):
             return name in elements
         case Property() | HasLabels():
-            return False
-        case Subquery():
-            return frozenset(expr.arguments) <= elements
+            return free_variables(expr) <= elements
+        case Call("IN", (item, items)) if not free_variables(items):
+            return is_same_for_equals(item, elements)
+        case Subquery() | Quantifier() | ListComprehension() | AllProperties():
+            return free_variables(expr) <= elements
+        case Call() if expr.safe_type is not None:  # such as toString, which tells 1 from 1.0
+            return free_variables(expr) <= elements
         case _:
-            return all(_of_groups(child, elements) for child in children(expr))
+            return all(is_same_for_equals(child, elements) for child in children(expr))

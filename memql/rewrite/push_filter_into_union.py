@@ -15,10 +15,10 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from ..plan.expr import Expr, HasLabels, Property, Subquery, children
 from ..plan.failure import cannot_fail
 from ..plan.nodes import LogicalNode, Selection, Union
 from ..plan.properties import is_volatile
+from .push_filter_below_grouping import is_same_for_equals
 from .rule import RuleCatalog, rule
 
 
@@ -27,13 +27,9 @@ def push_filter_into_union(node: LogicalNode, catalog: RuleCatalog) -> LogicalNo
     """Push a filter into each branch of a UNION."""
     match node:
         case Selection(Union(inputs, _, all_rows) as union, predicate):
-            if is_volatile(predicate) or not (all_rows or (cannot_fail(predicate) and _reads_whole(predicate))):
+            keeps_rows = all_rows or (cannot_fail(predicate) and is_same_for_equals(predicate, frozenset()))
+            if is_volatile(predicate) or not keeps_rows:
                 return node
             return replace(union, inputs=tuple(Selection(i, predicate) for i in inputs))
         case _:
             return node
-
-
-def _reads_whole(expr: Expr) -> bool:
-    """Return whether ``expr`` is free of property accesses, label tests and subqueries."""
-    return not isinstance(expr, (Property, HasLabels, Subquery)) and all(map(_reads_whole, children(expr)))

@@ -8,9 +8,9 @@
         Match((p:Person))
 
 Holds because an aggregation yields one row per key combination, so rows that include all keys are distinct. The
-aggregates must be unable to fail: without DISTINCT, an unused aggregate is not computed. A single-node match yields
-each node once, so rows are distinct if they include the node, or a property that is unique and never null for one of
-its labels. Duplicates do not affect min and max.
+aggregates must be unable to fail: without DISTINCT, an unused aggregate is not computed. A pattern yields each match
+once, so rows are distinct if they include all its nodes and relationships. A property that is unique and never null for
+one of its labels stands for a node. A grouping without aggregates is a DISTINCT. Duplicates do not affect min and max.
 """
 
 from __future__ import annotations
@@ -38,6 +38,8 @@ def remove_redundant_distinct(node: LogicalNode, catalog: RuleCatalog) -> Logica
             return aggregation if safe and keys <= set(columns) and set(columns) == shown else node
         case Distinct(input, columns) if _differ(input, [Variable(c) for c in columns], catalog):
             return input
+        case Aggregation(input, keys, ()) if keys and all(is_safe(expr) for _, expr in keys):
+            return Projection(input, keys) if _differ(input, [expr for _, expr in keys], catalog) else node
         case Aggregation(_, _, aggregates) if any(a.distinct and a.function in ("min", "max") for a in aggregates):
             plain = tuple(replace(a, distinct=False) if a.function in ("min", "max") else a for a in aggregates)
             return replace(node, aggregates=plain)
@@ -56,11 +58,10 @@ def _differ(node: LogicalNode, shown: list[Expr], catalog: RuleCatalog) -> bool:
             lowered = [below(expr, made) for expr in shown]
             safe = all(is_safe(e) for _, e in items)
             return safe and _differ(input, [x for x in lowered if x is not None], catalog)
-        case Match(Argument(), graph) if len(graph.nodes) == 1 and not graph.relationships:
-            found = graph.nodes[0]
-            if found.variable in graph.arguments:
+        case Match(Argument(), graph) if not graph.arguments and not any(r.length_only for r in graph.relationships):
+            if not all(Variable(relationship.variable) in shown for relationship in graph.relationships):
                 return False
-            return any(_is(expr, found.variable, found.labels, catalog) for expr in shown)
+            return all(any(_is(expr, n.variable, n.labels, catalog) for expr in shown) for n in graph.nodes)
         case _:
             return False
 

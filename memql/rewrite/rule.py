@@ -10,12 +10,15 @@ appears in the manual, and the first sentence in EXPLAIN VERBOSE.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import Protocol, TypeAlias
 
+from memoradb.core.values import Value
 from memoradb.storage.view import Fact, IndexDefinition
 
 from ..cost.constants import Costs
+from ..plan.assumptions import Assumption
+from ..plan.definitions import Definitions
 from ..plan.nodes import LogicalNode
 
 
@@ -23,6 +26,17 @@ class RuleCatalog(Protocol):
     """The information about the graph that rules may use."""
 
     costs: Costs
+    parameters: Mapping[str, Value]
+    """The values for which the plan is made. It must be correct for others too, unless it pins or assumes them."""
+
+    @property
+    def definitions(self) -> Definitions:
+        """The origins of the statement's columns."""
+        ...
+
+    def relies_on(self, conditions: Collection[Fact | Assumption]) -> bool:
+        """Return whether all ``conditions`` hold; only then does the plan become dependent on them."""
+        ...
 
     def indexes(self) -> Sequence[IndexDefinition]:
         """Return all index and constraint definitions."""

@@ -37,6 +37,7 @@ ALTERNATIVES: Final[dict[str, str]] = {
     "memoize": "Run a subquery or an OPTIONAL MATCH once for each distinct argument, and repeat its rows.",
     "shared_join": "Match an inner pattern once for each value of the arguments that rows share, and join on the rest.",
     "shared_hops": "Below a grouping, run hops that reject most of their rows once for each node that they start from.",
+    "shared_expressions": "Compute an expensive expression once if it is both tested and returned.",
     "outer_join": "Evaluate an OPTIONAL MATCH once for all rows and combine them with an outer join.",
     "semijoin_exists": "Evaluate EXISTS over a tree pattern rooted at one node as a semijoin with a node set.",
     "bidirectional_selector": "Search from both bound ends for the shortest paths over one quantified relationship.",

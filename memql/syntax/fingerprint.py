@@ -69,6 +69,9 @@ _DECISIVE: Final = frozenset(("0", "1"))
 """Literals that are not lifted when compared with a count, so that ``count_to_exists`` can still apply."""
 _COUNTS: Final = ("}", "])")
 """The closing characters of ``COUNT { ... }`` and ``size([...])``."""
+_VARIABLE: Final = re.compile(r"[\s(][^\W\d]\w*\Z")
+_VARIABLE_MAX: Final = 64
+"""The characters before a comparison that are searched for the start of a variable."""
 
 
 class _Walk:
@@ -154,13 +157,19 @@ class _Walk:
                 return " "
         return found.group()
 
+    def _may_be_count(self, end: int) -> bool:
+        """Return whether the text before an offset ends with a count, or with a variable that may name one."""
+        if self.text.endswith(_COUNTS, 0, end):
+            return True
+        return self.clause == "WHERE" and _VARIABLE.search(self.text, max(0, end - _VARIABLE_MAX), end) is not None
+
     def _lift(self, found: re.Match[str]) -> str:
         literal = found.group("literal")
         if self.clause == "WITH":
             self.projected.add(literal)
         if self.clause not in _LIFTING or literal in self.projected:
             return found.group()
-        if literal in _DECISIVE and found.group("operator") and self.text.endswith(_COUNTS, 0, found.start()):
+        if literal in _DECISIVE and found.group("operator") and self._may_be_count(found.start()):
             return found.group()
         if literal[0] in "'\"":
             value: Value = literal[1:-1]

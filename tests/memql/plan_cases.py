@@ -10,6 +10,7 @@ import memoradb
 from memoradb.memql.explain.lines import logical_lines, physical_lines
 from memoradb.memql.rewrite.switches import all_but
 from memoradb.memql.session import Options
+from memoradb.storage.view import HasTypes
 from tests import campaigns
 from tests.golden import Case
 
@@ -92,5 +93,7 @@ def _state(database: memoradb.Database) -> object:
 
 
 def _fact(fact: Struct) -> str:
+    if isinstance(fact, HasTypes):  # a set has no fixed order
+        return f"HasTypes({fact.key}, {'|'.join(sorted(kind.__name__ for kind in fact.classes))})"
     values = [str(getattr(fact, name)) for name in fact.__struct_fields__]
     return f"{type(fact).__name__}({', '.join(values)})"

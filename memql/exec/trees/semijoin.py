@@ -52,6 +52,8 @@ class Semijoin(Operator):
     search: Operator
     root: TreeNode
     whole: Operator | None = None
+    probes_min: float = 0.0
+    """Fewer probes evaluate an expensive predicate less often than building the set would."""
 
     @property
     def makes_rows(self) -> bool:
@@ -78,7 +80,7 @@ class Semijoin(Operator):
 
     def _is_set_cheaper(self, probes: int, context: Context) -> bool:
         if self.whole is None or self.whole.estimate is None or self.search.estimate is None:
-            return probes * SET_SHARE >= context.view.statistics.nodes()
+            return probes >= self.probes_min and probes * SET_SHARE >= context.view.statistics.nodes()
         return probes * self.search.estimate.cost > self.whole.estimate.cost
 
     def _set(self, context: Context) -> BoolArray:
@@ -121,11 +123,13 @@ def _reached(edge: TreeEdge, everywhere: IntArray, context: Context) -> BoolArra
     ends = slots_of(labelled(edge.labels, view)) if edge.labels else everywhere
     if node.edges and len(ends):
         ends = ends.compress(_members(node, everywhere, context).take(ends))
+    back = edge.direction.reversed
     if node.predicate is not None:
+        if not edge.labels:  # the predicate may be expensive, and most nodes have no such relationship
+            ends = ends.compress(view.degrees(ends, types, back) > 0)
         ends = ends.take(satisfying(compile_predicate(node.predicate), node.variable, ends, context))
     if not len(ends):
         return out
-    back = edge.direction.reversed
     degrees = view.degrees(ends, types, back)
     if int(degrees.sum()) * SUMS_SHARE > view.statistics.relationships():
         values = np.zeros(len(out), np.int64)

@@ -17,7 +17,7 @@ from ...exec.scans.index_scan import NodeById, NodeIndexPrefix, NodeIndexRange, 
 from ...exec.scans.index_search import NodeIndexSearch
 from ...exec.scans.node_scan import NodeScan
 from ...plan.expr import Expr, ListOf
-from ...plan.failure import is_safe
+from ...plan.failure import cannot_fail, is_safe
 
 
 class AccessPath(Struct, frozen=True):
@@ -44,6 +44,8 @@ class AccessPath(Struct, frozen=True):
     @property
     def may_fail(self) -> bool:
         """Whether an operand can raise an error, or be no list where IN needs one."""
+        if self.answers and all(map(cannot_fail, self.answers + self.narrows)):
+            return False
         lists = list_operands(self.search, self.values)
         return not all(map(is_safe, self.values)) or not all(isinstance(items, ListOf) for items in lists)
 

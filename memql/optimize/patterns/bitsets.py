@@ -7,7 +7,7 @@ from typing import Final
 
 from memoradb.storage.view import Follows
 
-from ...cost.evaluation import cheap_first
+from ...cost.evaluation import cheap_first, filter_ns
 from ...plan.expr import Expr, Or, Subquery, children, free_variables
 from ...plan.pattern import PatternGraph, PatternNode, PatternRelationship
 from ..catalog import PlanningCatalog
@@ -82,6 +82,8 @@ class PatternIndex:
             self.alike[mask] = self.alike.get(mask, 0) | 1 << number
         self.has_subquery = [_has_subquery(p) for p in graph.predicates]
         ranks = {id(p): rank for rank, p in enumerate(cheap_first(graph.predicates, self.catalog.costs))}
+        self.filter_ns = [filter_ns(p, self.catalog.costs) for p in graph.predicates]
+        """The cost of each predicate for one row."""
         self.rank = [ranks[id(p)] for p in graph.predicates]
         """The position of each predicate in evaluation order."""
         self.subject = [

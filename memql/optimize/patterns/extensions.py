@@ -301,8 +301,7 @@ class Extensions:
             predicate, bit = self._pattern.graph.predicates[number], 1 << number
             lenient = joining or (not whole and not cannot_fail(predicate))
             joining = lenient and isinstance(step, (BindNode, Join)) and self._pattern.reads[number].bit_count() > 1
-            each = self._costs.apply_row_ns if self._pattern.has_subquery[number] else self._costs.filter_row_ns
-            work = self._costs.operator_ns + state.rows * each
+            work = self._costs.operator_ns + state.rows * self._pattern.filter_ns[number]
             counted = bit & state.tested or id(predicate) in narrowed
             rows = state.rows if counted else state.rows * self._estimates.share_kept(number, state)
             state = state.after(Test(predicate, lenient), rows, work, done=0 if lenient else bit)

@@ -12,8 +12,9 @@ from memoradb.core.cancellation import check_cancelled
 from memoradb.core.pieces import checked
 
 from ...plan.expr import Call, Expr, Variable, free_variables
-from ...plan.failure import cannot_fail, failing_parts, is_safe
+from ...plan.failure import cannot_fail, failing_parts
 from ...plan.pattern import PatternRelationship
+from ...rewrite.substitution import is_cheap
 from ..on_demand import value_join
 from .bitsets import PatternIndex
 from .estimates import Estimates
@@ -264,12 +265,12 @@ class Joins:
             equal = {number: sides for number, sides in equal.items() if number not in lists}
         for number in equal:
             rows *= self._estimates.share_kept(number, left)
-        read = part.cost + part.rows * costs.call_ns * sum(not is_safe(its) for _, its in equal.values())
+        read = part.cost + part.rows * costs.call_ns * sum(not is_cheap(its) for _, its in equal.values())
         scan = read + (value_join.START_ROWS + part.rows) * costs.filter_row_ns
         build = read + part.rows * len(equal) * costs.value_hash_ns
         hashed = build + self._join_cost(left.rows, part.rows, rows, len(equal))
         hashed += left.rows * len(equal) * costs.value_hash_ns
-        hashed += left.rows * costs.call_ns * sum(not is_safe(mine) for mine, _ in equal.values())
+        hashed += left.rows * costs.call_ns * sum(not is_cheap(mine) for mine, _ in equal.values())
         step = Join((), (), False, tuple(equal.values()), max(1.0, build / scan), listed)
         joined = self._after(left, step, part, rows, min(hashed, max(1.0, left.rows) * scan))
         for number in equal:

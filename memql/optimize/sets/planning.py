@@ -41,6 +41,9 @@ FURTHER_HOPS_NS_MIN: Final = 5e6
 TERM_OPERATORS: Final = 4
 """Preparing and evaluating one operand takes about as long as starting this many operators."""
 
+ANCHOR_ROW_OPERATORS: Final = 16
+"""The same for the rest of each further row of anchors. A row of a hub and a small anchor takes 50 to 90 µs in all."""
+
 Leaf = tuple[LogicalNode, Callable[[frozenset[str]], Operator]]
 """A node that stands for a set, and the maker of its operator for the required columns."""
 
@@ -67,7 +70,7 @@ def with_sets(
     ``as_set`` tells that the duplicates of its Match cannot affect the result.
     """
     read = use.columns
-    whole, lists = _as_one_pattern(use.match)
+    whole = _as_one_pattern(use.match)
     starts = dict(_starts(ordinary))
     split = _best_split(whole, read, starts)
     if split is None or not _is_repeatable(whole.input) or plan_is_volatile(site):
@@ -97,8 +100,8 @@ def with_sets(
     star = translator.star(split, whole.input, conditions, read | reads_of(split.rest.predicates), is_distinct)
     if not _has_cheap_anchors(star, known, catalog):
         return ordinary
-    costs = _costs(split, is_combined, others, trial)
-    query = SetQuery(star, centre, columns, is_distinct, costs, _walked(split, starts), lists)
+    costs = _costs(split, ordinary, is_combined, others, trial)
+    query = SetQuery(star, centre, columns, is_distinct, costs, _walked(split, starts))
 
     def node_set(needed: frozenset[str]) -> Operator:
         estimate = Estimate(use.rows, sum(_estimate(part.anchors).cost for part in stars_in(star)))
@@ -118,34 +121,30 @@ def with_sets(
 
 def covers_input(match: Match) -> bool:
     """Return whether the site of ``match`` includes the clause before it, which then needs no site of its own."""
-    return _as_one_pattern(match)[0] is not match
+    return _as_one_pattern(match) is not match
 
 
-def _as_one_pattern(match: Match) -> tuple[Match, tuple[str, ...]]:
-    """Merge the clauses that ``merge_matches`` must leave apart. Also return the parameters that must be lists."""
+def _as_one_pattern(match: Match) -> Match:
+    """Merge the clauses that ``merge_matches`` must leave apart."""
     below = _unprojected(match.input)
     first = _unprojected(below.input) if isinstance(below, nodes.Distinct) else below
     if not isinstance(first, Match):
-        return match, ()
-    first, lists = _as_one_pattern(first)
-    for term in first.graph.predicates:
-        match term:
-            case e.Call("IN", (item, e.Parameter(name))) if is_safe(item):
-                lists += (name,)
-            case _ if not cannot_fail(term):
-                return match, ()
+        return match
+    first = _as_one_pattern(first)
+    if not all(map(cannot_fail, first.graph.predicates)):
+        return match
     graph = first.graph
     if isinstance(below, nodes.Distinct):
         # The distinct nodes of a pattern are those for which it exists.
         kept = tuple(node for node in graph.nodes if (node.variable,) == below.columns)
         if not kept or first.input != nodes.Argument(()) or kept[0].variable not in match.graph.arguments:
-            return match, ()
+            return match
         inner = Match(nodes.Argument(below.columns), replace(graph, arguments=frozenset(below.columns)))
         graph = PatternGraph(kept, (), (e.Subquery(SubqueryKind.EXISTS, inner, below.columns),))
     is_shadowed = (graph_variables(match.graph) - match.graph.arguments) & output_columns(first)
     if is_shadowed or not mergeable(replace(graph, predicates=()), match.graph):
-        return match, ()
-    return Match(first.input, merged_graph(graph, match.graph)), lists
+        return match
+    return Match(first.input, merged_graph(graph, match.graph))
 
 
 def _unprojected(node: LogicalNode) -> LogicalNode:
@@ -238,19 +237,32 @@ def _may_walk_hub(operator: Operator, catalog: PlanningCatalog) -> bool:
     return any(_may_walk_hub(child, catalog) for child in operator.children)
 
 
-def _costs(split: Split, is_combined: bool, others: tuple[e.Expr, ...], catalog: PlanningCatalog) -> SetCosts:
+def _costs(
+    split: Split, ordinary: Operator, is_combined: bool, others: tuple[e.Expr, ...], catalog: PlanningCatalog
+) -> SetCosts:
     costs = catalog.costs
     row_ns = costs.expand_row_ns + (costs.into_row_ns if is_combined else costs.filter_row_ns)
+    row_ns += _fan_out(ordinary, split) * (costs.expand_row_ns + costs.hash_probe_ns)
     if others:  # the ordinary plan can apply these predicates first, and then tests fewer candidates
         share = catalog.selectivity(split.whole).of(e.conjunction(others))
         row_ns = (costs.expand_row_ns if split.hops else costs.scan_row_ns) + share * row_ns
     return SetCosts(
         row_ns=row_ns,
+        fixed_ns=_estimate(ordinary).cost if "factorised_aggregation" in ordinary.switches else 0.0,
         member_ns=costs.expand_row_ns if others else 0.0,
         term_ns=TERM_OPERATORS * costs.operator_ns,
+        anchor_row_ns=ANCHOR_ROW_OPERATORS * costs.operator_ns,
         build_ns=costs.bitmap_row_ns,
         list_ns=costs.expand_row_ns + costs.bitmap_row_ns,
     )
+
+
+def _fan_out(operator: Operator, split: Split) -> float:
+    """Return the relationships that a plan lists for each centre to find the anchors that it has not started from."""
+    if isinstance(operator, Expand) and operator.source == split.centre.variable:
+        if any(hop.other_end(operator.source) == operator.target for hop in split.hops):
+            return _estimate(operator).rows / max(1.0, _estimate(operator.input).rows) + _fan_out(operator.input, split)
+    return _fan_out(operator.children[0], split) if operator.children else 0.0
 
 
 def _removes_duplicates(node: LogicalNode, centre: str) -> bool:

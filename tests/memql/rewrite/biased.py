@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final, TypeAlias
 
+from memoradb.fuzz.strategies import named_conditions
 from memoradb.fuzz.strategies.drawing import Draw
 from memoradb.fuzz.strategies.expressions import Expressions
 from memoradb.fuzz.strategies.grouped_matches import grouped_match
@@ -842,10 +843,49 @@ def _as_list(p: Pieces) -> str:
     return f"MATCH {p.chain('n', 'm')} RETURN n.id AS i, {test} AS v"
 
 
+def mark_safe(p: Pieces) -> str:
+    return named_conditions.typed_conditions(p.draw)
+
+
+def lift_names(p: Pieces) -> str:
+    return named_conditions.named_constant(p.draw)
+
+
+def drop_unused_names(p: Pieces) -> str:
+    return named_conditions.named_value(p.draw)
+
+
+def push_filter_below_match(p: Pieces) -> str:
+    value = p.one(("toLower(n.s)", "size(n.l)", "toLower(n.m)", "n.x % 2", "6 / n.x"))
+    test = p.one(("v <> 0", f"v <> 'a' AND {p.either('m')}", f"{p.either('m')} AND v IS NOT NULL"))
+    return f"MATCH (n{p.label()}) WITH n, {value} AS v MATCH {p.hop('n', 'm')} WHERE {test} RETURN n.id AS i, v"
+
+
+def optional_to_exists(p: Pieces) -> str:
+    return named_conditions.optional_existence(p.draw)
+
+
+def aggregate_to_count(p: Pieces) -> str:
+    return named_conditions.collected_size(p.draw)
+
+
+def shared_expressions(p: Pieces) -> str:
+    value = p.one((f"COUNT {{ {p.hop('n', 'm')} }}", "size(toString(n.m))", "6 / size(n.l)", "abs(n.x)"))
+    shown = p.one((f"{value} AS v", f"{value} AS v, {value} + 1.0 AS w"))
+    return f"MATCH (n{p.label()}) WHERE {p.either('n')} AND {value} > 1 RETURN n.id AS i, {shown}"
+
+
 BIASED: Final[dict[str, Biased]] = {
     generator.__name__: generator
     for generator in (
         fold_constants,
+        mark_safe,
+        lift_names,
+        drop_unused_names,
+        push_filter_below_match,
+        optional_to_exists,
+        aggregate_to_count,
+        shared_expressions,
         simplify_predicates,
         push_filter_down,
         merge_matches,
