@@ -178,7 +178,7 @@ def _must_stop(settings: Settings, report: Report) -> bool:
     return settings.interrupts(report) or is_late
 
 
-def _is_over(settings: Settings, report: Report) -> bool:
+def is_over(settings: Settings, report: Report) -> bool:
     """Return whether a campaign takes no further case."""
     return _must_stop(settings, report) or len(report.findings) >= FINDINGS_MAX
 
@@ -314,7 +314,7 @@ def _seeded(name: str, settings: Settings, families: Sequence[_Family]) -> Repor
     settings.check()
     report = Report(name, settings.seed)
     for number, first in enumerate(range(0, settings.iterations, QUERIES_PER_GRAPH)):
-        if _is_over(settings, report):
+        if is_over(settings, report):
             break
         draw = RandomDraw(f"graph {settings.seed} {number}")
         family = families[number % len(families)]
@@ -341,7 +341,7 @@ def _next_failure(
     """Run the cases with the ``waiting`` numbers in a new database, up to the first that fails."""
     with thresholds.tiny(tiny), closing(Bench(graph.statement())) as bench:
         for i in waiting:
-            if _is_over(settings, report):
+            if is_over(settings, report):
                 break
             generate, draw = generators[i % len(generators)], RandomDraw(f"query {settings.seed} {i}")
             query = generate(draw)
@@ -390,7 +390,7 @@ def tables(settings: Settings) -> Report:
         return (
             tally.on_tables[RAN] >= settings.iterations
             or tally.queries >= GENERATED_PER_RUN_MAX * settings.iterations
-            or _is_over(settings, report)
+            or is_over(settings, report)
         )
 
     for number in itertools.takewhile(lambda _: not is_done(), itertools.count(1)):
@@ -414,7 +414,7 @@ def imports(settings: Settings) -> Report:
     """Run statements that write for each of many rows, at once and one by one."""
     report = Report("imports", settings.seed)
     for number in range(settings.iterations):
-        if _is_over(settings, report):
+        if is_over(settings, report):
             break
         draw = RandomDraw(f"import {settings.seed + number}")
         graph, schema = generate_base(draw)
@@ -429,7 +429,7 @@ def loads(settings: Settings) -> Report:
     """Run loads that are wrapped in CALL or FOREACH, in batches and row by row."""
     report = Report("loads", settings.seed)
     for number in range(settings.iterations):
-        if _is_over(settings, report):
+        if is_over(settings, report):
             break
         draw = RandomDraw(f"load {settings.seed + number}")
         is_hostile = draw.chance(40)

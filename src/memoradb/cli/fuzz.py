@@ -30,7 +30,7 @@ def fuzz() -> None:
     """
 
 
-def _options(iterations: int | None, modes: bool = True) -> Any:
+def _options(iterations: int | None, modes: bool = True, sizes: bool = True) -> Any:
     """Return a decorator that adds the shared campaign options. None omits ``--iterations``."""
     options = [
         click.option("--seed", default=0, show_default=True, help="The same seed gives the same cases."),
@@ -54,6 +54,8 @@ def _options(iterations: int | None, modes: bool = True) -> Any:
             "--min-size", "smallest", type=click.IntRange(min=0), default=2, show_default=True, help="Minimum nodes."
         ),
     ]
+    if not sizes:
+        del options[-2:]
     if not modes:
         del options[2]
     if iterations is not None:
@@ -154,6 +156,20 @@ def tables(**given: Any) -> None:
     Most cases are made so that they are not refused, and only those that run count as iterations.
     """
     from memoradb.fuzz.campaign import tables as campaign
+
+    _run(campaign, **given)
+
+
+@fuzz.command()
+@_options(2_000, modes=False, sizes=False)
+def cost(**given: Any) -> None:
+    """Look for slow plans on a forum of 50,000 nodes, and check that their rows agree.
+
+    Each statement is compared with its plan without each rule, its compiled form, and equivalent spellings. One that
+    takes over ten times as long as another is reported, once for each cause, as a script with both plans. It judges by
+    processor time, so run it on a quiet machine.
+    """
+    from memoradb.fuzz.cost.campaign import cost as campaign
 
     _run(campaign, **given)
 

@@ -1,0 +1,226 @@
+"""Compares each statement with its other spellings, its plans without each rule, and its compiled form.
+
+Times are noisy, so a suspect is measured again and counts with its least time. A seed determines the statements, but
+not the findings.
+"""
+
+from __future__ import annotations
+
+import gc
+import itertools
+import time
+from collections import Counter
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from functools import cache
+from typing import Any, Final, NamedTuple
+
+import memoradb
+
+from ..campaign import Report, Settings, is_over
+from ..oracles.agreement import Finding
+from ..oracles.steps import Steps
+from ..script import Script
+from ..strategies.drawing import RandomDraw
+from ..strategies.queries import Query
+from . import forum
+from .conditions import PLAIN, SEARCH_WORDS, WHOLE_SET, Sample
+from .loads import ROW_BY_ROW, SETUP, load_spellings
+from .questions import COLLECTED, Question
+from .stopwatch import Stopwatch, Timing, Way
+
+FLOOR_MS: Final = 5.0
+"""Shorter times count as this, since the fixed costs of operators dominate them."""
+
+CLIFF: Final = 10
+"""The ratio of two times from which the slower is reported. Identical runs differ by up to 2.6 times."""
+
+MATCHES_MAX: Final = 100_000
+"""A question whose anchor leads to more matches is not ordinary."""
+
+SPELLINGS_EVERY, LOADS_EVERY = 4, 40
+"""Planning some 25 spellings takes most of the time, so only some statements get them, and fewer still are loads."""
+
+ACCEPTED: Final = (WHOLE_SET, COLLECTED, SEARCH_WORDS, ROW_BY_ROW)
+"""The spellings that the manual's page on tuning lists as slow. Their cliffs are counted, but are no findings."""
+
+COMPILED: Final = "compiled"
+
+
+class Cliff(NamedTuple):
+    """The names of two ways to run a statement, and the ratio of their times."""
+
+    slow: str
+    quick: str
+    ratio: float
+
+    @property
+    def cause(self) -> str:
+        """The way that differs from the plain one."""
+        return f"slower than {self.quick}" if self.slow == PLAIN else self.slow
+
+
+@dataclass
+class CostReport(Report):
+    """The findings of the campaign, which has one for each cause, and the number of its cliffs."""
+
+    worst: list[float] = field(default_factory=list)
+    """For each statement that ran in all spellings, the ratio of its worst to its best, without accepted ones."""
+    cliffs: list[Cliff] = field(default_factory=list)
+    accepted: Counter[str] = field(default_factory=Counter)
+
+    def text(self, coverage: bool = True) -> str:
+        """Format the report for the terminal."""
+        tally, over = self.tally, sum(ratio > CLIFF for ratio in self.worst)
+        lines = [
+            f"{self.name}, seed {self.seed}: {tally.queries} queries in {self.seconds:.0f} s, "
+            f"{tally.comparisons} comparisons.",
+            f"Of {len(self.worst)} in all spellings, {over} have one over {CLIFF} times as slow as the best. "
+            f"The greatest ratio is {max(self.worst, default=1):.1f}.",
+        ]
+        for title, counts in (("Cliffs", Counter(cliff.cause for cliff in self.cliffs)), ("Accepted", self.accepted)):
+            if counts:
+                lines.append(f"{title}: {'; '.join(f'{count} {cause}' for cause, count in counts.most_common())}.")
+        for number, (script, finding) in enumerate(self.findings):
+            shown = f"{finding.what} Saved as {self.saved[number]}." if self.saved else f"\n{script.text()}"
+            lines.append(f"\nFOUND by {finding.oracle}: {shown}")
+        lines.append(f"{len(self.findings)} findings." if self.findings else "Nothing found.")
+        return "\n".join(lines)
+
+
+class _Trial:
+    """The ways of one statement, and their times."""
+
+    def __init__(self, spellings: Mapping[str, Query], stopwatch: Stopwatch) -> None:
+        self._stopwatch, self._spellings = stopwatch, list(spellings)
+        self.ways = {name: Way(query) for name, query in spellings.items()}
+        self.timings = {name: stopwatch.measure(way) for name, way in self.ways.items()}
+        plain, self._switched = spellings[PLAIN], list[str]()
+        if not plain.writes:
+            rules = self.timings[PLAIN].plan.rules if self.timings[PLAIN].ms > FLOOR_MS else ()
+            self._switched = [self._add(f"without {rule}", Way(plain, (rule,))) for rule in dict.fromkeys(rules)]
+            self._add(COMPILED, Way(plain, is_compiled=True))
+        for name in dict.fromkeys(name for cliff in self.cliffs() for name in (cliff.slow, cliff.quick)):
+            again = stopwatch.measure(self.ways[name])
+            self.timings[name] = min(self.timings[name], again, key=lambda timing: timing.ms)
+
+    def _add(self, name: str, way: Way) -> str:
+        self.ways[name], self.timings[name] = way, self._stopwatch.measure(way)
+        return name
+
+    def _compared(self, slow: str, quick: str) -> Cliff:
+        return Cliff(slow, quick, self.timings[slow].ms / max(FLOOR_MS, self.timings[quick].ms))
+
+    def spellings(self) -> list[Cliff]:
+        """Compare each spelling with the best."""
+        best = min(self._spellings, key=lambda name: self.timings[name].ms)
+        return [self._compared(name, best) for name in self._spellings]
+
+    def cliffs(self) -> list[Cliff]:
+        """Return the comparisons in which a way loses badly. If the plain spelling does, the others add nothing."""
+        spellings = self.spellings()
+        pairs = spellings[:1] if spellings[0].ratio > CLIFF else spellings
+        pairs += [self._compared(PLAIN, name) for name in self._switched]
+        if COMPILED in self.ways:
+            pairs.append(self._compared(COMPILED, PLAIN))
+        return [pair for pair in pairs if pair.ratio > CLIFF]
+
+    def disagreeing(self) -> tuple[str, str] | None:
+        """Return two ways that have finished with different answers, if there are any."""
+        finished = [name for name, timing in self.timings.items() if timing.answer is not None]
+        answers = {name: self.timings[name].answer for name in finished}
+        return next(((name, finished[0]) for name in finished if answers[name] != answers[finished[0]]), None)
+
+
+def cost(settings: Settings, scale: float = 1.0, clock: Callable[[], float] = time.thread_time) -> CostReport:
+    """Run the campaign on a forum of 50,000 nodes, or on ``scale`` times as many."""
+    report = CostReport("cost", settings.seed)
+    with _forum(scale) as database:
+        stopwatch = Stopwatch(database, clock)
+        for spellings in itertools.islice(_statements(database, settings.seed, scale), settings.iterations):
+            if is_over(settings, report):
+                break
+            _judge(_Trial(spellings, stopwatch), settings, report, scale)
+    report.timed()
+    return report
+
+
+@contextmanager
+def _forum(scale: float) -> Iterator[memoradb.Database]:
+    with memoradb.open(None) as database:
+        for statement in forum.statements(scale):
+            database.execute(statement)
+        database.storage.settle()
+        gc.collect()  # or a collection of what the load has left would be charged to a statement
+        yield database
+
+
+def _sampler(database: memoradb.Database, scale: float) -> Sample:
+    @cache
+    def sample(label: str, percent: int) -> Mapping[str, Any]:
+        number = int(forum.scaled(forum.LABELS[label].nodes, scale) ** (percent / 100)) - 1
+        return database.execute(f"MATCH (n:{label} {{id: $id}}) RETURN properties(n)", {"id": number}).rows[0][0]
+
+    return sample
+
+
+def _statements(database: memoradb.Database, seed: int, scale: float) -> Iterator[dict[str, Query]]:
+    """Yield the spellings of each statement. Most have only the plain one."""
+    sample = _sampler(database, scale)
+    for number in itertools.count(1):
+        draw = RandomDraw(f"cost/{seed}/{number}")
+        if number % LOADS_EVERY == 0:
+            yield load_spellings(draw, scale)
+            continue
+        question = Question(draw, sample)
+        size = question.size(MATCHES_MAX)
+        if 0 < database.execute(size.text, size.parameters).rows[0][0] < MATCHES_MAX:
+            spellings = question.spellings()
+            yield spellings if number % SPELLINGS_EVERY == 1 else {PLAIN: spellings[PLAIN]}
+
+
+def _is_accepted(cliff: Cliff) -> bool:
+    return cliff.slow.endswith(ACCEPTED)
+
+
+def _judge(trial: _Trial, settings: Settings, report: CostReport, scale: float) -> None:
+    def found(oracle: str, what: str, slow: str, quick: str) -> None:
+        settings.announce(f"{report.timed().seconds:.0f} s: FOUND by {oracle}: {what}")
+        finding = Finding(oracle, what, _described(quick, trial.timings[quick]), _described(slow, trial.timings[slow]))
+        report.add(_script(trial.ways[slow], trial.ways[quick], finding, scale), finding, settings.save_dir)
+
+    report.tally.queries += 1
+    report.tally.comparisons += len(trial.ways) - 1
+    if len(spellings := trial.spellings()) > 1:
+        report.worst.append(max(1.0, *(pair.ratio for pair in spellings if not _is_accepted(pair))))
+    if names := trial.disagreeing():
+        found("rows", f"`{names[0]}` has another answer than `{names[1]}`.", *names)
+    for cliff in trial.cliffs():
+        if _is_accepted(cliff):
+            report.accepted[cliff.cause] += 1
+            continue
+        if all(earlier.cause != cliff.cause for earlier in report.cliffs):
+            what = f"`{cliff.slow}` takes {cliff.ratio:.0f} times as long as `{cliff.quick}`."
+            found("cost", what, cliff.slow, cliff.quick)
+        report.cliffs.append(cliff)
+
+
+def _described(name: str, timing: Timing) -> str:
+    return f"{name}: {timing.ms:.1f} ms\n{timing.plan_text}"
+
+
+def _script(slow: Way, quick: Way, finding: Finding, scale: float) -> Script:
+    """Return a script that builds the graph and runs both statements, with their plans as comments."""
+    query = Query(slow.query.text, quick.query.parameters | slow.query.parameters, slow.query.writes)
+    steps = Steps(
+        before_graph=SETUP if query.writes else tuple(forum.statements(scale)),
+        after=() if query.writes or quick.query.text == query.text else (quick.query.text,),
+    )
+    comments = {
+        "oracle": f"{finding.oracle}: {finding.what}",
+        "expected": f"{quick.query.text}\n{finding.expected}",
+        "found": finding.found,
+        "to see it": "memoradb shell --data NEW_DIRECTORY < FILE",
+    }
+    return Script("", query, comments, steps)
