@@ -108,6 +108,10 @@ class BatchedRun:
             raise self._reported(error) from None
         summary = result.summary
         summary.counters, summary.position, summary.transaction = self._counters, self._position, self._transaction
+        if (compared := self._plan.logical.text_comparisons) is not None:
+            engine, is_model = self._engine, self._options.caller.is_model
+            view, disclosure = self._snapshot(), engine.procedures.disclosure
+            compared.check(result, view, self._parameters, is_model, engine.clock, disclosure)
         return result
 
     def _snapshot(self) -> GraphView:

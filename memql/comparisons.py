@@ -1,4 +1,4 @@
-"""The comparisons of a reading statement that may have a wrong string or type, and when they are worth a check.
+"""The comparisons of a statement that may have a wrong string or type, and when they are worth a check.
 
 ``spelling`` and ``different_types`` do the checks, which read stored values. A program whose lookups often find nothing
 must not pay for that each time, so the checks of a plan are limited to about the rate at which a person types.

@@ -399,5 +399,5 @@ def plan_statement(
         restart=Restart.NEVER if is_batched else restart,
         batch_restart=of_calls,
         conditional_remarks=tuple(remark for remark in found if remark.condition and not remark.condition.is_presumed),
-        text_comparisons=None if writes or is_batched else text_comparisons(body, builder.expressions.uses),
+        text_comparisons=text_comparisons(body, builder.expressions.uses, writes or is_batched),
     )

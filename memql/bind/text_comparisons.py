@@ -25,8 +25,11 @@ _COMPARING: Final = frozenset((p.NodePattern, p.RelationshipPattern, e.Compariso
 _ORDERS: Final = frozenset(("<", "<=", ">", ">="))
 
 
-def text_comparisons(query: e.Syntax, uses: Uses) -> TextComparisons | None:
-    """Return the first comparisons of a bound query, or None if it has none."""
+def text_comparisons(query: e.Syntax, uses: Uses, writes: bool) -> TextComparisons | None:
+    """Return the first comparisons of a bound query, or None if it has none.
+
+    A query that ``writes`` often expects to find no equal value. Only its orders count, as in a delete by age.
+    """
     found: list[TextComparison] = []
     aggregates = False
     for node in walk(query):
@@ -34,7 +37,7 @@ def text_comparisons(query: e.Syntax, uses: Uses) -> TextComparisons | None:
             function = lookup(node.name)
             aggregates = aggregates or (function is not None and function.aggregate)
         elif type(node) in _COMPARING and len(found) < COMPARISONS_MAX:
-            found += _in_node(node, uses)
+            found += (item for item in _in_node(node, uses) if not writes or item.operator == "<")
     return TextComparisons(tuple(found[:COMPARISONS_MAX]), aggregates) if found else None
 
 

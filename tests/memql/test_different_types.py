@@ -45,3 +45,11 @@ def test_a_comparison_of_one_kind_that_finds_nothing_is_not(condition):
 def test_each_run_is_judged_by_its_own_parameters():
     right, wrong, right_again = said("datetime()", "o.t < $v", MOMENT, DAY, MOMENT)
     assert not right and not right_again and "Write datetime($v)." in wrong
+
+
+@pytest.mark.parametrize("update", ["DELETE o", "SET o.old = true", "CALL (o) { DELETE o } IN TRANSACTIONS"])
+@pytest.mark.parametrize(("value", "count"), [(DAY, 1), (MOMENT, 0)])
+def test_a_write_by_age_is_checked_too(update, value, count):
+    with memoradb.open(None) as db:
+        db.execute("CREATE (:O {t: datetime('2010')})")
+        assert len(db.execute(f"MATCH (o:O) WHERE o.t < $v {update}", {"v": value}).summary.notifications) == count
