@@ -205,7 +205,7 @@ class MemoryPool:
                     limit="memory_limit",
                     value=limit,
                     hint="Nothing was changed. Write less in one transaction, delete what is not needed, or open the "
-                    "database with a larger memory_limit.",
+                    "database with a larger memory_limit. Deleted data stays until older transactions have ended.",
                 )
             self.transaction_bytes += size
             self._total.bytes += size
