@@ -72,7 +72,7 @@ def factorised(
         tuple(dict.fromkeys(m for a in items for m in factorised_tree.measures(a))),
         _candidate_rows(graph, catalog),
     )
-    if any(catalog.view.fact(HasTypes(Element.NODE, measure.key, _TEMPORAL)) for measure in carried):
+    if any(_is_temporal(measure.key, catalog) for measure in carried):
         return otherwise  # messages cannot carry such values, so the run would be wasted
     candidates: list[tuple[float, TreeNode, PlanningCatalog]] = []
     for root in roots:
@@ -236,6 +236,12 @@ def _loop_cost(node: TreeNode, checks_loops: bool, catalog: PlanningCatalog) -> 
             cost += edge.high * catalog.costs.message_loops_ns
         cost += _loop_cost(edge.node, checks_loops, catalog)
     return cost
+
+
+def _is_temporal(key: str, catalog: PlanningCatalog) -> bool:
+    """Return whether some node has the property, and all its values are dates or times."""
+    only, unused = (HasTypes(Element.NODE, key, classes) for classes in (_TEMPORAL, frozenset()))
+    return catalog.view.fact(only) and not catalog.view.fact(unused)
 
 
 def _test_ns(node: TreeNode, costs: Costs) -> float:

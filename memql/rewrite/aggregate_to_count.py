@@ -6,7 +6,8 @@
     sum(1)     =>     count(*)
 
 Holds because ``collect`` and ``count`` both skip nulls and treat DISTINCT alike. The list is not built unless something
-else reads it. Helps because counts are computed from weights and degrees, without listing the rows.
+else reads it. Helps because counts are computed from weights and degrees, without listing the rows. So a size
+is counted only above a pattern.
 """
 
 from __future__ import annotations
@@ -19,6 +20,7 @@ from ..plan import nodes
 from ..plan.expr import Call, Expr, Literal, Variable, rewrite_up
 from ..plan.nodes import Aggregate, Aggregation, LogicalNode, Projection
 from ..plan.properties import is_volatile
+from ..plan.transform import children
 from .expressions import map_expressions
 from .rule import RuleCatalog, rule
 
@@ -61,6 +63,10 @@ def _size_of(name: str) -> str:
     return f" size_{name.lstrip()}"
 
 
+def _has_pattern(node: LogicalNode) -> bool:
+    return isinstance(node, nodes.Match) or any(map(_has_pattern, children(node)))
+
+
 def _with_count(node: LogicalNode, name: str) -> LogicalNode | None:
     """Return ``node`` with a column for the size of a collected list, or None if ``name`` is no such list."""
     size = _size_of(name)
@@ -68,6 +74,8 @@ def _with_count(node: LogicalNode, name: str) -> LogicalNode | None:
         by_name = {aggregate.variable: aggregate for aggregate in node.aggregates}
         collect = by_name.get(name)
         if collect is None or collect.function != "collect" or is_volatile(collect.arguments[0]):
+            return None
+        if not _has_pattern(node):
             return None
         by_name[size] = replace(collect, variable=size, function="count")
         return replace(node, aggregates=tuple(by_name.values()))

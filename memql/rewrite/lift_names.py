@@ -48,9 +48,16 @@ def lift_names(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
         names |= {name: expr for name, expr in source.items if _is_property(expr, catalog)}
     for name in _needed_as_columns(node) if names else ():
         names.pop(name, None)
-    if not names:
+    if not names or (isinstance(node, Projection) and _would_split(node, source, names)):
         return node
     return _lifted(node, _without(source, names), names) or node
+
+
+def _would_split(upper: Projection, lower: Projection, names: Mapping[str, Expr]) -> bool:
+    """Return whether both projections would compute columns, whereas ``merge_projections`` can make them one."""
+    computed = (name for name, expr in lower.items if not isinstance(expr, Variable))
+    only_renames = not upper.keep and all(isinstance(expr, Variable) for _, expr in upper.items)
+    return only_renames and any(name not in names for name in computed)
 
 
 def _is_constant(expr: Expr) -> bool:

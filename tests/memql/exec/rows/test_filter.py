@@ -28,6 +28,7 @@ def database():
             "UNWIND ['Chess', 'chess', 'go', 'tennis'] AS name CREATE (i:Interest {name: name}) "
             "WITH i UNWIND range(1, 50) AS age CREATE (i)<-[:LIKES]-(:Person {age: age})"
         )
+        opened.execute("CREATE (:Other {name: 7})")  # if all names were strings, nothing could fail
         yield opened
 
 
