@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from pathlib import Path
 
 from bench.engine.adapters import Engine
@@ -31,6 +32,15 @@ class DuckDB(adapters.DuckDB):
         self.open()
         self.connection.execute(queries.sql_preparation(suite=self.path.parent.name))
         self.close()
+
+    def precomputation_ms(self, script: str) -> float:
+        """Return the processor time of a script, which is then rolled back."""
+        self.connection.begin()
+        started = time.process_time()
+        self.connection.execute(script)
+        seconds = time.process_time() - started
+        self.connection.rollback()
+        return 1_000 * seconds
 
 
 def adapter_of(name: str) -> type[Engine]:

@@ -37,6 +37,15 @@ SQL_CORRECTIONS: Final = {
 }
 """Regular expressions with their replacements."""
 
+_ROOT_POSTS: Final = """
+    CREATE TABLE RootPosts AS
+    WITH RECURSIVE threads(id, root, language, forum) AS (
+        SELECT MessageId, MessageId, RootPostLanguage, ContainerForumId FROM Message WHERE ParentMessageId IS NULL
+        UNION ALL
+        SELECT MessageId, root, language, forum FROM Message JOIN threads ON ParentMessageId = id)
+    FROM threads"""
+"""Derives the columns that a reply copies from its post. Our generator writes them, so this is only timed."""
+
 _BREADTH_FIRST: Final = """
     WITH RECURSIVE reached(id, hops) USING KEY (id) AS (
         SELECT :person1Id::BIGINT, 0
@@ -169,5 +178,22 @@ def sql_preparation(suite: str) -> str:
         # LDBC's script lacks the index that short reads 4 to 7 need.
         index = "CREATE UNIQUE INDEX message_key ON message (m_messageid);"
         return index + _read("interactive", "duckdb/ddl/schema_constraints.sql")
-    script = "\n".join(_read("bi", f"umbra/dml/precomp/bi-{number}.sql") for number in (4, 6, 19, 20))
-    return re.sub(r"with \(storage = paged\)|with time zone", "", script)
+    return "\n".join(_precomputed_tables().values())
+
+
+@cache
+def _precomputed_tables() -> dict[str, str]:
+    """Return the script that builds each of BI's precomputed tables, by the table's name."""
+    scripts = (_read("bi", f"umbra/dml/precomp/bi-{number}.sql") for number in (4, 6, 19, 20))
+    portable = (re.sub(r"with \(storage = paged\)|with time zone", "", script) for script in scripts)
+    return {re.findall(r"CREATE TABLE (\w+)", script)[0]: script for script in portable}
+
+
+def precomputations(query: str) -> list[str]:
+    """Return the scripts that compute what the SQL of a query reads, and its Cypher has to find for itself."""
+    if query not in SUITES["bi"]:
+        return []
+    text = sql(query)
+    scripts = [script for table, script in _precomputed_tables().items() if table.lower() in text.lower()]
+    reads_roots = any(re.search("RootPost|ContainerForumId", part) for part in (text, *scripts))
+    return [_ROOT_POSTS, *scripts] if reads_roots else scripts

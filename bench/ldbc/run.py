@@ -16,13 +16,15 @@ import pstats
 from collections.abc import Iterator, Sequence
 from functools import partial
 from hashlib import sha256
+from itertools import chain
 from pathlib import Path
+from statistics import median
 from typing import Final
 
 from bench.manual.pages import MEAN_TITLES, Table, markdown
 from bench.parts import CACHE, require_peers
 from bench.public.comparing import Figures, Method, compare, load_missing, rows_with_ratios
-from bench.report import ROUNDS
+from bench.report import ROUNDS, rounded
 
 from . import queries
 from .answers import canonical
@@ -66,6 +68,20 @@ class Benchmark:
         method = Method("process_time", adapter_of, {"memoradb": self.cypher_values}, canonical, warm_only=True)
         return compare(self.databases(suite, engines), texts, names, limits, rounds, method)
 
+    def precomputations(self, suite: str, names: list[str], rounds: int) -> dict[str, float]:
+        """Return the milliseconds that DuckDB spends beforehand, for the queries that read precomputed data."""
+        from .adapters import DuckDB
+
+        scripts = {query: some for query in names if (some := queries.precomputations(query))}
+        engine = DuckDB(self.databases(suite, ["duckdb"]) / "duckdb")
+        engine.open()
+        times = {
+            script: median(engine.precomputation_ms(script) for _ in range(rounds))
+            for script in set(chain.from_iterable(scripts.values()))
+        }
+        engine.close()
+        return {query: sum(times[script] for script in some) for query, some in scripts.items()}
+
     def profile(self, suite: str, names: list[str]) -> None:
         """Print the plan and the costliest functions of each query, run in this process."""
         from .adapters import MemoraDB
@@ -95,11 +111,14 @@ def table(
 ) -> Table:
     """Measure the queries, and return their times with the ratios to the best peer."""
     benchmark = Benchmark(scale)
-    rows: Table = [["", *(f"{ENGINES[engine]}, ms" for engine in engines), "Ratio to the best peer"]]
+    titles = [f"{ENGINES[engine]}, ms" for engine in engines]
+    rows: Table = [["", *titles, "DuckDB's precomputation, ms", "Ratio to the best peer"]]
     unconfirmed = []
     for suite, names in _selected(only):
         figures = benchmark.measure(suite, names, engines, rounds)
-        rows += rows_with_ratios(figures, MEAN_TITLES[suite])
+        beforehand = benchmark.precomputations(suite, names, rounds) if "duckdb" in engines else {}
+        for title, *times, ratio in rows_with_ratios(figures, MEAN_TITLES[suite]):
+            rows.append([title, *times, rounded(beforehand[title]) if title in beforehand else "", ratio])
         for query, row in figures.items():
             if row["memoradb"] in ("fails", "differs") or isinstance(row.get("duckdb"), str):
                 unconfirmed.append(query)
