@@ -11,7 +11,7 @@ Start with ``values`` (the Python types of MemQL values) and ``semantics`` (how 
 - Columnar data: ``columns`` and ``batch`` flow between operators; ``arrays`` and ``growth`` are numpy helpers, and
   ``sparse`` has SciPy's routines for sparse rows. ``weights`` adds and multiplies the weights of rows.
   ``array_sets`` replaces numpy's set functions.
-  ``lazy_columns`` and ``name_sets`` encode element ids, labels and keys. ``vector_columns`` holds vectors as matrices,
+  ``name_sets`` encodes labels and keys. ``vector_columns`` holds vectors as matrices,
   and ``packed_vectors`` holds one as bytes. ``hnsw`` wraps the libraries that find near ones.
 - Encoding: ``serde`` serialises columns and ``serde_values`` values, using the varints of ``codec``.
   ``csv_records`` parses CSV.

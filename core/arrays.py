@@ -87,7 +87,7 @@ def distinct_places(values: NDArray[np.int32]) -> tuple[NDArray[np.int32], NDArr
     """
     if all_true(values[1:] > values[:-1]):
         return values, None
-    ordered, order = _stably_sorted(np.add(values, 1, dtype=np.int64))  # faster without the -1 of a null
+    ordered, order = stably_sorted(np.add(values, 1, dtype=np.int64))  # faster without the -1 of a null
     first, places = _changes(ordered), np.empty(len(values), np.int64)
     places[order] = first.cumsum() - 1
     return values.take(order.compress(first)), places
@@ -106,12 +106,12 @@ def first_places(values: NDArray[T]) -> tuple[NDArray[T], NDArray[np.int64]]:
     >>> first_places(np.array([3, 1, 3]))
     (array([1, 3]), array([1, 0]))
     """
-    ordered, order = _stably_sorted(values)
+    ordered, order = stably_sorted(values)
     first = _changes(ordered)
     return (ordered, order) if all_true(first) else (ordered.compress(first), order.compress(first))
 
 
-def _stably_sorted(values: NDArray[Any]) -> tuple[NDArray[Any], NDArray[np.int64]]:
+def stably_sorted(values: NDArray[Any]) -> tuple[NDArray[Any], NDArray[np.int64]]:
     """Return the sorted integers and their indices. Sorting both as one number is up to 7 times as fast."""
     if len(values) >= PACKED_MIN and values.dtype == np.int64:
         bits = len(values).bit_length()

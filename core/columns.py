@@ -26,7 +26,8 @@ from typing import Any, Final, Protocol, TypeAlias
 import numpy as np
 from numpy.typing import NDArray
 
-from .arrays import distinct_places
+from .allocation import counted
+from .arrays import distinct, distinct_places, is_run
 from .attributes import cached_property
 from .cancellation import check_cancelled
 from .encoded_strings import Bytes, EncodedStrings
@@ -47,8 +48,13 @@ too, so conversions of scalars never check for cancellation.
 _FEW_STRINGS: Final = 32
 """Fewer strings than this are fetched from their dictionary one by one."""
 
+_LISTED_ITEMS: Final = 16_384
+"""The number of list items that become Python objects between cancellation checks."""
+
+_TWO_DIGITS: Final = [f"{number:02}" for number in range(100)]
+
 SHARED_ITEMS_MIN: Final = 32
-"""The mean length above which rows that repeat a ragged list share one Python list instead of copying its items."""
+"""The length above which a list is worth sharing between however few rows."""
 
 REPEATED_ROWS_MIN: Final = 64
 """The minimum rows for keeping repeated values out of a Python list. Kernels type the operands of no smaller batch."""
@@ -177,13 +183,87 @@ class RepeatedColumn(ListColumn):
 
     def used(self) -> tuple[Column, IntArray]:
         """Return the entries that some row has, and each row's position among them."""
-        if len(self.entries) == 1:
-            return self.entries, self.codes
-        is_used = np.zeros(len(self.entries), np.bool_)
-        is_used[self.codes] = True
-        if is_used.all():
-            return self.entries, self.codes
-        return self.entries.take(np.flatnonzero(is_used)), (np.cumsum(is_used) - 1).take(self.codes)
+        used, codes = _renumbered(self.codes, len(self.entries))
+        return (self.entries if used is None else self.entries.take(used)), codes
+
+
+def _renumbered(codes: IntArray, count: int) -> tuple[IntArray | None, IntArray]:
+    """Return those of ``count`` codes that occur, or None if all do, and each code's position among them."""
+    if count == 1:
+        return None, codes
+    if count > 8 * len(codes):
+        used = distinct(codes)
+        return used, used.searchsorted(codes)
+    is_used = np.zeros(count, np.bool_)
+    is_used[codes] = True
+    if is_used.all():
+        return None, codes
+    return np.flatnonzero(is_used), (np.cumsum(is_used) - 1).take(codes)
+
+
+class MapColumn(ListColumn):
+    """Maps with the same keys, of which there is at least one. ``entries`` has a column for each."""
+
+    def __init__(self, entries: dict[str, Column]) -> None:  # pyright: ignore[reportMissingSuperCall]
+        self.entries = entries
+
+    @cached_property
+    def items(self) -> list[Value]:  # pyright: ignore[reportIncompatibleVariableOverride]
+        return maps_of(list(self.entries), [column.values() for column in self.entries.values()])
+
+    def __len__(self) -> int:
+        return len(next(iter(self.entries.values())))
+
+    def item(self, position: int) -> Value:
+        return {key: column.item(position) for key, column in self.entries.items()}
+
+    def take(self, positions: IntArray) -> Column:
+        return MapColumn({key: column.take(positions) for key, column in self.entries.items()})
+
+    def slice(self, start: int, stop: int) -> Column:
+        return MapColumn({key: column.slice(start, stop) for key, column in self.entries.items()})
+
+    def nulls(self) -> None:
+        return None
+
+
+def maps_of(keys: Sequence[str], columns: Sequence[Sequence[Value]]) -> list[Value]:
+    """Build a map for each row from the values of each key."""
+    return list(map(dict, map(zip, repeat(keys), zip(*columns, strict=True))))
+
+
+class ElementIds(ListColumn):
+    """Element ids without nulls. Row i is ``prefix`` followed by the digits of ``ids[i]``."""
+
+    def __init__(self, prefix: str, ids: IntArray) -> None:  # pyright: ignore[reportMissingSuperCall]
+        self.prefix = prefix
+        self.ids = ids
+
+    @cached_property
+    def items(self) -> list[Value]:  # pyright: ignore[reportIncompatibleVariableOverride]
+        prefix, ids = self.prefix, self.ids
+        if len(ids) < 1_000 or not is_run(ids):
+            return [f"{prefix}{number}" for number in ids.tolist()]
+        # Concatenating is much faster than formatting, and consecutive ids share all but their last digits.
+        first, last = ids.item(0), ids.item(-1)
+        heads = [f"{prefix}{hundreds}" for hundreds in range(first // 100, last // 100 + 1)]
+        made: list[Value] = [head + tail for head in heads for tail in _TWO_DIGITS]
+        if first < 100:
+            made[:100] = [f"{prefix}{number}" for number in range(100)]
+        del made[first % 100 + len(ids) :], made[: first % 100]
+        return made
+
+    def __len__(self) -> int:
+        return len(self.ids)
+
+    def take(self, positions: IntArray) -> Column:
+        return ElementIds(self.prefix, self.ids.take(positions))
+
+    def slice(self, start: int, stop: int) -> Column:
+        return ElementIds(self.prefix, self.ids[start:stop])
+
+    def nulls(self) -> None:
+        return None
 
 
 class ConstantColumn:
@@ -369,19 +449,21 @@ class StringColumn:
 class RaggedColumn:
     """A column of lists. Row i is ``child[offsets[i]:offsets[i+1]]``; ``mask`` is True for null lists."""
 
-    __slots__ = ("_lists", "child", "mask", "offsets")
-
     def __init__(self, offsets: IntArray, child: Column, mask: BoolArray | None = None) -> None:
         self.offsets = offsets
         self.child = child
         self.mask = mask
-        self._lists: ListColumn | None = None
 
     def __len__(self) -> int:
         return len(self.offsets) - 1
 
     def __repr__(self) -> str:
         return f"RaggedColumn({self.values()!r})"
+
+    def spans(self) -> tuple[Column, IntArray, IntArray]:
+        """Return a column of items, and each list's start and length in it, without copying. A null has length 0."""
+        lengths = np.diff(self.offsets)
+        return self.child, self.offsets[:-1], lengths if self.mask is None else np.where(self.mask, 0, lengths)
 
     def item(self, position: int) -> Value:
         if self.mask is not None and self.mask[position]:
@@ -398,13 +480,52 @@ class RaggedColumn:
                 lists[i] = None
         return lists
 
+    @cached_property
+    def _shared(self) -> tuple[NDArray[np.object_], BoolArray]:
+        """The lists that ``shared_values`` has built, and a mask of their rows."""
+        return np.empty(len(self), object), np.zeros(len(self), np.bool_)
+
+    def shared_values(self, positions: IntArray) -> list[Value]:
+        """Return the values at ``positions``. Each list is built once, however many rows and batches ask for it."""
+        lists, is_built = self._shared
+        if len(new := distinct(positions.compress(~is_built.take(positions)))):
+            some = self if len(new) == len(self) else self.copied(new)
+            lists[new] = np.fromiter(some._paced_values(lists), object, len(new))
+            is_built[new] = True
+        return lists.take(positions).tolist()
+
+    def _paced_values(self, holder: object) -> list[Value]:
+        """Return ``values()``, built in steps. They count against the memory limit while ``holder`` lives."""
+        if len(self.child) <= _LISTED_ITEMS:
+            return self.values()
+        from .footprint import items_bytes  # which imports this module
+
+        items: list[Value] = []
+        for start in range(0, len(self.child), _LISTED_ITEMS):
+            check_cancelled()
+            some = self.child.slice(start, start + _LISTED_ITEMS).values()
+            counted(holder, 8 * len(some) + items_bytes(some))
+            items += some
+        return RaggedColumn(self.offsets, ListColumn(items), self.mask).values()
+
+    @cached_property
+    def with_null(self) -> RaggedColumn:
+        """These lists followed by a null."""
+        mask = np.zeros(len(self), np.bool_) if self.mask is None else self.mask
+        return RaggedColumn(np.append(self.offsets, self.offsets[-1]), self.child, np.append(mask, True))
+
     def take(self, positions: IntArray) -> Column:
-        if len(positions) > 8 and len(self.child) > SHARED_ITEMS_MIN * len(self):
-            are_walks = len(self) > 1 and isinstance(self.child, TypedColumn) and self.child.kind == Kind.RELATIONSHIP
-            is_repeated = len(positions) > 8 * min(len(self), 1 + np.count_nonzero(positions[1:] != positions[:-1]))
-            if is_repeated and not are_walks:  # traversals work on the arrays
-                self._lists = self._lists or ListColumn(self.values())
-                return self._lists.take(positions)
+        is_long = len(positions) > 8 and len(self.child) > SHARED_ITEMS_MIN * len(self)
+        if is_long or len(positions) >= REPEATED_ROWS_MIN:
+            if len(self) == 1:
+                return ConstantColumn(self.shared_values(positions[:1])[0], len(positions))
+            lists_max = min(len(self), 1 + np.count_nonzero(positions[1:] != positions[:-1]))
+            if len(positions) >= 2 * lists_max:
+                return CodedLists(positions.copy(), self)  # the caller may reuse its array
+        return self.copied(positions)
+
+    def copied(self, positions: IntArray) -> RaggedColumn:
+        """Return the lists at ``positions``, each with its own copy of the items."""
         offsets, inner = ragged_positions(self.offsets, positions)
         mask = None if self.mask is None else self.mask.take(positions)
         return RaggedColumn(offsets, self.child.take(inner), mask)
@@ -417,6 +538,65 @@ class RaggedColumn:
 
     def nulls(self) -> BoolArray | None:
         return self.mask
+
+
+class CodedLists(RaggedColumn):
+    """Lists that many rows share, such as label sets or what an expansion repeats. Row i is ``entries[codes[i]]``.
+
+    Reading ``offsets`` or ``child`` copies each row's items. Readers of lists that may be long use ``spans``.
+    """
+
+    def __init__(self, codes: IntArray, entries: RaggedColumn) -> None:  # pyright: ignore[reportMissingSuperCall]
+        self.codes = codes
+        self.entries = entries
+        self.mask = None if entries.mask is None else entries.mask.take(codes)
+
+    @cached_property
+    def _expanded(self) -> RaggedColumn:
+        entries = self.entries
+        if len(entries.child) == len(entries) <= len(self) and np.diff(entries.offsets).all():
+            return RaggedColumn(np.arange(len(self) + 1), entries.child.take(self.codes))  # one item per list
+        return entries.copied(self.codes)
+
+    @property
+    def offsets(self) -> IntArray:  # pyright: ignore[reportIncompatibleVariableOverride]
+        return self._expanded.offsets
+
+    @property
+    def child(self) -> Column:  # pyright: ignore[reportIncompatibleVariableOverride]
+        return self._expanded.child
+
+    def __len__(self) -> int:
+        return len(self.codes)
+
+    def spans(self) -> tuple[Column, IntArray, IntArray]:
+        offsets = self.entries.offsets
+        starts = offsets.take(self.codes)
+        lengths = offsets[1:].take(self.codes) - starts
+        return self.entries.child, starts, lengths if self.mask is None else np.where(self.mask, 0, lengths)
+
+    def used(self) -> tuple[RaggedColumn, IntArray]:
+        """Return the entries that some row has, and each row's position among them."""
+        used, codes = _renumbered(self.codes, len(self.entries))
+        return (self.entries if used is None else self.entries.copied(used)), codes
+
+    def as_repeated(self) -> Column:
+        """Return the same rows as Python lists, each of which the column holds once."""
+        used, codes = _renumbered(self.codes, len(self.entries))
+        lists = self.entries.shared_values(np.arange(len(self.entries)) if used is None else used)
+        return ListColumn(lists).take(codes)
+
+    def item(self, position: int) -> Value:
+        return self.entries.shared_values(self.codes.take([position]))[0]
+
+    def values(self) -> list[Value]:
+        return self.entries.shared_values(self.codes)
+
+    def take(self, positions: IntArray) -> Column:
+        return CodedLists(self.codes.take(positions), self.entries)
+
+    def slice(self, start: int, stop: int) -> Column:
+        return CodedLists(self.codes[start:stop], self.entries)
 
 
 class PathColumn:
@@ -616,10 +796,50 @@ def _concat_with_constants(columns: Sequence[Column]) -> Column | None:
     return take_or_null(concat(typed), np.where(is_value, np.cumsum(is_value) - 1, -1))
 
 
+def _concat_lists(lists: Sequence[RaggedColumn]) -> RaggedColumn:
+    children = [c.child.slice(int(c.offsets[0]), int(c.offsets[-1])) for c in lists]
+    child = concat([items for items in children if len(items)] or children[:1])  # an empty one has no type
+    return RaggedColumn(_joined_offsets([c.offsets for c in lists]), child, _joined_mask(lists))
+
+
+def _concat_coded(lists: Sequence[RaggedColumn]) -> CodedLists:
+    """Concatenate lists of which some are shared. The result has each entry that is in use once."""
+    coded = [c if isinstance(c, CodedLists) else CodedLists(np.arange(len(c)), c) for c in lists]
+    sources = list(dict.fromkeys(c.entries for c in coded))
+    starts = np.cumsum([0, *map(len, sources)])
+    start_of = dict(zip(sources, starts.tolist(), strict=False))
+    codes = np.concatenate([c.codes + start_of[c.entries] for c in coded])
+    if len(sources) == 1:
+        return CodedLists(codes, sources[0])
+    used, codes = _renumbered(codes, int(starts[-1]))
+    if used is not None:
+        parts = np.split(used, used.searchsorted(starts[1:-1]))
+        sources = [source.copied(part - start_of[source]) for source, part in zip(sources, parts, strict=True)]
+    return CodedLists(codes, _concat_lists(sources))
+
+
+def _like(model: Column, column: Column) -> Column:
+    """Bring a column of Python values into the form of ``model`` if they allow it, and else return it as it is."""
+    if type(column) is not ListColumn:
+        return column
+    items = column.items
+    if isinstance(model, (TypedColumn, TemporalColumn)):
+        return ConstantColumn(None, len(items)) if items.count(None) == len(items) else lift(items)
+    if isinstance(model, MapColumn) and all(type(item) is dict and [*item] == [*model.entries] for item in items):
+        return MapColumn({key: ListColumn([item[key] for item in items]) for key in model.entries})
+    return column
+
+
 def concat(columns: Sequence[Column]) -> Column:
-    """Concatenate columns, keeping a typed representation if all of them share it."""
+    """Concatenate columns, keeping a typed representation if all of them share it.
+
+    Small batches are evaluated as Python values. These take the form of a long column, rather than the reverse.
+    """
     if len(columns) == 1:
         return columns[0]
+    if ListColumn in map(type, columns) and len(model := max(columns, key=len)) >= REPEATED_ROWS_MIN:
+        if type(model) is not ListColumn:
+            columns = [_like(model, column) for column in columns]
     if ConstantColumn in map(type, columns) and (joined := _concat_with_constants(columns)) is not None:
         return joined
     first = columns[0]
@@ -638,8 +858,12 @@ def concat(columns: Sequence[Column]) -> Column:
     if isinstance(first, RaggedColumn):
         lists = [c for c in columns if isinstance(c, RaggedColumn)]
         if len(lists) == len(columns):
-            child = concat([c.child.slice(int(c.offsets[0]), int(c.offsets[-1])) for c in lists])
-            return RaggedColumn(_joined_offsets([c.offsets for c in lists]), child, _joined_mask(columns))
+            return _concat_coded(lists) if CodedLists in map(type, lists) else _concat_lists(lists)
+    if isinstance(first, MapColumn):
+        keys = list(first.entries)
+        maps = [c.entries for c in columns if isinstance(c, MapColumn) and list(c.entries) == keys]
+        if len(maps) == len(columns):
+            return MapColumn({key: concat([entries[key] for entries in maps]) for key in keys})
     if isinstance(first, PathColumn):
         paths = [c for c in columns if isinstance(c, PathColumn)]
         if len(paths) == len(columns):
@@ -689,6 +913,10 @@ def take_or_null(column: Column, positions: IntArray) -> Column:
         return take_or_null(lift([column.value]), np.minimum(positions, 0))
     if isinstance(column, (RaggedColumn, PathColumn)):
         hits = column.take(positions.compress(~missing))
+        if isinstance(hits, CodedLists):
+            codes = np.full(len(positions), len(hits.entries))
+            codes[~missing] = hits.codes
+            return CodedLists(codes, hits.entries.with_null)
         if isinstance(hits, (RaggedColumn, PathColumn)):
             return _spread(hits, np.flatnonzero(~missing), len(positions))
     taken = column.take(np.where(missing, 0, positions))

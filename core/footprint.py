@@ -22,10 +22,12 @@ from .allocation import LEDGER
 from .arrays import distinct
 from .batch import Batch
 from .columns import (
+    CodedLists,
     Column,
     ConstantColumn,
     FinishedColumn,
     ListColumn,
+    MapColumn,
     PathColumn,
     RaggedColumn,
     StringColumn,
@@ -166,7 +168,7 @@ def column_bytes(column: Column, item_bytes: int | None = None) -> int:
     if isinstance(column, TypedColumn):
         return _COLUMN_BYTES + column.data.nbytes + (0 if column.mask is None else column.mask.nbytes)
     if isinstance(column, StringColumn):
-        return _COLUMN_BYTES + column.codes.nbytes
+        return _COLUMN_BYTES + 4 * len(column)  # some columns compute their codes only on demand
     if isinstance(column, ConstantColumn):
         if (ledger := LEDGER.get()) is not None and ledger.bytes:
             ledger.share((column.value,), (column.value,))
@@ -174,6 +176,12 @@ def column_bytes(column: Column, item_bytes: int | None = None) -> int:
     if isinstance(column, TemporalColumn):
         mask = 0 if column.mask is None else column.mask.nbytes
         return _COLUMN_BYTES + sum(a.nbytes for a in column.arrays) + mask
+    if isinstance(column, MapColumn):
+        return sum(column_bytes(values, item_bytes) for values in column.entries.values())
+    if isinstance(column, CodedLists):  # other batches pay for the entries that only they use
+        items, _, lengths = CodedLists(distinct(column.codes), column.entries).spans()
+        share = int(lengths.sum()) / max(len(items), 1)
+        return _COLUMN_BYTES + column.codes.nbytes + int(share * _entries_bytes(column.entries, item_bytes))
     if isinstance(column, RaggedColumn):
         mask = 0 if column.mask is None else column.mask.nbytes
         return _COLUMN_BYTES + column.offsets.nbytes + column_bytes(column.child, item_bytes) + mask
@@ -186,6 +194,15 @@ def column_bytes(column: Column, item_bytes: int | None = None) -> int:
     if isinstance(column, VectorColumn):  # at the size of its values, which the holder may ask for at any time
         return _COLUMN_BYTES + 8 * len(column) + _unpacked_bytes(column) + items_bytes(column.other_values())
     return column_bytes(ListColumn(column.values()))
+
+
+def _entries_bytes(entries: RaggedColumn, item_bytes: int | None) -> int:
+    """Estimate the size of lists that many batches share from a sample, so that each batch pays little for it."""
+    items = entries.child
+    if len(items) <= _SAMPLE:
+        return column_bytes(entries, item_bytes)
+    sample = items.take(np.arange(0, len(items), len(items) // _SAMPLE))
+    return entries.offsets.nbytes + (column_bytes(sample, item_bytes) - _COLUMN_BYTES) * len(items) // len(sample)
 
 
 def _unpacked_bytes(column: VectorColumn) -> int:

@@ -14,7 +14,8 @@ written by the other commit, so this checkout must be able to read its format.
 ``ONLY=reading`` compares ``recall``, ``reminder`` and ``briefing`` in one round. It clones two data sets, and so runs
 only when it is named. ``ONLY=recalls`` compares recalls of new questions by the size of the store, and
 ``ONLY=ranking`` statements that rank by a similarity. ``ONLY=tabular`` searches and sorts strings.
-``ONLY=sets,sets-once`` intersects, unites and subtracts the neighbours of hubs.
+``ONLY=sets,sets-once`` intersects, unites and subtracts the neighbours of hubs. ``ONLY=lists`` collects lists and
+maps, searches for lists of words, and stores vectors.
 
 So do the tables ``real``, ``twins``, ``small``, ``items`` and ``paths`` of docs/performance. ``STATEMENTS`` selects
 some of their rows by parts of the names. Both versions run each statement in turn, and their answers are compared. A
@@ -57,6 +58,7 @@ TABLES = {
     "tabular": "bench.tabular.run",
     "sets": "bench.sets.repeated",
     "sets-once": "bench.sets.once",
+    "lists": "bench.lists.run",
     "recalls": "bench.memory.recalls",
 }
 """The module that has the ``workload`` of each table."""

@@ -25,7 +25,7 @@ from ..script import Script
 from ..strategies.drawing import RandomDraw
 from ..strategies.queries import Query
 from . import forum
-from .conditions import PLAIN, SEARCH_WORDS, WHOLE_SET, Sample
+from .conditions import PLAIN, WHOLE_SET, Sample
 from .loads import ROW_BY_ROW, SETUP, load_spellings
 from .questions import COLLECTED, Question
 from .stopwatch import Stopwatch, Timing, Way
@@ -42,7 +42,7 @@ MATCHES_MAX: Final = 100_000
 SPELLINGS_EVERY, LOADS_EVERY = 4, 40
 """Planning some 25 spellings takes most of the time, so only some statements get them, and fewer still are loads."""
 
-ACCEPTED: Final = (WHOLE_SET, COLLECTED, SEARCH_WORDS, ROW_BY_ROW)
+ACCEPTED: Final = (WHOLE_SET, COLLECTED, ROW_BY_ROW)
 """The spellings that the manual's page on tuning lists as slow. Their cliffs are counted, but are no findings."""
 
 COMPILED: Final = "compiled"
@@ -76,10 +76,11 @@ class CostReport(Report):
         lines = [
             f"{self.name}, seed {self.seed}: {tally.queries} queries in {self.seconds:.0f} s, "
             f"{tally.comparisons} comparisons.",
-            f"Of {len(self.worst)} in all spellings, {over} have one over {CLIFF} times as slow as the best. "
-            f"The greatest ratio is {max(self.worst, default=1):.1f}.",
+            f"{len(self.worst)} of them ran in all their spellings, and {over} had one that took over {CLIFF} times "
+            f"as long as the best. The greatest ratio is {max(self.worst, default=1):.1f}.",
         ]
-        for title, counts in (("Cliffs", Counter(cliff.cause for cliff in self.cliffs)), ("Accepted", self.accepted)):
+        causes = Counter(cliff.cause for cliff in self.cliffs)
+        for title, counts in (("Cliffs", causes), ("Known, and listed in the manual's page on tuning", self.accepted)):
             if counts:
                 lines.append(f"{title}: {'; '.join(f'{count} {cause}' for cause, count in counts.most_common())}.")
         for number, (script, finding) in enumerate(self.findings):

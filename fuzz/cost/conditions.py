@@ -11,7 +11,6 @@ from ..strategies.drawing import Draw
 from .forum import LABELS, LINKS, TREE
 
 PLAIN: Final = "plain"
-SEARCH_WORDS: Final = "search words in a list"
 WHOLE_SET: Final = "EXISTS as IN a collected list"
 
 Sample = Callable[[str, int], Mapping[str, Any]]
@@ -143,7 +142,7 @@ class Conditions:
         words = words[: self._draw.choice((2, 5))]
         return {
             PLAIN: _either([f"{subject} CONTAINS {self._given(word)}" for word in words]),
-            SEARCH_WORDS: Form(f"any(x IN {self._given(words)} WHERE {subject} CONTAINS x)"),
+            "search words in a list": Form(f"any(x IN {self._given(words)} WHERE {subject} CONTAINS x)"),
         }
 
     def branch(self, label: str) -> Branch:

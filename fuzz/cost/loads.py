@@ -45,7 +45,6 @@ BODIES: Final = (
         f"{_MERGED} WITH n, row CALL db.create.setNodeVectorProperty(n, 'embedding', row.embedding) "
         "SET n += row.values",
         only_updates=False,
-        is_batched=False,
     ),
 )
 

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any, Final
 
-from . import named_conditions
+from . import collecting, named_conditions
 from .drawing import Draw
 from .expressions import SCALARS, Expressions
 from .grouped_matches import grouped_match
@@ -104,6 +104,14 @@ def generate_named_query(draw: Draw) -> Query:
     return _with_parameters(draw, Query(draw.choice(named_conditions.READS)(draw), made_for="rules"))
 
 
+def generate_list_query(draw: Draw) -> Query:
+    """Generate a query that collects lists and maps, or searches for a list of words."""
+    if draw.chance(15):
+        return Query(collecting.collected_then_changed(draw), writes=True)
+    text = collecting.word_list(draw) if draw.chance(25) else collecting.collected_lists(draw)
+    return _with_parameters(draw, Query(text))
+
+
 def generate_short_query(draw: Draw) -> Query:
     """Generate a statement that is likely to be compiled."""
     writes = draw.chance(20)
@@ -120,6 +128,10 @@ MIX: Final[tuple[Generator, ...]] = (
     generate_query,
     generate_sharing_query,
     generate_named_query,
+    generate_query,
+    generate_list_query,
+    generate_short_query,
+    generate_sharing_query,
 )
 """The generators that take turns in a campaign. Their number is prime, so that each meets every oracle."""
 

@@ -5,5 +5,6 @@
 - ``sums``: count, count(DISTINCT), sum and avg. ``sorted_set`` keeps the keys of count(DISTINCT).
 - ``extremes``: min and max.
 - ``carried``: a grouping key that other keys decide.
-- ``holistic``: aggregates that keep all their input, such as collect and percentiles.
+- ``collect``: the lists of groups. It and ``carried`` keep their values in the columns of ``pieces``.
+- ``holistic``: aggregates that keep all their input as Python objects, such as percentiles.
 """

@@ -5,10 +5,10 @@ from __future__ import annotations
 import numpy as np
 
 from memoradb.core.arrays import first_places
-from memoradb.core.columns import Column, IntArray, lift
-from memoradb.core.footprint import column_bytes
+from memoradb.core.columns import Column, IntArray, ListColumn, lift_column, take_or_null
 
 from .aggregator import Aggregator, grown
+from .pieces import Pieces
 
 
 class Carried(Aggregator):
@@ -16,35 +16,37 @@ class Carried(Aggregator):
 
     def __init__(self) -> None:
         super().__init__()
-        self._values = np.zeros(1, object)
-        self._seen = np.zeros(1, np.bool_)
-        self._bytes = 0
+        self._values = Pieces()
+        self._places = np.zeros(1, np.int64)
+        """For each group, its position in ``_values``, counted from 1. It is 0 until the group is seen."""
 
     def grow(self, groups: int) -> None:
         super().grow(groups)
-        self._values, self._seen = grown(self._values, groups), grown(self._seen, groups)
+        self._places = grown(self._places, groups)
 
     def update(self, codes: IntArray | None, columns: list[Column], weights: IntArray | None, rows: int) -> None:
         assert codes is not None, "the deciding keys remain"
-        unseen = np.flatnonzero(~self._seen.take(codes))
+        unseen = np.flatnonzero(self._places.take(codes) == 0)
         if not len(unseen):
             return
         groups, first = first_places(codes.take(unseen))
-        column = columns[0].take(unseen.take(first))
-        self._values[groups] = np.fromiter(column.values(), object, len(groups))
-        self._seen[groups] = True
-        self._bytes += column_bytes(column)
+        self._places[groups] = np.arange(1, len(groups) + 1) + self._values.rows
+        self._values.append(columns[0].take(unseen.take(first)))
 
     def result(self) -> Column:
-        return lift(self._values[: self.groups].tolist())
+        return lift_column(self._values_of(np.arange(self.groups)))
+
+    def _values_of(self, groups: IntArray) -> Column:
+        if not self._values.rows:
+            return ListColumn([None] * len(groups))
+        return take_or_null(self._values.joined(), self._places.take(groups) - 1)
 
     def part(self, groups: IntArray) -> Aggregator:
         out = Carried()
-        out.groups = len(groups)
-        out._values, out._seen = self._values.take(groups), self._seen.take(groups)
-        out._bytes = self._bytes * len(groups) // max(self.groups, 1)
+        out.grow(len(groups))
+        out.update(np.arange(len(groups)), [self._values_of(groups)], None, len(groups))
         return out
 
     @property
     def bytes(self) -> int:
-        return self._values.nbytes + self._seen.nbytes + self._bytes
+        return self._places.nbytes + self._values.bytes

@@ -5,20 +5,26 @@ from __future__ import annotations
 from ..functions.aggregate import AGGREGATES
 from .aggregator import Aggregator
 from .carried import Carried
+from .collect import Collect
 from .distinct import Distinct
 from .extremes import Extreme
 from .holistic import Gathered, Percentile
 from .sums import Count, Sum
 
 
-def aggregator(function: str, distinct: bool) -> Aggregator:
-    """Create an aggregator for ``function``, whose name must be in lower case."""
+def aggregator(function: str, distinct: bool, has_groups: bool = True) -> Aggregator:
+    """Create an aggregator for ``function``, whose name must be in lower case.
+
+    Without groups, ``collect`` builds a Python list: all later rows share it as a constant, as they do a parameter.
+    """
     if function == "carried":
         return Carried()
     if function in ("min", "max"):  # duplicates make no difference
         return Extreme(function == "max")
     if distinct:
-        return Distinct(aggregator(function, False), keeps_order=function not in ("count", "sum", "avg"))
+        return Distinct(aggregator(function, False, has_groups), keeps_order=function not in ("count", "sum", "avg"))
+    if function == "collect" and has_groups:
+        return Collect()
     if function == "count":
         return Count()
     if function in ("sum", "avg"):

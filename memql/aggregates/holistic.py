@@ -1,4 +1,4 @@
-"""Aggregates that keep every value until the end: collect, percentiles and deviations."""
+"""Aggregates that keep every value as a Python object until the end, such as percentiles and deviations."""
 
 from __future__ import annotations
 

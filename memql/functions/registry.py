@@ -19,6 +19,8 @@ from typing import Final
 from msgspec import Struct
 
 from memoradb.core.columns import Column
+from memoradb.core.errors import TypeMismatch
+from memoradb.core.semantics import type_name
 from memoradb.core.values import Value
 
 from ..types import Domain, Type
@@ -96,13 +98,22 @@ def type_text(type: Type) -> str:
 
 
 _FUNCTIONS: dict[str, FunctionDefinition] = {}
-_unloaded = "operators aggregate graph lists text conversion numeric labels vector temporal collections".split()
+_unloaded = (
+    "operators aggregate graph lists text conversion numeric labels vector temporal collections stored_vectors".split()
+)
 """The modules that have yet to register their functions, most used first."""
 _loading = threading.RLock()
 
 TO_STRING_OF_ITEM: Final = "tostring of item"
 """The name under which ``toString`` of a loop variable is registered. Like an operator's, no statement can spell it."""
 FAMILIES: Final = ("apoc", "gds")
+
+
+def wrong_argument(procedure: str, name: str, type_text: str, value: Value) -> TypeMismatch:
+    """Return the error for an argument of a procedure that does not fit its signature."""
+    if value is None:
+        return TypeMismatch(f"`{name}` of `{procedure}` may not be null.")
+    return TypeMismatch(f"`{name}` of `{procedure}` takes {type_text}, not {type_name(value)}.")
 
 
 def family_of(name: str) -> str | None:

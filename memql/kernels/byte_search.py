@@ -41,8 +41,30 @@ BECOME_ASCII: Final[dict[Convert, str]] = {
 }
 """All other characters that a change of case turns into ASCII letters, such as the Kelvin sign and the sharp s."""
 
+_TRIMMED_MAX: Final = 8
+"""The white space, in bytes at each end of a string, that is skipped. Strings with more are left undecided."""
 
-def _trimmed(strings: EncodedStrings) -> EncodedStrings:
+_IS_SPACE: Final = np.array([byte < 0x80 and chr(byte).isspace() for byte in range(256)])
+_OTHER_SPACES: Final = [space.encode() for space in map(chr, range(0x80, 0x3001)) if space.isspace()]
+_MAY_START_SPACE: Final = _IS_SPACE | np.bincount([space[0] for space in _OTHER_SPACES], minlength=256).astype(bool)
+_MAY_END_SPACE: Final = _IS_SPACE | np.bincount([space[-1] for space in _OTHER_SPACES], minlength=256).astype(bool)
+
+
+def stripped(strings: EncodedStrings) -> tuple[EncodedStrings, BoolArray]:
+    """Skip ASCII white space at both ends. Also mark the strings that ``str.strip`` might shorten further."""
+    text, starts, stops = strings.text, strings.starts, strings.stops
+    inexact = np.zeros(len(strings), np.bool_)
+    for _ in range(_TRIMMED_MAX + 1 if len(text) else 0):
+        firsts, lasts = text.take(starts, mode="clip"), text.take(stops - 1, mode="clip")
+        inexact = (_MAY_START_SPACE.take(firsts) | _MAY_END_SPACE.take(lasts)) & (starts < stops)
+        if not (inexact & (_IS_SPACE.take(firsts) | _IS_SPACE.take(lasts))).any():
+            break
+        starts = starts + (_IS_SPACE.take(firsts) & (starts < stops))
+        stops = stops - (_IS_SPACE.take(lasts) & (starts < stops))
+    return EncodedStrings(text, starts, stops), inexact
+
+
+def _compacted(strings: EncodedStrings) -> EncodedStrings:
     """Drop most bytes that belong to none of the strings, before a pass over the text."""
     start, stop = strings.starts[0], strings.stops[-1]
     if 8 * strings.lengths().sum() < stop - start:
@@ -87,7 +109,7 @@ def equals(strings: EncodedStrings, other: bytes) -> BoolArray:
 
 def contains(strings: EncodedStrings, part: bytes) -> BoolArray:
     """Return whether each string contains ``part``."""
-    strings = _trimmed(strings)
+    strings = _compacted(strings)
     if not 0 < len(part) <= len(strings.text):
         return np.full(len(strings), not part)
     return _holding(strings, _occurrences(strings.text, part), len(part))
@@ -110,7 +132,7 @@ def _occurrences(text: Bytes, part: bytes) -> IntArray:
 
 
 def _holding(strings: EncodedStrings, places: IntArray, length: int) -> BoolArray:
-    """Mark the strings that hold all ``length`` bytes from one of the ascending places in their trimmed text."""
+    """Mark the strings that hold all ``length`` bytes from one of the ascending places in their compacted text."""
     if len(places) > len(strings):
         return np.append(places, len(strings.text)).take(places.searchsorted(strings.starts)) + length <= strings.stops
     found, rows = np.zeros(len(strings), np.bool_), strings.starts.searchsorted(places, "right") - 1
@@ -130,7 +152,7 @@ def recased(strings: EncodedStrings, convert: Convert | None, sought: str | None
     inexact = np.zeros(len(strings), np.bool_)
     if convert is None:
         return strings, inexact
-    strings = _trimmed(strings)
+    strings = _compacted(strings)
     text = strings.text
     if text.max(initial=0) >= 0x80:
         if sought is None or not sought.isascii():
@@ -150,7 +172,7 @@ def searching(search: Search, part: str) -> Screen | None:
 
     def screen(strings: EncodedStrings, convert: Convert | None) -> tuple[BoolArray, BoolArray]:
         if convert is not None and not part.isascii():  # no ASCII string matches, nor one without the part's ASCII
-            possible = _not_ascii(strings := _trimmed(strings))
+            possible = _not_ascii(strings := _compacted(strings))
             if (plain := max(_ASCII.findall(part), key=len)) and possible.any():
                 strings, inexact = recased(strings, convert, plain)
                 possible &= inexact | contains(strings, plain.encode())

@@ -26,7 +26,7 @@ from memoradb.core.vector_columns import VectorColumn
 
 from . import byte_search, temporal, vectors
 from .membership import in_constant
-from .per_string import Memo, RecasedColumn, remembered, unconverted
+from .per_string import ConvertedColumn, Memo, remembered, unconverted
 from .strings import predicate, searched, string_nulls
 
 _NUMERIC = (Kind.INTEGER, Kind.FLOAT)
@@ -188,7 +188,7 @@ def equal(a: Column, b: Column) -> Column | None:
         if isinstance(b, ConstantColumn):
             if b.value is None:
                 return None
-            if isinstance(a, RecasedColumn) and type(b.value) is str and unconverted(a, ("=", b.value))[1]:
+            if isinstance(a, ConvertedColumn) and type(b.value) is str and unconverted(a, ("=", b.value))[1]:
                 return _equal_strings(a, b, a.memo)
             code = a.dictionary.code(b.value) if type(b.value) is str else -2
             return TypedColumn(Kind.BOOLEAN, a.codes == (code if code >= 0 else -2), mask)

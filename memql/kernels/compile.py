@@ -18,11 +18,14 @@ import numpy as np
 from memoradb.core.batch import Batch
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import (
+    CodedLists,
     Column,
     ConstantColumn,
+    ElementIds,
     IntArray,
     Kind,
     ListColumn,
+    MapColumn,
     RepeatedColumn,
     StringColumn,
     TypedColumn,
@@ -31,7 +34,6 @@ from memoradb.core.columns import (
 )
 from memoradb.core.duration_columns import DurationColumn
 from memoradb.core.errors import MemQLError, TypeMismatch
-from memoradb.core.lazy_columns import CodedLists, ElementIds
 from memoradb.core.pieces import rows_per_check
 from memoradb.core.semantics import property_of, type_name
 from memoradb.core.spans import NOWHERE, Span
@@ -146,9 +148,6 @@ def _compiled(expr: e.Expr) -> Evaluator:
             return _at(expr.span, _among(tuple(map(compile_expression, (item, *items)))))
         case e.Call("rand", ()):
             return _rand(_call("rand", ()))
-        case e.Call(name, (e.MapOf(entries) as parts,)) if not is_constant(parts):
-            argument = lists.map_of(tuple((k, compile_expression(v)) for k, v in entries), is_argument=True)
-            return _at(expr.span, _call(name, (argument,)))
         case e.Call(name, arguments) if name in bounds.COMPARISONS:
             return _at(expr.span, _call(name, tuple(map(compile_bounded, arguments))))
         case e.Call(name, arguments):
@@ -426,6 +425,8 @@ def property_column(column: Column, key: str, context: Context) -> Column:
         return context.plain(_scatter(found, live, len(column)))
     if isinstance(column, ConstantColumn):
         return ConstantColumn(property_value(column.value, key, context), column.length)
+    if isinstance(column, MapColumn):
+        return column.entries[key] if key in column.entries else ConstantColumn(None, len(column))
     if isinstance(column, TemporalColumn):
         parts = component_column(column, key)
         if isinstance(parts, ConstantColumn) and parts.value is None:
@@ -598,7 +599,7 @@ def kernel_names() -> tuple[str, ...]:
 
     tables = (compare.KERNELS, strings.KERNELS, lists.KERNELS, paths.KERNELS, elements.KERNELS, ARITHMETIC)
     names = dict.fromkeys(name for table in tables for name in table)
-    return (*names, *large.GROUPS, "rand", numeric.NUMERIC, REPEATED, TYPING)
+    return (*names, *large.GROUPS, "rand", numeric.NUMERIC, REPEATED, TYPING, lists.BY_ITEM)
 
 
 def _call(name: str, arguments: tuple[Evaluator, ...], is_bounded: bool = False) -> Evaluator:
@@ -616,12 +617,15 @@ def _call(name: str, arguments: tuple[Evaluator, ...], is_bounded: bool = False)
         if is_bounded and batch.length >= context.kernel_rows_min:
             if (found := bounded(name, columns, partial(apply, context=context))) is not None:
                 return found
-        if batch.length >= context.grouping_rows_min and RepeatedColumn in map(type, columns):
+        return apply_to_entries(columns, batch.length, context)
+
+    def apply_to_entries(columns: list[Column], length: int, context: Context) -> Column:
+        if length >= context.grouping_rows_min and RepeatedColumn in map(type, columns):
             if pure is not None and TYPING not in context.kernels_off:
                 found = per_entry(columns, partial(apply, context=context))
                 if found is not None:
                     return found
-        return apply(columns, batch.length, context)
+        return apply(columns, length, context)
 
     def apply(columns: list[Column], length: int, context: Context) -> Column:
         if length >= context.kernel_rows_min and not _ENCODED.isdisjoint(map(type, columns)):
@@ -649,6 +653,9 @@ def _call(name: str, arguments: tuple[Evaluator, ...], is_bounded: bool = False)
                 return found
         if is_large and (found := _apply_large(name, operands, context)) is not None:
             return found
+        if is_large and CodedLists in map(type, columns):
+            columns = [c.as_repeated() if isinstance(c, CodedLists) else c for c in columns]
+            return apply_to_entries(columns, length, context)
         function = definition if definition is not None else context.functions.lookup(name)
         assert function is not None, name
         if function.external:

@@ -12,8 +12,10 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 import numpy as np
 
 from memoradb.core.columns import (
+    CodedLists,
     Column,
     ConstantColumn,
+    ElementIds,
     IntArray,
     Kind,
     ListColumn,
@@ -26,7 +28,6 @@ from memoradb.core.columns import (
     take_or_null,
 )
 from memoradb.core.errors import MemQLError
-from memoradb.core.lazy_columns import CodedLists, ElementIds
 from memoradb.core.name_sets import NameSets
 from memoradb.core.pieces import ITEMS, checked, paced
 from memoradb.core.values import Value
@@ -140,10 +141,12 @@ KERNELS: dict[str, Callable[..., Column | None]] = {
 
 
 def per_list(columns: list[Column], evaluate: _Scalar, context: Context) -> Column | None:
-    """Evaluate a pure function once per combination of lists, if all arguments are constants or ``CodedLists``."""
+    """Evaluate a pure function once per combination of lists, if all arguments are constants or sets of names."""
     coded = [column for column in columns if type(column) is CodedLists]
     if not {CodedLists, ConstantColumn}.issuperset(map(type, columns)):
         return None
+    if not all(isinstance(names := lists.entries.child, StringColumn) and len(names) <= len(lists) for lists in coded):
+        return None  # other lists may be long, and their kernels need no objects
     inputs = [c.entries if isinstance(c, CodedLists) else c.item(0) for c in columns]
     last = context.memo.get(evaluate)
     if last is None or not all(map(is_, inputs, last[0])):
@@ -165,8 +168,10 @@ def _combinations(columns: list[Column], sizes: list[int], evaluate: _Scalar, co
     entries = [c.entries for c in columns if isinstance(c, CodedLists)]
     choices = iter(entries)
     if len(sizes) > 1:
-        choices = map(RaggedColumn.take, entries, np.indices(sizes).reshape(len(sizes), count))
-    arguments = [next(choices) if isinstance(c, CodedLists) else ConstantColumn(c.item(0), count) for c in columns]
+        choices = map(RaggedColumn.copied, entries, np.indices(sizes).reshape(len(sizes), count))
+    arguments: list[Column] = [
+        next(choices) if isinstance(c, CodedLists) else ConstantColumn(c.item(0), count) for c in columns
+    ]
     try:
         values = evaluate(arguments, count, context).values()
     except MemQLError:  # perhaps for an entry that no row uses

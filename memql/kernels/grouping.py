@@ -15,12 +15,14 @@ from typing import Any, Final
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.arrays import true_positions
+from memoradb.core.arrays import distinct, extremes, true_positions
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import (
     SHARED_ITEMS_MIN,
+    CodedLists,
     Column,
     ConstantColumn,
+    ElementIds,
     FloatArray,
     IntArray,
     Kind,
@@ -31,7 +33,6 @@ from memoradb.core.columns import (
 )
 from memoradb.core.footprint import step_size, weighed
 from memoradb.core.garbage import GradualList
-from memoradb.core.lazy_columns import CodedLists, ElementIds
 from memoradb.core.limits import GROUPING_ROWS_MIN
 from memoradb.core.pieces import CHECKED_ITEMS, ITEMS, paced, paced_sorted, slices
 from memoradb.core.semantics import equivalence_key, order_key
@@ -138,7 +139,8 @@ def _encoded_codes(column: Column) -> IntArray | None:
     if isinstance(column, StringColumn):
         return column.codes.astype(np.int64)
     if isinstance(column, CodedLists):
-        return column_codes(column.entries).take(column.codes)
+        entries, codes = column.used()
+        return column_codes(entries).take(codes)
     if isinstance(column, ElementIds):
         return column.ids
     if (ordered := order_codes(column, 0)) is not None:
@@ -360,7 +362,8 @@ def ranks(column: Column) -> IntArray:
     if isinstance(column, ConstantColumn):
         return np.zeros(len(column), np.int64)
     if isinstance(column, CodedLists):
-        return ranks(column.entries).take(column.codes)
+        entries, codes = column.used()
+        return ranks(entries).take(codes)
     found = order_codes(column, len(column))
     if found is not None:
         return found[1]
@@ -398,6 +401,8 @@ def sort_positions(keys: Sequence[tuple[Column, bool]], row: IntArray | None) ->
     if row is not None:
         arrays.append(row)
     packed = _packed_with_position(arrays[::-1])
+    if packed is None and len(arrays) > 1 and len(arrays[0]) >= SORTED_PLAINLY:
+        packed = _packed_with_position(list(map(_narrowed, arrays[::-1])))
     if packed is not None:
         codes, bits = packed
         codes.sort()  # several times faster than argsort
@@ -409,6 +414,15 @@ def sort_positions(keys: Sequence[tuple[Column, bool]], row: IntArray | None) ->
         check_cancelled()
         order = order.take(array.take(order).argsort(kind="stable"))
     return order
+
+
+def _narrowed(keys: IntArray) -> IntArray:
+    """Replace wide keys by their ranks if a sample has few different ones, as floats such as ratings have."""
+    sample = keys[:: len(keys) // SORTED_PLAINLY]
+    low, high = extremes(sample)
+    if high - low <= len(keys) or 2 * len(distinct(sample)) > len(sample):
+        return keys
+    return distinct(keys).searchsorted(keys)
 
 
 def _packed_with_position(arrays: Sequence[IntArray]) -> tuple[IntArray, int] | None:

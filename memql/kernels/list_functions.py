@@ -34,8 +34,9 @@ def _item(lists: Column, index: Column) -> Column | None:
     if positions is None:
         return None
     if isinstance(lists, RaggedColumn):
-        positions = _inside(positions, np.diff(lists.offsets), any_null((lists, index)))
-        return take_or_null(lists.child, np.where(positions < 0, -1, lists.offsets[:-1] + positions))
+        items, starts, sizes = lists.spans()
+        positions = _inside(positions, sizes, index.nulls())
+        return take_or_null(items, np.where(positions < 0, -1, starts + positions))
     if isinstance(lists, ConstantColumn) and type(lists.value) is list:
         return take_or_null(ListColumn(lists.value), _inside(positions, len(lists.value), index.nulls()))
     if isinstance(lists, ListColumn) and {list, type(None)}.issuperset(map(type, lists.items)):
@@ -53,16 +54,17 @@ def _inside(positions: IntArray, sizes: IntArray | int, nulls: BoolArray | None)
 
 
 def _runs(
-    starts: IntArray, counts: IntArray, steps: IntArray | None, nulls: BoolArray | None
+    starts: IntArray, counts: IntArray, steps: IntArray | None, nulls: BoolArray | None, room: int = 0
 ) -> tuple[IntArray, IntArray] | None:
     """Return the offsets and items of one arithmetic sequence for each row.
 
     Return None for long lists: the scalar functions count those against the limits, and spend little on each item.
+    ``room`` is the number of items that are counted already.
     """
     counts = np.maximum(counts, 0)
     if nulls is not None:
         counts[nulls] = 0
-    if counts.max() > LIST_LENGTH_MAX or counts.sum() > SHORT_LIST * len(counts):
+    if counts.max() > LIST_LENGTH_MAX or counts.sum() > max(room, SHORT_LIST * len(counts)):
         return None
     offsets = np.zeros(len(counts) + 1, np.int64)
     np.cumsum(counts, out=offsets[1:])
@@ -76,13 +78,14 @@ def _slice(lists: Column, low: Column, high: Column) -> Column | None:
     """Compute ``list[low..high]``."""
     if not isinstance(lists, RaggedColumn) or (start := integers(low)) is None or (stop := integers(high)) is None:
         return None
-    sizes, nulls = np.diff(lists.offsets), any_null((lists, low, high))
+    items, starts, sizes = lists.spans()
+    nulls = any_null((lists, low, high))
     start, stop = (np.clip(bound + (bound < 0) * sizes, 0, sizes) for bound in (start, stop))
-    found = _runs(lists.offsets[:-1] + start, stop - start, None, nulls)
+    found = _runs(starts + start, stop - start, None, nulls, len(items))
     if found is None:
         return None
     offsets, positions = found
-    return RaggedColumn(offsets, lists.child.take(positions), nulls)
+    return RaggedColumn(offsets, items.take(positions), nulls)
 
 
 def _slice_from(lists: Column, low: Column) -> Column | None:

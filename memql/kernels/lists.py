@@ -7,29 +7,32 @@ columns: offsets into one column of elements. ``reduce`` advances through all ro
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from itertools import chain, islice, repeat
-from typing import TYPE_CHECKING, Final
+from contextlib import suppress
+from itertools import chain, islice, pairwise
+from typing import TYPE_CHECKING, Final, TypeAlias, TypeVar
 
 import numpy as np
 
 from memoradb.core.allocation import SHORT_LIST, counted, new_list, require
+from memoradb.core.arrays import stably_sorted
 from memoradb.core.batch import Batch, concat_batches
 from memoradb.core.columns import (
     BoolArray,
+    CodedLists,
     Column,
     ConstantColumn,
     IntArray,
     Kind,
     ListColumn,
+    MapColumn,
     RaggedColumn,
     StringColumn,
     TypedColumn,
     concat,
-    ragged_positions,
+    maps_of,
 )
-from memoradb.core.errors import TypeMismatch
+from memoradb.core.errors import MemQLError, TypeMismatch
 from memoradb.core.footprint import column_bytes
-from memoradb.core.lazy_columns import MapColumn
 from memoradb.core.limits import GROUPING_ROWS_MIN
 from memoradb.core.pieces import ITEMS, paced
 from memoradb.core.semantics import type_name
@@ -40,11 +43,16 @@ from ..syntax.ast_expr import QuantifierKind
 from . import boolean, strings
 from .boolean import Evaluator
 from .compare import equal
-from .membership import in_constant, in_shared
+from .membership import in_coded, in_constant, in_shared, shared_list
 from .per_string import Memo
 
 if TYPE_CHECKING:
     from ..exec.runtime.context import Context
+
+T = TypeVar("T")
+
+BY_ITEM: Final = "by item"
+"""The name in ``Context.kernels_off`` that makes a shared list be flattened like any other."""
 
 _ELEMENT_BYTES: Final = 32
 _RAGGED_MAX: Final = 1 << 19
@@ -88,8 +96,8 @@ def _per_row(columns: list[Column], length: int, make: Callable[[tuple[Value, ..
     return ListColumn(out)
 
 
-def map_of(entries: tuple[tuple[str, Evaluator], ...], is_argument: bool = False) -> Evaluator:
-    """Return an evaluator for a map literal such as ``{a: 1}``. An argument keeps its columns, for kernels."""
+def map_of(entries: tuple[tuple[str, Evaluator], ...]) -> Evaluator:
+    """Return an evaluator for a map literal such as ``{a: 1}``."""
     keys = [k for k, _ in entries]
 
     def evaluate(batch: Batch, context: Context) -> Column:
@@ -98,10 +106,9 @@ def map_of(entries: tuple[tuple[str, Evaluator], ...], is_argument: bool = False
             return ListColumn([{} for _ in range(batch.length)])
         if len(columns) > SHORT_LIST:
             return _per_row(columns, batch.length, lambda row: dict(zip(keys, row, strict=True)))
-        if is_argument and batch.length >= context.grouping_rows_min:
-            return MapColumn(dict(zip(keys, columns, strict=True)))
-        rows = zip(*(c.values() for c in columns), strict=True)
-        return ListColumn(list(map(dict, map(zip, repeat(keys), rows))))
+        if batch.length >= context.grouping_rows_min:
+            return context.plain(MapColumn(dict(zip(keys, columns, strict=True))))
+        return ListColumn(maps_of(keys, [c.values() for c in columns]))
 
     return evaluate
 
@@ -110,9 +117,13 @@ def merged(parts: tuple[Evaluator, ...]) -> Evaluator:
     """Return an evaluator that merges a map projection's parts. Later keys win; a null first part gives null."""
 
     def evaluate(batch: Batch, context: Context) -> Column:
-        columns = [p(batch, context).values() for p in parts]
+        columns = [p(batch, context) for p in parts]
+        maps = [c for c in columns if isinstance(c, MapColumn)]
+        empty = [c for c in columns if isinstance(c, ConstantColumn) and c.value == {}]
+        if maps and len(maps) + len(empty) == len(columns):
+            return MapColumn({key: values for part in maps for key, values in part.entries.items()})
         out: list[Value] = []
-        for row in zip(*columns, strict=True):
+        for row in zip(*(c.values() for c in columns), strict=True):
             if row[0] is None:
                 out.append(None)
                 continue
@@ -132,40 +143,71 @@ PIECE_MIN: Final = 32
 """The minimum chunk size for list elements, regardless of the configured batch size."""
 
 
+Pieces: TypeAlias = Iterator[tuple[IntArray, Batch]]
+"""Bounded chunks of (outer row of each element, batch with the element variable bound)."""
+
+
 class Flattened:
     """Presents a column of lists as one row per element. ``nulls`` masks the rows whose list is null."""
 
     def __init__(self, outer: Batch, column: Column, variable: str, context: Context) -> None:
         self.rows = outer.length
         self.nulls: BoolArray | None = None
-        # Repeating a ragged row for each element would copy its list each time.
-        long: dict[str, Column] = {
-            name: ListColumn(lists.values())
-            for name, lists in outer.columns.items()
-            if isinstance(lists, RaggedColumn) and np.diff(lists.offsets).max(initial=0) > SHORT_LIST
-        }
-        self._outer = outer.with_columns(long) if long else outer
+        self._outer = outer
+        self._column = column
         self._variable = variable
         self._context = context
-        self._items, counts = self._elements(column, context)
-        self._offsets: IntArray = np.zeros(outer.length + 1, np.int64)
-        np.cumsum(counts, out=self._offsets[1:])
 
-    def _elements(self, column: Column, context: Context) -> tuple[Column | chain[Value], IntArray]:
-        """Return the concatenated elements and the length of each row's list."""
+    def consumed(self, consume: Callable[[Pieces], T]) -> T:
+        """Pass all elements to ``consume``. Those of one row come in order, but perhaps between those of others.
+
+        If many rows share a list, each of its items comes as a constant beside all rows, which kernels prefer.
+        """
+        context = self._context
+        if self.rows >= context.grouping_rows_min and BY_ITEM not in context.kernels_off:
+            items = shared_list(self._column)
+            if items and self.rows >= context.grouping_rows_min * min(len(items), SHORT_LIST):
+                with suppress(MemQLError):  # the first row that fails may do so on a later item
+                    return consume(self._by_item(items))
+        return consume(self._by_row())
+
+    def _by_item(self, items: list[Value]) -> Pieces:
+        owners = np.arange(self.rows)
+        for item in items:
+            self._context.check()
+            yield owners, self._outer.with_columns({self._variable: ConstantColumn(item, self.rows)})
+
+    def _by_row(self) -> Pieces:
+        context, column = self._context, self._column
         if isinstance(column, RaggedColumn) and context.kernels != "never":
-            if column.mask is None:
-                return column.child, np.diff(column.offsets)
             self.nulls = column.mask
-            live = np.flatnonzero(~column.mask)
-            offsets, inner = ragged_positions(column.offsets, live)
-            counts = np.zeros(len(column), np.int64)
-            counts[live] = np.diff(offsets)
-            return column.child.take(inner), counts
-        counts = np.zeros(len(column), np.int64)
+            items, starts, counts = column.spans()
+        else:
+            items, counts = self._chained(column.values())
+            starts = counts[:0]
+        offsets = np.zeros(self.rows + 1, np.int64)
+        np.cumsum(counts, out=offsets[1:])
+        step = max(context.expand_rows_max, PIECE_MIN)
+        total = int(offsets[-1])
+        for start in range(0, total, step):
+            context.check()
+            ends = offsets if total <= step else offsets.clip(start, start + step)
+            owners = np.repeat(np.arange(self.rows), ends[1:] - ends[:-1])
+            if isinstance(items, chain):
+                some = context.lifted(list(islice(items, step)))
+            elif type(column) is RaggedColumn and column.mask is None:
+                first = start + int(starts[0])
+                some = items if len(owners) == len(items) else items.slice(first, first + len(owners))
+            else:
+                some = items.take(np.arange(start, start + len(owners)) + (starts - offsets[:-1]).take(owners))
+            yield owners, self._outer.take(owners).with_columns({self._variable: some})
+
+    def _chained(self, lists: list[Value]) -> tuple[chain[Value], IntArray]:
+        """Return the concatenated elements and the length of each row's list."""
+        counts = np.zeros(len(lists), np.int64)
         missing: list[int] = []
         items: list[Value] = []
-        for i, value in enumerate(column.values()):
+        for i, value in enumerate(lists):
             if value is None:
                 missing.append(i)
             elif type(value) is list:
@@ -174,27 +216,17 @@ class Flattened:
             else:
                 raise TypeMismatch(f"Expected a list, not {type_name(value)}.")
         if missing:
-            self.nulls = np.zeros(len(column), np.bool_)
+            self.nulls = np.zeros(len(lists), np.bool_)
             self.nulls[missing] = True
         return chain.from_iterable(items), counts
 
-    def pieces(self) -> Iterator[tuple[IntArray, Batch]]:
-        """Yield bounded chunks of (outer row of each element, batch with the element variable bound)."""
-        context, items = self._context, self._items
-        step = max(context.expand_rows_max, PIECE_MIN)
-        total = int(self._offsets[-1])
-        for start in range(0, total, step):
-            context.check()
-            ends = self._offsets if total <= step else self._offsets.clip(start, start + step)
-            owners = np.repeat(np.arange(self.rows), ends[1:] - ends[:-1])
-            if isinstance(items, chain):
-                some = context.lifted(list(islice(items, step)))
-            else:
-                some = items if total <= step else items.slice(start, start + step)
-            yield owners, self._outer.take(owners).with_columns({self._variable: some})
-
-    def gathered(self, counts: IntArray, items: Sequence[Column]) -> Column:
-        """Regroup per-element results into one list per outer row, of the lengths ``counts``."""
+    def gathered(self, owners: Sequence[IntArray], items: Sequence[Column]) -> Column:
+        """Regroup the results for the pieces into one list per outer row. ``owners`` has the row of each result."""
+        counts = np.zeros(self.rows, np.int64)
+        for rows in owners:
+            counts += np.bincount(rows, minlength=self.rows)
+        if any(later[0] < earlier[-1] for earlier, later in pairwise(owners)):
+            items = [concat(items).take(stably_sorted(np.concatenate(owners))[1])]
         offsets = np.zeros(self.rows + 1, np.int64)
         np.cumsum(counts, out=offsets[1:])
         if offsets[-1] <= _RAGGED_MAX:
@@ -224,16 +256,20 @@ def comprehension(
 
     def evaluate(batch: Batch, context: Context) -> Column:
         elements = Flattened(batch, source(batch, context), variable, context)
-        counts = np.zeros(batch.length, np.int64)
-        made: list[Column] = []
-        for owners, inner in elements.pieces():
-            if test is not None:
-                kept = test(inner, context)
-                owners, inner = owners.take(kept), inner.take(kept)
-            if inner.length:
-                counts += np.bincount(owners, minlength=batch.length)
-                made.append(_charged(inner.columns[variable] if body is None else body(inner, context)))
-        return context.plain(elements.gathered(counts, made))
+
+        def lists(pieces: Pieces) -> Column:
+            rows: list[IntArray] = []
+            made: list[Column] = []
+            for owners, inner in pieces:
+                if test is not None:
+                    kept = test(inner, context)
+                    owners, inner = owners.take(kept), inner.take(kept)
+                if inner.length:
+                    rows.append(counted(owners, owners.nbytes) if len(rows) else owners)
+                    made.append(_charged(inner.columns[variable] if body is None else body(inner, context)))
+            return elements.gathered(rows, made)
+
+        return context.plain(elements.consumed(lists))
 
     return evaluate
 
@@ -246,13 +282,17 @@ def quantifier(kind: QuantifierKind, variable: str, source: Evaluator, predicate
         if batch.length == 1:
             return ListColumn([_quantify_one(kind, variable, batch, column.item(0), predicate, context)])
         elements = Flattened(batch, column, variable, context)
-        counts = np.zeros((3, batch.length), np.int64)
-        for owners, inner in elements.pieces():
-            true, null = boolean.truth_arrays(predicate(inner, context))
-            null = np.zeros(len(true), np.bool_) if null is None else null
-            for number, which in enumerate((true, null, ~true & ~null)):
-                counts[number] += np.bincount(owners.compress(which), minlength=batch.length)
-        truth, unknown = _verdicts(kind, *counts)
+
+        def outcomes(pieces: Pieces) -> IntArray:
+            counts = np.zeros((3, batch.length), np.int64)
+            for owners, inner in pieces:
+                true, null = boolean.truth_arrays(predicate(inner, context))
+                null = np.zeros(len(true), np.bool_) if null is None else null
+                for number, which in enumerate((true, null, ~true & ~null)):
+                    counts[number] += np.bincount(owners.compress(which), minlength=batch.length)
+            return counts
+
+        truth, unknown = _verdicts(kind, *elements.consumed(outcomes))
         if elements.nulls is not None:
             unknown = unknown | elements.nulls
         return context.plain(TypedColumn(Kind.BOOLEAN, truth, unknown if unknown.any() else None))
@@ -303,18 +343,19 @@ def reduction(accumulator: str, initial: Evaluator, variable: str, source: Evalu
     """Return an evaluator for ``reduce(accumulator = initial, variable IN source | step)``."""
 
     def by_columns(batch: Batch, held: Column, items: RaggedColumn, context: Context) -> Column:
-        rows, places = np.arange(batch.length), items.offsets[:-1]
+        elements, places, lengths = items.spans()
+        rows, ends = np.arange(batch.length), places + lengths
         finished: list[Batch] = []
         while True:
             context.check()
-            has_more = places < items.offsets.take(rows + 1)
+            has_more = places < ends.take(rows)
             if not has_more.all():
                 ended, going = np.flatnonzero(~has_more), np.flatnonzero(has_more)
                 finished.append(Batch({accumulator: held.take(ended)}, len(ended), rows.take(ended)))
                 if not len(going):
                     break
                 batch, held, rows, places = batch.take(going), held.take(going), rows.take(going), places.take(going)
-            held = step(batch.with_columns({accumulator: held, variable: items.child.take(places)}), context)
+            held = step(batch.with_columns({accumulator: held, variable: elements.take(places)}), context)
             places = places + 1
         results = concat_batches(finished)
         return results.columns[accumulator].take(results.rows().argsort(kind="stable"))
@@ -351,10 +392,8 @@ def reduction(accumulator: str, initial: Evaluator, variable: str, source: Evalu
 # --- kernels -----------------------------------------------------------------
 
 
-def in_ragged(a: Column, b: Column) -> Column | None:
-    """Compute ``a IN b`` for a ragged column ``b`` whose elements the ``=`` kernel supports."""
-    if not isinstance(b, RaggedColumn):
-        return None
+def in_ragged(a: Column, b: RaggedColumn) -> Column | None:
+    """Compute ``a IN b`` by comparing each row with each of its items, if the ``=`` kernel supports them."""
     counts = np.diff(b.offsets)
     owners = np.repeat(np.arange(len(b)), counts)
     child = b.child.slice(int(b.offsets[0]), int(b.offsets[-1])) if len(b.offsets) else b.child
@@ -372,16 +411,19 @@ def in_ragged(a: Column, b: Column) -> Column | None:
 
 def in_list(a: Column, b: Column, memo: Memo | None = None) -> Column | None:
     """Compute ``a IN b`` for shared lists or a ragged column of lists."""
+    if isinstance(b, CodedLists):
+        found = in_coded(a, b, memo)
+        return in_ragged(a, b) if found is None and b.spans()[2].sum() <= SHORT_LIST * len(b) else found
+    if isinstance(b, RaggedColumn):
+        return in_ragged(a, b)
     found = in_constant(a, b, memo)
-    if found is not None:
-        return found
-    return in_ragged(a, b) if isinstance(b, RaggedColumn) else in_shared(a, b, memo)
+    return in_shared(a, b, memo) if found is None else found
 
 
 def size(column: Column, memo: Memo | None = None) -> Column | None:
     """Compute ``size`` for ragged lists, packed vectors and dictionary-encoded strings."""
     if isinstance(column, RaggedColumn):
-        return TypedColumn(Kind.INTEGER, np.diff(column.offsets), column.mask)
+        return TypedColumn(Kind.INTEGER, column.spans()[2], column.mask)
     if isinstance(column, VectorColumn) and column.others is None:
         sizes = np.zeros(len(column), np.int64)
         for block, positions, _ in column.by_block():

@@ -3,27 +3,30 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from itertools import chain, repeat
-from operator import attrgetter, countOf, is_, length_hint
+from itertools import accumulate, chain, repeat
+from operator import countOf, is_, length_hint
 from typing import Any, Final
 
 import numpy as np
 from numpy.typing import NDArray
 
 from memoradb.core.allocation import SHORT_LIST, counted
-from memoradb.core.arrays import extremes, first_places
+from memoradb.core.arrays import all_true, extremes, first_places
 from memoradb.core.attributes import cached_property
 from memoradb.core.columns import (
     BoolArray,
+    CodedLists,
     Column,
     ConstantColumn,
     IntArray,
     Kind,
     ListColumn,
+    RaggedColumn,
     RepeatedColumn,
     StringColumn,
     TypedColumn,
     concat,
+    lift,
 )
 from memoradb.core.pieces import ITEMS, checked, paced, slices
 from memoradb.core.semantics import Truth, equals, equivalence_key, in_list
@@ -50,7 +53,7 @@ _ROWS_PER_LIST: Final = 256
 _ITEMS_PER_ROW: Final = 8
 """The items of all lists, for each row, up to which they are converted anew for each batch."""
 
-_ITEM_TYPES: Final = {Kind.NODE: NodeRef, Kind.RELATIONSHIP: RelationshipRef, Kind.INTEGER: int}
+_NUMBERED: Final = (Kind.NODE, Kind.RELATIONSHIP, Kind.INTEGER)
 
 _SET_MAX: Final = 300_000
 """Maximum keys per set. A set holds the interpreter lock while it grows."""
@@ -60,6 +63,8 @@ def shared_list(column: Column) -> list[Value] | None:
     """Return the list that all rows of ``column`` refer to, or None if there is no such list."""
     if isinstance(column, ConstantColumn):
         return column.value if type(column.value) is list else None
+    if isinstance(column, CodedLists):
+        return column.item(0) if len(column) and all_true(column.codes == column.codes[0]) else None
     if isinstance(column, RepeatedColumn):
         items = shared_list(column.entries)
         return shared_list(column.used()[0]) if items is None else items
@@ -103,8 +108,18 @@ def in_constant(a: Column, b: Column, memo: Memo | None = None) -> Column | None
     return TypedColumn(Kind.BOOLEAN, found, nulls)
 
 
+def in_coded(a: Column, b: CodedLists, memo: Memo | None = None) -> Column | None:
+    """Compute ``a IN b`` for lists that an expansion or a join has repeated, such as those collected per group."""
+    pairs: Pairs = remembered(memo, ("IN", b.entries), lambda: Pairs(b.entries))
+    if (found := pairs.contain(b.codes, a)) is not None:
+        return found
+    lists = b.as_repeated()
+    found = in_constant(a, lists, memo)
+    return in_shared(a, lists, memo) if found is None else found
+
+
 def in_shared(a: Column, b: Column, memo: Memo | None = None) -> Column | None:
-    """Compute ``a IN b`` for each distinct list object in ``b``, such as the lists collected per group."""
+    """Compute ``a IN b`` for each distinct Python list in ``b``. Stored lists have no codes, only their identity."""
     if not isinstance(b, ListColumn) or not len(b):
         return None
     entries = b.entries if isinstance(b, RepeatedColumn) else b
@@ -113,9 +128,9 @@ def in_shared(a: Column, b: Column, memo: Memo | None = None) -> Column | None:
         identities = identities.take(b.codes)
     known, firsts = first_places(identities)
     count = len(known)
-    if isinstance(a, TypedColumn) and a.kind in _ITEM_TYPES and len(a) < _ROWS_PER_LIST * count:
-        lists = b.take(firsts).values()
-        if (found := _in_short_lists(a, known.searchsorted(identities), lists)) is not None:
+    if isinstance(a, TypedColumn) and a.kind in _NUMBERED and len(a) < _ROWS_PER_LIST * count:
+        lists = _ragged(b.take(firsts).values(), _ITEMS_PER_ROW * len(a))
+        if lists is not None and (found := Pairs(lists).contain(known.searchsorted(identities), a)) is not None:
             return found
     sample = b.items[:: len(b) >> 6 | 1]
     if sum(map(length_hint, sample)) * len(b) < _COMPARISONS_MIN * count * len(sample):
@@ -135,25 +150,57 @@ def in_shared(a: Column, b: Column, memo: Memo | None = None) -> Column | None:
     return concat(parts).take(places)
 
 
-def _in_short_lists(a: TypedColumn, numbers: IntArray, lists: list[Value]) -> Column | None:
-    """Look each row up in the list with its number, all at once. The items must have the type of ``a``."""
+def _ragged(lists: list[Value], items_max: int) -> RaggedColumn | None:
+    """Convert Python lists to a column, unless another value is among them or they have too many items."""
     if countOf(map(type, lists), list) < len(lists):
         return None
-    lengths = np.fromiter(map(len, lists), np.int64, len(lists))
-    if not 0 < lengths.sum() <= _ITEMS_PER_ROW * len(a):
-        return None
-    items = list(chain.from_iterable(lists))
-    if countOf(map(type, items), _ITEM_TYPES[a.kind]) < len(items):
-        return None
-    members = np.fromiter(items if a.kind == Kind.INTEGER else map(attrgetter("slot"), items), np.int64, len(items))
-    low, high = extremes(members)
-    if (extent := high - low + 1) * len(lists) > INTEGER_MAX:
-        return None
-    pairs = Members(np.sort(np.arange(len(lists)).repeat(lengths) * extent + (members - low)))
-    clipped = np.clip(a.data, low, high)
-    found = (clipped == a.data) & pairs.contain(numbers * extent + (clipped - low))
-    nulls = None if a.mask is None else a.mask & (lengths.take(numbers) > 0)  # nothing is in an empty list
-    return TypedColumn(Kind.BOOLEAN, found, nulls if nulls is not None and nulls.any() else None)
+    offsets = np.fromiter(accumulate(map(len, lists), initial=0), np.int64, len(lists) + 1)
+    return RaggedColumn(offsets, lift(list(chain.from_iterable(lists)))) if offsets[-1] <= items_max else None
+
+
+def _numbers(column: Column) -> tuple[object, IntArray] | None:
+    """Return a kind or a dictionary, and integers that are equal exactly if the values of that origin are."""
+    if isinstance(column, StringColumn):
+        return column.dictionary, column.codes.astype(np.int64)
+    return (column.kind, column.data) if isinstance(column, TypedColumn) and column.kind in _NUMBERED else None
+
+
+class Pairs:
+    """All pairs of a list's position and one of its items, as a set of integers."""
+
+    def __init__(self, lists: RaggedColumn) -> None:
+        self._lists = lists
+        self._origin: object = None
+        numbers = _numbers(lists.child)
+        if numbers is None or not len(lists.child) or lists.child.nulls() is not None:
+            return
+        self._low, self._high = extremes(numbers[1])
+        if (self._high - self._low + 1) * len(lists) <= INTEGER_MAX:
+            self._origin, self._items = numbers
+
+    @cached_property
+    def _members(self) -> Members:
+        offsets = self._lists.offsets
+        owners = np.arange(len(self._lists)).repeat(np.diff(offsets))
+        pairs = np.sort(self._paired(owners, self._items[offsets[0] : offsets[-1]]))
+        return counted(Members(pairs), pairs.nbytes)
+
+    def _paired(self, owners: IntArray, items: IntArray) -> IntArray:
+        return owners * (self._high - self._low + 1) + (items - self._low)
+
+    def contain(self, owners: IntArray, column: Column) -> Column | None:
+        """Look each row up in the list at its position in ``owners``. Return None unless it has the items' origin."""
+        if self._origin is None or (numbers := _numbers(column)) is None or numbers[0] is not self._origin:
+            return None
+        clipped = np.clip(numbers[1], self._low, self._high)
+        found = (clipped == numbers[1]) & self._members.contain(self._paired(owners, clipped))
+        lists = CodedLists(owners, self._lists)
+        nulls = column.nulls()
+        if nulls is not None:
+            nulls = nulls & (lists.spans()[2] > 0)  # nothing is in an empty list
+        if lists.mask is not None:
+            nulls = lists.mask if nulls is None else nulls | lists.mask
+        return TypedColumn(Kind.BOOLEAN, found, nulls if nulls is not None and nulls.any() else None)
 
 
 class ValueSet:

@@ -14,13 +14,13 @@ from memoradb.core.columns import (
     IntArray,
     Kind,
     ListColumn,
+    MapColumn,
     RepeatedColumn,
     StringColumn,
     TypedColumn,
     lift_column,
 )
 from memoradb.core.errors import MemQLError
-from memoradb.core.lazy_columns import MapColumn
 
 from .per_string import DerivedDictionary
 

@@ -17,9 +17,11 @@ from numpy.typing import NDArray
 
 from memoradb.core.arrays import all_true, as_index, distinct, distinct_places
 from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import Column, Dictionary, IntArray, StringColumn
+from memoradb.core.columns import BoolArray, Column, Dictionary, IntArray, StringColumn
+from memoradb.core.encoded_strings import EncodedStrings
+from memoradb.core.values import Value
 
-from .byte_search import Convert, Screen
+from .byte_search import Convert, Screen, stripped
 
 
 def _go_on() -> None:
@@ -66,23 +68,55 @@ RUN_STRINGS: Final = 8_192
 """The number of strings evaluated between cancellation checks."""
 
 FUSED_MAX: Final = 8
-"""The number of functions that each change the case of a column themselves. Further ones share a converted copy."""
+"""The number of functions that each convert a column themselves. Further ones share a converted copy."""
 
 Compute: TypeAlias = Callable[[Sequence[str]], NDArray[Any]]
 """A function that maps each string to one result. It must report failures as values instead of raising."""
 
 
+class Conversion(Struct, frozen=True):
+    """A change of case, a removal of white space at both ends, or both. Their order makes no difference."""
+
+    recase: Convert | None = None
+    trims: bool = False
+
+    def then(self, other: Conversion) -> Conversion | None:
+        """Return the conversion that does this and ``other``, or None if both change the case."""
+        if self.recase is not None and other.recase is not None:
+            return None
+        return Conversion(self.recase or other.recase, self.trims or other.trims)
+
+    def of(self, strings: Sequence[str]) -> list[str]:
+        """Convert each string."""
+        trimmed = map(str.strip, strings) if self.trims else strings
+        return list(trimmed if self.recase is None else map(self.recase, trimmed))
+
+
 class StringFunction(Struct, frozen=True):
-    """A function of one string, whose result for null is ``null``. ``convert`` first changes the string's case."""
+    """A function of one string, whose result for null is ``null``. ``convert`` is applied to the string first."""
 
     compute: Compute
     null: bool | int
     screen: Screen | None = None
-    convert: Convert | None = None
+    convert: Conversion | None = None
 
     def of_strings(self, strings: Sequence[str]) -> NDArray[Any]:
         """Return the result for each string."""
-        return self.compute(strings if self.convert is None else list(map(self.convert, strings)))
+        return self.compute(strings if self.convert is None else self.convert.of(strings))
+
+    def screened(self, strings: EncodedStrings) -> tuple[NDArray[Any], BoolArray]:
+        """Return the screen's results, and a mask of the strings that it leaves undecided."""
+        assert self.screen is not None
+        convert = self.convert or Conversion()
+        if not convert.trims:
+            return self.screen(strings, convert.recase)
+        trimmed, inexact = stripped(strings)
+        if inexact.any():  # a screen may keep what it has seen, so it gets only exact strings
+            found, undecided, exact = np.zeros(len(strings), np.bool_), inexact, ~inexact
+            if exact.any():
+                found[exact], undecided[exact] = self.screen(trimmed.take(exact), convert.recase)
+            return found, undecided
+        return self.screen(trimmed, convert.recase)
 
     def of_codes(self, dictionary: Dictionary, codes: NDArray[Any], check: Callable[[], None]) -> NDArray[Any]:
         """Return the results for distinct ascending codes. Only what the screen leaves undecided is decoded."""
@@ -92,7 +126,7 @@ class StringFunction(Struct, frozen=True):
                 parts += self._in_runs(piece if isinstance(piece, list) else piece.decoded(), check)
                 continue
             check()
-            found, undecided = self.screen(piece, self.convert)
+            found, undecided = self.screened(piece)
             if len(rows := np.flatnonzero(undecided)):
                 rest = codes.take(rows + sum(map(len, parts)))
                 found[rows] = replace(self, screen=None).of_codes(dictionary, rest, check)
@@ -227,10 +261,10 @@ def of_batch(column: StringColumn, function: StringFunction) -> NDArray[Any]:
     return found if places is None else found.take(places)
 
 
-class Recasing:
-    """A change of case for one large dictionary, with the strings that a statement has needed of it."""
+class Converted:
+    """A conversion for one large dictionary, with the strings that a statement has needed of it."""
 
-    def __init__(self, convert: Convert) -> None:
+    def __init__(self, convert: Conversion) -> None:
         self.convert = convert
         self.dictionary = DerivedDictionary()
         self.fused: set[object] = set()
@@ -238,14 +272,14 @@ class Recasing:
 
     def codes(self, strings: Sequence[str]) -> IntArray:
         """Return the codes of the converted strings."""
-        return self.dictionary.intern_all(list(map(self.convert, strings)))
+        return self.dictionary.intern_all(self.convert.of(strings))
 
 
-class RecasedColumn(StringColumn):
-    """The result of ``toLower`` or ``toUpper``. Conditions read ``source``; other readers compute it on demand."""
+class ConvertedColumn(StringColumn):
+    """The result of a ``Conversion``. Conditions read ``source``; other readers compute it on demand."""
 
-    def __init__(self, source: StringColumn, recasing: Recasing, memo: Memo | None) -> None:  # pyright: ignore[reportMissingSuperCall]
-        self.source, self.recasing = source, recasing
+    def __init__(self, source: StringColumn, converted: Converted, memo: Memo | None) -> None:  # pyright: ignore[reportMissingSuperCall]
+        self.source, self.converted = source, converted
         self._memo = None if memo is None else weakref.ref(memo)  # the memo may hold this column
         self._codes: NDArray[np.int32] | None = None
 
@@ -262,13 +296,19 @@ class RecasedColumn(StringColumn):
     @property
     def codes(self) -> NDArray[np.int32]:  # pyright: ignore[reportIncompatibleVariableOverride]
         if self._codes is None:
-            self._codes = per_string(self.source, self.recasing, self.recasing.codes, -1, self.memo).astype(np.int32)
+            self._codes = per_string(self.source, self.converted, self.converted.codes, -1, self.memo).astype(np.int32)
         return self._codes
 
     @property
     def dictionary(self) -> Dictionary:  # pyright: ignore[reportIncompatibleVariableOverride]
         _ = self.codes  # fills the dictionary
-        return self.recasing.dictionary
+        return self.converted.dictionary
+
+    def trimmed_values(self) -> list[Value] | None:
+        """Return the values if the conversion only trims, which takes less time than finding their codes."""
+        if self.is_computed or self.converted.convert.recase is not None:
+            return None
+        return [text.strip() if isinstance(text, str) else None for text in self.source.values()]
 
     def __len__(self) -> int:
         return len(self.source)
@@ -277,17 +317,17 @@ class RecasedColumn(StringColumn):
         if self.is_computed or len(positions) > len(self):
             return super().take(positions)
         source = StringColumn(self.source.codes.take(positions), self.source.dictionary)
-        return RecasedColumn(source, self.recasing, self.memo)
+        return ConvertedColumn(source, self.converted, self.memo)
 
 
-def unconverted(column: StringColumn, key: object = None) -> tuple[StringColumn, Convert | None]:
-    """Return the column that the function ``key`` should read, and the change of case that is left to it."""
-    if not isinstance(column, RecasedColumn) or column.is_computed:
+def unconverted(column: StringColumn, key: object = None) -> tuple[StringColumn, Conversion | None]:
+    """Return the column that the function ``key`` should read, and the conversion that is left to it."""
+    if not isinstance(column, ConvertedColumn) or column.is_computed:
         return column, None
-    fused = column.recasing.fused
+    fused = column.converted.fused
     if len(fused) < FUSED_MAX:
         fused.add(key)
-    return (column.source, column.recasing.convert) if key in fused else (column, None)
+    return (column.source, column.converted.convert) if key in fused else (column, None)
 
 
 class DerivedDictionary:
@@ -351,7 +391,7 @@ class Translation:
 
     __slots__ = ("_codes", "_convert", "_strings")
 
-    def __init__(self, convert: Callable[[str], str]) -> None:
+    def __init__(self, convert: Conversion) -> None:
         self._convert = convert
         self._strings = DerivedDictionary()
         self._codes = np.array([-1], np.int32)
@@ -361,6 +401,6 @@ class Translation:
         """Apply the function to ``column``, first extending the mapping if the dictionary has grown."""
         size = len(self._codes) - 1
         if len(column.dictionary) > size:
-            fresh = self._strings.intern_all(list(map(self._convert, column.dictionary.strings()[size:])))
+            fresh = self._strings.intern_all(self._convert.of(column.dictionary.strings()[size:]))
             self._codes = np.array([*self._codes[:-1].tolist(), *fresh.tolist(), -1], np.int32)
         return StringColumn(self._codes.take(column.codes), self._strings)

@@ -17,7 +17,7 @@ from memoradb.core.encoded_strings import EncodedStrings
 from memoradb.core.pieces import utf8
 
 from .byte_search import Convert, recased
-from .per_string import SPARSE_SHARE, StringFunction, of_batch, unconverted
+from .per_string import SPARSE_SHARE, Conversion, StringFunction, of_batch, unconverted
 
 WANTED_SHARE: Final = 16
 """The minimum rows of a batch for each wanted row. With fewer, selecting saves less than it costs."""
@@ -57,7 +57,7 @@ class LeadingStrings:
         self._rows = 0
         self._first: list[str] = []
         """The first ``count`` of the strings that were read as bytes."""
-        self._source: tuple[Dictionary, int, Convert | None] | None = None
+        self._source: tuple[Dictionary, int, Conversion | None] | None = None
         self._ruled_out = np.zeros(0, np.bool_)
         """By code of ``_source``, so that a repeated string is read once. The last entry is for null."""
 

@@ -1,6 +1,7 @@
 """String kernels, which run once per distinct string on dictionary columns and in one pass on list columns.
 
-Predicates need a constant string as their right operand and otherwise fall back to scalar evaluation.
+Predicates run once for each distinct string of their right operand. If it has many, they leave the batch to scalar
+evaluation.
 """
 
 from __future__ import annotations
@@ -13,6 +14,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 import numpy as np
 
+from memoradb.core.arrays import distinct
 from memoradb.core.columns import (
     BoolArray,
     Column,
@@ -22,15 +24,29 @@ from memoradb.core.columns import (
     ListColumn,
     StringColumn,
     TypedColumn,
+    concat,
 )
 from memoradb.core.lazy_modules import LazyModule
 from memoradb.core.limits import BATCH_ROWS
-from memoradb.core.pieces import rows_per_check, slices
+from memoradb.core.pieces import checked, rows_per_check, slices
 from memoradb.core.semantics import contains
 
 from . import byte_search
 from .byte_search import Screen, requiring, searching
-from .per_string import FEW_STRINGS, Memo, RecasedColumn, Recasing, Translation, per_string, remembered
+from .grouping import rows_by_code
+from .long_texts import ConvertedTexts, Texts
+from .per_string import (
+    FEW_ROWS,
+    FEW_STRINGS,
+    Conversion,
+    Converted,
+    ConvertedColumn,
+    Memo,
+    StringFunction,
+    Translation,
+    per_string,
+    remembered,
+)
 
 if TYPE_CHECKING:
     from memoradb.core.patterns import pattern as regex
@@ -46,7 +62,7 @@ Test: TypeAlias = Callable[[Sequence[str], str], Iterable[bool]]
 
 def string_nulls(column: StringColumn) -> BoolArray | None:
     """Return the null mask, or None without allocating one if the column has no nulls."""
-    codes = (column.source if isinstance(column, RecasedColumn) else column).codes
+    codes = (column.source if isinstance(column, ConvertedColumn) else column).codes
     return codes < 0 if len(codes) and int(codes.min()) < 0 else None
 
 
@@ -56,6 +72,8 @@ def predicate(
     """Build the kernel for ``text <name> constant``."""
 
     def kernel(a: Column, b: Column, memo: Memo | None = None) -> Column | None:
+        if isinstance(b, StringColumn) and isinstance(a, (StringColumn, ListColumn)):
+            return _per_argument(partial(kernel, memo=memo), a, b)
         if not isinstance(b, ConstantColumn) or type(b.value) is not str:
             return None
         constant = b.value
@@ -69,9 +87,31 @@ def predicate(
         if isinstance(a, StringColumn):
             found = per_string(a, (name, constant), verdicts, False, memo, screen_for(constant))
             return TypedColumn(Kind.BOOLEAN, found, string_nulls(a))
+        if isinstance(a, ConvertedTexts) and not a.is_computed:
+            return a.texts.tested(StringFunction(verdicts, False, screen_for(constant), a.convert))
         return _of_list(a.items, verdicts) if isinstance(a, ListColumn) else None
 
     return kernel
+
+
+def _per_argument(kernel: Callable[[Column, Column], Column | None], a: Column, b: StringColumn) -> Column | None:
+    """Run ``kernel`` on the rows of each distinct string of ``b``, as a constant, if there are enough for each."""
+    if len(b) < FEW_ROWS or len(distinct(b.codes[: len(b) // 8])) * FEW_ROWS > len(b):  # a sample rules most out
+        return None
+    if len(distinct(b.codes)) * FEW_ROWS > len(b):
+        return None
+    groups, places = rows_by_code(b.codes)
+    parts: list[Column] = []
+    for rows in checked(groups):
+        argument = ConstantColumn(b.item(rows[0]), len(rows))
+        if argument.value is None:
+            part = TypedColumn(Kind.BOOLEAN, np.zeros(len(rows), np.bool_), np.ones(len(rows), np.bool_))
+        else:
+            part = kernel(a if len(groups) == 1 else a.take(rows), argument)
+        if part is None:
+            return None
+        parts.append(part)
+    return concat(parts).take(places)
 
 
 def _of_list(items: Sequence[Any], verdicts: Callable[[Sequence[str]], BoolArray]) -> Column | None:
@@ -115,20 +155,37 @@ def _contain(strings: Sequence[str], part: str) -> Iterable[Any]:
     return found
 
 
-def _mapped(convert: Callable[[str], str]) -> Callable[..., Column | None]:
-    """Build the kernel for a string-to-string function. Its result is dictionary-encoded too."""
+def _converting(convert: Conversion) -> Callable[..., Column | None]:
+    """Build the kernel for a conversion. The result for a dictionary-encoded column is dictionary-encoded too."""
 
-    def kernel(column: Column, memo: Memo | None = None) -> Column | None:
+    def kernel(column: Column, characters: Column | None = None, memo: Memo | None = None) -> Column | None:
+        if characters is not None:
+            return None
+        whole = convert
+        if isinstance(column, ConvertedTexts) and not column.is_computed and (both := column.convert.then(convert)):
+            return ConvertedTexts(column.texts, both)
+        if isinstance(column, ConvertedColumn) and not column.is_computed:
+            if both := column.converted.convert.then(convert):
+                column, whole = column.source, both
+        if isinstance(column, ListColumn):
+            return None if (texts := Texts.of(column)) is None else ConvertedTexts(texts, convert)
         if not isinstance(column, StringColumn):
             return None
         # Choose once per statement, so that all output batches share one dictionary.
         is_small = len(column.dictionary) <= FEW_STRINGS
-        chosen: Translation | Recasing = remembered(
-            memo, (convert, column.dictionary), lambda: Translation(convert) if is_small else Recasing(convert)
+        chosen: Translation | Converted = remembered(
+            memo, (whole, column.dictionary), lambda: Translation(whole) if is_small else Converted(whole)
         )
-        return chosen.of(column) if isinstance(chosen, Translation) else RecasedColumn(column, chosen, memo)
+        return chosen.of(column) if isinstance(chosen, Translation) else ConvertedColumn(column, chosen, memo)
 
     return kernel
+
+
+def _to_string(column: Column, memo: Memo | None = None) -> Column | None:
+    """Return a column that holds only strings and nulls as it is."""
+    if isinstance(column, (StringColumn, ConvertedTexts)):
+        return column
+    return column if type(column) is ListColumn and {str, type(None)}.issuperset(map(type, column.items)) else None
 
 
 def _lengths(strings: Sequence[str]) -> IntArray:
@@ -145,9 +202,12 @@ KERNELS: dict[str, Callable[..., Column | None]] = {
     "ENDS WITH": searched("ENDS WITH", str.endswith, byte_search.ends_with),
     "CONTAINS": predicate("CONTAINS", _contain, partial(searching, byte_search.contains)),
     "=~": predicate("=~", _matches, _pattern_screen),
-    "tolower": _mapped(str.lower),
-    "lower": _mapped(str.lower),
-    "toupper": _mapped(str.upper),
-    "upper": _mapped(str.upper),
+    "tolower": _converting(Conversion(str.lower)),
+    "lower": _converting(Conversion(str.lower)),
+    "toupper": _converting(Conversion(str.upper)),
+    "upper": _converting(Conversion(str.upper)),
+    "trim": _converting(Conversion(trims=True)),
+    "btrim": _converting(Conversion(trims=True)),
+    "tostring": _to_string,
 }
 """The string kernels by name. Each takes the statement's ``memo`` after its column arguments."""

@@ -14,11 +14,19 @@ import numpy as np
 
 from memoradb.core import temporal_arrays as arrays
 from memoradb.core.calendar import SECOND_NS
-from memoradb.core.columns import Column, ConstantColumn, IntArray, ListColumn, RepeatedColumn, StringColumn, lift
+from memoradb.core.columns import (
+    Column,
+    ConstantColumn,
+    IntArray,
+    ListColumn,
+    MapColumn,
+    RepeatedColumn,
+    StringColumn,
+    lift,
+)
 from memoradb.core.duration import Duration
 from memoradb.core.duration_columns import NANOSECONDS, SECONDS, UNITS, DurationColumn
 from memoradb.core.errors import ArgumentError
-from memoradb.core.lazy_columns import MapColumn
 from memoradb.core.temporal_arrays import DATED, DAYS_MAX, SECONDS_MAX, Declined, within
 from memoradb.core.temporal_columns import TemporalColumn, TemporalKind, datetimes_at
 from memoradb.core.temporal_parse import parse_zone

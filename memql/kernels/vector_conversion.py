@@ -1,4 +1,7 @@
-"""The kernel of ``vector()``. Its result refers to the blocks of its argument, so a scan copies no numbers."""
+"""Kernels that round vectors to 32 bits.
+
+The result of ``vector()`` refers to the blocks of its argument, so a scan copies no numbers.
+"""
 
 from __future__ import annotations
 
@@ -11,9 +14,9 @@ from memoradb.core import vectors
 from memoradb.core.arrays import distinct
 from memoradb.core.attributes import cached_property
 from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import Column, ConstantColumn, IntArray, packed
+from memoradb.core.columns import Column, ConstantColumn, IntArray, Kind, TypedColumn, packed
 from memoradb.core.errors import MemQLError
-from memoradb.core.packed_vectors import FLOAT64_LIST, VECTOR, Layout, narrowed, pack
+from memoradb.core.packed_vectors import FLOAT32_LIST, FLOAT64_LIST, LIST_MIN, VECTOR, Layout, narrowed, pack
 from memoradb.core.values import Value
 from memoradb.core.vector_columns import ROW_BITS, Block, VectorColumn
 
@@ -71,6 +74,25 @@ def to_vectors(column: Column, dimension: Column | None = None, coordinates: Col
             references[nulls] = 0
         if (wanted := integers(dimension)) is None or ((wanted != lengths) & (references != 0)).any():
             return None
+    return VectorColumn(blocks, references)
+
+
+def to_stored(kind: Kind, elements: Column, column: Column) -> Column | None:
+    """Round the vectors of a procedure that stores them on elements of ``kind``. A batch with an error is declined."""
+    if not isinstance(elements, TypedColumn) or elements.kind != kind or elements.mask is not None:
+        return None
+    source = None if isinstance(column, ConstantColumn) else _all_packed(column)
+    if source is None or not source.references.all():
+        return None
+    blocks: dict[int, Block] = {}
+    references = np.zeros(len(source), np.int64)
+    for number, (block, positions, rows) in enumerate(source.by_block(), 1):
+        check_cancelled()
+        matrix = _rounded(block.read(rows))
+        if block.layout.dimensions < LIST_MIN or not np.isfinite(matrix).all():
+            return None
+        blocks[number] = Block(Layout(FLOAT32_LIST, block.layout.dimensions), matrix)
+        references[positions] = np.arange(len(rows)) + (number << ROW_BITS)
     return VectorColumn(blocks, references)
 
 

@@ -18,10 +18,12 @@ from memoradb.core import vectors
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import Column, ConstantColumn, FloatArray, Kind, TypedColumn
 from memoradb.core.packed_vectors import VECTOR, pack
+from memoradb.core.values import NodeRef
 from memoradb.core.vector_columns import VectorColumn
 
+from ..functions.stored_vectors import SETTERS, operator_of
 from .operands import any_null
-from .vector_conversion import to_vectors
+from .vector_conversion import to_stored, to_vectors
 from .vector_matrices import common_dimensions, matrices
 
 Formula: TypeAlias = Callable[..., FloatArray]
@@ -148,4 +150,8 @@ KERNELS: dict[str, Callable[..., Column | None]] = {
     ),
     "vector_distance": partial(_by_metric, vectors.distance, _DISTANCES, 2),
     "vector_norm": partial(_by_metric, vectors.norm, _NORMS, 1),
+    **{
+        operator_of(procedure): partial(to_stored, Kind.NODE if element is NodeRef else Kind.RELATIONSHIP)
+        for procedure, (_, element) in SETTERS.items()
+    },
 }

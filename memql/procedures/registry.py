@@ -20,7 +20,6 @@ from memoradb.core.errors import (
     MemoraDBError,
     MemQLError,
     ProcedureError,
-    TypeMismatch,
 )
 from memoradb.core.footprint import value_bytes
 from memoradb.core.semantics import type_name
@@ -29,7 +28,7 @@ from memoradb.storage.view import Element, GraphView
 
 from ..disclosure import Disclosure
 from ..exec.runtime.calls import Answers, Batching, Table
-from ..functions.registry import FAMILIES, family_of, load_family
+from ..functions.registry import FAMILIES, family_of, load_family, wrong_argument
 from ..past import CatchUp
 from ..types import Type
 
@@ -288,14 +287,14 @@ class Procedure(Struct, frozen=True):
         if value is None:
             if Type.NULL in field.type:
                 return None
-            raise TypeMismatch(f"`{field.name}` of `{self.name}` may not be null.")
+            raise wrong_argument(self.name, field.name, field.type_text, value)
         if type(value) is int and field.type_text.upper().startswith("FLOAT"):
             return float(value)
         if type(value) is float and field.type & ~Type.NULL == Type.INTEGER:
             if value.is_integer() and abs(value) < INTEGER_MAX:
                 return int(value)
         if not fits(value, field.type):
-            raise TypeMismatch(f"`{field.name}` of `{self.name}` takes {field.type_text}, not {type_name(value)}.")
+            raise wrong_argument(self.name, field.name, field.type_text, value)
         return value
 
 

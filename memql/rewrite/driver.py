@@ -64,11 +64,13 @@ from .size_to_count import size_to_count
 from .transitive_equalities import transitive_equalities
 from .unnest_apply import unnest_apply
 from .unwind_before_match import unwind_before_match
+from .vector_setter_to_set import vector_setter_to_set
 
 RULES: Final[tuple[Rule, ...]] = (
     search_to_pattern,
     fold_constants,
     simplify_predicates,
+    vector_setter_to_set,
     mark_safe,
     quantifier_to_in,
     size_to_count,

@@ -9,6 +9,7 @@ from memoradb.core.columns import (
     ConstantColumn,
     Kind,
     ListColumn,
+    MapColumn,
     PathColumn,
     RaggedColumn,
     StringColumn,
@@ -205,3 +206,12 @@ def test_lists_and_paths_stay_what_they_are_when_they_are_put_together(parts):
         joined = concat(columns)
         assert isinstance(joined, form)
         assert joined.values() == [value for column in columns for value in column.values()]
+
+
+@pytest.mark.parametrize("few", [[{"a": 1}], [{"a": None}, {"a": None}], [{"a": "x"}], [{"b": 1}], [None], []])
+@pytest.mark.parametrize("is_first", [False, True])
+def test_a_few_python_values_take_the_form_of_a_long_column_if_they_can(few, is_first):
+    parts = [MapColumn({"a": lift(list(range(200)))}), ListColumn(few)][:: -1 if is_first else 1]
+    joined = concat(parts)
+    assert joined.values() == parts[0].values() + parts[1].values()
+    assert isinstance(joined, MapColumn) == all(item and "a" in item for item in few)

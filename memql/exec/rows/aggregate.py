@@ -15,7 +15,7 @@ from contextlib import ExitStack
 import numpy as np
 
 from memoradb.core.batch import Batch
-from memoradb.core.columns import Column, IntArray, Kind, StringColumn, TypedColumn
+from memoradb.core.columns import Column, IntArray, Kind, ListColumn, StringColumn, TypedColumn
 from memoradb.core.garbage import FREED_AT_ONCE
 from memoradb.core.limits import SORT_RUN_ROWS
 
@@ -193,7 +193,8 @@ class Groups:
         self._coded: CodedGroups | None = None
         self._arrivals: list[IntArray] = []
         self._numbers = GroupNumbers(per_row, self._context.grouping_rows_min, self._context.check)
-        self._states: list[Aggregator] = [aggregator(a.function, a.distinct) for a in self._plan.aggregates]
+        has_groups = self._keyed or self._per_row
+        self._states: list[Aggregator] = [aggregator(a.function, a.distinct, has_groups) for a in self._plan.aggregates]
         for state in self._states:
             state.check = self._context.check
             state.grow(self.count)
@@ -315,7 +316,7 @@ class Groups:
             context.check()
             state.grow(count)
             column = columns[item.variable] = state.result()
-            if item.function == "collect" and state.bytes > 8 * FREED_AT_ONCE:
+            if item.function == "collect" and isinstance(column, ListColumn) and state.bytes > 8 * FREED_AT_ONCE:
                 context.free_later([items for items in column.values() if len(items) > FREED_AT_ONCE])
         if self._is_partition:
             columns[ARRIVAL] = TypedColumn(Kind.INTEGER, np.concatenate(self._arrivals))

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 import numpy as np
 
 from memoradb.core.batch import Batch
-from memoradb.core.columns import Column, ConstantColumn, Kind, RaggedColumn, TypedColumn
+from memoradb.core.columns import CodedLists, Column, ConstantColumn, Kind, RaggedColumn, TypedColumn
 from memoradb.core.limits import LIST_LENGTH_MAX
 
 from ...kernels.compile import Evaluator, compile_expression
@@ -66,10 +66,12 @@ class Unwind(Operator):
         return range(start, end + (1 if step > 0 else -1), step)
 
     def _unwound(self, batch: Batch, column: Column, context: Context) -> Batch:
-        if isinstance(column, RaggedColumn) and column.mask is None:
-            counts = np.diff(column.offsets)
-            out = batch.take(np.repeat(np.arange(batch.length), counts))
-            return out.with_columns({self.variable: column.child})
+        if isinstance(column, RaggedColumn):
+            child, starts, counts = column.spans()
+            owners = np.repeat(np.arange(batch.length), counts)
+            if isinstance(column, CodedLists) or len(owners) < len(child):
+                child = child.take(np.arange(len(owners)) + (starts + counts - counts.cumsum()).take(owners))
+            return batch.take(owners).with_columns({self.variable: context.typed(child)})
         if isinstance(column, ConstantColumn) and isinstance(column.value, list) and batch.length == 1:
             items, counts = column.value, np.array([len(column.value)])
         else:
@@ -93,11 +95,11 @@ class Unwind(Operator):
 
 def _cut(column: Column, items_max: int) -> Iterator[Column]:
     """Split the list of a single-row column into chunks of at most ``items_max`` items."""
-    if isinstance(column, RaggedColumn) and column.mask is None:
-        start, stop = map(int, column.offsets)
-        if stop - start > items_max:
-            for first in range(start, stop, items_max):
-                part = column.child.slice(first, min(first + items_max, stop))
+    if isinstance(column, RaggedColumn):
+        child, (start,), (length,) = column.spans()
+        if length > items_max:
+            for first in range(start, start + length, items_max):
+                part = child.slice(first, min(first + items_max, int(start + length)))
                 yield RaggedColumn(np.array([0, len(part)]), part)
             return
     else:
@@ -117,7 +119,7 @@ def _parts(column: Column, rows_max: int) -> Iterator[tuple[int, int]]:
     if isinstance(column, ConstantColumn):
         sizes = np.full(len(column), len(column.value) if isinstance(column.value, list) else 1, np.int64)
     elif isinstance(column, RaggedColumn):
-        sizes = np.diff(column.offsets)
+        sizes = column.spans()[2]
     else:
         sizes = np.array([len(v) if isinstance(v, list) else 1 for v in column.values()], np.int64)
     ends = np.cumsum(sizes)

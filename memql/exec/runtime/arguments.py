@@ -11,7 +11,18 @@ from typing import Final
 import numpy as np
 
 from memoradb.core.batch import Batch, concat_batches
-from memoradb.core.columns import Column, ConstantColumn, IntArray, Kind, ListColumn, StringColumn, TypedColumn, lift
+from memoradb.core.columns import (
+    CodedLists,
+    Column,
+    ConstantColumn,
+    IntArray,
+    Kind,
+    ListColumn,
+    MapColumn,
+    StringColumn,
+    TypedColumn,
+    lift,
+)
 from memoradb.core.temporal_columns import TemporalColumn
 
 from ...kernels.grouping import combined_codes, firsts, numbered
@@ -45,6 +56,10 @@ def _first_equal_rows(rows: Batch) -> IntArray:
 
 def _codes(column: Column) -> list[IntArray]:
     """Return arrays in all of which two rows agree only if they hold the same value."""
+    if isinstance(column, CodedLists):
+        return [column.codes]
+    if isinstance(column, MapColumn):
+        return [codes for values in column.entries.values() for codes in _codes(values)]
     if isinstance(column, ListColumn):
         column = lift(column.items)
     match column:

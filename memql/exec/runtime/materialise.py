@@ -17,26 +17,33 @@ from msgspec import structs
 
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import (
+    REPEATED_ROWS_MIN,
+    SHARED_ITEMS_MIN,
+    CodedLists,
     Column,
     ConstantColumn,
+    ElementIds,
     FinishedColumn,
     Kind,
     ListColumn,
+    MapColumn,
     PathColumn,
     RaggedColumn,
     RepeatedColumn,
     StringColumn,
     TypedColumn,
+    maps_of,
 )
 from memoradb.core.detached_strings import DetachedStrings
-from memoradb.core.footprint import NUMBER_BYTES, value_bytes
-from memoradb.core.lazy_columns import ElementIds
+from memoradb.core.footprint import NUMBER_BYTES, items_bytes, value_bytes
 from memoradb.core.packed_vectors import PACKABLE
 from memoradb.core.pieces import slices
 from memoradb.core.temporal_columns import TemporalColumn
 from memoradb.core.values import Node, NodeRef, Path, PathRef, Relationship, RelationshipRef, Value, unshare_properties
 from memoradb.core.vector_columns import VectorColumn
 from memoradb.storage.view import Element, GraphView
+
+from ...kernels.per_string import ConvertedColumn
 
 SHOWN_ROWS_MIN: Final = 1_024
 """The minimum number of rows for a result column to stay an array until the client reads it."""
@@ -207,9 +214,14 @@ def materialise(column: Column, view: GraphView, meter: Meter | None = None) -> 
                 meter.add((8 + NUMBER_BYTES) * block.layout.dimensions)
                 out[position] = block.value(row)
         return out
+    if isinstance(column, MapColumn):
+        meter.add((64 + 32 * len(column.entries)) * len(column))
+        return maps_of(list(column.entries), [materialise(values, view, meter) for values in column.entries.values()])
     if isinstance(column, RaggedColumn):
-        meter.add(NUMBER_BYTES * len(column.child))
-        if len(column.child) > _COPIED_ITEMS or isinstance(column.child, VectorColumn):
+        items, _, lengths = column.spans()
+        meter.add(NUMBER_BYTES * (count := int(lengths.sum())))
+        is_copied = isinstance(column, CodedLists) and count > SHARED_ITEMS_MIN * len(column)
+        if not is_copied and (count >= REPEATED_ROWS_MIN or isinstance(items, VectorColumn)):
             return RaggedColumn(column.offsets, _materialised(column.child, view, meter), column.mask).values()
     return [v if type(v) in _PLAIN else value_of(v, view, meter) for v in column.values()]
 
@@ -232,6 +244,9 @@ def shown(column: Column, view: GraphView, meter: Meter) -> Column | list[Value]
             return column
         if isinstance(column, TemporalColumn):
             return column
+        if isinstance(column, ConvertedColumn) and (trimmed := column.trimmed_values()) is not None:
+            meter.add(items_bytes(trimmed))
+            return trimmed
         if isinstance(column, StringColumn):
             return DetachedStrings.of(column)
     return materialise(column, view, meter)

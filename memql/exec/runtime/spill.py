@@ -23,10 +23,12 @@ from msgspec import Struct
 
 from memoradb.core.batch import Batch
 from memoradb.core.columns import (
+    CodedLists,
     Column,
     ConstantColumn,
     Dictionary,
     ListColumn,
+    MapColumn,
     PathColumn,
     RaggedColumn,
     StringColumn,
@@ -288,6 +290,11 @@ class Spill:
         if isinstance(column, TemporalColumn):
             zones = None if column.zones is None else self._share(column.zones)
             return (TemporalColumn, column.kind, column.arrays, zones, column.mask)
+        if isinstance(column, MapColumn):
+            return (MapColumn, {key: self._parts(values) for key, values in column.entries.items()})
+        if isinstance(column, CodedLists):
+            entries, codes = column.used()
+            return (CodedLists, codes, self._parts(entries))
         if isinstance(column, RaggedColumn):
             return (RaggedColumn, column.offsets, self._parts(column.child), column.mask)
         if isinstance(column, PathColumn):
@@ -309,6 +316,8 @@ class Spill:
             fields[1] = self._shared[fields[1]]
         elif form is TemporalColumn and fields[2] is not None:
             fields[2] = self._shared[fields[2]]
-        elif form is RaggedColumn:
+        elif form is MapColumn:
+            fields[0] = {key: self._column(values) for key, values in fields[0].items()}
+        elif form in (RaggedColumn, CodedLists):
             fields[1] = self._column(fields[1])
         return form(*fields)

@@ -15,7 +15,17 @@ import numpy as np
 from memoradb.core.array_sets import is_in
 from memoradb.core.batch import Batch
 from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import Column, ConstantColumn, IntArray, Kind, StringColumn, TypedColumn
+from memoradb.core.columns import (
+    CodedLists,
+    Column,
+    ConstantColumn,
+    IntArray,
+    Kind,
+    MapColumn,
+    RaggedColumn,
+    StringColumn,
+    TypedColumn,
+)
 from memoradb.core.pieces import ITEMS
 from memoradb.core.values import NodeRef, PathRef, RelationshipRef, Value
 
@@ -86,6 +96,10 @@ def holds_elements(column: Column) -> bool:
         return column.kind in (Kind.NODE, Kind.RELATIONSHIP)
     if isinstance(column, StringColumn):
         return False
+    if isinstance(column, MapColumn):
+        return any(map(holds_elements, column.entries.values()))
+    if isinstance(column, RaggedColumn):
+        return holds_elements((column.used()[0] if isinstance(column, CodedLists) else column).child)
     return _any_element([column.value] if isinstance(column, ConstantColumn) else column.values())
 
 

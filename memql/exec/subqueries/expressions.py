@@ -63,7 +63,7 @@ def compile_subquery(expr: Subquery) -> Callable[[Batch, Context], Column]:
                     raise
                 for i in range(piece.length):
                     columns.append(run(plan, expr, piece.slice(i, i + 1), context)[0])
-        return _joined(columns)
+        return concat(columns) if columns else ListColumn([])
 
     return evaluate
 
@@ -72,17 +72,6 @@ Found: TypeAlias = tuple[Column, int]
 """A subquery's result column and the number of inner rows consumed to compute it."""
 
 _Run: TypeAlias = "Callable[[Operator, Subquery, Batch, Context], Found]"
-
-
-def _joined(columns: list[Column]) -> Column:
-    if not columns:
-        return ListColumn([])
-    ragged = [c for c in columns if isinstance(c, RaggedColumn)]
-    if len(ragged) < len(columns) or len(columns) == 1:
-        return concat(columns)
-    sizes = np.concatenate([np.diff(c.offsets) for c in ragged])
-    filled = [c.child for c in ragged if len(c.child)]
-    return RaggedColumn(_offsets(sizes), concat(filled) if filled else ragged[0].child)
 
 
 def _constant(plan: Operator, expr: Subquery, run: _Run) -> Callable[[Batch, Context], Column]:

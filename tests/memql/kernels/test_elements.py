@@ -4,9 +4,8 @@ import numpy as np
 import pytest
 
 import memoradb
-from memoradb.core.columns import ConstantColumn
+from memoradb.core.columns import ConstantColumn, ElementIds
 from memoradb.core.errors import EntityNotFound, WriteConflict
-from memoradb.core.lazy_columns import ElementIds
 from memoradb.memql.exec.runtime import context
 from memoradb.memql.kernels import compile as compiler
 from memoradb.memql.rewrite.switches import switches

@@ -7,10 +7,9 @@ import numpy as np
 import pytest
 
 from memoradb.core.calendar import DAY_MAX, DAY_MIN, DAY_NS, SECOND_NS
-from memoradb.core.columns import ConstantColumn, ListColumn, RaggedColumn, lift
+from memoradb.core.columns import ConstantColumn, ListColumn, MapColumn, RaggedColumn, lift
 from memoradb.core.duration_columns import DurationColumn
 from memoradb.core.errors import MemoraDBError
-from memoradb.core.lazy_columns import MapColumn
 from memoradb.core.semantics import property_of
 from memoradb.core.temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time, at_instant
 from memoradb.core.temporal_arrays import DAYS_MAX, SECONDS_MAX

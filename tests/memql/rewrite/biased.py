@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final, TypeAlias
 
-from memoradb.fuzz.strategies import named_conditions
+from memoradb.fuzz.strategies import collecting, named_conditions
 from memoradb.fuzz.strategies.drawing import Draw
 from memoradb.fuzz.strategies.expressions import Expressions
 from memoradb.fuzz.strategies.grouped_matches import grouped_match
@@ -182,6 +182,20 @@ def call_to_count(p: Pieces) -> str:
     call = f"CALL (n) {{ MATCH {p.hop('n', 'm')} WHERE {p.either('m')} RETURN count({p.one(('*', 'm'))}) AS c }}"
     rest = p.one(("RETURN n.id AS i, c", "WITH n, c WHERE c > 0 RETURN n.id AS i", f"RETURN n.id AS i, c{p.page('i')}"))
     return f"MATCH (n{p.label()}) WHERE {p.simple('n')}\n{call}\n{rest}"
+
+
+def vector_setter_to_set(p: Pieces) -> str:
+    vector = p.one(("[n.id, 0.1]", "[n.id, 0.1]", "n.l", "n.m", "[1e39 * n.x]", "[x IN coalesce(n.v, [1]) | x + 0.1]"))
+    call = p.one(
+        (
+            f"CALL db.create.setNodeVectorProperty(n, 'v', {vector})",
+            f"CALL db.create.setNodeVectorProperty(m, 'w', {vector})",
+            f"CALL db.create.setRelationshipVectorProperty(r, 'v', {vector})",
+            f"CALL db.create.setVectorProperty(n, 'v', {vector}) YIELD node SET node.y = 1",
+        )
+    )
+    match = f"MATCH (n) {p.one(('', 'OPTIONAL '))}MATCH {p.hop('n', 'm', 'r')} WITH n, m, r ORDER BY n.id, id(r)"
+    return f"{match}\n{p.one((call, f'CALL (n, m, r) {{ {call} }}'))}\nRETURN n.id AS i, n.v AS v, m.w AS w, r.v AS u"
 
 
 def size_to_count(p: Pieces) -> str:
@@ -898,6 +912,7 @@ BIASED: Final[dict[str, Biased]] = {
         fetch_after_top,
         merge_projections,
         call_to_count,
+        vector_setter_to_set,
         size_to_count,
         count_to_exists,
         simplify_exists,
@@ -960,7 +975,7 @@ BIASED: Final[dict[str, Biased]] = {
 } | {
     **{f"kernel {o}": _binary(o) for o in ("=", "<>", "<", "<=", ">", ">=", "+", "-", "*", "/", "%", "^")},
     **{f"kernel {o}": _text("{} " + o + " {}") for o in ("STARTS WITH", "ENDS WITH", "CONTAINS", "=~")},
-    **{f"kernel {f}": _text(f + "({})") for f in ("tolower", "lower", "toupper", "upper")},
+    **{f"kernel {f}": _text(f + "({})") for f in ("tolower", "lower", "toupper", "upper", "trim", "btrim", "tostring")},
     **{f"kernel {f}": _of_path(f) for f in ("length", "nodes", "relationships", "rels")},
     "kernel id": _of_element("id(n) = id(m)", "id(r) IS NULL"),
     "kernel elementid": _of_element(
@@ -986,6 +1001,7 @@ BIASED: Final[dict[str, Biased]] = {
     "kernel temporal difference": _of_values(
         "duration.between(n.d, date('2020-01-31'))", "duration.inSeconds(datetime('2020'), n.d).hours"
     ),
+    "kernel by item": lambda p: collecting.word_list(p.draw),
     "kernel NOT": _negation,
     "kernel IN": _membership,
     "kernel size": _size,
