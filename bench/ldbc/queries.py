@@ -195,5 +195,5 @@ def precomputations(query: str) -> list[str]:
         return []
     text = sql(query)
     scripts = [script for table, script in _precomputed_tables().items() if table.lower() in text.lower()]
-    reads_roots = any(re.search("RootPost|ContainerForumId", part) for part in (text, *scripts))
+    reads_roots = any(re.search("(?i)RootPost|ContainerForumId", part) for part in (text, *scripts))
     return [_ROOT_POSTS, *scripts] if reads_roots else scripts
