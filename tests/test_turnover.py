@@ -55,6 +55,8 @@ BOUNDED = {
     # A dictionary keeps the table that it had when it was fullest.
     "Overwrites.by_slot": 20_000,
     "memoradb.server.bolt.answers._flat_success": 50_000,
+    # A pool starts another thread, up to its limit, when work arrives just before one becomes idle.
+    "ThreadPool._threads": 50_000,
 }
 """The most bytes of fields whose size goes up and down."""
 

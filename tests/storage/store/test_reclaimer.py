@@ -154,9 +154,11 @@ def test_a_small_live_set_never_reaches_the_memory_limit(has_files, is_overwritt
 def test_a_store_that_refuses_writes_takes_them_again_after_a_deletion(kind, has_files, tmp_path):
     with memoradb.open(tmp_path if has_files else None, durability="relaxed") as db:
         fill(db, kind, range(COUNT))
-        db.storage.memory.measure(db.storage.store)
         if has_files:
             db.storage.checkpointer.stop()  # it would move the data into files
+        db.storage.memory.drop_caches()
+        db.storage.memory.reclaim_now()
+        db.storage.memory.measure(db.storage.store)
         db.storage.memory.limit = db.storage.memory.graph_bytes - 1
         with pytest.raises(MemoryLimitExceeded):
             db.execute("UNWIND range(1, 1000) AS i CREATE (:Other {text: 'more ' + i})")
