@@ -98,14 +98,14 @@ def type_text(type: Type) -> str:
 
 
 _FUNCTIONS: dict[str, FunctionDefinition] = {}
-_unloaded = (
-    "operators aggregate graph lists text conversion numeric labels vector temporal collections stored_vectors".split()
-)
+_unloaded = "operators aggregate graph lists text conversion numeric labels vector temporal collections".split()
 """The modules that have yet to register their functions, most used first."""
 _loading = threading.RLock()
 
 TO_STRING_OF_ITEM: Final = "tostring of item"
 """The name under which ``toString`` of a loop variable is registered. Like an operator's, no statement can spell it."""
+VECTOR_FOR: Final = "vector for "
+"""The prefix of the operators of ``stored_vectors``. They are parts of procedures, and no functions of MemQL."""
 FAMILIES: Final = ("apoc", "gds")
 
 
@@ -219,7 +219,8 @@ def lookup(name: str) -> FunctionDefinition | None:
 def all_functions() -> Iterator[FunctionDefinition]:
     """Iterate over all built-in functions and operators outside the families, sorted by name."""
     _load()
-    return (f for name, f in sorted(_FUNCTIONS.copy().items()) if not family_of(name))
+    declared = sorted(_FUNCTIONS.copy().items())
+    return (f for name, f in declared if not family_of(name) and not name.startswith(VECTOR_FOR))
 
 
 class FunctionRegistry:

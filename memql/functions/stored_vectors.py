@@ -13,7 +13,7 @@ from memoradb.core.values import NodeRef, RelationshipRef, Value
 from memoradb.core.vectors import Vector, as_floats
 
 from ..types import Type
-from .registry import declare_operator, wrong_argument
+from .registry import VECTOR_FOR, declare_operator, wrong_argument
 
 SETTERS: Final = {
     "db.create.setNodeVectorProperty": ("node", NodeRef),
@@ -25,7 +25,7 @@ SETTERS: Final = {
 
 def operator_of(procedure: str) -> str:
     """Return the name of the operator that turns the procedure's element and vector into the value to store."""
-    return f"vector for {procedure}"
+    return VECTOR_FOR + procedure
 
 
 def stored_vector(procedure: str, element: Value, vector: Value) -> Value:
