@@ -22,12 +22,13 @@ from ..cost.constants import DEFAULT_COSTS, Costs
 from ..cost.corrections import Applied
 from ..cost.scope import EMPTY, Scope
 from ..cost.selectivity import Conditions, Selectivity
-from ..plan.assumptions import Assumption
+from ..plan.assumptions import Assumption, Needs
 from ..plan.definitions import Definitions
 from ..plan.memo import remembered
 from ..plan.nodes import Argument, LogicalNode
 from ..plan.pattern import PatternGraph, PatternNode
 from ..rewrite.switches import ALTERNATIVES
+from ..types import Domain
 
 if TYPE_CHECKING:
     from .patterns.access_path import AccessPath
@@ -84,6 +85,7 @@ class PlanningCatalog:
         self._use_facts = use_facts
         self.facts: set[Fact] = set()
         self.assumptions: set[Assumption] = set()
+        self.column_needs: dict[tuple[str, Domain], Needs | None] = {}
         self.may_assume = False
         """Whether the plan may depend on the types of its parameters."""
         self.root: LogicalNode = Argument()

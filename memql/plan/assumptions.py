@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Final
+from typing import Final, TypeAlias
 
 from msgspec import Struct
 
 from memoradb.core.errors import MemQLError, ParameterMissing
 from memoradb.core.semantics import property_of
 from memoradb.core.values import Value
+from memoradb.storage.view import Fact
 
 from ..functions.registry import lookup
 from ..types import Domain
@@ -46,6 +47,10 @@ class Assumption(Struct, frozen=True):
             return all(value_of(self.constant, parameters, clock) in self.domain for clock in clocks)
         except MemQLError:
             return False
+
+
+Needs: TypeAlias = frozenset[Fact | Assumption]
+"""What must hold for an expression to stay in a domain."""
 
 
 def can_be_tried(expr: e.Expr) -> bool:

@@ -12,19 +12,19 @@ Restricted callers and statements that write get no such facts. Helps because mo
 
 from __future__ import annotations
 
-from typing import Final, TypeAlias
+from typing import Final
 
 from msgspec.structs import replace
 
 from memoradb.core.errors import MemQLError
 from memoradb.core.values import Value
 from memoradb.core.vectors import Vector
-from memoradb.storage.view import Element, Fact, HasTypes
+from memoradb.storage.view import Element, HasTypes
 
 from ..functions.registry import DIRECTION, Safe, lookup
 from ..plan import expr as e
 from ..plan import nodes
-from ..plan.assumptions import Assumption, can_be_tried, has_parameters, value_of
+from ..plan.assumptions import Assumption, Needs, can_be_tried, has_parameters, value_of
 from ..plan.failure import COMPARISONS, OF_ELEMENTS, may_filter_early
 from ..plan.nodes import LogicalNode
 from ..plan.properties import is_small
@@ -33,9 +33,6 @@ from ..syntax.fingerprint import lifted_type
 from ..types import TYPES, Domain, Type, classes_of, type_of
 from .expressions import map_expressions
 from .rule import RuleCatalog, rule
-
-Needs: TypeAlias = frozenset[Fact | Assumption]
-"""What must hold for an expression to stay in a domain."""
 
 _NOTHING: Final[Needs] = frozenset()
 _BOOLEAN, _LIST = Domain(Type.BOOLEAN), Domain(Type.LIST)
@@ -74,8 +71,7 @@ def mark_safe(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
 class _Marking:
     def __init__(self, catalog: RuleCatalog) -> None:
         self._catalog = catalog
-        self._of_columns: dict[tuple[str, Domain], Needs | None] = {}
-        """Without this, definitions that each use the one before twice would take exponential time."""
+        self._of_columns = catalog.column_needs
 
     # --- marks
 

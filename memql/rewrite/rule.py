@@ -17,9 +17,10 @@ from memoradb.core.values import Value
 from memoradb.storage.view import Fact, IndexDefinition
 
 from ..cost.constants import Costs
-from ..plan.assumptions import Assumption
+from ..plan.assumptions import Assumption, Needs
 from ..plan.definitions import Definitions
 from ..plan.nodes import LogicalNode
+from ..types import Domain
 
 
 class RuleCatalog(Protocol):
@@ -28,6 +29,8 @@ class RuleCatalog(Protocol):
     costs: Costs
     parameters: Mapping[str, Value]
     """The values for which the plan is made. It must be correct for others too, unless it pins or assumes them."""
+    column_needs: dict[tuple[str, Domain], Needs | None]
+    """What keeps each column in a domain, as far as ``mark_safe`` has asked. It saves tracing definitions again."""
 
     @property
     def definitions(self) -> Definitions:

@@ -6,7 +6,7 @@ from contextlib import suppress
 import pytest
 
 import memoradb
-from memoradb.core.cancellation import CURRENT, check_cancelled
+from memoradb.core.cancellation import CURRENT, Cancellation
 from memoradb.core.errors import Cancelled, MemQLSyntaxError, QueryTooComplex
 from memoradb.memql.as_of import is_timed
 from memoradb.memql.syntax import parser
@@ -29,14 +29,14 @@ def work(db, text):
     def count(frame, event, argument):
         nonlocal calls, last, gap
         calls += 1
-        if frame.f_code is check_cancelled.__code__:
+        if frame.f_code is Cancellation.check.__code__:
             gap, last = max(gap, calls - last), calls
 
     before = sys.gettrace()
     sys.settrace(count)
     try:
         with suppress(MemQLSyntaxError, QueryTooComplex):
-            db.execute(f"EXPLAIN {text}")
+            db.execute(f"EXPLAIN {text}", timeout_ms=3_600_000)  # a limit gives it a token to check
     finally:
         sys.settrace(before)
     return calls, max(gap, calls - last)

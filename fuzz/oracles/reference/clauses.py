@@ -17,7 +17,7 @@ from memoradb.core.semantics import equivalence_key
 from memoradb.memql.syntax import ast as a
 from memoradb.memql.syntax import ast_expr as e
 
-from .calls import call_procedure
+from .calls import call_procedure, sets_vector
 from .loading import csv_rows
 from .matching import variables_of
 from .projection import let, paged, project
@@ -38,7 +38,11 @@ def updates_in(query: a.Query) -> bool:
     """Return whether a query or one of its subqueries writes."""
     if isinstance(query, a.Union):
         return updates_in(query.left) or updates_in(query.right)
-    return any(isinstance(clause, UPDATES) or any(map(updates_in, _inner(clause))) for clause in query.clauses)
+    return any(map(_updates, query.clauses))
+
+
+def _updates(clause: a.Clause) -> bool:
+    return isinstance(clause, UPDATES) or sets_vector(clause) or any(map(updates_in, _inner(clause)))
 
 
 def _inner(clause: a.Clause) -> tuple[a.Query, ...]:
@@ -94,6 +98,8 @@ class Clauses:
                     rows = self._unwind(clause, rows)
                 case a.LoadCsv():
                     rows = self._load(clause, rows)
+                case a.Call() if sets_vector(clause):
+                    rows = list(call_procedure(self._run, clause, settled(rows))[1])
                 case a.Call():
                     rows = call_procedure(self._run, clause, rows)[1]
                 case a.CallSubquery():

@@ -185,7 +185,8 @@ def call_to_count(p: Pieces) -> str:
 
 
 def vector_setter_to_set(p: Pieces) -> str:
-    vector = p.one(("[n.id, 0.1]", "[n.id, 0.1]", "n.l", "n.m", "[1e39 * n.x]", "[x IN coalesce(n.v, [1]) | x + 0.1]"))
+    valid = p.one(("[n.id, 0.1]", "[x IN coalesce(n.v, [1]) | x + 0.1]"))
+    vector = valid if p.chance(70) else p.one(("n.l", "n.m", "[1e39 * n.x]"))
     call = p.one(
         (
             f"CALL db.create.setNodeVectorProperty(n, 'v', {vector})",

@@ -16,6 +16,7 @@ from memoradb.core.errors import MemoraDBError
 from memoradb.fuzz.oracles.agreement import Comparison, Verdict
 from memoradb.fuzz.oracles.engine import Bench, Prepared
 from memoradb.fuzz.oracles.metamorphic import EAGER_COSTS, SLOW_SORTS
+from memoradb.fuzz.oracles.reference.clauses import updates_in
 from memoradb.fuzz.oracles.reference.run import Exhausted
 from memoradb.fuzz.strategies.drawing import RandomDraw
 from memoradb.fuzz.strategies.graphs import generate_graph
@@ -25,7 +26,7 @@ from memoradb.memql.exec.paths import common_neighbours, intersect
 from memoradb.memql.exec.runtime.context import KernelUse
 from memoradb.memql.exec.sets import algebra, evaluation
 from memoradb.memql.kernels import compile as compiler
-from memoradb.memql.kernels import numeric
+from memoradb.memql.kernels import lists, numeric
 from memoradb.memql.kernels.operands import TYPING
 from memoradb.memql.kernels.repeated import REPEATED
 from memoradb.memql.optimize import outer_join, physical, search_start, shared_hops, sharing, subtracting
@@ -71,7 +72,8 @@ def generated(name: str, seeds: range, once: CompileOnce) -> Iterator[tuple[Benc
                 once.graph = number
             draw = RandomDraw(f"query {name} {number}")
             text = BIASED[name](Pieces(draw))
-            yield bench, Prepared(Query(text, generate_parameters(draw, text)), parser.parse(text))
+            statement = parser.parse(text)
+            yield bench, Prepared(Query(text, generate_parameters(draw, text), updates_in(statement.body)), statement)
     finally:
         if bench is not None:
             bench.close()
@@ -120,6 +122,7 @@ class Watched:
         monkeypatch.setattr(compiler, "typed", noting(TYPING, compiler.typed))
         monkeypatch.setattr(numeric, "random_floats", noting("rand", numeric.random_floats))
         monkeypatch.setattr(compiler, "_remembered", remembering)
+        monkeypatch.setattr(lists.Flattened, "_by_item", noting(lists.BY_ITEM, lists.Flattened._by_item))
 
 
 def check_switch(name: str, seeds: range, monkeypatch: pytest.MonkeyPatch) -> None:
