@@ -52,6 +52,10 @@ def _is_name(value: Value) -> bool:
     return type(value) is str and value != ""
 
 
+def _is_factor(value: Value) -> bool:
+    return type(value) in (int, float) and value >= 1
+
+
 def _are_names(value: Value) -> bool:
     return type(value) is list and all(map(_is_name, value))
 
@@ -96,6 +100,7 @@ _SETTINGS: Final[dict[IndexKind, dict[str, _Setting]]] = {
         "vector.similarity_function": _Setting("'cosine' or 'euclidean'", _is_similarity, "similarity", "cosine"),
         "vector.hnsw.m": _Setting(_OF_GRAPHS, _is_graph_setting, "m"),
         "vector.hnsw.ef_construction": _Setting(_OF_GRAPHS, _is_graph_setting, "ef_construction"),
+        "vector.default_search_expansion_factor": _Setting("a number of 1 or more", _is_factor),
         "vector.quantization.enabled": _TRUTH,
         "vector.quantization.type": _Setting("the name of a quantization", _is_name),
     },

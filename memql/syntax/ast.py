@@ -86,7 +86,7 @@ class Search(Syntax, frozen=True):
 
 
 class Match(Syntax, frozen=True):
-    """``[OPTIONAL] MATCH patterns [SEARCH ...] [WHERE ...]``."""
+    """``[OPTIONAL] MATCH patterns [SEARCH ...] [WHERE ...]``. SEARCH may also follow WHERE, with the same meaning."""
 
     patterns: tuple[PathPattern, ...]
     where: Expression | None = None

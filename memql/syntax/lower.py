@@ -83,6 +83,10 @@ class Lower(LowerExpressions):
         optional, _, mode, patterns, search, where = c
         return a.Match(patterns, where, optional is not None, mode, search, span=span_of(c))
 
+    def match_with_search_last(self, c: list[Any]) -> a.Match:
+        optional, _, mode, patterns, where, search = c
+        return a.Match(patterns, where, optional is not None, mode, search, span=span_of(c))
+
     def match_mode(self, c: list[Any]) -> p.MatchMode:
         return p.MatchMode(" ".join(t.type for t in c))
 

@@ -41,3 +41,13 @@ def test_both_engines_agree(call: str, tmp_path, monkeypatch: pytest.MonkeyPatch
         assert search.call_count >= 6
         monkeypatch.setattr("memoradb.memql.compiled.runner.Compiler.function_for", lambda *_: None)
         assert compiled == [outcome(*case) for case in cases]
+
+
+def test_neo4j_s_option_for_the_width_of_a_search_is_accepted() -> None:
+    option = "vector.default_search_expansion_factor"
+    create = "CREATE VECTOR INDEX FOR (n:A) ON n.v OPTIONS {indexConfig: {`%s`: %s}}"
+    with memoradb.open() as database:
+        with pytest.raises(MemoraDBError, match="a number of 1 or more"):
+            database.execute(create % (option, "'wide'"))
+        [ignored] = database.execute(create % (option, 1.5)).summary.notifications
+        assert option in ignored.description

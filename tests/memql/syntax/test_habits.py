@@ -15,7 +15,7 @@ import memoradb
         ("MATCH (e) RETURN row_number() OVER (ORDER BY e.x)", "no window functions"),
         ("MATCH (e) SEARCH e IN words FOR 'x' RETURN e", "SEARCH stands between"),
         ("search e IN (FULLTEXT INDEX words FOR 'x') RETURN e", "SEARCH stands between"),
-        ("MATCH (e) WHERE e.x = 1 SEARCH e IN (VECTOR INDEX v FOR [1]) RETURN e", "SEARCH stands between"),
+        ("MATCH (e) WITH e SEARCH e IN (VECTOR INDEX v FOR [1]) RETURN e", "SEARCH stands between"),
         ("MATCH (e) WHERE SEARCH e IN words FOR 'x' RETURN e", "SEARCH stands between"),
         ("RETURN len('ab')", "`size`"),
     ],
