@@ -1,4 +1,4 @@
-"""What generated code calls to search a vector index. Loaded only by plans that do."""
+"""What generated code calls to search a vector or full-text index. Loaded only by plans that do."""
 
 from __future__ import annotations
 
@@ -7,13 +7,15 @@ from typing import TYPE_CHECKING
 
 from memoradb.core.values import Value
 from memoradb.core.vectors import as_floats
-from memoradb.storage.view import Element, IndexKind
+from memoradb.storage.view import Element, IndexKind, TextQuery
 
-from ..exec.scans.search_request import find_index, wanted
+from ..exec.scans.search_request import find_index, text_hits, wanted
 from . import searches, support
 from .tier import GiveUp
 
 if TYPE_CHECKING:
+    from memoradb.storage.text.query_syntax import Mode
+
     from ..procedures.registry import Procedure
 
 
@@ -26,6 +28,15 @@ def searched(run: support.Run, index: str, count: Value, vector: Value) -> list[
     if not (slots := found.slots.tolist()):
         raise GiveUp
     return list(zip(slots, found.scores.tolist(), strict=True))
+
+
+def matched(mode: Mode, run: support.Run, index: str, count: Value, text: Value) -> list[tuple[int, float]]:
+    """Return the slots and scores of a SEARCH of a full-text index."""
+    definition = find_index(run.view, index, IndexKind.FULLTEXT)
+    if type(text) is not str or wanted(count) > support.ROWS_MAX:
+        raise GiveUp
+    found = text_hits(run.context(), definition, TextQuery(text, mode), count)
+    return list(zip(found.slots.tolist(), found.scores.tolist(), strict=True))
 
 
 def nearest(

@@ -167,12 +167,13 @@ def _relationship_search(source: Source, search: RelationshipIndexSearch, scope:
 
 
 @piece("Search")
-def _vector_search(source: Source, search: RankedSearch, scope: Scope) -> Row:
+def _ranked_search(source: Source, search: RankedSearch, scope: Scope) -> Row:
     ranking, arm, limit = search.ranking, search.ranking.arms[0], search.ranking.limit
-    is_plain = arm.index.kind is IndexKind.VECTOR and arm.mode == "auto" and arm.effort is None
-    if not is_plain or limit is None or search.condition or ranking.fusion or ranking.parts:
+    is_text = arm.index.kind is IndexKind.FULLTEXT
+    has_options = arm.effort or arm.partition or arm.weight or arm.mode == "exact"
+    if has_options or limit is None or search.condition or ranking.fusion or ranking.parts or ranking.passage:
         raise Unsupported(f"its plan has the operator {search.name}")
-    from .nearest import searched
+    from .nearest import matched, searched
 
     def operands(row: Row) -> list[str]:
         return [value(source, limit, row), value(source, arm.query, row)]
@@ -180,9 +181,12 @@ def _vector_search(source: Source, search: RankedSearch, scope: Scope) -> Row:
     queries = buffered(source, search.input, scope.whole(scope.needs_order), operands)
     source.give_up_if(f"len({queries.name}) != 1")  # batches search several queries together
     row, (count, query) = replayed(source, queries, scope.argument)
-    source.searches_vectors = True
+    if is_text:
+        function, source.needs_ledger = source.constant("matched", partial(matched, arm.mode)), True
+    else:
+        function, source.searches_vectors = source.constant("searched", searched), True
     source.charge(prices.SEARCH)
-    hits = f"{source.constant('searched', searched)}(run, {source.constant('index', arm.index.name)}, {count}, {query})"
+    hits = f"{function}(run, {source.constant('index', arm.index.name)}, {count}, {query})"
     element, score = new_local(source, ranking.element), new_local(source, None)
     loop(source, tuple_of((element.code, score.code)), hits, scope)
     return bound(row, (search.variable, element), (ranking.score, score))

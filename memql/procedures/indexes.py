@@ -175,9 +175,7 @@ def query_vector_relationships(context: Context, index: Value, count: Value, vec
 )
 def query_text(context: Context, index: Value, text: Value, options: Value = None, name: str = "node") -> Table:
     """Find the nodes that match a full-text query. The options are `skip` and `limit`."""
-    from ..exec.scans.index_contents import explain_no_hits
-    from ..exec.scans.search_request import find_index, wanted
-    from ..exec.scans.text_syntax import explain_syntax
+    from ..exec.scans.search_request import find_index, text_hits, wanted
 
     definition = find_index(context.view, index, IndexKind.FULLTEXT)
     _check_element(definition.element, name, index)
@@ -188,10 +186,7 @@ def query_text(context: Context, index: Value, text: Value, options: Value = Non
         return None if given is None else wanted(int(given) if is_whole else given, f"`{key}`")
 
     skip, limit = count("skip") or 0, count("limit")
-    explain_syntax(context, definition, TextQuery(text))
-    hits = context.view.text_search(index, text, limit and skip + limit)
-    if not len(hits.slots):
-        explain_no_hits(context, definition)
+    hits = text_hits(context, definition, TextQuery(text), limit and skip + limit)
     return _hits(Scored(hits.slots[skip:], hits.scores[skip:]), name)
 
 

@@ -87,6 +87,15 @@ def wanted(value: Value, what: str = "LIMIT") -> int:
     return value
 
 
+def text_hits(context: Context, index: IndexDefinition, query: TextQuery, count: int | None) -> TextHits:
+    """Search a full-text index, and notify the caller of a misread query and of an index that can find nothing."""
+    explain_syntax(context, index, query)
+    hits = context.view.text_search(index.name, query, count)
+    if not len(hits.slots):
+        explain_no_hits(context, index)
+    return hits
+
+
 def queries_together(counts: Sequence[Value]) -> int:
     """Return how many of some vector queries to search at once, given the unchecked number of hits that each wants."""
     most = max((count for count in counts if type(count) is int), default=1)

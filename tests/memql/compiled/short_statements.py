@@ -67,6 +67,7 @@ STARTS = (
     "MATCH (a)-[:R {w: $n}]-()",
     "OPTIONAL MATCH (a:Q {id: $a})",
     "CALL db.index.fulltext.queryNodes('words', 'tea') YIELD node AS a",
+    "MATCH (a:P) SEARCH a IN (FULLTEXT INDEX words FOR 'tea' LIMIT 3)",
     "CALL () { MATCH (a:P {id: $a}) RETURN a UNION MATCH (a:P {x: $n}) RETURN a }",
 )
 STEPS = (
