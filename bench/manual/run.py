@@ -37,7 +37,7 @@ from bench.public.run import ENGINES
 from bench.real import run as real_graphs
 from bench.real import twins
 from bench.report import ROUNDS
-from bench.retrieval import beside, fusion, libraries, ranking
+from bench.retrieval import beside, fusion, libraries, lucene, ranking
 from bench.saved import RESULTS, load, save
 from bench.sets import run as sets
 from bench.small.run import MEASURES, cell_name
@@ -287,6 +287,8 @@ def main() -> None:
         "items": lambda: items.table(options.stores),
         "libraries": libraries.table,
         **beside.TABLES,
+        "first-hits": lucene.first_hits,
+        "spellings": lucene.spellings,
         "fusion": fusion.table,
         "ranking": ranking.table,
         "tabular": tabular.table,

@@ -1,7 +1,7 @@
 """The ``exact`` component: a passage has an address, path, version or code of the question as a whole.
 
-The index holds only the pieces between separators. To it, ``eva@fund.org`` occurs in ``eva.lind@fund.org``, and
-``LS6 2QT`` does not occur in ``ls62qt``. So it is asked for the pieces of each likely spelling, and the texts decide.
+The terms of the index are the pieces between separators. To them, ``eva@fund.org`` occurs in ``eva.lind@fund.org``, and
+``LS6 2QT`` does not occur in ``ls62qt``. So we look up the pieces of each likely spelling, and the texts decide.
 """
 
 from __future__ import annotations
@@ -32,8 +32,8 @@ _SIGN: Final = re.compile(r"[\d@_/\\]|\.\w\w")
 _WORD: Final = r"@?[\wÀ-ɏ]+(?:[-.:/\\@+]{1,3}[\wÀ-ɏ]+)*"
 _GROUPS: Final = re.compile(rf"{_WORD}(?:(?:(?<=\d)\)? \(?(?=\d|[A-Z]{{2}})|(?<=[A-Z]{{2}}) (?=\d)){_WORD})*", re.ASCII)
 """A word, or the groups of a telephone number, postcode or account."""
-_QUANTITY: Final = re.compile(r"\d{1,4}(?:[.:]\d\d?)?(?:-?[a-z]+| [A-Z]+)?")
-"""Such as 2023, 3rd, 10:30 or 5-day."""
+_QUANTITY: Final = re.compile(r"\d{1,4}(?::\d\d?)?(?:-?[a-z]+| [A-Z]+)?|\d{1,4}\.\d\d?(?:-?[a-z]+| [A-Z]+)")
+"""Such as 2023, 3rd, 10:30, 5-day or 2.5km. Without a unit, 3.11 may be a version, section or price."""
 _CONTINUED: Final = re.compile(r"[-.@+_/\\]?[a-z\d]")
 _PRECEDED: Final = re.compile(r"[a-z\d](?<!www)[-.+_]?\Z")
 _PIECE: Final = re.compile(r"\d+(?:(?:(?<!\d{3})\.|\.(?!\d{3}))\d+)*|[a-z]+|[^-.:/\\@+_ ()]")
@@ -56,6 +56,8 @@ def rows_naming(corpus: Corpus, identifiers: list[str]) -> IntArray:
     """Return in ascending order the passages that have one of the identifiers."""
     found = set[int]()
     for identifier in checked(identifiers):
+        if "." in identifier:  # the index knows such a word as a whole, however common its pieces are
+            found.update(corpus.reader.rows_with_whole_word(corpus.index, identifier).tolist())
         for row in checked({row for terms in _spellings(corpus, identifier) for row in _with_all(corpus, terms)}):
             if (passage := corpus.passage(row)) and _has(passage.text, identifier):
                 found.add(row)

@@ -318,7 +318,8 @@ class Ranking:
             parts["faded"] = constant["faded"]
         if len(self._exact):
             rarity, own = self._rarity(), set(tokens(" ".join(self._identifiers)))
-            share = sum(rarity[term] for term, token in asked.words.items() if token in own)
+            # In Chinese, a number is part of a longer token, but a term of its own.
+            share = sum(rarity[term] for term, token in asked.words.items() if token in own or term in own)
             parts["exact"] = among(rows, self._exact) * (share / (sum(rarity.values()) or 1.0))
         if self.meaning:
             parts["meaning"] = np.zeros(len(rows))

@@ -6,6 +6,8 @@ earlier never see it.
 
 A build that is *resumed* after opening may belong to an index that was online before. It therefore counts as online,
 and searches wait for it. Writers do not.
+
+A build that *replaces* an index is no placeholder. That index stays in the store, answers, and passes its changes on.
 """
 
 from __future__ import annotations
@@ -87,8 +89,9 @@ def covered_in(snapshot: Snapshot, definition: IndexDefinition) -> BitMap:
 class PopulatingIndex:
     """Represents ``target`` among the store's indexes until its build is complete."""
 
-    def __init__(self, target: Index, is_resumed: bool = False) -> None:
+    def __init__(self, target: Index, is_resumed: bool = False, replaces: Index | None = None) -> None:
         self.is_resumed = is_resumed
+        self.replaces = replaces
         self.on_awaited: Callable[[], None] = lambda: None
         """Called when a search asks for the resumed build."""
         self._filled = threading.Event()

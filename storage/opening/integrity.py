@@ -140,7 +140,7 @@ def _index(store: GraphStore, index: Index) -> Iterator[str]:
     """Compare an index with a new one built from the columns."""
     index.settle()
     slots, values = store.indexed_values(index.definition)
-    fresh = store.make_index(index.definition)
+    fresh = index.emptied() if isinstance(index, FulltextIndex) else store.make_index(index.definition)
     if len(slots):
         fresh.add(slots, values, store.position)
     sizes = _size(index), _size(fresh)

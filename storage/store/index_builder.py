@@ -149,12 +149,21 @@ class IndexBuilder:
         self.renew()
 
     def renew(self) -> None:
-        """Start work on the graphs and written words that indexes lack. Any thread may call this."""
+        """Start work on outdated indexes, and on lacking graphs and written words. Any thread may call this."""
         for index in self._store.indexes.values():
             if is_vector(index) and index.is_due(self._store.position):
                 self._ensure_job(index, _GRAPH, partial(self._link, index), 0.0)
+            elif is_fulltext(index) and index.is_outdated:
+                self._replace(index)
             elif is_fulltext(index) and index.lacks_written_words:
                 self._ensure_job(index, _INDEX, partial(self._add_written_words, index), RESUME_SECONDS)
+
+    def _replace(self, index: fulltext.FulltextIndex) -> None:
+        """Build an index again with today's analyzer."""
+        with self._completed:
+            if index.successor is None:
+                index.successor = PopulatingIndex(self._store.make_index(index.definition), replaces=index)
+            self._ensure_job(index.successor, _INDEX, partial(self._populate, index.successor, []), RESUME_SECONDS)
 
     def is_building(self, name: str | None) -> bool:
         """Return whether a job is working on an index, or on any if ``name`` is None."""
@@ -320,6 +329,8 @@ class IndexBuilder:
 
     def _is_wanted(self, index: Index) -> bool:
         """Return False if the index was dropped or the database is closing."""
+        if isinstance(index, PopulatingIndex) and index.replaces is not None:
+            index = index.replaces
         return not self._stopping.is_set() and self._store.indexes.get(index.definition.name) is index
 
     def _put_in_place(self, index: PopulatingIndex) -> None:
@@ -332,6 +343,7 @@ class IndexBuilder:
             CURRENT.set(None)  # the token would take the swap for a drop
             store.indexes = {**store.indexes, name: index.target}
             store.schema_version += 1
+            index.replaces = None  # without the cycle, the replaced index is freed with its last reader
             self.on_built()
         while not self._stopping.wait(0):
             with self._write_lock:

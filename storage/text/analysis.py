@@ -7,7 +7,7 @@ text's variants follow all its terms. Both are cached by token, so a known word 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Container, Iterable
+from collections.abc import Callable, Container, Iterable, Sequence
 from functools import reduce
 from itertools import chain
 from operator import iconcat
@@ -18,6 +18,7 @@ from memoradb.core.pieces import checked
 from ..merge_policy import ENTRIES
 from . import stemming
 from .detection import LANGUAGES, leading, stop_lists_for, votes_of
+from .orthography import Orthography
 from .stop_words import STOP_LISTS
 from .tokens import ASCII_PARTS, PIECE, fold, identifier_parts, lower, normalized, pieces, tokens
 from .unspaced import UNSPACED, grams, korean_stems, topic_grams
@@ -26,6 +27,7 @@ T = TypeVar("T")
 Terms: TypeAlias = tuple[str, ...]
 
 _DIGIT: Final = re.compile(r"\d")
+_NATIVE_NUMBER: Final = re.compile(r"[^\D0-9]+")
 
 _CACHED_MAX: Final = 131_072
 """Maximum entries in a token cache; about 25 MB."""
@@ -76,6 +78,7 @@ class Analyzer:
         stop_words: the words to drop, in any case.
         language: the name of a Snowball stemmer.
         folds: whether accents are ignored.
+        orthography: the spellings that count as equal.
     """
 
     def __init__(
@@ -84,9 +87,11 @@ class Analyzer:
         stop_words: Iterable[str],
         language: str | None = None,
         folds: bool = False,
+        orthography: Orthography | None = None,
     ) -> None:
         self._split, self._language, self._folds = split, language, folds
-        self._root = stemming.ROOTS.get(language or "")
+        self.orthography = orthography
+        self._root = stemming.ROOTS.get(language or "") if orthography is None else orthography.root
         self.stop_words = frozenset(self._lower(normalized(word)) for word in stop_words)
         self._terms, self._variants = TokenCache(self._terms_of), TokenCache(self._variants_of)
 
@@ -110,9 +115,8 @@ class Analyzer:
         return [(token, terms) for token in self._split(text) if (terms := self._terms[token])]
 
     def spelled(self, text: str) -> str:
-        """Fold the case of normalised text, and its accents if this analyzer ignores them."""
-        text = self._lower(text)
-        return fold(text) if self._folds else text
+        """Fold the case of normalised text, and the differences of spelling that this analyzer ignores."""
+        return self._unified(self._lower(text))
 
     def unstemmed(self, text: str) -> list[str]:
         """Return the tokens of a text and their parts, as they are written."""
@@ -152,10 +156,23 @@ class Analyzer:
         ]
         return topic or [(token, terms, ()) for token in checked(asked) if (terms := self._terms[token])]
 
+    def of_chunk(self, chunk: str) -> tuple[Sequence[str], Sequence[str]]:
+        """Return the terms of some words in a text, and the variants that do not depend on the rest of it."""
+        if chunk.isascii() and chunk.isalnum():
+            return self._terms[chunk], () if self._root is None else self._variants[chunk]
+        found = self._split(chunk)
+        return looked_up(self._terms, found), self._variants_in(chunk, found)
+
+    def variants_of_text(self, text: str, chunks: list[str]) -> Sequence[str]:
+        """Return the variants that depend on a short text as a whole. ``chunks`` are its tokens, or runs of them."""
+        return ()
+
     def _analysed(self, text: str) -> tuple[list[str], list[str]]:
         if len(text) <= PIECE:
             found = self._split(text)
-            return looked_up(self._terms, found), self._variants_in(text, found)
+            variants = self._variants_in(text, found)
+            variants += self.variants_of_text(text, found)
+            return looked_up(self._terms, found), variants
         whole: tuple[list[str], list[str]] = [], []
         shared = TokenCache(str)  # one object per distinct term, or 10 MB of Chinese would take 500 MB
         for piece in pieces(text):
@@ -186,8 +203,9 @@ class Analyzer:
         if len(token) > stemming.WORD_MAX or self.is_stop_word(token):
             return ()
         if is_unspaced(token):
-            return tuple(korean_stems(token))
-        root = self._root and self._root(token)
+            numbers = () if self.orthography is None else map(self.orthography, _NATIVE_NUMBER.findall(token))
+            return *korean_stems(token), *numbers
+        root = self._root and self._root(token if self.orthography is None else self._lower(token))
         return (root,) if root and root not in self._terms[token] else ()
 
     def _lower(self, token: str) -> str:
@@ -197,8 +215,12 @@ class Analyzer:
         return identifier_parts(token)
 
     def _stem(self, word: str) -> str:
-        stem = word if self._language is None else stemming.snowball(self._language, word)
-        return fold(stem) if self._folds else stem
+        return self._unified(word if self._language is None else stemming.snowball(self._language, word))
+
+    def _unified(self, word: str) -> str:
+        if self._folds:
+            word = fold(word)
+        return word if self.orthography is None else self.orthography(word)
 
 
 class AddressAnalyzer(Analyzer):
@@ -252,7 +274,7 @@ class ConversationAnalyzer(Analyzer):
 
     def __init__(self, split: Callable[[str], list[str]], stop_words: Iterable[str]) -> None:
         super().__init__(split, stop_words, folds=True)
-        self._votes = TokenCache(votes_of)
+        self._votes = TokenCache(self._votes_of)
         self._russian = Analyzer(split, (), "russian", folds=True)
         self._tagged = {vote: _tagged_stems(language, vote) for vote, language in LANGUAGES.items()}
 
@@ -276,15 +298,16 @@ class ConversationAnalyzer(Analyzer):
             if stems[token] or may_be_english or not self._votes[token]
         ] or found
 
-    def _variants_in(self, text: str, found: list[str]) -> list[str]:
-        variants = super()._variants_in(text, found)
-        votes = "".join(map(self._votes.__getitem__, found))
-        if votes and 2 * votes.count("e") <= len(votes):
-            leaders = leading(votes)
-            if "e" not in leaders:
-                for vote in leaders:
-                    variants += looked_up(self._tagged[vote], found)
-        return variants
+    def variants_of_text(self, text: str, chunks: list[str]) -> Sequence[str]:
+        votes = "".join(map(self._votes.__getitem__, chunks))
+        if not votes or 2 * votes.count("e") > len(votes) or "e" in (leaders := leading(votes)):
+            return ()
+        found = self._split(text)
+        return [stem for vote in leaders for stem in looked_up(self._tagged[vote], found)]
+
+    def _votes_of(self, chunk: str) -> str:
+        is_token = chunk.isascii() and chunk.isalnum()
+        return votes_of(chunk) if is_token else "".join(map(votes_of, self._split(chunk)))
 
     def _variants_of(self, token: str) -> Terms:
         if _is_cyrillic(token) and self._terms[token]:

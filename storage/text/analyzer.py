@@ -8,12 +8,14 @@ from functools import lru_cache, partial
 from typing import Final
 
 from msgspec import Struct
+from msgspec.structs import replace
 
 from memoradb.core.codec import digest
 from memoradb.core.errors import ArgumentError
 from memoradb.core.pieces import checked
 from memoradb.core.serde import encode
 
+from . import orthography
 from .analysis import AddressAnalyzer, Analyzer, ConversationAnalyzer, KeywordAnalyzer, VerbatimAnalyzer
 from .spelling import Spelling, spelling_of
 from .stemming import snowball_version
@@ -21,7 +23,10 @@ from .stop_words import STOP_LISTS
 from .tokens import Tokenizer, tokens
 
 RULES: Final = 4
-"""Increase this when any analyzer's terms or written words change, so that stored indexes are rebuilt."""
+"""Increase this when the terms or written words of all analyzers change. Stored indexes are then rebuilt on first use.
+
+To change some analyzers, keep what they did as ``Recipe.earlier``, so that their indexes answer while they are rebuilt.
+"""
 
 _WORDS: Final = Tokenizer(r"\w", joiners="'")
 _ELIDED_WORDS: Final = Tokenizer(r"\w")
@@ -43,8 +48,10 @@ class Recipe(Struct, frozen=True):
     """How to make a named analyzer from stop words, and the stop lists that it has by default."""
 
     description: str
-    make: Callable[[Iterable[str]], Analyzer]
+    make: Callable[..., Analyzer]
     stop_lists: tuple[str, ...] = ()
+    earlier: Callable[[Iterable[str]], Analyzer] | None = None
+    """What ``make`` was up to version 0.7.0, if it has changed."""
 
 
 def _stemming(language: str, stop_list: str | None = None) -> Recipe:
@@ -84,8 +91,35 @@ ANALYZERS: Final[dict[str, Recipe]] = {
 }
 
 
-def analyzer(name: str, stop_words: str | Sequence[str] | None = None) -> Analyzer:
+def _without_endings(text: str) -> list[str]:
+    """Split Turkish, in which an apostrophe sets off the case ending of a name. The *Brien* of *O'Brien* is none."""
+    found: list[str] = []
+    for word in _WORDS(text):
+        name, *rest = word.split("'")
+        found += name, *filter(str.istitle, rest)
+    return found
+
+
+def _revise(name: str, make: Callable[[Iterable[str]], Analyzer]) -> None:
+    ANALYZERS[name] = replace(ANALYZERS[name], make=make, earlier=ANALYZERS[name].make)
+
+
+_ORTHOGRAPHIES: Final = {
+    "arabic": orthography.ARABIC,
+    "hindi": orthography.HINDI,
+    "standard-folding": orthography.ASCII,
+    **dict.fromkeys(("persian", "sorani"), orthography.PERSIAN),
+    **dict.fromkeys(("bengali", "nepali", "tamil", "telugu", "thai"), orthography.DIGITS),
+}
+for _name, _orthography in _ORTHOGRAPHIES.items():
+    _revise(_name, partial(ANALYZERS[_name].make, orthography=_orthography))
+_revise("turkish", partial(Analyzer, _without_endings, language="turkish"))
+
+
+def analyzer(name: str, stop_words: str | Sequence[str] | None = None, is_earlier: bool = False) -> Analyzer:
     """Return the named analyzer. ``stop_words`` replaces its own: the name of a stop list, or the words.
+
+    With ``is_earlier``, it is the analyzer's ``Recipe.earlier`` version, if it has one.
 
     Raises:
         ArgumentError: the analyzer or the stop list is unknown.
@@ -93,12 +127,16 @@ def analyzer(name: str, stop_words: str | Sequence[str] | None = None) -> Analyz
     >>> analyzer("conversation")("She plans Ann's party"), analyzer("english", ["she"])("She plans a party")
     (['plan', 'ann', 'parti'], ['plan', 'a', 'parti'])
     """
-    return _shared(name, _hashable(stop_words))
+    return _shared(name, _hashable(stop_words), is_earlier and _is_revised(name))
 
 
-def spelling(name: str, stop_words: str | Sequence[str] | None = None) -> Spelling:
+def spelling(name: str, stop_words: str | Sequence[str] | None = None, is_earlier: bool = False) -> Spelling:
     """Return what finds the written words for the ``analyzer`` with these arguments."""
-    return spelling_of(_shared(name, _hashable(stop_words)))
+    return spelling_of(_shared(name, _hashable(stop_words), is_earlier and _is_revised(name)))
+
+
+def _is_revised(name: str) -> bool:
+    return name in ANALYZERS and ANALYZERS[name].earlier is not None
 
 
 def _hashable(stop_words: str | Sequence[str] | None) -> str | tuple[str, ...] | None:
@@ -106,24 +144,26 @@ def _hashable(stop_words: str | Sequence[str] | None) -> str | tuple[str, ...] |
 
 
 @lru_cache(maxsize=128)
-def _shared(name: str, stop_words: str | tuple[str, ...] | None) -> Analyzer:
+def _shared(name: str, stop_words: str | tuple[str, ...] | None, is_earlier: bool) -> Analyzer:
     if name not in ANALYZERS:
         raise ArgumentError(
             f"There is no text analyzer {name!r}.", hint="See db.index.fulltext.listAvailableAnalyzers."
         )
     recipe = ANALYZERS[name]
+    make = (is_earlier and recipe.earlier) or recipe.make
     if isinstance(stop_words, tuple):
-        return recipe.make(checked(stop_words))
+        return make(checked(stop_words))
     if stop_words is not None and stop_words not in STOP_LISTS:
         raise ArgumentError(f"There is no stop list {stop_words!r}; there are {', '.join(STOP_LISTS)}.")
     lists = recipe.stop_lists if stop_words is None else (stop_words,)
-    return recipe.make(word for one in lists for word in STOP_LISTS[one].split())
+    return make(word for one in lists for word in STOP_LISTS[one].split())
 
 
-def origin_of_words(name: str, stop_words: str | Sequence[str] | None = None) -> str:
+def origin_of_words(name: str, stop_words: str | Sequence[str] | None = None, is_earlier: bool = False) -> str:
     """Return a fingerprint of what determines an analyzer's output.
 
     An index built with a different fingerprint may lack the terms that a query produces.
     """
     stopped = digest(encode(sorted(analyzer(name, stop_words).stop_words)))[:8].hex()
-    return f"{name}, rules {RULES}, Snowball {snowball_version()}, Unicode {unicodedata.unidata_version}, {stopped}"
+    rules = f"{RULES}, revised" if _is_revised(name) and not is_earlier else RULES
+    return f"{name}, rules {rules}, Snowball {snowball_version()}, Unicode {unicodedata.unidata_version}, {stopped}"

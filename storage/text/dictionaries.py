@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import re
 import threading
 from bisect import bisect_left, bisect_right
-from collections.abc import Hashable, Iterable, Sequence
+from collections.abc import Collection, Hashable, Iterable, Sequence
+from itertools import count, filterfalse
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -24,27 +26,32 @@ if TYPE_CHECKING:
 UNSORTED_MAX: Final = 2_048
 """Number of new terms that a prefix search scans before it sorts the vocabulary again."""
 
+_FIRST_TAIL: Final = re.compile(r"(['._]*[^'._]+['._]+)[^'._]")
+"""Matches a compound. The group is its first part, and its longest tail follows."""
+
 
 class Vocabulary(dict[str, int]):
     """Numbers the terms in order of first use. Subscripting adds a term, in any thread; readers call ``get``."""
 
     def __init__(self, terms: Sequence[str] = ()) -> None:
-        self.terms = list(terms)
+        self.terms: list[str] = []
         self._bytes = 0
         self.has_tags = False
         """Whether any term may be tagged with a language, as ``haus/g`` is."""
         self._sorted: list[str] = []
         self._letters: tuple[Letters, ...] = ()
+        self._by_tail: dict[str, set[int]] = {}
+        self._tails_known = 0
+        """The number of terms that ``_by_tail`` covers."""
         self._adding = threading.Lock()
-        for some in slices(self.terms):
-            self.update(zip(some, range(len(self), len(self.terms)), strict=False))
-            self._bytes += ENTRY_BYTES * len(some) + len(joined := "".join(some))
-            self.has_tags |= "/" in joined
+        for some in slices(terms):
+            self._add(some)
 
     @property
     def memory_bytes(self) -> int:
         """Estimated memory use in bytes."""
-        return self._bytes + sum(block.memory_bytes for block in self._letters)
+        tails = 3 * ENTRY_BYTES * len(self._by_tail)
+        return self._bytes + tails + sum(block.memory_bytes for block in self._letters)
 
     def __missing__(self, term: str) -> int:
         with self._adding:
@@ -54,6 +61,17 @@ class Vocabulary(dict[str, int]):
                 self.has_tags |= "/" in term
                 self[term] = len(self)
         return self[term]
+
+    def add_all(self, terms: Iterable[str]) -> None:
+        """Add those of some terms that are new, which is faster than subscripting with each."""
+        with self._adding:
+            self._add(dict.fromkeys(filterfalse(self.__contains__, terms)))
+
+    def _add(self, new: Collection[str]) -> None:
+        self.terms += new  # first, since a reader that finds a number may look up its term
+        self._bytes += ENTRY_BYTES * len(new) + len(joined := "".join(new))
+        self.has_tags |= "/" in joined
+        self.update(zip(new, count(len(self))))
 
     def with_prefix(self, prefix: str) -> list[str]:
         """Return the terms that start with ``prefix``."""
@@ -66,6 +84,15 @@ class Vocabulary(dict[str, int]):
     def _sort(self) -> None:
         known = self._sorted
         self._sorted = paced_sorted(known + self.terms[len(known) : len(self)], str, ITEMS)
+
+    def with_tail(self, tail: str) -> IntArray:
+        """Return the numbers of the compounds that are ``tail`` with one more part before it."""
+        if self._tails_known < len(self):
+            for numbers in slices(range(self._tails_known, len(self))):  # readers that race add the same numbers
+                for found in filter(None, map(_FIRST_TAIL.match, self.terms[numbers.start : numbers.stop])):
+                    self._by_tail.setdefault(found.string[found.end(1) :], set()).add(self[found.string])
+                self._tails_known = numbers.stop
+        return np.array(list(self._by_tail.get(tail, ())), np.int64)
 
     def near(self, words: Iterable[str], edits_max: int) -> dict[str, int]:
         """Return the terms within some edits of a word, with their number. Swapping two neighbours is one edit."""
@@ -85,9 +112,9 @@ class Vocabulary(dict[str, int]):
 
     def _all_letters(self) -> tuple[Letters, ...]:
         """Return the letters of all terms. A cancelled reader leaves the blocks that it has built to the next."""
-        blocks, count = self._letters, len(self)
-        while (blocks[-1].stop if blocks else 0) < count:
-            blocks = self._letters = extended(blocks, self.terms, count)
+        blocks, size = self._letters, len(self)
+        while (blocks[-1].stop if blocks else 0) < size:
+            blocks = self._letters = extended(blocks, self.terms, size)
         return blocks
 
 

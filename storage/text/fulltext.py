@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from functools import partial
+from itertools import chain, filterfalse
 from operator import call
 from typing import TYPE_CHECKING, Any
 
@@ -23,24 +24,30 @@ from ..index.rebuilt import Fill, RunBuild, differences
 from ..index.reclaiming import Reclaiming
 from ..merge_policy import ENTRIES
 from ..view import ONLINE, GraphView, IndexDefinition, IndexState
+from .batches import extend_by_batch, is_batch
 from .compaction import Finish, copied, has_wasteful_dictionaries, without_dead_segments
 from .dump import Dump
 from .links import Graph
 from .prepared import Prepared
 from .reader import Cached, TextReader
-from .settings import Settings
+from .settings import Settings, text_of
 from .table import LATEST, Row, Table
 
 if TYPE_CHECKING:
+    from ..index.populating import PopulatingIndex
     from ..store.graph_store import GraphStore
 
 
 class FulltextIndex:
     """A full-text index on one or more labels or types."""
 
-    def __init__(self, definition: IndexDefinition) -> None:
+    def __init__(self, definition: IndexDefinition, is_outdated: bool = False) -> None:
         self.definition = definition
-        self._settings = Settings(definition)
+        self._settings = Settings(definition, is_outdated)
+        self.is_outdated = is_outdated
+        """Whether it analyses texts as the earlier release that has built it. It serves until it has a successor."""
+        self.successor: PopulatingIndex | None = None
+        """The build that will replace an outdated index. It receives every change."""
         self._cached = Cached(Table(len(definition.fields)))
         self._prepared = Prepared()
         self._has_dropped_rows = True
@@ -64,7 +71,7 @@ class FulltextIndex:
     @property
     def memory_bytes(self) -> int:
         """Estimated memory use in bytes."""
-        return self._cached.memory_bytes
+        return self._cached.memory_bytes + (0 if self.successor is None else self.successor.memory_bytes)
 
     @property
     def unsaved_bytes(self) -> int:
@@ -76,16 +83,20 @@ class FulltextIndex:
         self.settle()
         return TextReader(self._settings, self._cached, position, graph)
 
+    def emptied(self) -> FulltextIndex:
+        """Return an empty index that analyses texts as this one does."""
+        return FulltextIndex(self.definition, self.is_outdated)
+
     def forked(self, position: int, graph: Graph | None = None) -> FulltextIndex:
         """Return a private index that starts from the state at ``position``. It is changed and read at position 0."""
-        reader, fork = self.reader(position, graph), FulltextIndex(self.definition)
+        reader, fork = self.reader(position, graph), self.emptied()
         fork._cached = reader.forked()
         return fork
 
     def living(self, slots: IntArray) -> FulltextIndex:
         """Return a new index of some elements, which shares nothing with this one. No text is analysed again."""
         self.settle()
-        copy = FulltextIndex(self.definition)
+        copy = self.emptied()
         copy._cached = Cached(self._cached.table.living(LATEST, slots))
         return copy
 
@@ -100,8 +111,10 @@ class FulltextIndex:
     def add(self, slots: IntArray, values: Sequence[Column], position: int) -> None:
         self.settle()
         if not (self._prepared.drafts and self._adopted(slots, [column.values() for column in values], position)):
-            self._cached.table.extend(self._rows(slots, values, position))
+            self._extend(self._cached.table, slots, values, position)
         self._cached.release()
+        if self.successor is not None:
+            self.successor.add(slots, values, position)
 
     def _adopted(self, slots: IntArray, values: Sequence[Sequence[Value]], position: int) -> bool:
         """Append the draft of some elements, given their values by key. Return whether there is one."""
@@ -112,12 +125,18 @@ class FulltextIndex:
         table.adopt(draft, slots, map(self._settings.group, paced(list(zip(*values, strict=True)))), position)
         return True
 
-    def _rows(self, slots: IntArray, values: Sequence[Column], position: int) -> Iterator[Row]:
+    def _extend(self, table: Table, slots: IntArray, values: Sequence[Column], position: int) -> None:
+        """Index some elements: as a batch if they are worth it, and their texts were not prepared."""
+        settings, prepared = self._settings, self._prepared
         for start in range(0, len(slots), ITEMS):
             stop = min(start + ITEMS, len(slots))
             lists = [column.slice(start, stop).values() for column in values]
-            for slot, *own in zip(paced(slots[start:stop].tolist()), *lists, strict=True):
-                yield from self._settings.rows(slot, own, position, self._prepared.texts)
+            elements = zip(paced(slots[start:stop].tolist()), zip(*lists, strict=True), strict=True)
+            texts = map(text_of, chain.from_iterable(lists[: table.fields]))
+            if len(slots) > 1 and is_batch(settings, filterfalse(prepared.texts.__contains__, texts)):
+                extend_by_batch(table, settings, elements, position)
+            else:
+                table.extend(row for slot, own in elements for row in prepared.rows(settings, slot, own, position))
 
     def replace(self, slot: int, old: Sequence[Value] | None, new: Sequence[Value] | None, position: int) -> None:
         self.settle()
@@ -126,8 +145,10 @@ class FulltextIndex:
         if new is not None and not (
             self._prepared.drafts and self._adopted(np.array([slot]), [[value] for value in new], position)
         ):
-            table.extend(self._settings.rows(slot, new, position, self._prepared.texts))
+            table.extend(self._prepared.rows(self._settings, slot, new, position))
         self._cached.release()
+        if self.successor is not None:
+            self.successor.replace(slot, old, new, position)
 
     def prune(self, oldest: int | None) -> None:
         """Do nothing: dropping rows takes a copy, which is left to ``reclaim``."""
@@ -195,7 +216,7 @@ class FulltextIndex:
 
     def verify(self, store: GraphStore) -> list[str]:
         """Return the differences from an index rebuilt from the store's columns."""
-        fresh, name = store.make_index(self.definition), self.definition.name
+        fresh, name = self.emptied(), self.definition.name
         store.fill_index(fresh, store.position)
         self.complete_written_words(store)
         return differences(self.contents(), fresh.contents(), name)
@@ -228,8 +249,12 @@ class FulltextIndex:
             self._cached.release()
 
     def load(self, sections: dict[str, Section], prefix: str) -> bool:
-        self._pending = Dump.among(sections, prefix)
-        return self._pending is not None
+        dump = self._pending = Dump.among(sections, prefix)
+        if dump is not None and dump.origin != self._settings.origin:
+            earlier = Settings(self.definition, is_earlier=True)
+            if dump.origin == earlier.origin:
+                self._settings, self.is_outdated = earlier, True
+        return dump is not None
 
     def fill_later(self, fill: Fill, run: RunBuild = call) -> None:
         """Register ``fill`` to build the index on first use, unless a checkpoint matches the current analyzer."""
@@ -256,7 +281,7 @@ class FulltextIndex:
             if kept is not None and is_current:
                 table.load(kept)
             elif fill is not None:
-                table.extend(self._rows(*fill(), 0))
+                self._extend(table, *fill(), 0)
             else:
                 return
             self._cached, self._fill, self._pending = Cached(table), None, None

@@ -15,12 +15,13 @@ from memoradb.core.pieces import checked, paced
 
 from ..graph.bitmaps import bitmap_of, contained
 from .analysis import is_unspaced
-from .corpus import Corpus, Postings
+from .corpus import Corpus, Counts, Postings
 from .phrases import Phrase
 from .query import Group, Query, Term
 from .settings import Settings
 from .stream import Stream
 from .tokens import PIECE
+from .whole_words import SHARE, evidence, joined_words, share_of
 
 if TYPE_CHECKING:
     from .patterns import Patterns
@@ -35,10 +36,12 @@ Matched: TypeAlias = tuple[list[Postings], BitMap | None]
 
 
 class Matcher:
-    """Evaluates one query. It calls ``written`` only if it needs the written words."""
+    """Evaluates one query, parsed from ``text``. It calls ``written`` only if it needs the written words."""
 
-    def __init__(self, corpus: Corpus, settings: Settings, written: Callable[[], list[tuple[Stream, int]]]) -> None:
-        self._corpus, self._settings, self._written = corpus, settings, written
+    def __init__(
+        self, corpus: Corpus, settings: Settings, written: Callable[[], list[tuple[Stream, int]]], text: str = ""
+    ) -> None:
+        self._corpus, self._settings, self._written, self._text = corpus, settings, written, text
         self._streams: list[tuple[Stream, int]] = []
         self._postings_bytes = 0
 
@@ -98,17 +101,59 @@ class Matcher:
                 sought = self._of_whole_words(part.text, fields)
             else:
                 sought = paced(self._terms(part.text, ignored))
-            known = boosts.setdefault(fields, {})
+            known, joined = boosts.setdefault(fields, {}), self._joined_words(part)
             for one in sought:
                 if isinstance(one, str):
                     known[one] = known.get(one, 0.0) + part.boost
-                else:
-                    found.append(self._boosted(one, part.boost))
+                else:  # a joined word in quotes or with a sign has up to two of these, in the place of its parts
+                    found.append(self._boosted(one, part.boost * SHARE / 2 if joined else part.boost))
+            for word in joined:
+                found += self._prefer_whole(word, part, fields, known)
         for fields, known in boosts.items():
             found += map(self._boosted, corpus.postings(list(known), fields), known.values())
         return [postings for postings in found if postings.documents]
 
+    def _joined_words(self, part: Term) -> list[str]:
+        """Return the words of a clause that should rank above their parts."""
+        spelling = self._settings.spelling
+        if part.is_pattern or part.slop or part.text.isalpha() or not spelling.splits:
+            return []
+        words = list(joined_words(part.text, self._settings.analyze))
+        # In quotes, evidence for less than the whole phrase would add matches.
+        return [] if part.phrase and spelling.wholes(part.text) != words[:1] else words
+
+    def _prefer_whole(self, word: str, part: Term, fields: Sequence[int], boosts: dict[str, float]) -> list[Postings]:
+        """Return the evidence for a joined word of a clause, and lower the ``boosts`` of its parts."""
+        boost, terms = part.boost * share_of(word), () if part.phrase else self._terms(word)
+        for term in filter(boosts.__contains__, terms):
+            boosts[term] = max(boosts[term] - part.boost, 0.0) + boost / len(terms)
+        key = word, fields, self._corpus.version.written.is_lacking
+        kinds = self._corpus.pattern(key, partial(self._evidence, word, fields))
+        return [self._boosted(postings, 2 * boost if len(kinds) == 1 else boost) for postings in kinds]
+
+    def _evidence(self, word: str, fields: Sequence[int]) -> Iterator[Postings]:
+        corpus, analyze = self._corpus, self._settings.analyze
+        wholes = self._settings.spelling.wholes(word)
+        compounds = [whole for whole in wholes if "." in whole or "_" in whole]
+        for whole in compounds:
+            yield evidence(corpus, whole, fields, self.whole_word(whole, fields))
+        if len(terms := analyze.phrase(word)) > 1:
+            in_a_row = Phrase(word, analyze, corpus).occurrences(fields)
+            yield evidence(corpus, f'"{" ".join(terms)}"', fields, in_a_row)
+            if compounds and wholes[0] not in compounds:  # anna.eva@fund.org has eva@fund.org in a row too
+                from .patterns import both
+
+                yield evidence(corpus, word, fields, both(self.whole_word(wholes[0], fields), in_a_row))
+
+    def whole_word(self, word: str, fields: Sequence[int]) -> list[Counts]:
+        """Return ``Patterns.whole``. An index that still lacks its written words finds nothing, and does not wait."""
+        if self._corpus.version.written.is_lacking:
+            return [self._corpus.summed(())] * len(fields)
+        return self._patterns(fields).whole(word)
+
     def _terms(self, text: str, ignored: Container[str] = ()) -> list[str]:
+        if not self._settings.spelling.splits and text != self._text:  # a clause is one keyword, even with a space
+            return [term for term in self._settings.analyze(text) if term not in ignored]
         return self._settings.analyze.query(text, self._corpus.version.vocabulary.has_tags, ignored)
 
     def _of_phrase(self, text: str, fields: Sequence[int], slop: int = 0) -> Sequence[str | Postings]:
@@ -117,7 +162,7 @@ class Matcher:
             return terms
         name = f'"{" ".join(terms)}"'
         if not slop and self._settings.spelling.splits and len(text) <= PIECE:
-            return [Phrase(text, analyze, corpus).postings(name, fields)]
+            return [corpus.weighed(name, fields, Phrase(text, analyze, corpus).occurrences(fields))]
         if not slop:
             return [corpus.phrase(terms, fields)]
         # An unspaced character has two terms, and any word may stand in the place of a stop word.

@@ -68,6 +68,15 @@ class Patterns:
         word = self._spelling.of(text)
         return self._having(lambda vocabulary: vocabulary.numbers([word] if word in vocabulary else []))
 
+    def whole(self, text: str) -> Found:
+        """Find a word where it is not merely the tail of a compound, as ``3.11`` is of ``2.3.11``."""
+        word, found = self._spelling.of(text), self.word(text)
+        if not any(len(rows) for rows, _ in found):
+            return found
+        longer = self._having(lambda vocabulary: vocabulary.with_tail(word))
+        rest = self._any([found, [(rows, -counts) for rows, counts in longer]])
+        return [(rows[counts > 0], counts[counts > 0]) for rows, counts in rest]
+
     def near(self, text: str, edits_max: int) -> Iterator[tuple[int, Found]]:
         """Yield each number of edits with the words that are so far from a text, or from one of its words."""
         spelling = self._spelling
@@ -86,7 +95,7 @@ class Patterns:
         if not self._spelling.splits or (pieces := self._pieces(pattern)) in ([], [pattern]):
             return whole
         each = (self._run(piece) if is_unspaced(piece) else self._matching(piece) for piece in pieces)
-        return self._any([whole, reduce(_both, each)])
+        return self._any([whole, reduce(both, each)])
 
     def _pieces(self, pattern: str) -> list[str]:
         """Return the pieces of a pattern that a row with such a text has among its words or terms."""
@@ -141,7 +150,7 @@ class Patterns:
                 yield rows[:kept], counts[:kept]
 
 
-def _both(first: Found, second: Found) -> Found:
+def both(first: Found, second: Found) -> Found:
     """Return the matches of ``second`` in the rows and fields that ``first`` has too."""
     found: Found = []
     for (required, _), (rows, counts) in zip(first, second, strict=True):

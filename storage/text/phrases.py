@@ -15,7 +15,7 @@ from memoradb.core.arrays import distinct
 from memoradb.core.columns import IntArray
 
 from .analysis import Analyzer, Terms, is_unspaced
-from .corpus import Corpus, Postings
+from .corpus import Corpus, Counts
 from .segment import Segment
 from .stemming import WORD_MAX
 
@@ -36,11 +36,9 @@ class Phrase:
                 self._terms.append(terms[0])
                 self._words.append(("".join(filter(str.isalnum, word)), terms[1:]))
 
-    def postings(self, name: str, fields: Sequence[int]) -> Postings:
-        """Return the occurrences in some fields."""
-        corpus = self._corpus
-        counts = [corpus.occurrences(self._terms, field, word_ends=partial(self._ends, field)) for field in fields]
-        return corpus.weighed(name, fields, counts)
+    def occurrences(self, fields: Sequence[int]) -> list[Counts]:
+        """Count the phrase in each of some fields."""
+        return [self._corpus.occurrences(self._terms, field, word_ends=partial(self._ends, field)) for field in fields]
 
     def _ends(self, field: int, segment: Segment, word: int, places: IntArray) -> IntArray:
         """Return ``places``, and the last place of each sequence of the word's parts that follows one."""

@@ -15,11 +15,12 @@ from memoradb.core.values import Value
 
 from ..changeset import Changeset
 from ..view import Element, IndexDefinition
+from .batches import extend_by_batch, is_batch
 from .settings import Analysed, Settings, text_of
-from .table import LATEST, Table, Version
+from .table import LATEST, Row, Table, Version
 
 PREPARED_CHARACTERS: Final = 1 << 24
-"""Characters of a commit that are prepared. Their terms are held until it ends."""
+"""Characters of a commit that are analysed outside drafts. Their terms are held until it ends."""
 DRAFT_CHARACTERS: Final = 1 << 14
 """Minimum characters of a draft."""
 
@@ -42,20 +43,31 @@ class Prepared(threading.local):
         """Prepare a changeset. The words of drafts are added to the vocabularies of ``target``."""
         texts, room = self.texts, PREPARED_CHARACTERS
         for batch in _batches(changeset, index):
-            key, size = _texts(batch), 0
-            for text in filter(None, chain.from_iterable(map(paced, key))):
+            key = _texts(batch)
+            own = list(filter(None, chain.from_iterable(key)))
+            size = sum(map(len, own))
+            # The draft of a single element is of no use if another of its fields has a text, but its terms are.
+            is_whole = len(key[0]) > 1 and is_batch(settings, own)
+            for text in () if is_whole else paced(own):
                 if room < 0:
                     return
                 if text not in texts:
                     texts[text] = settings.analysed(text)
                     room -= len(text) + 100
-                size += len(text)
             if size >= DRAFT_CHARACTERS and key not in self.drafts:
                 table, others = target.draft(), (None,) * len(index.keys)
-                elements = enumerate(zip(*map(paced, key), strict=True))
-                table.extend(row for place, own in elements for row in settings.rows(place, own + others, 0, texts))
+                elements = enumerate(values + others for values in zip(*map(paced, key), strict=True))
+                if is_whole:
+                    extend_by_batch(table, settings, elements, 0)
+                else:
+                    table.extend(row for place, own in elements for row in self.rows(settings, place, own, 0))
                 if table.count:
                     self.drafts[key] = table.at(LATEST)
+
+    def rows(self, settings: Settings, slot: int, values: Sequence[Value], position: int) -> Iterator[Row]:
+        """Return ``Settings.rows``, analysing only the texts that were not prepared."""
+        texts = self.texts
+        return settings.rows(slot, values, position, lambda text: texts.get(text) or settings.analysed(text))
 
     def draft(self, batch: Batch) -> Version | None:
         """Return the draft of exactly these texts, if there is one."""

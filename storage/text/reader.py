@@ -146,7 +146,7 @@ class TextReader:
         if k <= 0:
             return TextHits(np.zeros(0, np.int64), np.zeros(0))
         ignored = self.settings.analyze.stop_tokens(query.text) if query.without_stop_words else ()
-        terms, matching = Matcher(corpus, self.settings, self._written).matched(parsed, ignored)
+        terms, matching = Matcher(corpus, self.settings, self._written, query.text).matched(parsed, ignored)
         if matching is not None:
             candidates = matching = matching if candidates is None else matching & candidates
         scorer = self.scorer(corpus, terms)
@@ -178,6 +178,11 @@ class TextReader:
                 rows = segment.rows_at(slice(begin, end))
                 found.append(rows.compress(rows < stop))
         return self.corpus().among(np.concatenate(found))
+
+    def rows_with_whole_word(self, corpus: Corpus, word: str) -> IntArray:
+        """Return the rows of a corpus whose first field has a word with dots, and not just within a longer one."""
+        [(rows, _)] = Matcher(corpus, self.settings, self._written).whole_word(word, (0,))
+        return corpus.among(rows)
 
     def _written(self) -> list[tuple[Stream, int]]:
         """Return ``WrittenWords.searched`` for this state."""

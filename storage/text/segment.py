@@ -80,6 +80,13 @@ class Segment:
         return np.sort(pairs.repeat(lists.counts)).astype(np.int32)
 
     @staticmethod
+    def of(first: int, fields: int, starts: IntArray, terms: Numbers) -> Segment:
+        """Return a segment of rows from ``first`` on. ``starts`` delimits the term numbers of each of their fields."""
+        if fields > 1:
+            terms = terms * fields + np.repeat(np.arange(len(starts) - 1, dtype=np.int32) % fields, np.diff(starts))
+        return Segment(first, starts[::fields].copy(), terms)
+
+    @staticmethod
     def mapped(section: Section, first: int, first_word: int) -> Segment:
         """Return the segment whose ``arrays`` a checkpoint holds, and which now begins with the row ``first``."""
         arrays = section.arrays

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import groupby
 from typing import Final, TypeAlias
 
@@ -27,13 +27,14 @@ class Settings:
     The further option ``stored`` keeps properties with few distinct values beside the words. Only recall reads them.
     """
 
-    def __init__(self, definition: IndexDefinition) -> None:
+    def __init__(self, definition: IndexDefinition, is_earlier: bool = False) -> None:
+        """With ``is_earlier``, texts are analysed as in the last release that did it differently."""
         # Imported lazily: compiling their patterns would delay every database without a full-text index by 15 ms.
         from .analyzer import analyzer, spelling
         from .passages import passages
 
         options, keys = dict(definition.options), definition.keys
-        self._analyzer = str(options.get("analyzer", "english")), options.get("stop_words")
+        self._analyzer = str(options.get("analyzer", "english")), options.get("stop_words"), is_earlier
         self.analyze = analyzer(*self._analyzer)
         self.spelling = spelling(*self._analyzer)
         self.element = definition.element
@@ -63,10 +64,14 @@ class Settings:
         for cache in (*self.analyze.caches, self.spelling.cache):
             cache.note_unused(count)
 
+    def passages(self, text: str) -> Iterable[tuple[int, int]]:
+        """Return the start and stop of each passage of a text, or of the whole text if the index has no passages."""
+        return self._passages(text) if self.has_passages else [(0, len(text))]
+
     def analysed(self, text: str) -> Analysed:
         """Cut a text into passages, if the index has them, and these into terms and written words."""
         found: Analysed = []
-        for start, stop in self._passages(text) if self.has_passages else [(0, len(text))]:
+        for start, stop in self.passages(text):
             check_cancelled()
             passage = text[start:stop]
             found.append((start, stop, self.analyze(passage), self.spelling(passage)))
@@ -76,10 +81,11 @@ class Settings:
         """Return the partition value and the stored values among an element's values."""
         return [None if place is None else values[place] for place in self._group]
 
-    def rows(self, slot: int, values: Sequence[Value], position: int, known: Mapping[str, Analysed]) -> Iterator[Row]:
-        """Yield an element's rows; none if it has no text. ``known`` holds texts that are already analysed."""
-        texts = map(text_of, values[: len(self.fields)])
-        fields = [[] if text is None else known.get(text) or self.analysed(text) for text in texts]
+    def rows(
+        self, slot: int, values: Sequence[Value], position: int, analysed: Callable[[str], Analysed]
+    ) -> Iterator[Row]:
+        """Yield an element's rows; none if it has no text."""
+        fields = [[] if text is None else analysed(text) for text in map(text_of, values[: len(self.fields)])]
         group = self.group(values)
         if self.has_passages:
             part = 0

@@ -42,24 +42,29 @@ class Spelling:
         """Return the written words of a text."""
         if len(text) > PIECE:
             return list(chain.from_iterable(map(self, pieces(text))))
-        return looked_up(self.cache, self._chunks(text))
+        return looked_up(self.cache, self.chunks(text))
 
     def of(self, text: str) -> str:
         """Return some characters as written words spell them."""
         return self._analyzer.spelled(text if text.isascii() or not self.splits else normalized(text))
 
     def forms(self, word: str) -> tuple[str, ...]:
-        """Return a word's spelling. If that makes two letters of one, as of ß, also return a form that keeps it."""
-        spelled = self.of(word)
+        """Return a word's spelling, and any other form that a pattern should match.
+
+        That is the word without an Arabic article, or one that keeps a letter such as ß, which is spelled with two.
+        """
+        spelled, orthography = self.of(word), self._analyzer.orthography
+        if orthography is not None and (bare := orthography.without_article(spelled)) != spelled:
+            return spelled, bare
         return (spelled, "".join(map(self._letter, word))) if len(spelled) > len(word) else (spelled,)
 
     def wholes(self, text: str) -> list[str]:
         """Return the longest words of a text, without their parts."""
         return _COMPOUNDS(text)
 
-    def _chunks(self, text: str) -> list[str]:
-        """Cut a text quickly into short strings, between words."""
-        return split_at(_BLANKS, text)
+    def chunks(self, text: str) -> list[str]:
+        """Cut a short text quickly between words. No term or written word spans two chunks."""
+        return split_at(_BLANKS, text.replace(". ", " "))  # so that the last word of a sentence is no new chunk
 
     def _words_of(self, chunk: str) -> tuple[str, ...]:
         analyzer = self._analyzer
@@ -95,7 +100,7 @@ class _AddressSpelling(Spelling):
     def wholes(self, text: str) -> list[str]:
         return self._analyzer.unstemmed(text)
 
-    def _chunks(self, text: str) -> list[str]:
+    def chunks(self, text: str) -> list[str]:
         return text.split()
 
     def _compounds(self, chunk: str) -> list[str]:

@@ -83,13 +83,10 @@ class Stream(ReadLater):
 
     def segment_of(self, first: int, texts: Sequence[Sequence[str]]) -> Segment:
         """Return a segment to ``append``, given the words in each field of each row from ``first`` on."""
-        fields = self.fields
         starts = np.array([0, *accumulate(map(len, texts))], np.int64)
         words = chain.from_iterable(map(paced, texts))
-        tokens = np.fromiter(map(self.vocabulary.__getitem__, words), np.int32, starts[-1])
-        if fields > 1:
-            tokens = tokens * fields + np.repeat(np.arange(len(texts), dtype=np.int32) % fields, np.diff(starts))
-        return Segment(first, starts[::fields].copy(), tokens)
+        numbers = np.fromiter(map(self.vocabulary.__getitem__, words), np.int32, starts[-1])
+        return Segment.of(first, self.fields, starts, numbers)
 
     def append(self, segment: Segment, *further: Segment) -> None:
         """Append segments. The ``further`` ones are not merged."""

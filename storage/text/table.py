@@ -156,16 +156,24 @@ class Table:
             self._append(step)
 
     def _append(self, rows: Sequence[Row]) -> None:
+        self.own_dictionaries()
+        terms = self.terms.segment_of(self.count, [terms for row in rows for terms in row.terms])
+        words = self.written.newest.segment_of(self.count, [words for row in rows for words in row.words])
+        self.append(rows, terms, words, zip(*[map(len, row.terms) for row in rows], strict=True))
+
+    def own_dictionaries(self) -> None:
+        """Copy the dictionaries that a fork shares, before adding to them."""
         if self._shares_dictionaries:
             self.terms.vocabulary, self.groups = Vocabulary(self.terms.vocabulary.terms), Groups(self.groups.values[:])
             self._shares_dictionaries = False
-        terms = self.terms.segment_of(self.count, [terms for row in rows for terms in row.terms])
-        words = self.written.newest.segment_of(self.count, [words for row in rows for words in row.words])
+
+    def append(self, rows: Sequence[Row], terms: Segment, words: Segment, lengths: Iterable[Sequence[int]]) -> None:
+        """Append rows whose terms and words are numbered. ``lengths`` counts the terms of all rows, field by field."""
         numbers = self.groups.numbers
-        cells = [(r.slot, r.part, r.field, r.start, r.stop, *numbers(r.group), *map(len, r.terms)) for r in rows]
+        cells = [(row.slot, row.part, row.field, row.start, row.stop, *numbers(row.group)) for row in rows]
         self.terms.append(terms)
         self.written.newest.append(words)
-        self._publish(np.array(cells).T, [row.born for row in rows])
+        self._publish([*np.array(cells).T, *lengths], [row.born for row in rows])
 
     def draft(self) -> Table:
         """Return an empty table that shares the vocabularies, for ``adopt``. Any thread may call it."""
@@ -182,7 +190,7 @@ class Table:
             own.append(*(segment.shifted(self.count) for segment in drafted.segments))
         self._publish(columns.values(), np.full(draft.count, position))
 
-    def _publish(self, columns: Iterable[Numbers], born: list[int] | Numbers) -> None:
+    def _publish(self, columns: Iterable[Sequence[int] | Numbers], born: list[int] | Numbers) -> None:
         """Append the columns of new rows, which the streams already have."""
         first, stop = self.count, self.count + len(born)
         for (name, column), values in zip(self.columns.items(), columns, strict=True):

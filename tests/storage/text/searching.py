@@ -28,6 +28,10 @@ def found(db, query, statement=SEARCH):
     return {number for number, _ in db.execute(statement, {"q": query})}
 
 
+def ranked(db, query, statement=SEARCH):
+    return [number for number, _ in db.execute(f"{statement} ORDER BY score DESC", {"q": query})]
+
+
 def remarks(db, query, statement=SEARCH):
     notifications = db.execute(statement, {"q": query}).summary.notifications
     return " ".join(note.description for note in notifications if note.code.endswith("OperatorReadAsText"))

@@ -1,35 +1,26 @@
-"""Generated queries match what real Lucene matches. They avoid the differences that the manual lists."""
+"""Real Lucene judges what matches, and what comes first. Generated queries avoid the differences in the manual."""
 
-import json
 import os
 import random
 import re
-import shutil
-import subprocess
-from pathlib import Path
+import unicodedata
 
 import pytest
 
+from bench.retrieval import lucene as peer
+from bench.retrieval.lucene import lucene
 from tests.campaigns import seeds
 from tests.storage.text.searching import PROCEDURE, SYNTAX, found, indexed, remarks
 
-JARS = [str(jar) for part in ("core", "queryparser") for jar in Path("/usr/share/java").glob(f"lucene-{part}-8*.jar")]
 WORDS = (
     "apple apples applied Apply pie pies red read reader ready computer computing Windows window soft Microsoft "
     "matrix metrics Tony tiny running runs happy happiness the a of is café Zoë naïve письмо письма 7 12 007 2024"
 ).split()
 
 pytestmark = pytest.mark.skipif(
-    not (os.environ.get("CI") or (JARS and shutil.which("javac"))),
+    not (os.environ.get("CI") or peer.is_installed()),
     reason="needs Debian's liblucene8-java and default-jdk-headless",
 )
-
-
-def lucene(texts, queries):
-    driver = Path(__file__).with_name("LuceneSearch.java")
-    command = ["java", "-XX:TieredStopAtLevel=1", "-cp", os.pathsep.join(JARS), driver, "t", "u"]
-    output = subprocess.check_output(command, input="\n".join([*texts, "", *queries]), encoding="utf-8")
-    return map(json.loads, output.splitlines())
 
 
 class Queries(random.Random):
@@ -96,3 +87,30 @@ def compare(seed):
             if not re.search(r"(?<!\w)-|!|NOT", query):
                 assert found(stemmed, query, SYNTAX) >= expected, query
                 assert found(stemmed, query, PROCEDURE) >= expected or remarks(stemmed, query, PROCEDURE), query
+
+
+def test_the_first_hit_has_the_word_where_that_of_lucene_has():
+    entries = peer.changelog_entries(4_000)
+    if len(entries) < 2_000:
+        pytest.skip("this system has few of Debian's changelogs")
+    for kind, _, by_lucene, _, by_both in peer.first_hit_rows(entries, 60):
+        assert "question" in kind or by_lucene >= 20
+        assert by_both >= 0.95 * by_lucene, kind
+
+
+@pytest.mark.parametrize("analyzer", peer.LOCALES)
+def test_words_and_prefixes_of_translated_messages_find_the_hits_of_lucene(analyzer):
+    texts = peer.translations(peer.LOCALES[analyzer])
+    if len(texts) < 1_000:
+        pytest.skip("this system has few translated messages")
+    assert min(peer.found_percentages(analyzer, texts, 100)) >= 95
+
+
+def test_the_letters_that_lucene_folds_are_folded():
+    letters = [letter for letter in map(chr, range(0xC0, 0x250)) if unicodedata.category(letter) == "Ll"]
+    letters = [letter for letter in letters if letter not in "ŀŉ"]  # Unicode takes them for a letter and punctuation
+    texts = [f"zz{letter}zz" for letter in letters]
+    queries = [f"zz{base}zz" for base in (*"abcdefghijklmnopqrstuvwxyz", "ae", "dz", "hv", "ij", "oe", "ss", "th")]
+    answers = zip(queries, *(run(texts, queries, "standard-folding") for run in (lucene, peer.ours)), strict=True)
+    missed = {query: [letters[hit] for hit in theirs if hit not in own] for query, theirs, own in answers}
+    assert not any(missed.values()), missed
