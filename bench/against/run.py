@@ -59,6 +59,8 @@ TABLES = {
     "sets": "bench.sets.repeated",
     "sets-once": "bench.sets.once",
     "lists": "bench.lists.run",
+    "texts": "bench.retrieval.building",
+    "reads": "bench.memory.reads",
     "recalls": "bench.memory.recalls",
 }
 """The module that has the ``workload`` of each table."""

@@ -38,7 +38,7 @@ def word_sums(texts: Sequence[str]) -> list[Any]:
     return [sum(map(_word_vector, text.lower().split()), _word_vector("")) for text in texts]
 
 
-def _messages(conversations: Sequence[Conversation]) -> Iterator[dict[str, Any]]:
+def messages_of(conversations: Sequence[Conversation]) -> Iterator[dict[str, Any]]:
     """Yield messages without end. Each pass has its own sessions, and texts that differ by trailing dots."""
     for repetition in count():
         for number, conversation in enumerate(conversations):
@@ -71,7 +71,7 @@ def workload(stores: Stores, scale: float, **_: object) -> Workload:
     questions = [question.text for conversation in conversations for question in conversation.questions]
     for size in (700, round(20_000 * scale)):
         for words, embedder in (("without", None), ("with", word_sums)):
-            load = partial(_fill, islice(_messages(conversations), size), embedder)
+            load = partial(_fill, islice(messages_of(conversations), size), embedder)
             opened = partial(stores.opened, f"recalls-{size}-{words}", load, embedder=embedder)
             statements[f"{size} messages {words} vectors"] = partial(_asking, opened, cycle(questions))
     for size in (700, round(150_000 * scale)):
