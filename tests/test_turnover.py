@@ -57,6 +57,8 @@ BOUNDED = {
     "memoradb.server.bolt.answers._flat_success": 50_000,
     # A pool starts another thread, up to its limit, when work arrives just before one becomes idle.
     "ThreadPool._threads": 50_000,
+    # A job has its one thread only while it works.
+    "Job._thread": 50_000,
 }
 """The most bytes of fields whose size goes up and down."""
 

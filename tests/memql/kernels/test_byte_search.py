@@ -53,7 +53,7 @@ def columns(draw) -> StringColumn:
 def recased(column: StringColumn, names: list[str], memo: Memo) -> tuple[StringColumn, list]:
     values = [column.item(row) for row in range(len(column))]
     for name in names:
-        column, values = KERNELS[name](column, memo), law(name, ListColumn(values))
+        column, values = KERNELS[name](column, memo=memo), law(name, ListColumn(values))
     return column, values
 
 
