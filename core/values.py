@@ -27,6 +27,7 @@ see ``memql.parameters`` and ``memql.exec.runtime.materialise``.
 from __future__ import annotations
 
 from collections.abc import ItemsView, Iterable, KeysView
+from enum import Enum
 from itertools import repeat
 from typing import Any, Protocol, TypeAlias
 
@@ -50,6 +51,15 @@ def unshare_properties(maps: Iterable[dict[str, Value]]) -> None:
         for key in properties:
             if type(properties[key]) is list:
                 properties[key] = properties[key][:]
+
+
+class Element(Enum):
+    """The kind of graph element: node or relationship."""
+
+    NODE = "NODE"
+    RELATIONSHIP = "RELATIONSHIP"
+
+    __hash__ = object.__hash__  # members are singletons; Enum.__hash__ costs a Python call per lookup
 
 
 class NodeRef(Struct, frozen=True, gc=False):

@@ -9,13 +9,14 @@ Each line below imports only from those after it; ``pyproject.toml`` has the exa
   ``disclosure`` keeps memories and secrets out of the schema's examples.
 - ``operations/`` declares what users and models can call.
 - ``sync/`` merges what other stores have said.
-- ``reminding/`` chooses what hooks offer unasked, ``distilling/`` lets a language model turn sessions into facts, and
-  ``transfer/`` imports.
+- ``distilling/`` lets a language model turn sessions into facts.
+- ``recipes/`` declares the texts for a model. ``reminding/`` has the sources of a hook's, and ``transfer/`` imports.
 - ``erasing/`` removes memories for good. ``topics/`` finds what they are about.
 - ``editing/`` corrects, merges and forgets memories; ``history/`` reads their changes from the log, and undoes them.
 - ``upgrades/`` brings what earlier releases stored up to date, when ``upgrading`` finds that it is needed.
 - ``storing/`` stores new ones.
-- ``search/`` finds them, with the ranking of ``recall/`` and the filters of ``selection``.
+- ``search/`` has the reads that give results. All reads go through ``selecting/`` and ``ranking/``, and a text also
+  through ``packing/`` and ``writing/``. ``threads/`` ranks conversations, and ``correcting/`` finds corrections.
 - ``provenance/`` knows their sources, ``conflicts/`` compares their wording, and ``embed/`` computes their vectors.
 - ``graph/`` holds facts, names, projects and metadata, and batches writes.
 - Declarations: ``operation`` and ``fields`` derive validation and schemas from a function's signature, and ``call``

@@ -1,4 +1,7 @@
-"""Keep what was computed from properties for later statements, until one of the properties is overwritten."""
+"""Keep what was computed from properties for later statements, until one of the properties is overwritten.
+
+A transaction uses the caches of its snapshot until it writes, and none afterwards, so they hold only committed values.
+"""
 
 from __future__ import annotations
 
@@ -17,8 +20,11 @@ from memoradb.core.columns import IntArray
 from memoradb.core.growth import grown
 from memoradb.storage.graph.bitmaps import contained
 from memoradb.storage.merge_policy import ENTRIES
+from memoradb.storage.overlay.overlay import Overlay
+from memoradb.storage.overlay.recorder import Recorder
+from memoradb.storage.samples import untracked
 from memoradb.storage.store.snapshot import Snapshot
-from memoradb.storage.view import GraphView
+from memoradb.storage.view import Direction, Element, GraphView
 
 ENTRIES_MAX: Final = 8_192
 """A ``table`` with more entries starts empty again."""
@@ -30,9 +36,26 @@ class Arrays(dict[str, "Cache"]):
     """The cached arrays of a database, by purpose."""
 
 
-def stamp_of(view: GraphView, keys: tuple[str, ...]) -> object | None:
-    """Return a value that two views share only if their common nodes agree in these properties, or None."""
-    return view.property_stamp(keys) if isinstance(view, Snapshot) else None
+def snapshot_of(view: GraphView) -> Snapshot | None:
+    """Return the snapshot that a view shows unchanged, if there is one. Reading it records nothing."""
+    plain = untracked(view)
+    if isinstance(plain, Overlay):
+        return plain.base if plain.changes.is_untouched else None
+    return plain if isinstance(plain, Snapshot) else None
+
+
+def stamp_of(view: GraphView, keys: tuple[str, ...], slots: IntArray | None = None) -> object | None:
+    """Return a value that two views share only if their common nodes agree in these properties, or None.
+
+    A serializable transaction must record what it takes from a cache. So it gets one only if ``slots`` tell that.
+    """
+    if isinstance(view, Recorder) and keys:
+        if slots is None:
+            return None
+        for key in keys:
+            view.reads.property(Element.NODE, slots, key)
+    snapshot = snapshot_of(view)
+    return None if snapshot is None else snapshot.property_stamp(keys)
 
 
 class Cache(Struct):
@@ -64,7 +87,7 @@ class Cache(Struct):
 
         ``inputs`` are whatever else the result depends on.
         """
-        stamp, last = stamp_of(view, self.keys), self._last
+        stamp, last = stamp_of(view, self.keys, slots), self._last
         if stamp is None:
             return compute(slots)
         if last is None or last.stamp != (stamp, inputs) or not np.array_equal(last.slots, slots[: len(last.slots)]):
@@ -86,9 +109,13 @@ class Cache(Struct):
 
         The cache fills in steps while it is used, so no statement pays for all rows.
         """
-        stamp, last = stamp_of(view, self.keys), self._last
-        if stamp is None or not isinstance(view, Snapshot):
+        nodes = slots.take(rows)
+        if isinstance(view, Recorder):
+            view.reads.expansion(nodes, self.types, Direction.OUT)
+        stamp, last, snapshot = stamp_of(view, self.keys, nodes), self._last, snapshot_of(view)
+        if stamp is None or snapshot is None:
             return compute(rows)
+        view = snapshot
         extent = _Extent(view.nodes_top, view.relationships_top, view.deleted_nodes, view.deleted_relationships)
         if last and last.stamp == (stamp, inputs) and last.extent:
             if last.extent != extent and last.extent.holds_in(view, self.types):
@@ -99,7 +126,7 @@ class Cache(Struct):
                     last = self._last = last.with_next_rows(slots, view.nodes_top, compute)
                 if len(last.slots) < needed:
                     return compute(rows)
-                if last.slots.take(rows).tobytes() == slots.take(rows).tobytes():  # a rebuilt index has other rows
+                if last.slots.take(rows).tobytes() == nodes.tobytes():  # a rebuilt index has other rows
                     return last.values.take(rows)
         # Filling begins with the next use, so that it wastes nothing while every commit outdates the entries.
         found = compute(rows)
@@ -108,7 +135,7 @@ class Cache(Struct):
 
     def gather(self, view: GraphView, slots: IntArray, compute: Callable[[IntArray], NDArray[Any]]) -> NDArray[Any]:
         """Return ``compute(slots)`` for callers that each ask for other nodes. Only unknown ones are computed."""
-        stamp, last = stamp_of(view, self.keys), self._last
+        stamp, last = stamp_of(view, self.keys, slots), self._last
         if stamp is None or not len(slots):
             return compute(slots)
         if last is None or last.stamp != stamp:

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+from collections import ChainMap
 from collections.abc import Iterator, Mapping
 from functools import cache, partial
-from typing import TYPE_CHECKING, Any, get_args, get_origin
+from typing import TYPE_CHECKING, Any, Final, get_args, get_origin
 
 import msgspec
 
@@ -19,10 +20,11 @@ from .call import Call
 from .embed.choice import Chosen, Embedders
 from .fields import READING, memql_type
 from .local_time import end_of_days
+from .memory import OPERATIONS
 from .model.cues import make_cue_index
 from .model.lists import has_lists
 from .model.masking import mask_inputs
-from .operation import OPTIONS, Operation, Parameter
+from .operation import OPTIONS, Operation, Operations, Parameter
 from .result_columns import table_of
 from .schema import RESTS_ON
 from .state import State
@@ -35,6 +37,16 @@ if TYPE_CHECKING:
 
     from .distilling.worker import Distiller
     from .embed.embedder import Embedder
+
+_INTERNAL: Final = Operations("""
+    capture.capture capture.may_say embedding.embedder embedding.reembed entities.changeEntities
+    entities.readEntities health.health off_record.kept_out off_record.leave_out remind.deliver remind.remind
+    repositories.follow_repository transfer.adopt transfer.adopted transfer.end_documents transfer.enlist
+    transfer.erased_among transfer.erased_beside transfer.finish_source transfer.match_sources transfer.restore
+    turns.erased_turns turns.link_turns turns.withhold_turns
+""")
+"""The operations that are no methods of ``db.memory``."""
+_ALL: Final = ChainMap(_INTERNAL, OPERATIONS)  # pyright: ignore[reportArgumentType]
 
 
 class MemoryLayer(State):
@@ -69,57 +81,11 @@ class MemoryLayer(State):
 
     def procedures(self) -> Iterator[Procedure]:
         """Return a procedure for every operation."""
-        from .memory import OPERATIONS
-        from .operations.capture import capture, may_say
-        from .operations.embedding import embedder, reembed
-        from .operations.entities import changeEntities, readEntities
-        from .operations.health import health
-        from .operations.off_record import kept_out, leave_out
-        from .operations.remind import deliver, remind
-        from .operations.repositories import follow_repository
-        from .operations.transfer import (
-            adopt,
-            adopted,
-            end_documents,
-            enlist,
-            erased_among,
-            erased_beside,
-            finish_source,
-            match_sources,
-            restore,
-        )
-        from .operations.turns import erased_turns, link_turns, withhold_turns
+        return map(self.procedure, _ALL.values())
 
-        return map(
-            self.procedure,
-            (
-                *OPERATIONS.values(),
-                remind,
-                deliver,
-                follow_repository,
-                health,
-                embedder,
-                reembed,
-                adopt,
-                adopted,
-                capture,
-                may_say,
-                end_documents,
-                enlist,
-                erased_among,
-                erased_beside,
-                finish_source,
-                match_sources,
-                kept_out,
-                leave_out,
-                erased_turns,
-                link_turns,
-                withhold_turns,
-                restore,
-                readEntities,
-                changeEntities,
-            ),
-        )
+    def procedure_named(self, name: str) -> Procedure | None:
+        """Return one of the ``procedures`` by its name in lower case, without loading the others."""
+        return next((self.procedure(_ALL[known]) for known in _ALL if name == f"memory.{known.lower()}"), None)
 
     def procedure(self, operation: Operation[Any, Any]) -> Procedure:
         """Wrap an operation as the procedure ``memory.NAME``."""
@@ -164,11 +130,11 @@ class MemoryLayer(State):
 
                 withhold_repeats(call, call.created)
             if quoting := _quoting(call, results, operation.writes):
-                from .search.corrected import correct_results  # loads NumPy
+                from .search.marking import correct_results  # loads NumPy
 
                 correct_results(call, quoting, checked)
             if call.is_by_model and has_lists(context.view):
-                from .search.lists import Lists  # loads NumPy
+                from .packing.lists import Lists  # loads NumPy
 
                 Lists(call.guarded).introduce_all(results)
             if any(type in context.view.relationship_types() for type in RESTS_ON):
@@ -225,7 +191,7 @@ def _quoting(call: Call, results: list[Any], writes: bool) -> list[Any]:
 def _tell_of_stale(call: Call, results: list[Any], inputs: Mapping[str, Any], writes: bool) -> None:
     """Mark the stale memories among some results, and name those that the call has made stale."""
     from .editing.consequences import note_stale  # these load NumPy
-    from .search.corrected import mark_stale
+    from .search.marking import mark_stale
 
     if writes:
         note_stale(call, results)

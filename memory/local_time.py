@@ -18,6 +18,7 @@ from memoradb.core.calendar import DAY_NS, SECOND_NS
 from memoradb.core.errors import ArgumentError, MemoraDBError, MemQLError
 from memoradb.core.temporal import Date, DateTime, LocalDateTime, at_instant, at_zone
 from memoradb.core.temporal_parse import parse_datetime
+from memoradb.core.values import Element
 
 if TYPE_CHECKING:
     from memoradb.storage.view import GraphView
@@ -34,8 +35,6 @@ _ELAPSED: Final = r"(in )?(\d{1,6}|an?) (minute|hour)s?(?(1)| ago)"
 def zone_of(view: GraphView) -> str | None:
     """Return the name of the store's time zone. One that plain MemQL has damaged counts as none."""
     for slot in view.nodes_with_label(LABEL) if LABEL in view.labels() else ():
-        from memoradb.storage.view import Element
-
         with suppress(ArgumentError):
             return calendar.zone(str(view.item(Element.NODE, slot, "timezone"))).key
     return None

@@ -1,45 +1,37 @@
-"""``db.memory``: the memory operations as Python methods."""
+"""``db.memory``: the memory operations as Python methods. Their types are in ``memory.pyi``, which is generated."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from typing import TYPE_CHECKING, Any, Final, Literal, Protocol
+from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple, Protocol
 
 from memoradb.core.errors import QueryWarning
 from memoradb.core.warning import warn_caller
 
-from .operation import Operation
+from .operation import Operation, Operations, procedure_name
 from .operation_result import with_python_values
-from .operations.activity import activity, undo_since, undo_span
-from .operations.browse import concepts, explore, recent
-from .operations.change import approve, forget, undo, update
-from .operations.curate import lock, merge, pin, revive, split
-from .operations.distilling import distil, distilling, model, undo_run
-from .operations.erasing import erase
-from .operations.facts import declare, facts
-from .operations.insight import statistics
-from .operations.inspecting import get, history, inspect
-from .operations.learning import learn
-from .operations.lifecycle import expire, hold, lifecycle
-from .operations.listing import browse
-from .operations.messages import add
-from .operations.names import join_names, split_name
-from .operations.policy import policy, set_policy
-from .operations.projects import move, projects, rename_project
-from .operations.provenance import impact, mark_checked, recipients, stale, why
-from .operations.questions import ask_again, questions, record_questions
-from .operations.recall import context, recall, similar
-from .operations.remind import briefing
-from .operations.review import decide, keep_all, review
-from .operations.sessions import timeline, undo_session
-from .operations.sharing import share
-from .operations.sources import read_source, remove_source, sources
-from .operations.store import store, store_all
-from .operations.summaries import summarise
-from .operations.topics import topic, topics
 
 if TYPE_CHECKING:
     from memoradb.memql.result import Summary
+
+OPERATIONS: Final = Operations("""
+    store.store store.store_all messages.add recall.recall recall.similar recall.context change.update change.forget
+    change.undo browse.recent browse.concepts browse.explore insight.statistics facts.facts curate.merge curate.pin
+    curate.lock curate.revive listing.browse inspecting.inspect inspecting.history questions.questions
+    questions.ask_again questions.record_questions activity.activity sessions.timeline sessions.undo_session
+    activity.undo_since activity.undo_span curate.split facts.declare change.approve review.review review.decide
+    review.keep_all policy.policy policy.set_policy topics.topics topics.topic provenance.why provenance.impact
+    provenance.stale provenance.mark_checked provenance.recipients lifecycle.expire lifecycle.hold
+    lifecycle.lifecycle summaries.summarise remind.briefing projects.projects projects.rename_project projects.move
+    names.join_names names.split_name inspecting.get distilling.model distilling.distil distilling.distilling
+    distilling.undo_run sharing.share erasing.erase sources.sources sources.read_source sources.remove_source
+    learning.learn
+""")
+"""The public operations, in the order in which the manual lists them."""
+EARLIER_SPELLINGS: Final = (
+    "storeAll askAgain recordQuestions undoSession undoSince undoSpan keepAll setPolicy markChecked".split()
+)
+"""The methods that version 0.1.0 named like their procedures."""
 
 
 class Result(Protocol):
@@ -57,83 +49,6 @@ class Result(Protocol):
 class Memory:
     """The memory operations. Each runs as one statement through ``execute``, in its transaction if it has one."""
 
-    store = store
-    store_all = store_all
-    add = add
-    recall = recall
-    similar = similar
-    context = context
-    update = update
-    forget = forget
-    undo = undo
-    recent = recent
-    concepts = concepts
-    explore = explore
-    statistics = statistics
-    facts = facts
-    merge = merge
-    pin = pin
-    lock = lock
-    revive = revive
-    browse = browse
-    inspect = inspect
-    history = history
-    questions = questions
-    ask_again = ask_again
-    record_questions = record_questions
-    activity = activity
-    timeline = timeline
-    undo_session = undo_session
-    undo_since = undo_since
-    undo_span = undo_span
-    split = split
-    declare = declare
-    approve = approve
-    review = review
-    decide = decide
-    keep_all = keep_all
-    policy = policy
-    set_policy = set_policy
-    topics = topics
-    topic = topic
-    why = why
-    impact = impact
-    stale = stale
-    mark_checked = mark_checked
-    recipients = recipients
-    expire = expire
-    hold = hold
-    lifecycle = lifecycle
-    summarise = summarise
-    briefing = briefing
-    projects = projects
-    rename_project = rename_project
-    move = move
-    join_names = join_names
-    split_name = split_name
-    get = get
-    model = model
-    distil = distil
-    distilling = distilling
-    undo_run = undo_run
-    share = share
-    erase = erase
-    sources = sources
-    read_source = read_source
-    remove_source = remove_source
-    learn = learn
-
-    # The spellings of version 0.1.0.
-    storeAll = store_all
-    askAgain = ask_again
-    recordQuestions = record_questions
-    undoSession = undo_session
-    undoSince = undo_since
-    undoSpan = undo_span
-    keepAll = keep_all
-    setPolicy = set_policy
-    markChecked = mark_checked
-
     def __init__(self, execute: Callable[[str, Mapping[str, Any]], Result]) -> None:
         self._execute = execute
 
@@ -147,7 +62,14 @@ class Memory:
         return with_python_values(answer) if result._values == "python" else answer
 
 
-OPERATIONS: Final[dict[str, Operation[..., Any]]] = {
-    value.name: value for value in vars(Memory).values() if isinstance(value, Operation)
-}
-"""All operations by the name of their procedure, in the order of their declaration."""
+class _Method(NamedTuple):
+    """Stands for an operation in ``Memory``, and imports it on first use."""
+
+    name: str
+
+    def __get__(self, instance: object, owner: type) -> Any:
+        return OPERATIONS[self.name].__get__(instance, owner)
+
+
+for _name in (*OPERATIONS.modules, *EARLIER_SPELLINGS):
+    setattr(Memory, _name, _Method(procedure_name(_name)))

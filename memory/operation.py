@@ -34,6 +34,7 @@ import msgspec
 from memoradb.core.attributes import cached_property
 from memoradb.core.caller import Action
 from memoradb.core.errors import ArgumentError, MemQLError
+from memoradb.core.lazy_modules import LazyModule
 from memoradb.core.values import Value
 from memoradb.memql.syntax.suggest import did_you_mean
 
@@ -296,6 +297,26 @@ class Operation(Generic[P, R]):
             for p in self.parameters
         ]
         return inspect.Signature(parameters, return_annotation=self.result)
+
+
+class Operations(Mapping[str, Operation[..., Any]]):
+    """Operations by the name of their procedure. Each is imported on first use, which spares a command all others."""
+
+    def __init__(self, names: str) -> None:
+        """``names`` has the module in ``operations`` and the function of each, such as ``store.store_all``."""
+        self.modules = {method: module for module, method in (name.split(".") for name in names.split())}
+        self._methods = {procedure_name(method): method for method in self.modules}
+        self._loaded = {name: LazyModule(f"{__package__}.operations.{name}") for name in set(self.modules.values())}
+
+    def __getitem__(self, name: str) -> Operation[..., Any]:
+        method = self._methods[name]
+        return getattr(self._loaded[self.modules[method]], method)
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self._methods)
+
+    def __len__(self) -> int:
+        return len(self._methods)
 
 
 def procedure_name(spelling: str) -> str:

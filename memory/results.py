@@ -1,75 +1,25 @@
-"""The classes that memory operations return, for annotations: ``from memoradb.memory.results import Found``."""
+"""The classes that memory operations return, for annotations: ``from memoradb.memory.results import Found``.
 
-from .editing.splitting import Wording as Wording
-from .operations.activity import Activity as Activity
-from .operations.activity import AssistantSession as AssistantSession
-from .operations.activity import Change as Change
-from .operations.activity import Entry as Entry
-from .operations.activity import UndoneSince as UndoneSince
-from .operations.change import Forgotten as Forgotten
-from .operations.change import Undone as Undone
-from .operations.change import Updated as Updated
-from .operations.curate import Marked as Marked
-from .operations.curate import Merged as Merged
-from .operations.curate import Split as Split
-from .operations.distilling import Distilling as Distilling
-from .operations.distilling import MergedRule as MergedRule
-from .operations.distilling import ModelSet as ModelSet
-from .operations.distilling import Run as Run
-from .operations.distilling import UndoneRun as UndoneRun
-from .operations.erasing import Affected as Affected
-from .operations.erasing import Erasure as Erasure
-from .operations.facts import DatedFact as DatedFact
-from .operations.facts import Declared as Declared
-from .operations.insight import Group as Group
-from .operations.insight import Statistics as Statistics
-from .operations.inspecting import History as History
-from .operations.inspecting import Inspected as Inspected
-from .operations.inspecting import Neighbour as Neighbour
-from .operations.inspecting import Revision as Revision
-from .operations.learning import Lesson as Lesson
-from .operations.lifecycle import Expired as Expired
-from .operations.lifecycle import Life as Life
-from .operations.listing import Listed as Listed
-from .operations.listing import Page as Page
-from .operations.messages import Added as Added
-from .operations.names import Named as Named
-from .operations.policy import PolicySet as PolicySet
-from .operations.projects import Moved as Moved
-from .operations.projects import Project as Project
-from .operations.provenance import Changed as Changed
-from .operations.provenance import Episode as Episode
-from .operations.provenance import Explained as Explained
-from .operations.provenance import Linked as Linked
-from .operations.provenance import Recipient as Recipient
-from .operations.provenance import Stale as Stale
-from .operations.provenance import Step as Step
-from .operations.questions import Mentioned as Mentioned
-from .operations.questions import Question as Question
-from .operations.questions import Recording as Recording
-from .operations.remind import Briefing as Briefing
-from .operations.review import Case as Case
-from .operations.review import Decided as Decided
-from .operations.review import Review as Review
-from .operations.sessions import Conversation as Conversation
-from .operations.sessions import Timeline as Timeline
-from .operations.sessions import UndoneSession as UndoneSession
-from .operations.sources import ImportedSource as ImportedSource
-from .operations.sources import RemovedSource as RemovedSource
-from .operations.sources import SourceItem as SourceItem
-from .operations.summaries import Summarised as Summarised
-from .operations.topics import Topic as Topic
-from .operations.topics import TopicLink as TopicLink
-from .operations.topics import TopicPage as TopicPage
-from .operations.topics import Topics as Topics
-from .search.hits import Context as Context
-from .search.hits import Found as Found
-from .search.hits import Quote as Quote
-from .search.hits import Section as Section
-from .search.hits import SectionItem as SectionItem
-from .search.similar import Similar as Similar
-from .search.traversal import Connection as Connection
-from .search.traversal import Thing as Thing
-from .selection import Remembered as Remembered
-from .storing.items import Stored as Stored
-from .storing.withholding import Policy as Policy
+They follow from the operations' declarations. ``results.pyi``, which is generated, lists them for editors.
+"""
+
+from collections.abc import Iterator
+from typing import Any, get_args
+
+from msgspec import structs
+
+from .memory import OPERATIONS
+from .operation_result import OperationResult
+
+
+def _classes_in(hint: Any) -> Iterator[Any]:
+    """Yield the classes of results that a type has, at any depth."""
+    parts = get_args(hint)
+    if isinstance(hint, type) and OperationResult in hint.__mro__:
+        yield hint
+        parts = [field.type for field in structs.fields(hint)]
+    for part in parts:
+        yield from _classes_in(part)
+
+
+globals().update({kind.__name__: kind for operation in OPERATIONS.values() for kind in _classes_in(operation.result)})

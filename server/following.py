@@ -15,7 +15,7 @@ from memoradb.exchange.repositories import inputs_to_follow
 from memoradb.memory.model.conversation import Kind
 from memoradb.memory.operations.repositories import follow_repository
 from memoradb.memory.operations.transfer import match_sources
-from memoradb.memory.search.lines import remark_line
+from memoradb.memory.writing.lines import remark_line
 
 from .endpoint import Endpoint
 from .request import Request

@@ -27,6 +27,7 @@ from memoradb.core.name_sets import NameSets
 from memoradb.core.origin import Origin
 from memoradb.core.serde import encode
 from memoradb.core.spaces import Spaces
+from memoradb.core.values import Element as Element
 from memoradb.core.values import Value
 
 from .distributions import DegreeSummary, ValueSummary
@@ -55,15 +56,6 @@ class Direction(IntEnum):
     def reversed(self) -> Direction:
         """The opposite direction."""
         return (Direction.IN, Direction.OUT, Direction.BOTH)[self]
-
-
-class Element(Enum):
-    """The kind of graph element: node or relationship."""
-
-    NODE = "NODE"
-    RELATIONSHIP = "RELATIONSHIP"
-
-    __hash__ = object.__hash__  # members are singletons; Enum.__hash__ costs a Python call per lookup
 
 
 class IndexKind(Enum):

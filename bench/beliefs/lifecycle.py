@@ -15,7 +15,7 @@ import memoradb
 from bench.memory.data import locomo
 from bench.report import Row
 from memoradb.core.clock import ManualClock
-from memoradb.memory.recall.ranking import WEIGHTS
+from memoradb.memory.ranking.ranking import WEIGHTS
 
 
 def rows(given: argparse.Namespace) -> Iterator[Row]:

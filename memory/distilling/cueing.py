@@ -79,7 +79,7 @@ def _has_budget(call: Call, settings: Settings) -> bool:
 
 def _request(settings: Settings, space: str, call: Call, size_bytes: int) -> Request | None:
     from ..provenance.derivation import slots_of  # these load NumPy
-    from ..recall.gate import Gate
+    from ..selecting.gate import Gate
 
     if not _has_budget(call, settings) or not _may_write(call, settings):
         return None

@@ -7,14 +7,14 @@ from typing import Final
 
 from ..call import Call
 from ..model.cues import with_cues
-from ..recall.corpus import Corpus
-from ..recall.everyday import COMMON_TERMS
-from ..reminding.offer import Workspace
+from ..packing.lists import Lists
 from ..reminding.standing import Standing
 from ..schema import BRIEFING_BYTES, MEDIUM, level_of
-from ..search.lines import COMPACT_BYTES
-from ..search.lists import Lists
-from ..threads.excerpts import shortened
+from ..selecting.corpus import Corpus
+from ..selecting.workspace import Workspace
+from ..text.everyday import COMMON_TERMS
+from ..writing.excerpts import shortened
+from ..writing.lines import COMPACT_BYTES
 from . import prompts
 from .merging import terms_of
 from .sessions import Shown, given, is_inferred, redacted

@@ -24,9 +24,9 @@ from ..model.typed import PASTED, typed
 from ..model.visibility import no_memory
 from ..operation import joined_notes
 from ..provenance.derivation import slots_of
-from ..recall.gate import Gate
-from ..recall.messages import Messages
 from ..schema import MEDIUM, level_of
+from ..selecting.gate import Gate
+from ..selecting.messages import Messages
 from ..storing.items import Stored, store_items
 from ..text.normalising import is_same
 from .jobs import LABEL, key_of

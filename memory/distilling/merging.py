@@ -10,7 +10,7 @@ from memoradb.storage.text.analyzer import analyzer
 
 from ..call import Call
 from ..model.cues import tidied
-from ..recall.everyday import COMMON_TERMS, FILLER_TERMS
+from ..text.everyday import COMMON_TERMS, FILLER_TERMS
 from .jobs import key_of
 from .permissions import WAITS
 from .prompts import MERGED_MAX

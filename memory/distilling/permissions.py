@@ -13,8 +13,8 @@ from ..call import Call
 from ..editing.stored_memory import StoredMemory
 from ..model.conversation import Kind, Part
 from ..provenance.derivation import slots_of
-from ..recall.messages import Messages
 from ..reminding.actions import is_directive
+from ..selecting.messages import Messages
 
 WAITS: Final = "It waits for the user's approval in `memoradb memory review`"
 

@@ -16,7 +16,7 @@ from typing import Any, Final
 
 from memoradb.core.model_marks import OPENING
 
-from ..search.lines import ASKING, END_OF_BATCH
+from ..writing.lines import ASKING, END_OF_BATCH
 from .models import Prompt
 
 PROPOSALS_MAX: Final = 20

@@ -18,14 +18,14 @@ from ..model.cues import make_cue_index
 from ..model.typed import PASTED, typed
 from ..model.visibility import IS_ADMITTED
 from ..provenance.derivation import slots_of
-from ..recall.corpus import Corpus
-from ..recall.everyday import FILLER_TERMS
-from ..reminding.offer import Workspace
 from ..schema import CURRENT
+from ..selecting.corpus import Corpus
+from ..selecting.turns import Turns
+from ..selecting.workspace import Workspace
+from ..text.everyday import FILLER_TERMS
 from ..text.links import LINK, is_word
-from ..threads.excerpts import shortened
 from ..threads.recurring import Recurrences
-from ..threads.turns import Turns
+from ..writing.excerpts import shortened
 from . import prompts
 from .answers import cues_in, proposals
 from .in_force import RulesInForce

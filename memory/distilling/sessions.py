@@ -151,10 +151,10 @@ def redacted(call: Call, space: str | None, memories: Iterable[Any]) -> list[Sho
 
     A message that is excluded gets an empty text, and one that repeats an old claim is followed by its correction.
     """
+    from ..correcting.corrector import Corrector
     from ..provenance.derivation import read, slots_of  # these load NumPy
-    from ..recall.corrections import Corrector
-    from ..recall.gate import Gate
-    from ..search.corrected import with_corrections
+    from ..selecting.gate import Gate
+    from ..writing.footnotes import with_corrections
 
     memories = list(memories)
     slots = slots_of(call, (memory["id"] for memory in memories))
@@ -237,9 +237,8 @@ def _start_of(text: str, size_bytes: int) -> str:
 
 def _known(call: Call, space: str | None, messages: Sequence[Shown], size_bytes: int) -> dict[str, Shown]:
     """Return the memories other than messages that are most like the messages, by short names."""
-    from ..recall.corpus import Corpus
-    from ..recall.ranking import Ranking  # loads NumPy
-    from ..recall.sessions import sessions_of
+    from ..ranking.ranking import Ranking  # loads NumPy
+    from ..selecting.corpus import Corpus, sessions_of
 
     within = Corpus(call, space, CURRENT)
     projects = list({one.memory["project"] for one in messages})
@@ -312,7 +311,7 @@ def _item(call: Call, proposal: Proposal, messages: Mapping[int, Shown]) -> Any:
 def _author_of_quote(call: Call, proposal: Proposal, messages: Mapping[int, Shown]) -> tuple[Author, Any]:
     """Return whose words a proposal quotes, and the message. Pasted text is foreign, even if a reply repeats it."""
     from ..provenance.derivation import slots_of  # these load NumPy
-    from ..recall.messages import Messages
+    from ..selecting.messages import Messages
 
     found: dict[Author, Any] = {}
     for number in proposal.quoted:

@@ -9,14 +9,14 @@ from memoradb.core.pieces import paced
 
 from ..activity.question_log import excerpt
 from ..call import Call
+from ..correcting.corrector import Corrector
 from ..model.access import Audience
 from ..operation import joined_notes
 from ..provenance.derivation import DEPENDANTS, read, slots_of, walk
 from ..provenance.staleness import Staleness, is_in_use
-from ..recall.corrections import Corrector
-from ..recall.gate import Gate
-from ..search.lines import quoted
+from ..selecting.gate import Gate
 from ..text.secrets import safe_to_quote
+from ..writing.lines import quoted
 
 _NAMED_MAX: Final = 5
 """Stale memories that a note names. It counts the others."""

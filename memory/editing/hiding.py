@@ -12,13 +12,13 @@ from typing import Any, Final
 import numpy as np
 
 from ..call import Call
+from ..correcting.repeats import informed_replies
 from ..model.changing import Edit
 from ..model.visibility import HIDDEN, IS_ADMITTED, is_visible, no_memory
-from ..recall.corpus import Corpus
+from ..ranking.hits import find
 from ..schema import CURRENT, FORGOTTEN
-from ..search.hits import find
-from ..search.repeats import informed_replies
 from ..search.similar import TEXT_MAX, Similar
+from ..selecting.corpus import Corpus
 from ..storing.rejection import retraction
 from ..text.contact_details import details_in, pattern_of
 

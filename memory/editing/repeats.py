@@ -18,13 +18,13 @@ from memoradb.core.pieces import checked
 from memoradb.storage.view import Element
 
 from ..call import Call
+from ..correcting.repeats import hidden_in, informed_replies, repeating, repetitions
 from ..model.changing import Edit
 from ..model.conversation import STORED
 from ..model.restrictions import are_spoken
 from ..model.visibility import ADMITTED, HIDDEN, is_visible
 from ..model.withdrawals import REPEATS, STATED, How
 from ..operation import joined_notes
-from ..search.repeats import hidden_in, informed_replies, repeating, repetitions
 from .hiding import replaced_by
 
 _EACH: Final = "MATCH (memory:Memory {id: $id}) UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node"

@@ -1,4 +1,4 @@
-"""Which audience may read which kind of memory. ``recall.gate`` enforces it, and the guard its row ``LOOKUP``."""
+"""Which audience may read which kind of memory. ``selecting.gate`` enforces it, and the guard its row ``LOOKUP``."""
 
 from __future__ import annotations
 

@@ -14,7 +14,7 @@ from memoradb.core.columns import BoolArray, IntArray
 from memoradb.core.temporal import DateTime
 from memoradb.storage.view import Element, GraphView
 
-from ..cache import Cache, stamp_of
+from ..cache import Arrays, Cache, stamp_of
 from ..call import Call
 from ..graph.metadata import CONDITION, wanted
 from ..schema import CURRENT, FORGOTTEN
@@ -49,25 +49,22 @@ class Change(Struct, frozen=True):
 
 
 class _Known:
-    """The last list of changes, and what it depends on."""
-
-    def __init__(self) -> None:
-        self.candidates = Cache(_DECIDING)
-        self.last: tuple[object, tuple[Change, ...]] = None, ()
+    last: tuple[object, tuple[Change, ...]] = None, ()
+    """What the last committed list of changes depends on, and that list."""
 
 
 def changes(call: Call) -> tuple[Change, ...]:
     """Return the changes in the spaces that the caller may read. It is the same object as long as they are the same."""
     call = call.unguarded
-    view, known = call.context.view, call.state.cache(_Known)
+    view, candidates = call.context.view, call.state.cache(Arrays).setdefault("changed", Cache(_DECIDING))
     memories, summaries = view.nodes_with_label("Memory"), view.nodes_with_label("Summary")
-    table = known.candidates.table(view, memories, summaries)
+    table = candidates.table(view, memories, summaries)
     if (slots := table.get("slots")) is None:
         slots = slots_of(memories - summaries)
-        slots = table["slots"] = slots.compress(known.candidates.get(view, slots, partial(_may_have_changed, view)))
+        slots = table["slots"] = slots.compress(candidates.get(view, slots, partial(_may_have_changed, view)))
     if not len(slots):
         return ()
-    stamp = stamp_of(view, _READ)
+    stamp, known = stamp_of(view, _READ, slots), call.state.cache(_Known)
     state = stamp, slots.tobytes(), may_lapse(view) and would_lapse(call, slots).tobytes()
     last_state, last = known.last
     if stamp is not None and state == last_state:
@@ -78,7 +75,8 @@ def changes(call: Call) -> tuple[Change, ...]:
         if change := _change(slot, dict(zip(_READ, values, strict=True)), call.context.now_ns):
             found.append(change)
     result = last if tuple(found) == last else tuple(found)
-    known.last = state, result
+    if stamp is not None:
+        known.last = state, result
     return result
 
 

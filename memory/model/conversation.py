@@ -12,7 +12,7 @@
                             (a prompt that got no reply has its feature branch too)
 ==========================  ============================================================================================
 
-``storing.conversations`` writes all of it, and ``recall.messages`` reads it. ``typed`` has the typed part of a prompt.
+``storing.conversations`` writes all of it, and ``selecting.messages`` reads it. ``typed`` has a prompt's typed part.
 """
 
 from __future__ import annotations

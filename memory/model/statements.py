@@ -12,9 +12,9 @@ import numpy as np
 
 from memoradb.core.arrays import slots_of
 from memoradb.core.temporal import DateTime
-from memoradb.storage.store.snapshot import Snapshot
 from memoradb.storage.view import Direction, Element, GraphView, HopReader
 
+from ..cache import snapshot_of
 from ..text.secrets import without_secrets
 from .changed import Change
 from .conversation import RETRACTED
@@ -48,9 +48,9 @@ def last_statements(view: GraphView) -> Callable[[int, Any], Any]:
 
 def repetitions_stamp(view: GraphView) -> object:
     """Return a value that differs after a repetition was added or undone."""
-    if not isinstance(view, Snapshot) or not (episodes := view.nodes_with_label("Episode")):
-        return None  # a transaction caches nothing
-    return episodes.max(), len(episodes), view.counts_by_type.get("FROM")
+    if (snapshot := snapshot_of(view)) is None or not (episodes := snapshot.nodes_with_label("Episode")):
+        return None  # a transaction that has written caches nothing
+    return episodes.max(), len(episodes), snapshot.counts_by_type.get("FROM")
 
 
 def retracting_words(view: GraphView, change: Change, is_shown: Callable[[int], bool]) -> str:

@@ -10,6 +10,7 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING, Final
 
 from memoradb.core.temporal import at_instant
+from memoradb.core.values import Element
 
 from ..local_time import has_passed
 from ..schema import CURRENT
@@ -36,8 +37,6 @@ def status_at(call: Call, slot: int) -> str:
     """Return the status of the memory in a slot."""
     import numpy as np
 
-    from memoradb.storage.view import Element
-
     view = call.context.view
     stored, valid_to = (view.item(Element.NODE, slot, key) for key in ("status", "valid_to"))
     status = status_then(stored, valid_to, call.context.now_ns)
@@ -48,16 +47,12 @@ def status_at(call: Call, slot: int) -> str:
 
 def status_of(call: Call, node: int) -> str:
     """Return the status of the memory with a node id."""
-    from memoradb.storage.view import Element
-
     return status_at(call, call.context.view.slot_of_id(Element.NODE, node))
 
 
 def has_lapsed(call: Call) -> str:
     """Return the MemQL predicate on ``m`` for a lapsed memory. Grouping by it is much faster than by a ``CASE``."""
     import numpy as np
-
-    from memoradb.storage.view import Element
 
     view = call.context.view
     summaries = view.nodes_with_label("Summary")
@@ -88,7 +83,6 @@ def would_lapse(call: Call, slots: IntArray) -> BoolArray:
     """Return a mask of the memories that have lapsed if their stored status is current."""
     from memoradb.core.array_sets import is_in
     from memoradb.core.arrays import distinct
-    from memoradb.storage.view import Element
 
     from ..provenance.staleness import on_side
 

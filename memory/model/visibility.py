@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from memoradb.core.errors import ArgumentError, EntityNotFound, MemoraDBError
 from memoradb.core.spaces import WITHHELD, Spaces
+from memoradb.core.values import Element
 
 if TYPE_CHECKING:
     from memoradb.core.columns import BoolArray, IntArray
@@ -43,8 +44,6 @@ def is_admitted(memory: Mapping[str, Any]) -> bool:
 def are_admitted(view: GraphView, slots: IntArray) -> BoolArray:
     """Apply ``IS_ADMITTED`` to nodes."""
     import numpy as np  # imported lazily: code that only reads the declarations does not need it
-
-    from memoradb.storage.view import Element
 
     nulls = view.property(Element.NODE, slots, WITHHELD).nulls()
     return np.zeros(len(slots), np.bool_) if nulls is None else nulls
@@ -84,8 +83,6 @@ def check_visible(call: Call, id: str, node: int) -> None:
 
 def is_visible(call: Call, node: int) -> bool:
     """Return whether the caller may see the node with an id. Those of its own transaction are."""
-    from memoradb.storage.view import Element  # loads NumPy
-
     if call.guarded is call.unguarded:
         return True
     view: Any = call.guarded.context.view

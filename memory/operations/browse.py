@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Annotated, Any, Final, Unpack
 
 from memoradb.core.temporal import DateTime
+from memoradb.core.values import Element
 
 from ..call import Call
 from ..graph.spaces import Further, Searched, searched
@@ -33,8 +34,6 @@ WITH m ORDER BY m.at DESC, m.id DESC SKIP $skip LIMIT $limit
 def _sampled_time(call: Call, where: str, parameters: dict[str, Any], count: int) -> DateTime | None:
     """Return a time that more than ``count`` selected memories reach, if the last ones stored show one."""
     import numpy as np  # imported lazily: code that only reads the declarations does not need it
-
-    from memoradb.storage.view import Element
 
     view = call.context.view
     if count >= SAMPLE or len(slots := view.nodes_with_label("Memory")) <= SAMPLED_MIN:

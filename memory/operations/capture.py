@@ -121,6 +121,6 @@ def may_say(
     space: Annotated[str | None, "The space to look in."] = None,
 ) -> Candidates:
     """Find by their words the active memories that may have one of some texts, without reading any."""
-    from ..recall.corpus import Corpus  # loads NumPy
+    from ..selecting.corpus import Corpus  # loads NumPy
 
     return Candidates(Corpus(call, space, ["active"]).with_words_of(texts))

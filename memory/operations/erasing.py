@@ -189,8 +189,8 @@ def erase(
 
 def _take_repetitions(call: Call, choice: Choice, selected: list[Node]) -> None:
     """Add the messages that repeat a selected memory, unless they are locked or on hold."""
+    from ..correcting.repeats import repetitions
     from ..erasing.choosing import REPEATS_IT  # these load NumPy
-    from ..search.repeats import repetitions
 
     found: set[int] = set()
     for node in selected:

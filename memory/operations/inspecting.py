@@ -129,7 +129,7 @@ def inspect(call: Call, id: _Id) -> Inspected:
         Neighbour(listed(call, row), relation, incoming) for relation, incoming, *row in call.rows(_LINKED, id=id)
     ]
     known = {id, *(neighbour.memory.id for neighbour in neighbours)}
-    from ..recall.corrections import Corrector  # loads NumPy
+    from ..correcting.corrector import Corrector  # loads NumPy
 
     repeated = {correction.changed.id for correction in Corrector(call).check(id, text).corrections} - known
     neighbours += [Neighbour(listed(call, row), "repeats") for row in call.rows(_SIMILAR, ids=sorted(repeated))]

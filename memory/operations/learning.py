@@ -12,7 +12,7 @@ from ..graph.spaces import written
 from ..ids import first_id_at
 from ..inputs import Moment
 from ..operation import Range, Written, operation
-from ..search.lines import quoted
+from ..writing.lines import quoted
 
 BATCH_BYTES: Final = 22_000
 """With its instructions, a batch fits one reply to a model."""

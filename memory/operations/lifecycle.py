@@ -94,7 +94,7 @@ class Life(OperationResult, Struct):
 def lifecycle(call: Call, id: Annotated[str, "The memory's id."]) -> Life:
     """Read a memory's strength, hold and expiry."""
     from ..provenance.derivation import slots_of  # loads NumPy
-    from ..recall.fading import strengths
+    from ..ranking.fading import strengths
 
     memory = StoredMemory(call, id)
     strength = strengths(call.context.view, slots_of(call, [id]), call.now.days).item(0)

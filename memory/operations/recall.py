@@ -14,8 +14,8 @@ from ..ids import time_of_id
 from ..model.lists import has_lists
 from ..model.visibility import IS_ADMITTED
 from ..operation import Limit, Range, Skip, operation
-from ..recall.stages import recall_stages
-from ..search.hits import Context, Found, Quote, find
+from ..ranking.hits import Context, Found, Quote, find
+from ..ranking.stages import recall_stages
 from ..search.opening import is_memory, opened
 from ..search.similar import Similar, similar_to
 from ..selection import Selection, spaces_of
@@ -56,7 +56,7 @@ def recall(
             hint="Use it with the method, route or command `recall`, on `memoradb serve --databases`.",
         )
     if call.is_by_model and question is not None:
-        from ..recall.listing import asks_for_all  # loads NumPy
+        from ..ranking.listing import asks_for_all  # loads NumPy
 
         words = question.strip()
         if time_of_id(words) and is_memory(call, words):
@@ -81,7 +81,7 @@ def recall(
 
         found = Branch(call, current_project, branch).marked(found)
     if call.is_by_model and found:
-        from ..reminding.corrections import note_recalled  # loads NumPy
+        from ..reminding.changes import note_recalled  # loads NumPy
 
         note_recalled(call, current_session, spaces_of(call, selection), current_project or ())
     return found
@@ -95,11 +95,11 @@ def _given(
     for memory in found:
         quotes += filter(None, (memory.in_reply_to, memory.reply, memory.follow_up))
     if has_sections and any(memory.heading for memory in found):
-        from ..search.sections import with_sections  # loads NumPy
+        from ..packing.sections import with_sections  # loads NumPy
 
         quotes += with_sections(call, found, question, selection)
     if has_lists(call.context.view):
-        from ..search.sections import with_lists  # loads NumPy
+        from ..packing.sections import with_lists  # loads NumPy
 
         quotes += with_lists(call, found, is_opened=has_sections and question is None)
     ids = {memory.id for memory in found}
@@ -118,7 +118,7 @@ def similar(
     current_project: Annotated[list[str] | str | None, "Leave out the memories of other projects than this."] = None,
 ) -> list[Similar]:
     """Find memories like a text or another memory, in wording or with a model in meaning, most similar first."""
-    from ..recall.corrections import Corrector  # loads NumPy
+    from ..correcting.corrector import Corrector  # loads NumPy
 
     known = call.rows(f"MATCH (m:Memory {{id: $id}}) WHERE {IS_ADMITTED} RETURN m.content, m.space", id=to)
     text, own = known[0] if known else (to, space)
@@ -147,7 +147,7 @@ def context(
     **selection: Unpack[Selection],
 ) -> Context:
     """Assemble the memories relevant to a task into one text within a word budget; empty if nothing is known."""
-    from ..search.context import context_of  # loads NumPy
+    from ..recipes.context import context_of  # loads NumPy
 
     placed = {**selection, "current_project": current_project, "branch": branch}
     return context_of(call, task, words, min_fit, placed, recent=recent)

@@ -18,14 +18,15 @@ from ..graph.spaces import Further, Searched
 from ..operation import Range, operation
 from ..operation_result import OperationResult
 from ..schema import BRIEFING_BYTES, CURRENT
-from ..search.lines import POSTPONED, remark_line
 from ..selection import spaces_of
 from ..text.redacting import without_private
+from ..writing.lines import POSTPONED, remark_line
 
 if TYPE_CHECKING:
-    from ..recall.corpus import Corpus
-    from ..reminding.offer import Offer, Workspace
+    from ..packing.offer import Offer
     from ..reminding.outbox import Outbox
+    from ..selecting.corpus import Corpus
+    from ..selecting.workspace import Workspace
 
 REQUEST_BYTES: Final = 400
 """Room for ``AT_START``, which follows a hook's briefing outside of its budget."""
@@ -75,7 +76,7 @@ def briefing(
     what is due, and where the last sessions on the branch stopped.
     """
     if rules:
-        from ..reminding.briefing import rules_as_markdown  # loads NumPy
+        from ..recipes.briefing import rules_as_markdown  # loads NumPy
 
         return Briefing(*rules_as_markdown(call, *_located(call, setting, Conversation())))
     if assistant:
@@ -243,7 +244,8 @@ def _for_prompt(
     worktree: str | None,
 ) -> _Composed:
     """Return the memories that fit a prompt, after the briefing if that is wanted and the session has not had it."""
-    from ..reminding.reminders import STORED_BYTES, TEXT_BYTES_MAX, add_reminders  # loads NumPy
+    from ..packing.offer import TEXT_BYTES_MAX
+    from ..recipes.reminder import STORED_BYTES, add_reminders  # loads NumPy
 
     corpus, workspace = _located(call, job.setting, conversation, worktree)
     offer = _offer(call, conversation, workspace, prompt)
@@ -253,7 +255,7 @@ def _for_prompt(
     else:
         _correct(call, corpus, workspace, offer, conversation)
     _brief_on_entering(call, corpus, workspace, offer, conversation, job.setting)
-    fit, room_bytes = 0.0, TEXT_BYTES_MAX - offer.size_bytes
+    fit, room_bytes = 0.0, TEXT_BYTES_MAX - offer.size
     if room_bytes > 0:
         fit = add_reminders(call, corpus, workspace, offer, prompt, min_fit, is_first=not conversation.prompts)
     if room_bytes < STORED_BYTES and call.session:  # a long briefing has taken the room
@@ -280,9 +282,10 @@ def _add_for_action(
     call: Call, corpus: Corpus, workspace: Workspace, offer: Offer, trigger: Trigger, had: set[str]
 ) -> dict[str, Any]:
     """Add the rules and fixes for a tool call. Return its inputs as they are to be recorded."""
+    from ..packing.offer import TEXT_BYTES_MAX
+    from ..recipes.reminder import add_fixes
     from ..reminding.actions import add_named_rules, only_looks  # loads NumPy
     from ..reminding.prompts import failures
-    from ..reminding.reminders import TEXT_BYTES_MAX, add_fixes
 
     errors = [] if only_looks(trigger.command) else failures(trigger.output)  # a file that is shown may quote errors
     command, files = add_named_rules(call, corpus, workspace, offer, trigger, had, TEXT_BYTES_MAX)
@@ -314,7 +317,7 @@ def _correct(
     budget_bytes: int = CORRECTIONS_BYTES,
 ) -> None:
     """Begin an offer with what has changed of the memories that the session was given."""
-    from ..reminding.corrections import Corrections  # loads NumPy
+    from ..reminding.changes import Corrections  # loads NumPy
 
     stamp = offer.footer.corrector.stamp
     if _is_up_to_date(call, conversation):
@@ -329,13 +332,10 @@ def _correct(
 
 
 def _brief(call: Call, corpus: Corpus, workspace: Workspace, offer: Offer, budget_bytes: int, setting: Any) -> None:
+    from ..recipes.briefing import brief
     from ..reminding.asking import AT_START  # these load NumPy
-    from ..reminding.briefing import brief, brief_subagent
 
-    if setting.get("agent"):
-        brief_subagent(call, corpus, workspace, offer, budget_bytes)
-    else:
-        brief(call, corpus, workspace, offer, budget_bytes)
+    brief(call, corpus, workspace, offer, budget_bytes, is_for_task=bool(setting.get("agent")))
     if workspace.asks:
         offer.add_line(AT_START)
 
@@ -344,11 +344,11 @@ def _brief_on_entering(
     call: Call, corpus: Corpus, workspace: Workspace, offer: Offer, conversation: Conversation, setting: Any
 ) -> None:
     """Add the rules of a repository in which a session works, although it began elsewhere."""
-    from ..reminding.briefing import brief_subagent  # loads NumPy
+    from ..recipes.briefing import brief  # loads NumPy
 
     if conversation.is_briefed and workspace.is_repository and _project_of(setting) not in conversation.briefed_in:
         offer.turn_to(conversation)
-        brief_subagent(call, corpus, workspace, offer, BRIEFING_BYTES)
+        brief(call, corpus, workspace, offer, BRIEFING_BYTES, is_for_task=True)
 
 
 def _project_of(setting: Any) -> str:
@@ -358,9 +358,9 @@ def _project_of(setting: Any) -> str:
 def _located(
     call: Call, setting: Any, conversation: Conversation, worktree: str | None = None, assistant: str | None = None
 ) -> tuple[Corpus, Workspace]:
-    from ..recall.corpus import Corpus  # loads NumPy
     from ..reminding.asking import may_ask
-    from ..reminding.offer import Workspace
+    from ..selecting.corpus import Corpus  # loads NumPy
+    from ..selecting.workspace import Workspace
     from ..transfer.instruction_files import not_to_offer
 
     spaces = spaces_of(call, setting)
@@ -374,7 +374,7 @@ def _located(
 
 
 def _offer(call: Call, conversation: Conversation, workspace: Workspace, prompt: str | None = None) -> Offer:
-    from ..reminding.offer import Offer  # loads NumPy
+    from ..packing.offer import Offer  # loads NumPy
 
     return Offer(call, conversation, workspace, prompt)
 
@@ -382,7 +382,7 @@ def _offer(call: Call, conversation: Conversation, workspace: Workspace, prompt:
 def _handed_over(
     call: Call, offer: Offer, conversation: Conversation, setting: Any, is_briefed: bool
 ) -> tuple[str, list[str]]:
-    from ..reminding.corrections import states_of  # loads NumPy
+    from ..reminding.changes import states_of  # loads NumPy
 
     if call.session:
         call.known = {id: replace(state, thread=offer.told[id]) for id, state in states_of(call, offer.told).items()}

@@ -14,7 +14,7 @@ from ..call import Call
 from ..distilling.settings import note
 from ..graph.projects import lead_to, present_name, present_names, used_projects
 from ..operation import Written, operation
-from ..search.lines import quoted, remark_line
+from ..writing.lines import quoted, remark_line
 
 _HAS_MEMORIES: Final = "MATCH (m:Memory) WHERE m.project = $project RETURN m.id LIMIT 1"
 

@@ -18,6 +18,7 @@ from memoradb.core.caller import Action
 from memoradb.core.errors import ArgumentError
 from memoradb.core.pieces import checked, paced
 from memoradb.core.temporal import at_instant
+from memoradb.core.values import Element
 
 from ..call import Call
 from ..editing.changes import admit, forget_one, supersede
@@ -197,8 +198,6 @@ def _first_node_since(call: Call, time_ns: int) -> int:
     """Return the least node id of the memories stored since a time. A statement would decode all ids each time."""
     import numpy as np  # imported lazily: code that only reads the declarations does not need it
 
-    from memoradb.storage.view import Element
-
     from ..cache import Arrays, Cache
 
     view, first = call.context.view, first_id_at(time_ns).encode()
@@ -240,7 +239,7 @@ def _cases(call: Call, waiting: list[tuple[str, Listed]]) -> Iterator[Case]:
 
 
 def _faded(call: Call, taken: set[str]) -> list[Case]:
-    from ..recall.fading import unused  # loads NumPy
+    from ..ranking.fading import unused  # loads NumPy
 
     return [Case("faded", [_read(call, id)]) for id in islice(unused(call), FADED_MAX) if id not in taken]
 
@@ -279,7 +278,7 @@ def _rivals(call: Call, id: str) -> list[str]:
 def _guesses(call: Call, ids: list[str]) -> dict[str, tuple[str, str, str | None]]:
     """Return the kind, the other id and the reason for each short memory that competes with or repeats another."""
     from ..conflicts.contradictions import guess  # compiles many patterns
-    from ..recall.later import sure_pairs  # loads NumPy
+    from ..ranking.later import sure_pairs  # loads NumPy
     from ..search.similar_pairs import resembling  # loads NumPy
 
     reading = f"{_SHORT} AND {has_status(call)}\n{_COMPARED}"

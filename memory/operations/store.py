@@ -75,7 +75,7 @@ def _stored(call: Call, items: list[Item], *, with_similar: bool) -> list[Stored
         if stored.status != "rejected" and not stored.holds:
             stored.holds = "in this project" if any(call.rows(_PROJECT, id=stored.id)[0]) else "everywhere"
     if call.is_by_model and items:
-        from ..reminding.corrections import note_stored  # loads NumPy
+        from ..reminding.changes import note_stored  # loads NumPy
 
         spaces = [written(call, items[0].get("space")) or ""]
         note_stored(call, [stored.id for stored in all_stored], spaces, items[0].get("project"))

@@ -6,6 +6,7 @@ from itertools import compress
 from typing import Annotated, Any, Final
 
 from memoradb.core.errors import ArgumentError
+from memoradb.core.values import Element
 
 from ..call import Call
 from ..editing.changes import forget_one
@@ -98,10 +99,8 @@ def _quotations(
     """Return the chosen sentences, oldest first, each after the properties of its memory."""
     import numpy as np
 
-    from memoradb.storage.view import Element
-
-    from ..recall.gate import Gate
     from ..search.key_sentences import extract  # loads NumPy
+    from ..selecting.gate import Gate
 
     match, nodes = (_TOPIC, named_nodes(call, topic, [space or ""])) if topic else (_SESSION, [])
     view, memories, room = call.context.view, list[Any](), TEXT_MAX

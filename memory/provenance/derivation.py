@@ -28,12 +28,17 @@ _NODES: Final = "UNWIND $ids AS id MATCH (m:Memory {id: id}) RETURN id(m), id"
 _TRUST: Final = "UNWIND $rows AS row MATCH (m:Memory {id: row.id}) SET m.trust = row.trust, m.own_trust = row.own"
 
 
+def known_slots(call: Call) -> dict[str, int]:
+    """Return the slots of the memories that were read lately, by their ids. Readers add to it."""
+    return call.state.cache(Arrays).setdefault("slots", Cache(("id",))).table(call.context.view)
+
+
 def slots_of(call: Call, ids: Iterable[str]) -> IntArray:
     """Return the slots of the memories with these ids."""
     view, wanted = call.context.view, list(dict.fromkeys(ids))
     if not wanted:
         return np.zeros(0, np.int64)
-    known: dict[str, int] = call.state.cache(Arrays).setdefault("slots", Cache(("id",))).table(view)
+    known = known_slots(call)
     if known.keys() >= set(wanted):
         slots = list(map(known.__getitem__, wanted))
         if all(map(view.nodes_with_label("Memory").__contains__, slots)):

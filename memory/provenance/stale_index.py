@@ -14,10 +14,9 @@ from memoradb.core.arrays import slots_of
 from memoradb.core.attributes import cached_property
 from memoradb.core.columns import IntArray
 from memoradb.storage.graph.bitmaps import bitmap_of
-from memoradb.storage.store.snapshot import Snapshot
 from memoradb.storage.view import Element
 
-from ..cache import Arrays, Cache
+from ..cache import Arrays, Cache, snapshot_of
 from ..call import Call
 from ..model.restrictions import have
 from ..schema import RESTS_ON
@@ -70,8 +69,8 @@ class StaleIndex:
     @cached_property
     def _linked(self) -> tuple[BitMap, bytes]:
         """The memories that have sources, and a value that changes with their links."""
-        view = self._view
-        extent = (view.relationships_top, view.deleted_relationships) if isinstance(view, Snapshot) else None
+        view, snapshot = self._view, snapshot_of(self._view)
+        extent = snapshot and (snapshot.relationships_top, snapshot.deleted_relationships)
         kept = self._call.state.cache(Arrays).setdefault("dependants", Cache(("id",))).table(view, extent)
         if not kept:
             dependants, sources = view.endpoints(view.relationships(self._types))

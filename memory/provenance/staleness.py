@@ -24,9 +24,9 @@ from memoradb.core.errors import HistoryUnavailable
 from memoradb.core.pieces import paced
 from memoradb.core.temporal import SECOND_NS, DateTime, at_instant
 from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
-from memoradb.storage.store.snapshot import Snapshot
 from memoradb.storage.view import Element
 
+from ..cache import stamp_of
 from ..call import Call
 from ..local_time import has_passed
 from ..schema import FORGOTTEN
@@ -125,10 +125,7 @@ class Staleness:
 
     def _inputs(self, changed: IntArray) -> object:
         """Return a value that is equal only if tracing gives the same result, or None if that cannot be known."""
-        view = self._call.context.view
-        if not isinstance(view, Snapshot):
-            return None
-        stamp = view.property_stamp(TRACED_KEYS)
+        stamp = stamp_of(self._call.context.view, TRACED_KEYS)
         passed = have_passed(self._call, changed)
         return stamp and (stamp, [array.tobytes() for array in (*self.links, changed, passed)])
 

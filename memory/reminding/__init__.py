@@ -1,4 +1,4 @@
-"""What an assistant is given without asking: a briefing when a session starts, and reminders with its prompts.
+"""The sources of what an assistant is given without asking. The ``recipes`` put them together.
 
 It is offered the memories that were stored on purpose, and the ``threads`` of other sessions. A captured message is
 never offered alone, because a model may obey an old order, or follow a plan that the user refused.
@@ -6,10 +6,9 @@ never offered alone, because a model may obey an old order, or follow a plan tha
 - ``prompts`` finds a prompt's prose and pasted errors.
 - ``stored`` and ``earlier`` decide which memories and threads fit a prompt, and ``actions`` a tool call's rules.
 - ``commits`` finds the commits that concern a prompt.
-- ``standing`` selects what holds whatever the task is, ``repeats`` counts it once, and ``briefing`` shares the budget.
+- ``standing`` selects what holds whatever the task is, and ``repeats`` counts it once.
 - ``asking`` asks the assistant to store rules.
-- ``corrections`` tells a session what has changed of what it was given.
-- ``offer`` assembles the text, in the form of ``search.lines``. ``reminders`` puts these together.
+- ``changes`` tells a session what has changed of what it was given.
 """
 
 from ..schema import CAPTURED as CAPTURED

@@ -23,14 +23,15 @@ from ..activity.conversations import Trigger
 from ..call import Call
 from ..model.cues import each_cue
 from ..model.status import has_status
-from ..recall.corpus import Corpus
-from ..recall.cues import cues_of
-from ..recall.everyday import COMMON, FILLER
-from ..recall.filters import Filter
-from ..recall.later import overruling
-from ..search.hits import HIT, Found, whole
+from ..packing.offer import Offer, Reason
+from ..ranking.cues import cues_of
+from ..ranking.hits import HIT, Found, places_of, whole
+from ..ranking.later import overruling
+from ..selecting.corpus import Corpus
+from ..selecting.filters import Filter
+from ..selecting.workspace import Workspace
+from ..text.everyday import COMMON, FILLER
 from ..text.memo import memoized
-from .offer import Offer, Reason, Workspace
 
 RULES_MAX: Final = 2
 RULES_BYTES: Final = 1_300
@@ -50,8 +51,7 @@ UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node AND {active} AND {appr
 WITH m ORDER BY coalesce(m.pinned, false) DESC, coalesce(m.importance, 3) DESC, m.at DESC
 RETURN coalesce(m.pinned, false) OR m:Preference, m:Decision, m.cues,
   CASE WHEN m.learned OR EXISTS {{ (m:Preference|Decision)-[:BASED_ON]->({{message: 'prompt'}}) }} THEN m.id END,
-  {hit}"""
-_READ: Final = f"UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node RETURN {HIT}"
+  m.content, {hit}"""
 _STRICT: Final = re.compile(
     r"\b(?:never(?! \w*[^\Ws]s )|must|(?<!to )avoid|do not|don['\u2019]t|forbidden|not allowed)\b", re.IGNORECASE
 )
@@ -102,10 +102,10 @@ def add_named_rules(
     nodes = corpus.view.ids(Element.NODE, np.array(list(slots)[:CANDIDATES_MAX], np.int64)).tolist()
     statement = _CANDIDATES.format(active=has_status(call, ["active"]), approved=_IS_APPROVED, hit=HIT)
     chosen, named_commands, named_files = [], list[str](), list[str]()
-    for is_standing, is_decision, own_cues, learned_id, *fields in call.rows(statement, nodes=nodes):
+    for is_standing, is_decision, own_cues, learned_id, content, *row in call.rows(statement, nodes=nodes):
         if learned_id in had:
             continue
-        row, sentences = tuple(fields), re.split(r"(?<=[.!?])\s+|\n", str(fields[-1])[:READ_MAX])
+        sentences = re.split(r"(?<=[.!?])\s+|\n", str(content)[:READ_MAX])
         rule = "\n".join(filter(_DIRECTIVE.search, sentences))
         is_literal = not rule  # its grammar is unknown, so any mention counts
         if is_literal:
@@ -126,13 +126,13 @@ def add_named_rules(
 
     def may_stand(rows: IntArray) -> BoolArray:
         found = corpus.view.ids(Element.NODE, corpus.version.slots.take(workspace.standing(corpus, rows)))
-        approved = [row[4] for row in call.rows(statement, nodes=found.tolist())]
+        approved = [row[5] for row in call.rows(statement, nodes=found.tolist())]
         return is_in(corpus.view.ids(Element.NODE, corpus.version.slots.take(rows)), approved)
 
-    rules = whole(call, chosen, "")
+    rules = whole(call, places_of(call, chosen))
     later = later_words(call, corpus, rules, may_stand)
     following = {word.id for words in later.values() for word in words}
-    rules_bytes = min(offer.size_bytes + RULES_BYTES, until_bytes)
+    rules_bytes = min(offer.size + RULES_BYTES, until_bytes)
     for rule in sorted(rules, key=lambda rule: rule.id in later):
         if rule.id not in following:
             offer.add_rule(_RULES, rule, later, rules_bytes, list_bytes=until_bytes)
@@ -145,8 +145,7 @@ def later_words(call: Call, corpus: Corpus, rules: Sequence[Found], may_stand: F
         return {}
     later: dict[str, list[Found]] = {}
     for id, slots in overruling(call, corpus, [rule.id for rule in rules], may_stand, is_directive).items():
-        nodes = corpus.view.ids(Element.NODE, np.array(slots, np.int64)).tolist()
-        later[id] = whole(call, sorted(call.rows(_READ, nodes=nodes), key=lambda row: nodes.index(row[0])), "")
+        later[id] = whole(call, zip(slots, corpus.messages_in(np.array(slots)).sessions.tolist(), strict=True))
     return later
 
 

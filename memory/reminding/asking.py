@@ -20,17 +20,18 @@ from memoradb.storage.view import Direction, Element
 from ..call import Call
 from ..local_time import local
 from ..model.typed import PASTED, typed
-from ..recall.corpus import Corpus
-from ..recall.cues import cues_of
-from ..search.hits import Found
-from ..search.lines import ASKING, quoted
+from ..packing.offer import Offer
+from ..ranking.cues import cues_of
+from ..ranking.hits import Found
+from ..selecting.corpus import Corpus
+from ..selecting.turns import DAY_NS
+from ..selecting.workspace import Workspace
 from ..text.secrets import without_secrets
-from ..threads.excerpts import around
 from ..threads.recurring import Recurrence, Recurrences
-from ..threads.turns import DAY_NS
+from ..writing.excerpts import around
+from ..writing.lines import ASKING, quoted
 from .actions import is_directive
 from .earlier import EarlierThreads
-from .offer import Offer, Workspace
 
 AT_START: Final = (
     f"{ASKING} respect the user's remembered rules and preferences."

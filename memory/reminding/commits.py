@@ -16,17 +16,17 @@ from memoradb.core.arrays import distinct
 from memoradb.core.columns import IntArray
 
 from ..call import Call
-from ..recall.corpus import Corpus
-from ..recall.filters import have_lapsed
-from ..recall.top import Hit
+from ..packing.parts import lines_of
+from ..ranking.hits import shown
+from ..ranking.top import Hit
 from ..search.branches import Branch
-from ..search.budget import lines_of
-from ..search.hits import shown
-from ..search.lines import Line
+from ..selecting.corpus import Corpus
+from ..selecting.filters import have_lapsed
+from ..selecting.workspace import Workspace
 from ..threads.finding import CLEAR_MEANING, NEAR_BEST, Thresholds, are_clear, best_first, by_meaning
 from ..threads.matching import Matcher, is_informative
 from ..threads.quoting import changed_marks
-from .offer import Workspace
+from ..writing.lines import Line
 
 WHOLE_BYTES_MAX: Final = 3_000
 """The length up to which a message is given whole."""

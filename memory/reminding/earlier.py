@@ -16,17 +16,17 @@ from memoradb.storage.view import Element
 
 from ..call import Call
 from ..model.conversation import Kind
-from ..recall.corpus import Corpus
-from ..recall.filters import Filter
-from ..recall.own_session import outside_session
-from ..recall.times import Calendar
-from ..search.lines import Line
+from ..ranking.times import Calendar
+from ..selecting.corpus import Corpus
+from ..selecting.filters import Filter
+from ..selecting.own_session import outside_session
+from ..selecting.turns import Turns
+from ..selecting.workspace import Workspace
 from ..text.dates import Days
 from ..threads.finding import Finder
 from ..threads.quoting import Thread
-from ..threads.turns import Turns
 from ..upgrading import module_of
-from .offer import Workspace
+from ..writing.lines import Line
 from .prompts import mentions
 
 RECENT_DAYS: Final = 14

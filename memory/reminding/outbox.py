@@ -12,11 +12,11 @@ from typing import Final
 
 from ..activity.conversations import TURN_NS_MAX, Answer, Conversation, Job
 from ..call import Call
+from ..correcting.corrector import Corrector
+from ..packing.offer import TEXT_BYTES_MAX
 from ..provenance.derivation import read, slots_of
-from ..recall.corrections import Corrector
-from ..search.lines import size_bytes
-from .corrections import states_of
-from .reminders import TEXT_BYTES_MAX
+from ..writing.lines import size_bytes
+from .changes import states_of
 
 WAITING_MAX: Final = 16
 """Answers that may wait for one session. Beyond that, only the latest of each kind is computed again."""

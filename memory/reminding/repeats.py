@@ -12,8 +12,8 @@ from typing import Final, NamedTuple
 
 from memoradb.storage.text.analyzer import analyzer
 
-from ..recall.everyday import COMMON_TERMS
-from ..search.hits import Found
+from ..ranking.hits import Found
+from ..text.everyday import COMMON_TERMS
 from ..text.memo import memoized
 
 READ_MAX: Final = 1_200

@@ -22,20 +22,19 @@ from ..call import Call
 from ..conflicts.updates import statement_of
 from ..graph.names import USER, speaker_of
 from ..model.access import Audience
-from ..recall.corpus import Corpus, Passage
-from ..recall.fading import FADED, days_of, strengths
-from ..recall.filters import have_lapsed, levels
-from ..recall.gate import Gate
-from ..recall.later import outdated
-from ..recall.sessions import sessions_of
-from ..recall.times import Calendar
-from ..recall.top import Hit
+from ..packing.lists import Lists
+from ..ranking.fading import FADED, days_of, strengths
+from ..ranking.hits import Found, whole
+from ..ranking.later import outdated
+from ..ranking.times import Calendar
 from ..schema import MEDIUM
-from ..search.hits import Found, shown
-from ..search.lines import COMPACT_BYTES
+from ..selecting.corpus import Corpus, sessions_of
+from ..selecting.filters import are_memories, have_lapsed, levels
+from ..selecting.gate import Gate
+from ..selecting.workspace import Workspace
 from ..text.dates import date_of
+from ..writing.lines import COMPACT_BYTES
 from .actions import is_directive, is_strict, later_words
-from .offer import Workspace
 from .repeats import without_repeats
 
 SOON_DAYS: Final = 7
@@ -93,7 +92,7 @@ class Standing:
     def __init__(
         self, call: Call, corpus: Corpus, workspace: Workspace, approved_only: bool, budget_bytes: int = 0
     ) -> None:
-        self._lists, self._budget_bytes = workspace.lists(call), budget_bytes
+        self._lists, self._budget_bytes = Lists.at(call, workspace), budget_bytes
         self._call, self._corpus = call, corpus
         rows = workspace.standing(corpus, corpus.index.rows_with("part", (0,)))
         self._rows = rows = rows.compress(~have_lapsed(corpus, call, rows))
@@ -326,16 +325,10 @@ class Standing:
         return places.compress(np.array(passes, np.bool_))
 
     def _read(self, places: IntArray) -> dict[int, Found]:
-        if not len(places):
-            return {}
-        rows = self._rows.take(places)
-        texts, sessions = self._corpus.property(rows, "content").values(), sessions_of(self._corpus, rows).tolist()
-        hits = {
-            place: Hit(self._slots.item(place), session, Passage(id, text, []))
-            for place, session, id, text in zip(places.tolist(), sessions, self._ids(places), texts, strict=True)
-            if isinstance(id, str) and isinstance(text, str)
-        }
-        return dict(zip(hits, shown(self._call, 1.0, list(hits.values())), strict=True))
+        places = places.compress(are_memories(self._corpus, self._rows.take(places)))
+        slots, sessions = self._slots.take(places), sessions_of(self._corpus, self._rows.take(places))
+        memories = whole(self._call, zip(slots.tolist(), sessions.tolist(), strict=True))
+        return dict(zip(places.tolist(), memories, strict=True))
 
     def _ids(self, places: IntArray) -> list[Any]:
         return self._corpus.property(self._rows.take(places), "id").values()

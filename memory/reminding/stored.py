@@ -14,19 +14,19 @@ from ..call import Call
 from ..local_time import local
 from ..model.access import Audience
 from ..model.conversation import Kind
-from ..recall.baseline import Searched
-from ..recall.corpus import Corpus
-from ..recall.everyday import COMMON_TERMS, without_filler
-from ..recall.filters import Filter
-from ..recall.gate import Gate
-from ..recall.later import BEYOND, later_first, outdated
-from ..recall.question import Question, understand
-from ..recall.ranking import WEIGHTS, Ranking
-from ..recall.times import WITHIN, Calendar
+from ..ranking.baseline import Searched
+from ..ranking.hits import Found, shown
+from ..ranking.later import BEYOND, later_first, outdated
+from ..ranking.question import Question, understand
+from ..ranking.ranking import WEIGHTS, Ranking
+from ..ranking.times import WITHIN, Calendar
 from ..schema import CLEAR_FIT, KNOWN_FIT
-from ..search.hits import Found, shown
+from ..selecting.corpus import Corpus
+from ..selecting.filters import Filter
+from ..selecting.gate import Gate
+from ..selecting.workspace import Workspace
 from ..text.dates import Days
-from .offer import Workspace
+from ..text.everyday import COMMON_TERMS, without_filler
 
 SHARE_OF_BEST: Final = 0.3
 """Memories with less than this share of the best fit are left out. They would add 7 % to the text."""

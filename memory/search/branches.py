@@ -26,8 +26,8 @@ from ..graph.metadata import fields_of
 from ..graph.projects import present_names
 from ..model.conversation import Kind
 from ..provenance.derivation import read, slots_of
+from ..ranking.hits import Found
 from ..text.secrets import without_secrets
-from .hits import Found
 
 HISTORIES_MAX: Final = 8
 """The branches whose histories stay in memory."""

@@ -9,8 +9,8 @@ from typing import Any, Final
 from memoradb.storage.view import Element
 
 from ..call import Call
+from ..correcting.corrector import Corrector
 from ..graph.titles import shortened
-from ..recall.corrections import Corrector
 from ..schema import CURRENT
 from ..text.secrets import safe_to_quote
 from .key_sentences import SENTENCE_MAX, extract, sentences_of

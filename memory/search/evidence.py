@@ -14,11 +14,11 @@ from memoradb.storage.view import Element
 
 from ..activity.question_log import EXCERPT_MAX, excerpt
 from ..call import Call
+from ..correcting.corrector import Corrector, latest
 from ..model.former import Former
 from ..model.headings import heading_of, own_text
 from ..model.status import status_at
 from ..provenance.sources import marks_in
-from ..recall.corrections import Corrector, latest
 from ..schema import CURRENT, RESTS_ON
 from ..text.secrets import safe_to_quote
 

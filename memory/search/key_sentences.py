@@ -15,9 +15,9 @@ from typing import Final
 from memoradb.core.pieces import checked
 
 from ..call import Call
-from ..recall.corpus import Corpus
-from ..recall.everyday import FILLER
 from ..schema import CURRENT
+from ..selecting.corpus import Corpus
+from ..text.everyday import FILLER
 
 WHOLE_MAX: Final = 200
 """Texts of up to this many characters are quoted whole, since a second sentence often qualifies the first."""

@@ -14,8 +14,8 @@ from ..call import Call
 from ..model.access import Audience
 from ..model.status import status_of
 from ..model.visibility import no_memory, taken_back
+from ..ranking.hits import HIT, Found, places_of, whole
 from ..schema import IS_MEMORY
-from .hits import HIT, Found, whole
 
 EARLIER, LATER = "earlier in its thread", "later in its thread"
 PIECE_BYTES: Final = MCP_REPLY_BYTES // 3
@@ -34,20 +34,18 @@ def opened(call: Call, id: str, spaces: list[str] | None) -> list[Found]:
 
     Without ``spaces``, it may be of any space. For a model, a very long text comes in several results.
     """
-    from memoradb.storage.view import Element
-
-    from ..recall.corrections import Corrector
-    from ..recall.gate import Gate
+    from ..correcting.corrector import Corrector
+    from ..selecting.gate import Gate
     from ..threads.surroundings import surroundings  # loads NumPy
 
     rows: list[Any] = call.rows(_BY_ID, id=id)[:1]
     if not rows:
         raise no_memory(call, id)
-    (memory,) = whole(call, rows, "opened")
+    ((slot, session),) = places_of(call, rows)
+    (memory,) = whole(call, [(slot, session)], why="opened")
     if spaces is not None and (memory.space or "") not in spaces:
         raise no_memory(call.unguarded, id)
     memory.status = status_of(call, rows[0][0])
-    slot = call.context.view.slot_of_id(Element.NODE, rows[0][0])
     if call.is_by_model and not Gate(call, Audience.SEARCH).admits_one(slot):
         raise taken_back(id)
     found, why, corrector = [memory], EARLIER, Corrector(call)

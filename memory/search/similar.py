@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Annotated, Final
 import msgspec
 
 from memoradb.core.pieces import checked, slices
+from memoradb.core.values import Element
 
 from ..embed.choice import questions_of
 from ..model.access import Audience
@@ -25,7 +26,7 @@ from ..schema import CURRENT
 
 if TYPE_CHECKING:
     from ..call import Call
-    from ..recall.corpus import Corpus
+    from ..selecting.corpus import Corpus
 
 SIMILAR_MAX: Final = 3
 SAME_SCORE_MIN: Final = 0.35
@@ -58,7 +59,7 @@ def similar_to(
     call: Call, text: str, space: str | list[str] | None, limit: int, projects: Sequence[str] | None
 ) -> list[Similar]:
     """Return the current memories most similar to a text, best first."""
-    from ..recall.meaning import say_only_words  # loads NumPy
+    from ..ranking.meaning import say_only_words  # loads NumPy
 
     return similar_to_each(
         call, [(text, limit)], space, projects=projects, on_miss=lambda _: say_only_words(call, text)
@@ -85,9 +86,9 @@ def similar_to_each(
     # Imported lazily: code that only reads the declarations does not need NumPy.
     import numpy as np
 
-    from ..recall.corpus import Corpus
-    from ..recall.likeness import alike
-    from ..recall.meaning import ONLY_WORDS, Meaning, has_model
+    from ..ranking.likeness import alike
+    from ..ranking.meaning import ONLY_WORDS, Meaning, has_model
+    from ..selecting.corpus import Corpus
 
     within, found = Corpus(call, space, CURRENT, noted=False), list[list[Similar]]()
     is_narrow = projects is not None and within.has_projects
@@ -121,8 +122,6 @@ def _shown(
     call: Call, within: Corpus, passages: list[tuple[int, float]], weights: dict[str, float], limit: int
 ) -> list[Similar]:
     """Describe the first ``limit`` memories among ranked passages."""
-    from memoradb.storage.view import Element
-
     item = call.context.view.item
     found: dict[int, Similar] = {}
     for row, likeness in checked(passages):
@@ -140,7 +139,7 @@ def _why(within: Corpus, text: str, weights: dict[str, float]) -> str:
     """Name the words of a text that have the highest weights."""
     from memoradb.storage.text.tokens import tokens
 
-    from ..recall.why import NEAR_IN_MEANING
+    from ..ranking.why import NEAR_IN_MEANING
 
     searched = within.reader.settings.analyze.searched(tokens(text), within.version.vocabulary.has_tags)
     both = {token: max(weights.get(term, 0.0) for term in own + variants) for token, own, variants in searched}

@@ -3,14 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
-from typing import Any, Final, NamedTuple
+from typing import Any, Final
 
 import numpy as np
-from msgspec import Struct
 
-from memoradb.core.columns import IntArray
-from memoradb.storage.store.snapshot import Snapshot
-
+from ..cache import Arrays, Cache
 from ..call import Call
 from ..provenance.derivation import read
 from .similar import SIMILAR_MAX, similar_to_each
@@ -20,33 +17,21 @@ AFFECTED_MAX: Final = 20
 _SEARCHED: Final = ("id", "content", "space", "status")
 
 
-class Searches(NamedTuple):
-    """The last result of ``resembling``, and the state of all memories then."""
-
-    found: dict[str, list[str]]
-    stamp: object
-    slots: IntArray
-
-
-class _Cache(Struct):
-    last: Searches | None = None
-
-
 def resembling(call: Call, memories: Mapping[str, Mapping[str, Any]]) -> dict[str, list[str]]:
     """Return the ids of the others most similar to each memory, given its ``content`` and ``space`` by id."""
-    view, last, known = call.context.view, call.state.cache(_Cache).last, dict[str, list[str]]()
+    view, known = call.context.view, dict[str, list[str]]()
     slots = np.array(view.nodes_with_label("Memory").to_array(), np.int64)
-    stamp = view.property_stamp(_SEARCHED) if isinstance(view, Snapshot) else None
-    if last and last.stamp == stamp and np.array_equal(last.slots, slots[: len(last.slots)]):
-        if len(added := slots[len(last.slots) :]) < len(memories):
-            near = _search(call, (row[1:] for row in read(call, added, "id", "content", "space")), AFFECTED_MAX)
-            outdated = {id for _, ids in near for id in ids}
-            known = {id: ids for id, ids in last.found.items() if id not in outdated}
+    table = call.state.cache(Arrays).setdefault("resembling", Cache(_SEARCHED)).table(view)
+    last_slots, last_found = table.get("last", (slots, {}))
+    added = slots[len(last_slots) :]
+    if last_found and len(added) < len(memories) and np.array_equal(last_slots, slots[: len(last_slots)]):
+        near = _search(call, (row[1:] for row in read(call, added, "id", "content", "space")), AFFECTED_MAX)
+        outdated = {id for _, ids in near for id in ids}
+        known = {id: ids for id, ids in last_found.items() if id not in outdated}
     missing = [(id, memory["content"], memory["space"]) for id, memory in memories.items() if id not in known]
     known.update(_search(call, missing, SIMILAR_MAX))
     found = {id: known.get(id, []) for id in memories}
-    if stamp:
-        call.state.cache(_Cache).last = Searches(found, stamp, slots)
+    table["last"] = slots, found
     return found
 
 

@@ -8,6 +8,8 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import Any, Final, NamedTuple, cast
 
+from memoradb.core.values import Element
+
 from ..call import Call
 from ..graph.writes import Node, Writes
 from ..inputs import Item
@@ -172,7 +174,6 @@ class Conversations:
             self._kinds[session] = kind
 
     def _read(self, session: Node, key: str) -> object:
-        from memoradb.storage.view import Element  # loads NumPy
 
         view, node = self._call.context.view, self._writes.id_of(session)
         return None if node is None else view.item(Element.NODE, view.slot_of_id(Element.NODE, node), key)

@@ -15,6 +15,7 @@ from msgspec.structs import replace
 from memoradb.core.pieces import checked
 
 from ..call import Call
+from ..correcting.claims import terms_in
 from ..graph.metadata import fields_of
 from ..inputs import Item
 from ..model.changing import Edit, check_lock
@@ -25,9 +26,8 @@ from ..model.visibility import check_visible, is_visible
 from ..model.withdrawals import How, Withdrawal
 from ..provenance.derivation import read, slots_of
 from ..provenance.sources import accept_sources
-from ..recall.claims import terms_in
-from ..recall.messages import Messages
 from ..schema import CURRENT
+from ..selecting.messages import Messages
 from ..text.secrets import MARK, without_secrets
 from .withholding import are_foreign
 

@@ -205,8 +205,8 @@ def _with_tidy_cues(items: Sequence[Item]) -> tuple[list[Item], dict[int, str | 
 
 def _note_common_cues(call: Call, items: Sequence[Item], all_stored: Sequence[Stored]) -> None:
     """Tell the caller of cues that are not searched, because most memories have them."""
-    from ..recall.corpus import Corpus
-    from ..recall.cues import cues_of  # loads NumPy
+    from ..ranking.cues import cues_of  # loads NumPy
+    from ..selecting.corpus import Corpus
 
     in_space = cache(lambda space: cues_of(call, Corpus(call, space, CURRENT, noted=False)))
     for item, stored in zip(checked(items), all_stored, strict=True):

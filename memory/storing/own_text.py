@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from ..model.conversation import is_message
-from ..search.lines import without_own_text
+from ..writing.lines import without_own_text
 
 
 def spoken_part(text: str) -> str:

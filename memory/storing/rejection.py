@@ -113,7 +113,7 @@ def _restated(call: Call, new: Sequence[_Memory]) -> dict[tuple[str, str], str]:
 
     Messages are stored and withheld instead, so that they return with that memory.
     """
-    from ..search.repeats import restated_hidden  # loads NumPy
+    from ..correcting.repeats import restated_hidden  # loads NumPy
 
     by_space = defaultdict[str, list[str]](list)
     for item in checked(new):

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Annotated, Final
 import msgspec
 
 from memoradb.core.errors import ArgumentError
+from memoradb.core.values import Element
 
 from ..call import Call
 from ..inputs import Item
@@ -84,7 +85,7 @@ def pins_foreign(call: Call, item: Item) -> bool:
 def are_foreign(call: Call, ids: Iterable[str]) -> bool:
     """Return whether any of some stored memories has other people's words."""
     from ..provenance.derivation import slots_of  # these load NumPy
-    from ..recall.messages import Messages
+    from ..selecting.messages import Messages
 
     return bool(Messages(call, call.context.view, slots_of(call, ids)).are_by(Author.OTHER).any())
 
@@ -92,8 +93,6 @@ def are_foreign(call: Call, ids: Iterable[str]) -> bool:
 def policy_of(view: GraphView) -> Policy:
     """Read the store's policy, or raise ``ArgumentError`` if plain MemQL has damaged it."""
     for slot in view.nodes_with_label(POLICY) if POLICY in view.labels() else ():
-        from memoradb.storage.view import Element
-
         values = {name: view.item(Element.NODE, slot, name) for name in Policy.__struct_fields__}
         try:
             return msgspec.convert({name: value for name, value in values.items() if value is not None}, Policy)

@@ -3,10 +3,9 @@
 A new problem resembles the first message of an old thread, but the decision is at its end. So a reply is never given
 without what the user said to it.
 
-- ``turns`` numbers the turns of such conversations, and ``matching`` scores these for a text.
+- ``matching`` scores the turns of ``selecting.turns`` for a text.
 - ``reading`` finds the thread around a turn, and ``surroundings`` what an id opens.
 - ``recurring`` finds what the user has typed in other sessions too.
 - ``later_words`` finds what the user said later on the subject of a turn.
-- ``excerpts`` cuts replies into passages.
 - ``quoting`` chooses what is quoted of a thread. ``finding`` puts these together.
 """

@@ -14,18 +14,18 @@ from memoradb.core.columns import BoolArray, FloatArray
 from ..embed.choice import questions_of
 from ..model.conversation import Kind
 from ..model.typed import PASTED
-from ..recall.baseline import Searched
-from ..recall.fit import Nearness
-from ..recall.meaning import Meaning
+from ..ranking.baseline import Searched
+from ..ranking.fit import Nearness
+from ..ranking.hits import Found, shown
+from ..ranking.meaning import Meaning
 from ..schema import CLEAR_FIT
-from ..search.hits import Found, shown
-from ..search.lines import Line, Place
+from ..selecting.turns import DAY_NS, Turns
 from ..text.secrets import safe_to_quote
+from ..writing.lines import Line, Place
 from .later_words import QUOTED_MAX, Later, LaterWords
 from .matching import TERMS_MAX, Match, Units, is_informative
 from .quoting import Quoter, Thread, branch_marks
 from .reading import Reader, messages_of
-from .turns import DAY_NS, Turns
 
 CLEAR_LEAD: Final = 2.5
 """How many times the baseline a clear match reaches."""
@@ -168,8 +168,7 @@ class Finder:
         reader, id = self._reader, line.memory.id
         if not self.turns.count:
             return [line]
-        number = reader.number_of(id)
-        is_coding = self.turns.corpus.messages_in(np.array([reader.slot_of(id)])).are_in(Kind.CODING).item()
+        number, is_coding = reader.number_of(id), self.turns.is_coding(reader.slot_of(id))
         if number is None:
             return [] if is_coding else [line]
         turn, quoter = reader.turn(number), self._quoter(text)

@@ -16,25 +16,24 @@ from msgspec.structs import replace
 from memoradb.core.arrays import distinct
 from memoradb.core.attributes import cached_property
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
-from memoradb.storage.view import Element
 
 from ..call import Call
 from ..conflicts.outlines import glance_at
 from ..model.access import Audience
 from ..model.conversation import Author, Kind, Part
 from ..model.typed import PASTED, typed, without_context
-from ..recall.corpus import Corpus, Passage
-from ..recall.everyday import COMMON_TERMS
-from ..recall.filters import Filter, have_lapsed, passing
-from ..recall.meaning import meaning_of
-from ..recall.messages import Messages
-from ..recall.top import Hit
+from ..ranking.meaning import meaning_of
+from ..ranking.top import Hit
 from ..schema import PERHAPS_LATER
+from ..selecting.corpus import Corpus, Passage
+from ..selecting.filters import Filter, have_lapsed, passing
+from ..selecting.messages import Messages
+from ..selecting.turns import DAY_NS, days_said
+from ..text.everyday import COMMON_TERMS
 from ..text.memo import memoized
-from .excerpts import around
+from ..writing.excerpts import around
 from .matching import COMMON_WEIGHT, PROMPT_PASSAGES, is_informative, terms_in
 from .reading import PAUSE_NS
-from .turns import DAY_NS, days_said
 
 LINES: Final = (2, 1)
 """The most later turns for the best quoted turn, and for all others together."""
@@ -247,8 +246,7 @@ class LaterWords:
         return days_said(self._corpus)
 
     def _text(self, slot: int, key: str) -> str:
-        value = self._corpus.view.item(Element.NODE, slot, key)
-        return value if isinstance(value, str) else ""
+        return self._corpus.text(slot, key) or ""
 
     def _typed(self, slot: int) -> str:
         return _typed(self._text(slot, "content"))

@@ -22,8 +22,8 @@ from memoradb.storage.text.scoring import LOOKED_UP_CELLS
 from memoradb.storage.text.tokens import tokens
 
 from ..call import Call
-from ..recall.corpus import Corpus
-from ..recall.everyday import COMMON_TERMS, FILLER_TERMS
+from ..selecting.corpus import Corpus
+from ..text.everyday import COMMON_TERMS, FILLER_TERMS
 from ..text.memo import memoized
 
 PROMPT_PASSAGES: Final = 3

@@ -10,11 +10,9 @@ from memoradb.core.pieces import checked
 from memoradb.storage.view import Element
 
 from ..graph.separating import log_id
-from ..recall.corpus import Passage
-from ..recall.top import Hit
-from ..search.hits import Found, shown
+from ..ranking.hits import Found, whole
+from ..selecting.turns import Turns
 from ..selection import session_in
-from .turns import Turns
 
 _LOG: Final = "MATCH (l:MessageLog {id: $id}) RETURN true LIMIT 1"
 
@@ -30,11 +28,7 @@ def newest_turns(turns: Turns, space: str) -> Iterator[list[Found]]:
         name = str(view.item(Element.NODE, session, "id")).removesuffix(session_in("", space))
         return bool(call.rows(_LOG, id=log_id(name, space or None)))
 
-    def hit(slot: int, session: int) -> Hit:
-        id, content = (str(view.item(Element.NODE, slot, key)) for key in ("id", "content"))
-        return Hit(slot, session, Passage(id, content, []), why="one of the newest turns")
-
     for turn in checked(turns.days.argsort(kind="stable")[::-1].tolist()):
         if was_added(session := turns.sessions.item(turn)):
             slots = turns.prompts.item(turn), turns.replies.item(turn)
-            yield shown(call, 0.0, [hit(slot, session) for slot in slots if slot >= 0])
+            yield whole(call, [(slot, session) for slot in slots if slot >= 0], 0.0, "one of the newest turns")

@@ -15,10 +15,9 @@ from msgspec.structs import replace
 from memoradb.core.attributes import cached_property
 
 from ..model.typed import PASTED
-from ..search.hits import Found
-from ..search.lines import CUT, Line, Place
+from ..ranking.hits import Found
 from ..text.secrets import safe_to_quote
-from .excerpts import (
+from ..writing.excerpts import (
     PASSAGE_CHARACTERS,
     around,
     asks,
@@ -29,6 +28,7 @@ from .excerpts import (
     statements,
     title,
 )
+from ..writing.lines import CUT, Line, Place
 from .reading import Reader, Turn
 
 START_CHARACTERS: Final = 160
@@ -57,10 +57,10 @@ class Quoter:
     def placed(self, turn: Turn, line: Line) -> Line:
         """Give the line of one of a turn's messages its place in the conversation."""
         is_reply = turn.prompt is None or line.memory.id != turn.prompt.id
-        before = turn.prompt if is_reply and turn.prompt else self.reader.message_before(turn)
+        before = turn.prompt.id if is_reply and turn.prompt else self.reader.id_before(turn)
         marks = (*line.marks, "got no reply") if turn.is_unanswered or turn.is_open_order else line.marks
         role, position = "assistant" if is_reply else "user", 2 * turn.number + is_reply
-        place = Place(self.reader.beginning_of(turn), position, before.id if before else None, role)
+        place = Place(self.reader.beginning_of(turn), position, before, role)
         return replace(line, marks=marks, place=place)
 
     def line(self, turn: Turn, message: Found, text: str, opened_by: str) -> Line:

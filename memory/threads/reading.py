@@ -19,18 +19,19 @@ from memoradb.storage.view import Direction, Element
 from ..cache import Cache
 from ..graph.erased import Erased
 from ..local_time import local
-from ..model.conversation import Kind, Part
+from ..model.conversation import Part
 from ..model.restrictions import are_uncorrected, neighbours
 from ..model.typed import typed, without_context
-from ..recall.corpus import Passage
-from ..recall.patterns import objects
-from ..recall.top import Hit
+from ..provenance.derivation import slots_of
+from ..ranking.hits import Found, shown
+from ..ranking.top import Hit
 from ..schema import CURRENT
-from ..search.hits import Found, shown
+from ..selecting.corpus import Passage
+from ..selecting.turns import DAY_NS, Turns
 from ..text.memo import memoized
-from .excerpts import asks
+from ..text.patterns import objects
+from ..writing.excerpts import asks
 from .matching import Matcher, is_informative
-from .turns import DAY_NS, Turns
 
 TURNS_BEFORE, TURNS_AFTER = 10, 60
 """How far a thread is followed from a matching turn, unless the user objects just there."""
@@ -54,7 +55,7 @@ PAUSE_NS: Final = DAY_NS // 4
 COMPARED_CHARACTERS: Final = 1_200
 """How much of a message shows its topic."""
 
-_NODE: Final = "MATCH (m:Memory {id: $id}) RETURN id(m), coalesce(m.space, '')"
+
 _NEXT_TASK: Final = re.compile(r"\W*(?:ok(?:ay)?\W+)?(?:now|next|jetzt)\b", re.IGNORECASE)
 _typed: Final = memoized(typed)
 _without_context: Final = memoized(without_context)
@@ -133,8 +134,7 @@ class Reader:
     def slot_of(self, memory_id: str) -> int:
         """Return the slot of a memory; -1 if there is none."""
         if memory_id not in self._slots:
-            found: list[Any] = self.turns.call.rows(_NODE, id=memory_id)
-            self._slots[memory_id] = self._view.slot_of_id(Element.NODE, found[0][0]) if found else -1
+            self._slots[memory_id] = next(iter(slots_of(self.turns.call, [memory_id]).tolist()), -1)
         return self._slots[memory_id]
 
     def answer_to(self, turn: Turn) -> Turn | None:
@@ -154,12 +154,15 @@ class Reader:
         at = self._view.item(Element.NODE, slot, "at")
         return local(at, self.turns.call.zone) if isinstance(at, DateTime) else None
 
-    def message_before(self, turn: Turn) -> Found | None:
-        """Return the last message of the previous turn, if that may be shown."""
-        if turn.number == self.turns.session_of(turn.number).start:
+    def id_before(self, turn: Turn) -> str | None:
+        """Return the id of the last message of the previous turn, if that may be shown."""
+        turns, before = self.turns, turn.number - 1
+        if turn.number == turns.session_of(turn.number).start:
             return None
-        before = self.turn(turn.number - 1)
-        return before.reply if self.turns.replies[before.number] >= 0 else before.prompt
+        has_reply = turns.replies[before] >= 0
+        if has_reply and self._is_beside_gap(before):
+            return None
+        return turns.corpus.text((turns.replies if has_reply else turns.prompts).item(before), "id")
 
     def _follows_previous(self, number: int) -> bool:
         earlier = range(max(self.turns.session_of(number).start, number - 3), number)
@@ -205,7 +208,7 @@ class Reader:
         prompt = self._message(asked, number)
         reply = self._message(answered, number) if answered >= 0 and not self._is_beside_gap(number) else None
         words = _typed(prompt.content) if prompt else ""
-        branch = self._branch(answered) or self._branch(asked)
+        branch = turns.corpus.text(answered, "branch") or turns.corpus.text(asked, "branch")
         changed: Any = item(Element.NODE, answered, "changed") if reply else None
         is_order = prompt is not None and self.is_order(prompt.content)
         terms = self.matcher.terms(words) if len(words) < ORDER_CHARACTERS else None
@@ -216,14 +219,10 @@ class Reader:
         self._read[number] = turn
         if prompt and answered < 0 and number == turns.session_of(number)[-1] and not turns.was_answered(number):
             # A chatbot's user states facts, and its last words are often those that it is about to answer.
-            turn.is_unanswered = turns.corpus.messages_in(np.array([asked])).are_in(Kind.CODING).item()
+            turn.is_unanswered = turns.is_coding(asked)
             is_other = is_order or bool(_NEXT_TASK.match(words)) or (turn.is_unanswered and not self._is_answer(turn))
             turn.is_open_order = is_other and not turn.objects
         return turn
-
-    def _branch(self, slot: int) -> str | None:
-        branch = self._view.item(Element.NODE, slot, "branch") if slot >= 0 else None
-        return branch if isinstance(branch, str) else None
 
     def _is_answer(self, turn: Turn) -> bool:
         """Return whether the user's words interrupt the reply before them, answer its question or have its terms."""
@@ -237,10 +236,8 @@ class Reader:
         return not set(own).isdisjoint(self._topic(turn.number - 1)[1])
 
     def _message(self, slot: int, number: int) -> Found | None:
-        if slot < 0:
-            return None
-        id, content = (self._view.item(Element.NODE, slot, key) for key in ("id", "content"))
-        if not (isinstance(id, str) and isinstance(content, str)):
+        id, content = self.turns.corpus.text(slot, "id"), self.turns.corpus.text(slot, "content")
+        if id is None or content is None:
             return None
         if slot == self.turns.prompts.item(number):
             content = _without_context(content) or content

@@ -19,10 +19,10 @@ from memoradb.storage.view import Element
 
 from ..model.conversation import Author, Kind
 from ..model.typed import PASTED, typed
-from ..recall.everyday import FILLER_TERMS
+from ..selecting.turns import Turns
+from ..text.everyday import FILLER_TERMS
 from ..text.links import LINK, is_word
 from .matching import PROMPT_PASSAGES
-from .turns import Turns
 
 LIKENESS_MIN: Final = 0.87
 """The shared weight, divided by the fourth root of both sentences' weights. One real prompt in six reaches it."""

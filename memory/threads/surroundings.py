@@ -7,18 +7,17 @@ from typing import Final
 import numpy as np
 
 from memoradb.storage.text.links import newest_neighbours
-from memoradb.storage.view import Direction, Element
+from memoradb.storage.view import Direction
 
 from ..call import Call
 from ..model.access import Audience
 from ..model.conversation import Kind
-from ..recall.corpus import Corpus, Passage
-from ..recall.filters import have_lapsed
-from ..recall.top import Hit
+from ..ranking.hits import Found, whole
 from ..schema import CURRENT
-from ..search.hits import Found, shown
+from ..selecting.corpus import Corpus
+from ..selecting.filters import have_lapsed
+from ..selecting.turns import Turns
 from .reading import Reader, messages_of
-from .turns import Turns
 
 NEIGHBOURS_MAX: Final = 5
 """The messages on each side, in a chat between people."""
@@ -54,16 +53,15 @@ def surroundings(call: Call, memory: Found, slot: int) -> list[Found]:
 def _neighbours(call: Call, corpus: Corpus, memory: Found, slot: int) -> list[Found]:
     sides: list[list[Found]] = []
     for direction in (Direction.IN, Direction.OUT):
-        hits: list[Hit] = []
+        places: list[tuple[int, int]] = []
         slots = np.array([slot])
-        while len(hits) < NEIGHBOURS_MAX:
+        while len(places) < NEIGHBOURS_MAX:
             slots = newest_neighbours(corpus.view, slots, "NEXT", direction)
             if slots.item() < 0:
                 break
             rows, message = corpus.rows_of(slots)[1], corpus.messages_in(slots)
             if not len(rows) or not corpus.admits(Audience.SEARCH, rows).all() or have_lapsed(corpus, call, rows).any():
                 break  # what was taken out may have changed the meaning of the rest
-            id, content = (str(corpus.view.item(Element.NODE, slots.item(), key)) for key in ("id", "content"))
-            hits.append(Hit(slots.item(), message.sessions.item(), Passage(id, content, [])))
-        sides.append(shown(call, 1.0, hits))
+            places.append((slots.item(), message.sessions.item()))
+        sides.append(whole(call, places))
     return [*reversed(sides[0]), memory, *sides[1]]

@@ -28,9 +28,9 @@ from memoradb.storage.view import Direction, Element
 from ..call import Call
 from ..model.conversation import role_of
 from ..model.status import has_status
-from ..recall.corpus import MEMORY_TEXT, text_reader
-from ..recall.speakers import ROLES
 from ..schema import CAPTURED
+from ..selecting.corpus import MEMORY_TEXT, text_reader
+from ..selecting.speakers import ROLES
 
 PLURAL_FROM: Final = 3
 """Letters from which a name is also mentioned with an s at its end. "Al" is not mentioned by "als"."""

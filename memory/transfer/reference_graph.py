@@ -162,8 +162,9 @@ class Graph:
 
     def correct(self) -> None:
         """Add corrections as further observations. The others keep their texts, by which they are deleted."""
-        from ..recall.corrections import Corrector  # these load NumPy
-        from ..search.corrected import LEFT_OUT, line_of
+        from ..correcting.corrector import Corrector  # these load NumPy
+        from ..search.marking import LEFT_OUT
+        from ..writing.footnotes import line_of
 
         corrector = Corrector(self._call)
         if not corrector.has_changes:

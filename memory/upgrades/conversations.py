@@ -24,14 +24,14 @@ from memoradb.storage.store.snapshot import Snapshot
 from memoradb.storage.text.links import newest_neighbours
 from memoradb.storage.view import Direction, Element, GraphView
 
-from ..cache import Cache, stamp_of
+from ..cache import Arrays, Cache
 from ..call import Call
 from ..graph.said import inferred_in, with_inferred
 from ..model.conversation import REPLIES, Dialogue, Exclusion, Kind, Part, part_of
 from ..model.restrictions import are_spoken
-from ..recall.messages import Inferred
-from ..recall.turns import ACKNOWLEDGEMENT_MAX
+from ..ranking.turns import ACKNOWLEDGEMENT_MAX
 from ..schema import CAPTURED
+from ..selecting.messages import Inferred
 from .private_turns import OldMessage, forgetting_times, forgetting_times_in, private_in, turns_of
 
 CONTEXT: Final = 200
@@ -45,13 +45,6 @@ UNWIND $rows AS row MATCH (reply) WHERE id(reply) = row[0] MATCH (prompt) WHERE 
 CREATE (reply)-[:ANSWERS {inferred: true}]->(prompt)"""
 _UNLINK: Final = """\
 UNWIND $nodes AS node MATCH (m)-[r:ANSWERS {inferred: true}]->() WHERE id(m) = node DELETE r"""
-
-
-class _Known:
-    """How old messages are read before their upgrade, by slot, with the state of the store that this holds for."""
-
-    def __init__(self) -> None:
-        self.last: tuple[object, dict[int, Inferred]] = None, {}
 
 
 def upgrade(call: Call, nodes: list[int]) -> None:
@@ -98,16 +91,11 @@ def _changes(view: GraphView, values: dict[int, dict[str, str]]) -> Iterator[lis
 
 def inferred(call: Call, view: GraphView, slots: IntArray) -> list[Inferred]:
     """Return what the upgrade will record of some old messages, for a view that has not had it."""
-    stamp = stamp_of(view, (*_TEXTS[:-1], *_MARKS))
-    state = stamp, len(view.nodes_with_label("Memory"))  # the upgrade's own commits change neither
-    known_state, known = call.state.cache(_Known).last
-    if stamp is None or state != known_state:
-        known = {}
+    cache = call.state.cache(Arrays).setdefault("inferred", Cache((*_TEXTS[:-1], *_MARKS)))
+    known = cache.table(view, len(view.nodes_with_label("Memory")))  # the upgrade's own commits keep the number
     wanted = slots.tolist()
     if missing := [slot for slot in wanted if slot not in known]:
         known.update(_infer(forgetting_times(call), view, distinct(np.array(missing, np.int64))))
-    if stamp is not None:
-        call.state.cache(_Known).last = state, known
     return [known[slot] for slot in wanted]
 
 

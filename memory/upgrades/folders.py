@@ -14,8 +14,7 @@ from memoradb.core.array_sets import is_in
 from memoradb.core.columns import BoolArray, IntArray
 from memoradb.core.folders import is_absolute, is_within
 
-from ..recall.corpus import Corpus
-from ..recall.sessions import sessions_of
+from ..selecting.corpus import Corpus, sessions_of
 
 
 def were_captured_in(corpus: Corpus, rows: IntArray, projects: Collection[str], folder: str) -> BoolArray:

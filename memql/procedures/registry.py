@@ -305,6 +305,8 @@ class ProcedureRegistry:
         self._known: dict[str, Procedure] | None = None
         self.further: dict[str, Callable[[], Iterable[Procedure]]] = {}
         """Loaders for the procedures of higher layers, keyed by namespace and called on first use."""
+        self.by_name: dict[str, Callable[[str], Procedure | None]] = {}
+        """For a namespace of ``further`` that is slow to load, what loads one procedure by its lower-case name."""
         self.has_user_defined = False
         self.kept: dict[str, Any] = {}
         """What the procedures of a family keep between statements, by family."""
@@ -359,8 +361,11 @@ class ProcedureRegistry:
     def lookup(self, name: str) -> Procedure | None:
         """Return the procedure called ``name``, ignoring case, or None if there is none."""
         name = name.lower()
-        if self.further:
-            self._make_further(name.partition(".")[0])
+        prefix = name.partition(".")[0]
+        if prefix not in self.by_name:
+            self._make_further(prefix)
+        elif name not in self._procedures and (made := self.by_name[prefix](name)):
+            self._procedures.setdefault(name, made)
         found = self._procedures.get(name)
         if found is None and (family := family_of(name)):
             load_family(family)

@@ -230,7 +230,7 @@ class Event(NamedTuple):
     def answer(self, text: str, shown: str = "") -> str:
         """Like ``reply``, with a line ``shown`` to the user. A ``fault`` replaces that, or goes by the model."""
         if not self.shows_lines:
-            from memoradb.memory.search.lines import ASKING  # loads much that capture does not need
+            from memoradb.memory.writing.lines import ASKING  # loads much that capture does not need
 
             return self.reply("\n".join(filter(None, (text, self.fault and f"{ASKING} tell the user: {self.fault}"))))
         if not (shown := self.fault or shown):

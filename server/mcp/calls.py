@@ -19,7 +19,7 @@ from memoradb.memory.memory import OPERATIONS
 from memoradb.memory.operation import Operation
 from memoradb.memory.operations.recall import recall
 from memoradb.memory.operations.remind import REMINDER_MS, remind
-from memoradb.memory.recall.why import LISTED
+from memoradb.memory.ranking.why import LISTED
 from memoradb.memory.storing.withholding import needs_guard
 from memoradb.memql.notifications import NotificationKind
 from memoradb.memql.result import StatementResult

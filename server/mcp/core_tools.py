@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from memoradb.memory.memory import OPERATIONS
 from memoradb.memory.model.headings import own_text
-from memoradb.memory.recall.why import LISTED
+from memoradb.memory.ranking.why import LISTED
 from memoradb.memory.schema import PERHAPS_LATER
 from memoradb.memory.search.opening import EARLIER, LATER
 

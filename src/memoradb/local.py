@@ -82,6 +82,7 @@ class LocalBackend:
         self.question_log = QuestionLog(engine)
         self.memory_layer = cache(partial(_memory_layer, self.query_engine, self.question_log, model))
         self.query_engine.procedures.further["memory"] = lambda layer=self.memory_layer: layer().procedures()
+        self.query_engine.procedures.by_name["memory"] = lambda name, of=self.memory_layer: of().procedure_named(name)
         self.query_engine.procedures.further["access"] = _access_procedures
         self.query_engine.before_guard = partial(_separate_spaces, engine, self.memory_layer)
         engine.store.lineage = partial(_lineage, proxy(engine))  # the engine refers to its store

@@ -9,7 +9,7 @@ import memoradb
 from memoradb.core.errors import DeadlineExceeded
 from memoradb.memory.embed import models
 from memoradb.memory.embed.choice import ACTIVE, WANTED
-from memoradb.memory.reminding import offer
+from memoradb.memory.packing import offer
 from memoradb.sharing.claim import Claim
 from memoradb.sharing.knock import knock
 from memoradb.sharing.open import hold

@@ -23,8 +23,8 @@ from memoradb.memory.model.access import Audience
 from memoradb.memory.model.conversation import Author, Part
 from memoradb.memory.operations.capture import capture
 from memoradb.memory.operations.remind import remind
-from memoradb.memory.recall.gate import Gate
-from memoradb.memory.recall.messages import Messages
+from memoradb.memory.selecting.gate import Gate
+from memoradb.memory.selecting.messages import Messages
 from memoradb.memory.upgrades import running
 from memoradb.memql.options import Options
 from memoradb.memql.procedures.registry import make_procedure

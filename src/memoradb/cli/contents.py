@@ -177,14 +177,5 @@ EVERYDAY_OPTIONS: Final = {
 }
 """The options that ``--help`` shows for each everyday command of ``memory``, besides ``--data``."""
 
-MEMORY_EVERYDAY: Final = {
-    "store": "store",
-    "recall": "recall",
-    "context": "recall",
-    "recent": "browse",
-    "get": "inspecting",
-    "update": "change",
-    "forget": "change",
-    "undo": "change",
-}
-"""The module in ``memory.operations`` of each short, much used command, which imports no other operations."""
+MEMORY_EVERYDAY: Final = ("store", "recall", "context", "recent", "get", "update", "forget", "undo")
+"""The short, much used commands, which must start quickly."""

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
-from .contents import EVERYDAY_OPTIONS, MEMORY_ALIASES, MEMORY_EVERYDAY, MEMORY_SECTIONS, OPERATION_OF
+from .contents import EVERYDAY_OPTIONS, MEMORY_ALIASES, MEMORY_SECTIONS, OPERATION_OF
 from .groups import BriefCommand, SectionedGroup
 from .memory_origin import with_origin
 from .options import format_option, project_named, target_options
@@ -57,8 +57,6 @@ def _command_named(name: str) -> click.Command | None:
     if name in WRITTEN:
         module, _, attribute = WRITTEN[name].partition(":")
         return getattr(import_module(module, __package__), attribute or "command")
-    if name in MEMORY_EVERYDAY:
-        return command_of(getattr(import_module(f"memoradb.memory.operations.{MEMORY_EVERYDAY[name]}"), name))
     from memoradb.memory.memory import OPERATIONS
     from memoradb.memory.operation import procedure_name
 

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from memoradb.memory.operations.names import Named
     from memoradb.memory.operations.projects import Moved, Project
     from memoradb.memory.operations.remind import Briefing
-    from memoradb.memory.search.hits import Context, Found, Section
+    from memoradb.memory.ranking.hits import Context, Found, Section
     from memoradb.memory.selection import Remembered
     from memoradb.memory.storing.items import Stored
 

@@ -12,9 +12,9 @@ from typing import Final, NamedTuple
 from memoradb.clients.declaration import Additions
 from memoradb.clients.reading.blocks import end_of_blocks, is_block, unwrapped, without_last_blocks
 from memoradb.clients.registry import assistant_named
-from memoradb.memory.search.lines import without_own_text
 from memoradb.memory.text.off_record import PRIVATE_MARK, is_off_record
 from memoradb.memory.text.redacting import has_private, without_private
+from memoradb.memory.writing.lines import without_own_text
 
 _OF_EXPORTS: Final = {"letta": Additions(blocks="system-reminder")}
 """The additions of programs that are only imported from."""

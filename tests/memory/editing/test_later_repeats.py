@@ -5,7 +5,7 @@ import pytest
 import memoradb
 from memoradb.core.errors import ArgumentError
 from memoradb.core.origin import MODEL_TOOL
-from memoradb.memory.recall.wordings import Wording
+from memoradb.memory.correcting.wordings import Wording
 from tests.memory.editing.sessions import captured, marked, told
 from tests.memory.operations.clients import client
 from tests.memory.sync.stores import Store, settle
@@ -57,7 +57,7 @@ def hidden(db, text):
 )
 def test_the_order_makes_no_difference(db, say, hides_first, fact, reply, is_related, is_withheld, monkeypatch):
     if not is_related:
-        monkeypatch.setattr("memoradb.memory.search.repeats.TURN_NS_MAX", 0)
+        monkeypatch.setattr("memoradb.memory.correcting.repeats.TURN_NS_MAX", 0)
     id = db.memory.store(fact).id
     steps = [lambda: db.memory.forget(id, "hide"), lambda: say(db, *OTHERS, "Sum up the session", reply)]
     for step in steps if hides_first else reversed(steps):

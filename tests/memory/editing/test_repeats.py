@@ -31,7 +31,7 @@ def test_a_correction_counts_the_turn_and_its_echoes_but_not_the_correcting_turn
 
 
 def test_a_session_that_was_given_the_memory_is_found_by_the_record(db, monkeypatch):
-    monkeypatch.setattr("memoradb.memory.search.repeats.TURN_NS_MAX", 0)  # no session ran at the same time
+    monkeypatch.setattr("memoradb.memory.correcting.repeats.TURN_NS_MAX", 0)  # no session ran at the same time
     id = db.memory.store(CLAIM.format(5544), project="/shop").id
     by_hook(db, QUESTION, "given")
     captured(db, "Run the migration", "It ran on 5544.", session="given")

@@ -2,7 +2,7 @@
 
 import re
 
-from memoradb.memory.search.corrected import STALE
+from memoradb.memory.writing.footnotes import STALE
 
 _IDS_AND_TIMES = re.compile(r"\b0[0-9a-z]{15}\b|\b[0-9a-f]{32,}|commit=\w+|\d{4}-\d\d-\d\dT[\d:.]+")
 _DENIAL = re.compile(r"(?:- )?(?:wrong in whole or in part|outdated): ", re.IGNORECASE)

@@ -3,8 +3,8 @@
 import pytest
 
 from memoradb.memory.operations.remind import remind
-from memoradb.memory.search.corrected import STALE
-from memoradb.memory.search.lines import without_own_text
+from memoradb.memory.writing.footnotes import STALE
+from memoradb.memory.writing.lines import without_own_text
 from tests.memory.operations.ageing import DAY, clock, db, memory, model
 
 __all__ = ["clock", "db", "memory", "model"]  # fixtures

@@ -3,7 +3,7 @@
 import pytest
 
 import memoradb
-from memoradb.memory.recall.reversals import may_reverse
+from memoradb.memory.ranking.reversals import may_reverse
 from memoradb.memory.reminding.actions import is_directive
 
 BAN, LIFTED = "Never run alembic upgrade on staging by hand", "Running alembic upgrade on staging by hand is fine now"

@@ -10,7 +10,8 @@ from memoradb.memory.activity.conversations import REPEAT_NS, Conversation
 from memoradb.memory.call import Call
 from memoradb.memory.layer import MemoryLayer
 from memoradb.memory.operations.remind import remind
-from memoradb.memory.reminding.offer import Offer, Reason, Workspace
+from memoradb.memory.packing.offer import Offer, Reason
+from memoradb.memory.selecting.workspace import Workspace
 from memoradb.memql.options import Options
 from memoradb.memql.procedures.registry import make_procedure
 
@@ -101,5 +102,5 @@ def test_an_earlier_memory_is_marked_unless_its_later_word_is_in_its_list(batche
             call = Call(context, MemoryLayer())
             offer = Offer(call, Conversation(), Workspace([""], (), None, None))
             for batch in batches:
-                offer.add(Reason("this", ""), [memories[place] for place in batch], 5, 4_000)
+                offer.add_memories(Reason("this", ""), [memories[place] for place in batch], 5, 4_000)
             assert ("perhaps outdated" in offer.hand_over()[0]) == is_marked

@@ -4,7 +4,7 @@ import pytest
 
 from memoradb.core.origin import PROGRAM
 from memoradb.memory.operations.remind import remind
-from tests.memory.recall.captured_sessions import CORRECTION, LINT, PLAN, captured, linting, rounding
+from tests.memory.ranking.captured_sessions import CORRECTION, LINT, PLAN, captured, linting, rounding
 from tests.server.mcp.talking import call, refused, talk
 from tests.server.served import serve
 

@@ -364,7 +364,7 @@ def _reminder_file() -> str | None:
         return None
     if not text.strip():
         return path
-    from memoradb.memory.search.lines import without_own_text  # other clients need not load it
+    from memoradb.memory.writing.lines import without_own_text  # other clients need not load it
 
     return None if without_own_text(text).strip() else path
 

@@ -31,7 +31,7 @@ def notice(store: str, raw: bytes) -> bytes:
     if not (problem or has_arrivals or HookFolder(store).missed()):
         return b""
     # Imported only now, since they take processor time from the starting holder.
-    from memoradb.memory.search.lines import POSTPONED, remark_line
+    from memoradb.memory.writing.lines import POSTPONED, remark_line
     from memoradb.server.hook.events import parse
 
     event = parse(raw)

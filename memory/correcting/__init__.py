@@ -1,0 +1,4 @@
+"""Find what corrects a text. Start with ``corrector``, which ranking and packing both ask.
+
+``claims`` tells whether a text repeats what was taken back, and ``repeats`` finds the messages that do.
+"""

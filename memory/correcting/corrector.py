@@ -1,0 +1,397 @@
+"""Find the corrections that must follow a text, and the texts that stay out.
+
+Text is matched when it is read, so it does not matter when or where it arrived. ``search.marking`` shows the result.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Collection, Iterator
+from functools import cache, partial
+from itertools import islice
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
+
+import numpy as np
+
+from memoradb.core.arrays import slots_of
+from memoradb.core.attributes import cached_property
+from memoradb.core.columns import BoolArray, IntArray
+from memoradb.core.errors import EntityNotFound
+from memoradb.core.pieces import checked
+from memoradb.core.temporal import at_instant
+from memoradb.storage.view import Direction, Element, GraphView
+
+from ..local_time import local
+from ..model.access import Audience
+from ..model.changed import Change, changes, with_metadata
+from ..model.conversation import FOREIGN_SOURCES, RETRACTED
+from ..model.former import Secret, has_secret, secrets_taken_out
+from ..model.headings import listed_heading
+from ..model.restrictions import neighbours
+from ..model.statements import retracting_words
+from ..model.status import status_at
+from ..model.visibility import is_visible
+from ..model.withdrawals import REPEATS, STATED
+from ..provenance.stale_index import StaleIndex
+from ..schema import CURRENT
+from ..selecting.corpus import Corpus
+from ..selecting.gate import Gate
+from ..selecting.messages import Messages
+from ..text.normalising import is_same
+from .claims import SHORT_MAX, Claim, ClaimIndex, Rarity, Terms, claim_of, sentences_in, terms_in
+
+if TYPE_CHECKING:
+    from ..call import Call
+
+NOW_TRUE, WRONG, OUTDATED = "now true", "wrong in whole or in part", "outdated"
+_NODE: Final = Element.NODE
+_EVIDENCE_MAX: Final = 3
+"""Changed sources that are quoted for one stale memory. ``why`` lists all."""
+
+
+class Correction(NamedTuple):
+    """The present state of the memory ``changed``, or of its last successor."""
+
+    changed: Change
+    slot: int
+    id: str
+    verdict: str
+    text: str
+    """The present text of ``id``. It is empty if the reader may not be given that."""
+    day: str
+    said: str = ""
+    """The user's words that removed it as wrong, if the reader may be given them."""
+    is_stale: bool = False
+    """Whether ``id`` itself rests on something that has changed."""
+    foreign_source: str = ""
+    """For evidence that is other people's text, its origin."""
+
+
+class Checked(NamedTuple):
+    """What a reader must be told with a text."""
+
+    corrections: tuple[Correction, ...] = ()
+    is_bare: bool = False
+    """Whether it is a message that says nothing except an old claim."""
+    is_denied: bool = False
+    """Whether it has a secret that was taken out, or a stored mark whose correction cannot be shown."""
+    repeated: tuple[Correction, ...] = ()
+    """The corrections of the claims that it seems to state. With the others, it only shares a subject."""
+
+
+class _Match(NamedTuple):
+    change: Change
+    claim: Claim
+    is_stated: bool
+
+
+def slot_of(view: GraphView, id: object) -> int:
+    """Return the slot of the memory with an id, or -1."""
+    if not isinstance(id, str):
+        return -1
+    try:
+        return next(iter(view.index_find("memory_id", id)), -1)
+    except EntityNotFound:  # memories that plain MemQL has written have no schema
+        slots = slots_of(view.nodes_with_label("Memory"))
+        ids = view.property(_NODE, slots, "id").values()
+        return slots.item(ids.index(id)) if id in ids else -1
+
+
+def latest(call: Call, slot: int) -> int:
+    """Return the last successor in force of a memory, or itself if it has none. The caller may not see that one."""
+    view, passed = call.unguarded.context.view, {-1, slot}
+    while (later := slot_of(view, view.item(_NODE, slot, "ended_by"))) not in passed:  # MemQL can make a circle
+        if status_at(call.unguarded, slot) not in ("ended", "archived"):
+            break
+        passed.add(slot := later)
+    return slot
+
+
+class _Claims:
+    """The claims of some changes, indexed by their space and project."""
+
+    def __init__(self, call: Call, changed: tuple[Change, ...], earlier: _Claims | None) -> None:
+        self.changes, self.by_slot = changed, {change.slot: change for change in changed}
+        self.stamp = hash(changed)
+        self.secrets = {secret for change in changed for secret in change.secrets}
+        self.analysed: dict[tuple[str, str], Claim | None] = {}
+        self.taken_out: dict[tuple[str, str], list[Secret]] = {}
+        self.claims = defaultdict[tuple[str, str | None], list[tuple[Change, Claim]]](list)
+        view = call.unguarded.context.view
+        known = earlier.analysed if earlier else {}
+        searched = earlier.taken_out if earlier else {}
+        for change in checked(changed):
+            last = latest(call, change.slot) if change.successor else change.slot
+            holds = last not in self.by_slot or self.by_slot[last].kind == "corrected"
+            for old in change.texts:
+                pair = old, str(view.item(_NODE, last, "content")) if holds else ""
+                claim = self.analysed[pair] = known[pair] if pair in known else claim_of(*pair)
+                if holds and old == change.content:  # a replaced memory keeps its text, which may not be masked
+                    self.taken_out[pair] = searched[pair] if pair in searched else secrets_taken_out(*pair)
+                    self.secrets.update(self.taken_out[pair])
+                if claim:
+                    self.claims[change.space, change.project].append((change, claim))
+        self.indexes = {place: ClaimIndex([claim for _, claim in own]) for place, own in self.claims.items()}
+
+
+class _Cached:
+    claims: _Claims | None = None
+
+
+class Corrector:
+    """Checks texts for one reader, who asked ``question`` and works in ``projects``.
+
+    ``may_show`` tells by its slot whether that reader may be given a memory which the guard lets through.
+    Changes without the ``metadata`` that the reader selected are ignored, since they may be somebody else's.
+    """
+
+    def __init__(
+        self,
+        call: Call,
+        question: str | None = None,
+        projects: Collection[str] | None = None,
+        may_show: Callable[[int], bool] = lambda slot: True,
+        metadata: Any = None,
+    ) -> None:
+        self._call, self._view, self._projects, self._may_show = call, call.unguarded.context.view, projects, may_show
+        cached, changed = call.unguarded.state.cache(_Cached), changes(call)
+        claims = cached.claims
+        if claims is None or claims.changes is not changed:
+            claims = cached.claims = _Claims(call, changed, claims)
+        self._claims, self.has_changes = claims, bool(changed)
+        self.stamp = claims.stamp
+        """Differs after any correction, replacement or removal."""
+        self._asked = terms_in(question if changed and question and len(question) <= SHORT_MAX else "")
+        self._marks = [type for type in (REPEATS, STATED) if type in self._view.relationship_types()]
+        self._has_citations = "BASED_ON" in self._view.relationship_types()
+        self._selected = with_metadata(call.unguarded, claims.by_slot, metadata) if metadata and changed else None
+        self._corpora: dict[str, tuple[Corpus, Rarity]] = {}
+        self._checked: dict[tuple[str, str], Checked] = {}
+        self._corrections: dict[int, Correction | None] = {}
+        self._metadata, self._stale = metadata, StaleIndex(call)
+        self._sources: dict[int, Correction | None] = {}
+        self._evidence: dict[str, list[Correction] | None] = {}
+        self.has_work = self.has_changes or self._stale.has_links
+        """Whether any text may need a correction or the mark of a stale memory."""
+
+    def check(self, id: str, text: str) -> Checked:
+        """Check all or a part of a memory's text."""
+        if (id, text) not in self._checked:
+            slot = slot_of(self._view, id) if self.has_changes else -1
+            self._checked[id, text] = self._check(slot, text) if slot >= 0 else Checked()
+        return self._checked[id, text]
+
+    def changed_evidence(self, id: str) -> list[Correction] | None:
+        """Return None unless a memory is stale, and else those of its changed sources that the reader may be given."""
+        if self._stale.has_links and id not in self._evidence:
+            sources: list[Correction | None] = []
+            for cause in islice(self._stale.causes(slot_of(self._view, id)), _EVIDENCE_MAX):
+                if cause.slot not in self._sources:
+                    self._sources[cause.slot] = self._source(cause.slot)
+                sources.append(self._sources[cause.slot])
+            shown = {source.id: source for source in sources if source}
+            self._evidence[id] = list(shown.values()) if sources else None
+        return self._evidence.get(id)
+
+    def _source(self, slot: int) -> Correction | None:
+        """Return the present state of a changed source, if the reader may be given its text."""
+        change, space = self._claims.by_slot.get(slot), str(self._item(slot, "space") or "")
+        if change is None:  # it has no former text, as after a correction by an early release
+            if status_at(self._call.unguarded, slot) not in CURRENT:
+                return None
+            change = Change(slot, str(self._item(slot, "id")), "corrected", "", (), (), None, None, space, None, False)
+        found = self._correction(change)
+        if not (found and found.text) or (self._item(found.slot, "space") or "") != space:
+            return None
+        if self._projects is not None and self._item(found.slot, "project") not in (None, *self._projects):
+            return None
+        if self._metadata and not with_metadata(self._call.unguarded, [found.slot], self._metadata):
+            return None
+        source = self._item(found.slot, "source")
+        return found._replace(foreign_source=source) if source in FOREIGN_SOURCES else found
+
+    def stays_out(self, id: str, text: str, *, only_current: bool = False) -> bool:
+        """Return whether a search leaves a text out. What held until it was replaced is history, and can be found."""
+        found = self.check(id, text)
+        is_history = all(correction.changed.kind == "replaced" for correction in found.repeated)
+        return found.is_denied or (found.is_bare and (only_current or not is_history))
+
+    def admits(self, corpus: Corpus, rows: IntArray, *, only_current: bool = False) -> BoolArray:
+        """Return a mask of the passages that do not stay out. It reads each of them, so narrow first."""
+        passages = map(corpus.passage, checked(rows.tolist()))
+        out = [passage and self.stays_out(passage.id, passage.text, only_current=only_current) for passage in passages]
+        return ~np.array(out, np.bool_)
+
+    @property
+    def has_marks(self) -> bool:
+        """Whether some messages were marked as repetitions when a memory was changed."""
+        return REPEATS in self._marks
+
+    def are_unmarked(self, corpus: Corpus, rows: IntArray) -> BoolArray:
+        """Return a mask of the passages without that mark. A program's search gives only these, as in 0.4.0."""
+        return neighbours(self._view, corpus.version.slots.take(rows), REPEATS, Direction.OUT) < 0
+
+    def asks_about(self, correction: Correction, *further: str) -> bool:
+        """Return whether the question has a word of a corrected memory, as it is or as it was, or of other texts."""
+        corrected = frozenset[str]().union(*map(terms_in, (correction.text, *correction.changed.texts, *further)))
+        return not self._asked.isdisjoint(corrected)
+
+    def corrected_on(self, id: str) -> str:
+        """Return the day on which a current memory was last corrected, or an empty text."""
+        change = self._claims.by_slot.get(slot_of(self._view, id))
+        return self._day(change) if change and change.kind == "corrected" else ""
+
+    def _check(self, slot: int, text: str) -> Checked:
+        whole, own = str(self._item(slot, "content")), self._claims.by_slot.get(slot)
+        if self.has_removed_secret(whole):
+            return Checked(is_denied=True)
+        if own and own.kind != "corrected":  # it was asked for, and its status tells
+            return Checked()
+        is_spoken = bool(self._item(slot, "speaker") or self._item(slot, "role"))
+        marked = self._linked(slot, self._marks, Direction.OUT)
+        citing = self._linked(slot, ["BASED_ON"], Direction.IN) if is_spoken and self._has_citations else []
+        matches = list(self._matches(slot, text, is_spoken))
+        found: dict[str, Correction] = {}
+        stated = [*marked, *(match.change for match in matches if match.is_stated), *citing]
+        for change in (*stated, *(match.change for match in matches)):
+            correction = self._correction(change)
+            if correction and correction.slot != slot:
+                if change in marked and not correction.text:
+                    return Checked(is_denied=True)
+                if correction.text or change not in self._linked(slot, [RETRACTED], Direction.OUT):
+                    found.setdefault(correction.id, correction)  # a bare "withdrawn" would deny the retraction itself
+        certain = (match for match in matches if not match.change.is_of_message)
+        claims = [match.claim for match in certain if found and self._correction(match.change)]
+        is_bare = is_spoken and any(claim.is_all_of(whole) for claim in claims) and not self._item(slot, "pinned")
+        repeated = tuple(correction for correction in found.values() if correction.changed in stated)
+        return Checked(tuple(found.values()), is_bare, repeated=repeated)
+
+    def _linked(self, slot: int, types: list[str], direction: Direction) -> list[Change]:
+        ends = self._view.expand(np.array([slot]), types, direction).node.tolist() if types else []
+        return [self._claims.by_slot[end] for end in sorted(ends) if end in self._claims.by_slot]
+
+    def _matches(self, slot: int, text: str, is_spoken: bool) -> Iterator[_Match]:
+        """Yield the claims that a text repeats. Of several that share the same words with it, only the best counts."""
+        space, project = str(self._item(slot, "space") or ""), self._item(slot, "project")
+        projects = [project] if project else self._projects
+        for place, index in self._claims.indexes.items():
+            if place[0] != space or (place[1] and projects is not None and place[1] not in projects):
+                continue
+            claims = self._claims.claims[place]
+            for said, around in sentences_in(text, self._asked):
+                if not (candidates := index.candidates(said, partial(self._is_selected, claims))):
+                    continue  # as for most texts, whose turns are then not read
+                prompt, answer = self._turn_terms(slot, text, is_spoken)
+                around, rarity, explained = around | prompt, self._corpus(space)[1], set[str]()
+                for number in candidates:
+                    change, claim = claims[number]
+                    shared = claim.terms & said
+                    # The corrected memory, or a question that got the new value, needs no line on a look-alike either.
+                    if change.slot == slot or (answer and claim.is_put_right(said | answer)):
+                        explained |= shared
+                    elif not shared <= explained and claim.is_in(said, around, rarity, is_spoken=is_spoken):
+                        if shared <= self._heading_terms(change):
+                            continue  # every other item of that section has these words too
+                        if change.content and self._is_private(change):
+                            continue  # a line would tell which words a private text has
+                        explained |= shared
+                        yield _Match(change, claim, claim.is_stated(said, around))
+
+    def _turn_terms(self, slot: int, text: str, is_spoken: bool) -> tuple[Terms, Terms]:
+        """Return the terms of a short message's prompt, and those of its reply if it is a question."""
+        if not is_spoken or len(text) > SHORT_MAX:
+            return frozenset(), frozenset()
+        message = Messages(self._call.unguarded, self._view, np.array([slot]))
+        reply = message.replies().item() if text.endswith("?") else -1
+        return short_terms(self._view, message.prompts().item()), short_terms(self._view, reply)
+
+    def _is_private(self, change: Change) -> bool:
+        """What is only withheld with its successor still marks the texts that repeat it as withdrawn."""
+        if self._is_admitted(change.slot):
+            return False
+        return not (change.successor and self._view.neighbours(change.slot, (REPEATS,), Direction.OUT))
+
+    def _heading_terms(self, change: Change) -> Terms:
+        """Return the terms of the heading path of an imported item."""
+        session = neighbours(self._view, np.array([change.slot]), "IN_SESSION", Direction.OUT).item()
+        name = self._item(session, "id") if session >= 0 else None
+        content, *further = (self._item(change.slot, key) for key in ("content", "key", "heading", "sources"))
+        return terms_in(listed_heading(content, name, *further) or "")
+
+    def _is_selected(self, claims: list[tuple[Change, Claim]], number: int) -> bool:
+        return self._selected is None or claims[number][0].id in self._selected
+
+    def _correction(self, change: Change) -> Correction | None:
+        if change.slot not in self._corrections:
+            found = self._read(change)
+            self._corrections[change.slot] = found and found._replace(is_stale=found.slot in self._stale)
+        return self._corrections[change.slot]
+
+    def _read(self, change: Change) -> Correction | None:
+        slot = latest(self._call, change.slot)
+        last = self._claims.by_slot.get(slot)
+        day = self._day(last or change)
+        if not self.is_shown(slot):
+            return Correction(change, change.slot, change.id, OUTDATED, "", day)
+        id, text = str(self._item(slot, "id")), str(self._item(slot, "content"))
+        if last is None or last.kind == "corrected":
+            return Correction(change, slot, id, NOW_TRUE, text, day)
+        if (again := self._stored_again(last)) is not None:
+            if change.texts == (text,) or not self.is_shown(again):
+                return None
+            return Correction(change, again, str(self._item(again, "id")), NOW_TRUE, text, day)
+        is_disputed = text in last.texts and not self._is_message(slot)  # a removed message is not quoted again
+        verdict = WRONG if last.kind == "wrong" else OUTDATED
+        said = retracting_words(self._view, last, self.is_shown)
+        return Correction(change, slot, id, verdict, text if is_disputed else "", day, said)
+
+    def _is_message(self, slot: int) -> bool:
+        return bool(Messages(self._call.unguarded, self._view, np.array([slot])).are().all())
+
+    def has_removed_secret(self, text: str) -> bool:
+        """Return whether a text has a secret that a correction took out of any memory."""
+        return bool(self._claims.secrets) and has_secret(text, self._claims.secrets)
+
+    def is_shown(self, slot: int) -> bool:
+        """Return whether the reader may be given a memory that it has not asked for."""
+        if not is_visible(self._call, self._view.ids(_NODE, np.array([slot])).item()):
+            return False
+        if self.has_removed_secret(str(self._item(slot, "content"))) or not self._may_show(slot):
+            return False
+        return self._is_admitted(slot)
+
+    @cached_property
+    def _is_admitted(self) -> Callable[[int], bool]:
+        return cache(Gate(self._call, Audience.SEARCH).admits_one)
+
+    def _stored_again(self, change: Change) -> int | None:
+        """Return a current memory that has the text of a removed one. What was wrong holds again only on purpose."""
+        for node in self._corpus(change.space)[0].with_words_of([change.content]) or ():
+            slot = self._view.slot_of_id(_NODE, node)
+            own = self._claims.by_slot.get(slot)
+            is_recorded = any(self._item(slot, key) for key in ("sources", "distilled"))
+            if self._is_message(slot) or (own and own.kind != "corrected"):
+                continue
+            if is_recorded and (change.kind == "wrong" or not self._item(change.slot, "key")):
+                continue
+            is_here = self._item(slot, "project") in (None, change.project)
+            if is_here and is_same(str(self._item(slot, "content")), change.content):
+                return slot
+        return None
+
+    def _corpus(self, space: str) -> tuple[Corpus, Rarity]:
+        if space not in self._corpora:
+            corpus = Corpus(self._call, space, CURRENT, noted=False)
+            self._corpora[space] = corpus, Rarity(corpus)
+        return self._corpora[space]
+
+    def _day(self, change: Change) -> str:
+        return "" if change.time_ns is None else str(local(at_instant(change.time_ns, 0), self._call.zone))[:10]
+
+    def _item(self, slot: int, key: str) -> Any:
+        return self._view.item(_NODE, slot, key)
+
+
+def short_terms(view: GraphView, slot: int) -> Terms:
+    """Return the terms at the start of a memory; none for a negative slot."""
+    return terms_in(str(view.item(_NODE, slot, "content"))[:SHORT_MAX] if slot >= 0 else "")

@@ -1,0 +1,78 @@
+"""A memory's strength, which fades with time. It is computed when read, and hides and changes nothing.
+
+Strength is 1 for ``FRESH_DAYS`` after a memory was last said, repeated, edited or kept, then halves with every
+half-life. Being recalled does not renew it: reads never write, and a first hit would keep itself first.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Final
+
+import numpy as np
+
+from memoradb.core.columns import FloatArray, IntArray
+from memoradb.core.temporal import DAY_NS, DateTime
+from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
+from memoradb.storage.view import Direction, Element, GraphView
+
+from ..ids import first_id_at
+from ..schema import RESTS_ON
+from ..selecting.filters import levels
+
+if TYPE_CHECKING:
+    from ..call import Call
+
+FRESH_DAYS: Final = 30
+HALF_LIVES: Final = np.array([np.nan, 45, 90, 180, 720, np.inf])
+"""In days, by importance."""
+FADED: Final = 0.1
+"""The strength below which a memory may be proposed for the archive."""
+UNUSED_DAYS: Final = 180
+"""How long it must have been in the store, so that an import of old conversations proposes nothing."""
+
+_NODE: Final = Element.NODE
+_PASSING: Final = """\
+MATCH (m:Memory) WHERE m.id < $stored_before AND m:Observation|Experience|Context|Emotion AND m.status = 'active'
+  AND m.content IS NOT NULL AND m.valid_to IS NULL AND NOT coalesce(m.locked, false)
+RETURN collect(id(m))"""
+
+
+def strengths(view: GraphView, slots: IntArray, today: int) -> FloatArray:
+    """Return the strength of each memory, from 0 to 1, on a day counted from 1970."""
+    renewed, fresh = days_of(view, slots, "at"), today - FRESH_DAYS
+    if not (renewed < fresh).any():
+        return np.ones(len(slots))
+    renewed = np.fmax(renewed, days_of(view, slots, "checked_at"))
+    if len((episodes := view.expand(slots, ("FROM",), Direction.OUT)).node):
+        np.fmax.at(renewed, episodes.source_position, days_of(view, episodes.node, "at"))
+    for key in ("pinned", "held"):
+        if any(flags := view.property(_NODE, slots, key).values()):
+            renewed[list(map(bool, flags))] = today
+    return np.exp2(np.fmin(0, renewed - fresh) / HALF_LIVES.take(levels(view.property(_NODE, slots, "importance"))))
+
+
+def days_of(view: GraphView, slots: IntArray, key: str) -> FloatArray:
+    """Read a datetime property as days since 1970 in UTC; NaN for other values."""
+    times = view.property(_NODE, slots, key)
+    if isinstance(times, TemporalColumn) and times.kind is TemporalKind.DATETIME:
+        days = np.floor(times.arrays[0] / 86_400)
+        return days if times.mask is None else np.where(times.mask, np.nan, days)
+    if (nulls := times.nulls()) is not None and nulls.all():
+        return np.full(len(slots), np.nan)
+    return np.array([at.utc_ns() // DAY_NS if type(at) is DateTime else np.nan for at in times.values()], np.float64)
+
+
+def unused(call: Call) -> Iterator[str]:
+    """Yield the ids of faded memories of passing types that no client was given and nothing rests on, weakest first."""
+    view = call.context.view
+    before = first_id_at(max(0, call.context.now_ns - UNUSED_DAYS * DAY_NS))
+    ((nodes,),) = call.rows(_PASSING, stored_before=before)
+    if not nodes or not call.state.question_log.is_on:
+        return
+    slots, given = view.slots_of_ids(_NODE, np.array(nodes, np.int64)), call.state.question_log.given().to_anyone
+    strength = strengths(view, slots, call.now.days)
+    is_idle = (strength < FADED) & (view.degrees(slots, RESTS_ON, Direction.IN) == 0)
+    for slot in slots[is_idle].take(strength[is_idle].argsort(kind="stable")):
+        if (id := str(view.item(_NODE, int(slot), "id"))) not in given:
+            yield id

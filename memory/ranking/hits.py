@@ -1,0 +1,245 @@
+"""Rank memories and read the properties of the hits, all within the calling statement."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from functools import partial
+from typing import TYPE_CHECKING, Annotated, Any, Final
+
+import msgspec
+from msgspec.structs import replace
+
+from memoradb.core.pieces import checked
+from memoradb.core.temporal import DateTime
+from memoradb.core.values import Element
+
+from ..call import Call
+from ..graph.metadata import fields_of
+from ..graph.spaces import IN_SPACES
+from ..local_time import is_announced, local, referred
+from ..model.access import Audience
+from ..model.fields import Use, completed, named
+from ..model.headings import heading_of, is_note
+from ..model.status import has_status
+from ..operation import StaleMark
+from ..operation_result import OperationResult
+from ..selection import check_period
+
+if TYPE_CHECKING:
+    from ..selecting.corpus import Passage
+    from .top import Hit
+
+
+class Quote(OperationResult, msgspec.Struct):
+    """A message next to a recalled one."""
+
+    id: Annotated[str, "The message's id."]
+    content: Annotated[str, "Its text, or a passage of a long one."]
+    passage: Annotated[list[int], "Start and end offsets of `content`, if it is only part of the text."] = []
+
+
+class SectionItem(OperationResult, msgspec.Struct):
+    """A memory in a section of a note."""
+
+    id: Annotated[str, "The memory's id."]
+    content: Annotated[str, "Its text, without the heading path."]
+    number: Annotated[int, "Its place in the section, from 1."]
+    heading: Annotated[str | None, "The heading that begins here."] = None
+    trust: Annotated[int | None, "Its trust, unless that is the result's."] = None
+    outdated_by: Annotated[str | None, "Id of a later memory that perhaps makes it outdated."] = None
+    stale: StaleMark = None
+
+
+class Section(OperationResult, msgspec.Struct):
+    """A list or section of a note."""
+
+    heading: Annotated[str, "Its heading path."]
+    items: Annotated[list[SectionItem], "Its items, in the note's order."]
+    left_out: Annotated[int, "Number of items that are not given. Recall an item's `id` to read on from it."]
+
+
+@completed(Use.RECALL)
+class Found(OperationResult, msgspec.Struct):
+    """A recalled memory, represented by its best passage."""
+
+    id: Annotated[str, "The memory's id."]
+    content: Annotated[str, "The memory's text, or the matching passage of a long one."]
+    score: Annotated[float, "Relevance; comparable only among the results of one question."]
+    fit: Annotated[float, "How well the store covers the question, 0 to 1. Below 0.3, probably nothing is known."]
+    why: Annotated[str, "Why the memory matched."]
+    parts: Annotated[dict[str, float], "The components of the score."]
+    type: Annotated[str, "The type of memory."]
+    at: Annotated[DateTime | None, "When it was said."] = None
+    speaker: Annotated[str | None, "Who said it."] = None
+    session: Annotated[str | None, "The conversation it belongs to."] = None
+    status: Annotated[str, "active, proposed or conflict if current; else ended, archived or retracted."] = "active"
+    source: Annotated[str | None, "The origin: how it came to be known."] = None
+    trust: Annotated[int, "Reliability of its origin, from 1 to 5."] = 3
+    passage: Annotated[list[int], "Start and end offsets of `content`, if it is only part of the text."] = []
+    project: Annotated[str | None, "The project it belongs to; none if it applies to all projects."] = None
+    match: Annotated[float, "How well this memory covers the question, from 0 to `fit`."] = 0.0
+    metadata: Annotated[dict[str, Any], "Its own fields."] = {}
+    outdated_by: Annotated[str | None, "Id of a later memory that perhaps makes this one outdated."] = None
+    refers_to: Annotated[list[str], "The days that its text names, as 2026-03-10 or 2026-03-16/2026-03-22."] = []
+    space: Annotated[str | None, "Its space, unless that is the default one."] = None
+    database: Annotated[str | None, "Its database, if several were searched."] = None
+    in_reply_to: Annotated[Quote | None, "In a chat with an assistant, the prompt that it answers."] = None
+    reply: Annotated[Quote | None, "In such a chat, what the other side said next."] = None
+    cues: Annotated[str | None, "Further words by which it is found."] = None
+    followed_by: Annotated[str | None, "Id of a later memory that may be on the same subject, and is put first."] = None
+    heading: Annotated[str | None, "For an item of a note, its title and headings."] = None
+    section: Annotated[Section | None, "The list or section around it, unless a better result has that."] = None
+    valid_from: Annotated[DateTime | None, "When it begins to hold, if that is still to come."] = None
+    follow_up: Annotated[Quote | None, "For a prompt, the user's answer to the `reply`."] = None
+    repeats: Annotated[str | None, "Id of the memory whose corrected or removed claim this message repeats."] = None
+    successor: Annotated[Quote | None, "What holds now in place of something that this turn says."] = None
+    corrected: Annotated[str | None, "The day of its last correction, or else of the one in `successor`."] = None
+    stale: StaleMark = None
+
+
+class Context(OperationResult, msgspec.Struct):
+    """The result of ``context``: a text for a model's prompt."""
+
+    text: Annotated[str, "The assembled text; empty if nothing is known."]
+    ids: Annotated[list[str], "Ids of the included memories."]
+    words: Annotated[int, "Length of the text in words."]
+    left_out: Annotated[int, "Number of matching memories that did not fit the budget."]
+    fit: Annotated[float, "How well the store covers the task, from 0 to 1."]
+
+
+_SHOWN: Final = (*named(Use.RECALL), "status", "refers_to", "valid_from")
+HIT: Final = "id(m), [(m)-[:IN_SESSION]->(s) | id(s)][-1]"
+"""The columns that ``places_of`` expects, for memories bound to ``m``."""
+_PINNED: Final = f"""\
+MATCH (m:Memory) WHERE m.pinned AND {{current}} AND {IN_SPACES}
+  AND ($projects IS NULL OR m.project IS NULL OR m.project IN $projects)
+RETURN {HIT}"""
+
+
+def find(
+    call: Call,
+    question: str | None,
+    count: int,
+    selection: Mapping[str, Any],
+    *,
+    fit_min: float = 0.0,
+    skip: int = 0,
+    as_turns: bool = False,
+    only_current: bool = False,
+    extend: Callable[..., list[Hit]] | None = None,
+) -> list[Found]:
+    """Return the selected memories most relevant to a question, best first; none if the fit is below ``fit_min``."""
+    # Imported lazily: this loads NumPy, which code that only reads the declarations does not need.
+    from .searching import recall
+
+    check_period(selection)
+    lap = call.context.profile and call.context.profile.stopwatch()
+    recalled = recall(
+        call, question, skip + count, selection, lap, as_turns=as_turns, only_current=only_current, extend=extend
+    )
+    found = shown(call, recalled.fit, recalled.hits[skip:]) if recalled.fit >= fit_min else []
+    if lap:
+        lap("ReadMemories", len(found))
+    return found
+
+
+def pinned(call: Call, spaces: list[str], projects: list[str] | None) -> list[Found]:
+    """Return the current pinned memories of some spaces: all, or those of some projects and of none."""
+    from ..selecting.gate import Gate  # loads NumPy
+
+    gate = Gate(call, Audience.LOOKUP)
+    rows = call.rows(_PINNED.format(current=has_status(call)), spaces=spaces, projects=projects)
+    return whole(call, [place for place in places_of(call, rows) if gate.admits_one(place[0])], why="pinned")
+
+
+def places_of(call: Call, rows: Iterable[Sequence[Any]]) -> Iterator[tuple[int, int]]:
+    """Yield the slots of each memory and of its session, given rows with the columns ``HIT``."""
+    slot_of = partial(call.context.view.slot_of_id, Element.NODE)
+    return ((slot_of(node), -1 if session is None else slot_of(session)) for node, session in rows)
+
+
+def whole(call: Call, places: Iterable[tuple[int, int]], fit: float = 1.0, why: str = "") -> list[Found]:
+    """Read whole memories, given the slots of each and of its session."""
+    from ..selecting.corpus import Passage  # these load NumPy
+    from .top import Hit
+
+    def passage(slot: int) -> Passage:
+        id, content = (str(call.context.view.item(Element.NODE, slot, key)) for key in ("id", "content"))
+        return Passage(id, content, [])
+
+    return shown(call, fit, [Hit(slot, session, passage(slot), why=why) for slot, session in places])
+
+
+def shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
+    """Read the properties of the hits."""
+    if not hits:
+        return []
+    from ..cache import Arrays, Cache  # these load NumPy
+    from ..model.statements import repetitions_stamp
+    from ..provenance.derivation import known_slots
+
+    view, found, fit = call.context.view, list[Found](), round(fit * 1_000) / 1_000
+    cache = call.state.cache(Arrays).setdefault("shown", Cache((*_SHOWN, "id")))
+    known = cache.table(view, call.zone, repetitions_stamp(view))
+    if unknown := [hit for hit in hits if (hit.slot, hit.session) not in known]:
+        known.update(_stored(call, unknown))
+    known_slots(call).update({hit.passage.id: hit.slot for hit in hits})
+    for hit in checked(hits):
+        stored, passage = known[hit.slot, hit.session], hit.passage
+        result = replace(
+            stored,
+            id=passage.id,
+            content=passage.text,
+            score=round(hit.score * 1_000) / 1_000,  # `round` with digits goes through a decimal string
+            fit=fit,
+            why=hit.why,
+            parts={name: round(part * 1_000) / 1_000 for name, part in hit.parts.items()},
+            type=next(filter("Memory".__ne__, view.node_labels(hit.slot)), "observation").lower(),
+            status="ended" if hit.has_lapsed else stored.status,
+            passage=list(passage.offsets),
+            refers_to=[] if passage.offsets else list(stored.refers_to),
+            outdated_by=hit.outdated_by,
+            followed_by=hit.followed_by,
+            match=round(hit.match * 1_000) / 1_000,
+            in_reply_to=hit.in_reply_to and _quote(hit.in_reply_to),
+            reply=hit.reply and _quote(hit.reply),
+            follow_up=hit.follow_up and _quote(hit.follow_up),
+        )
+        if result.valid_from and result.valid_from.utc_ns() <= call.context.now_ns:
+            result.valid_from = None
+        if is_note(result.session):
+            result.heading = _heading(call, hit.slot, result.session)
+        found.append(result)
+    return found
+
+
+def _stored(call: Call, hits: Sequence[Hit]) -> Iterator[tuple[tuple[int, int], Found]]:
+    """Yield the slots of each memory and its session, and a result with the fields that no question affects."""
+    from ..model.statements import last_statements
+
+    view = call.context.view
+    last_stated = last_statements(view)
+    keys = [key for key in _SHOWN if key in view.property_keys()]
+    for hit in checked(hits):
+        values: dict[str, Any] = dict.fromkeys(_SHOWN) | {key: view.item(Element.NODE, hit.slot, key) for key in keys}
+        values["valid_from"] = local(values["valid_from"], call.zone) if is_announced(values, 0) else None
+        values["at"] = local(last_stated(hit.slot, values["at"]), call.zone)
+        values["status"] = values["status"] or "active"
+        values["trust"] = values["trust"] or 3
+        values["metadata"] = fields_of(values["metadata"])
+        values["refers_to"] = referred(values["refers_to"])
+        values["session"] = view.item(Element.NODE, hit.session, "id") if hit.session >= 0 else None
+        for name in ("space", "cues"):
+            if not isinstance(values[name], str):
+                values[name] = None
+        yield (hit.slot, hit.session), Found("", "", 0.0, 0.0, "", {}, "", **values)
+
+
+def _heading(call: Call, slot: int, session: str) -> str | None:
+
+    content, key, stored = (call.context.view.item(Element.NODE, slot, name) for name in ("content", "key", "heading"))
+    return heading_of(content, session, key, stored)
+
+
+def _quote(passage: Passage) -> Quote:
+    return Quote(passage.id, passage.text, list(passage.offsets))

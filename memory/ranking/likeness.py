@@ -1,0 +1,109 @@
+"""Rank passages by an approximation of the IDF-weighted Jaccard index of their terms and those of a text."""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import accumulate, pairwise
+from typing import Final, NamedTuple
+
+import numpy as np
+
+from memoradb.core.arrays import run_starts
+from memoradb.core.cancellation import check_cancelled
+from memoradb.core.columns import FloatArray, IntArray
+from memoradb.core.pieces import checked
+
+from ..selecting.corpus import Corpus
+
+LIKENESS_MIN: Final = 0.2
+"""Minimum similarity. It finds nothing for half of unrelated texts."""
+SHORT_TERMS: Final = 8
+"""Texts of up to this many terms need half of it, since an update often shares one word with what it outdates."""
+POSTINGS_MAX: Final = 2_000
+"""Postings of the rarest terms from which candidates are chosen. The rarest term always counts."""
+CELLS_A_POSTING: Final = 8
+"""Up to this many passages for each posting, adding into an array of all is faster than sorting the postings."""
+
+
+class Candidates(NamedTuple):
+    """The passages that have the most of a text's rare terms, in no order."""
+
+    rows: IntArray
+    shared: FloatArray
+    """The weight of the rare terms that each has."""
+    both: FloatArray
+    """The estimated weight of its terms and the text's together."""
+    weights: FloatArray
+    """The weight of each term of the text."""
+    common: Iterable[tuple[int, float]]
+    """The token and the weight of each term that is not rare."""
+
+
+def alike(
+    corpus: Corpus, texts: Sequence[list[str]], counts: Sequence[int]
+) -> Iterator[tuple[list[tuple[int, float]], FloatArray]]:
+    """For the distinct terms of each of a few texts, yield the most similar passages, best first, and term weights."""
+    for rows, shared, both, own, common in candidates_for(corpus, texts, counts):
+        rest = dict(common)
+        least = LIKENESS_MIN / 2 if len(own) <= SHORT_TERMS else LIKENESS_MIN
+        among, most, found = set(rest).intersection, sum(rest.values()), list[tuple[int, float]]()
+        for row, of_rare, of_both in zip(checked(rows.tolist()), shared.tolist(), both.tolist(), strict=True):
+            if (of_rare + most) * (1 + least) < least * of_both:
+                continue
+            weight = sum(map(rest.__getitem__, among(corpus.version.tokens(row).tolist())), of_rare)
+            if (likeness := weight / (of_both - weight)) >= least:
+                found.append((row, min(1.0, likeness)))
+        yield sorted(found, key=lambda hit: (-hit[1], hit[0])), own
+
+
+def candidates_for(corpus: Corpus, texts: Sequence[list[str]], counts: Sequence[int]) -> Iterator[Candidates]:
+    """For the distinct terms of each of a few texts, yield up to its count of candidates."""
+    index, version = corpus.index, corpus.version
+    terms, edges = [term for own in texts for term in own], list(accumulate(map(len, texts), initial=0))
+    bounds = index.bounds(tokens := index.tokens(terms))
+    weights = corpus.rarity(documents := index.documents(terms, bounds))
+    frequencies = documents.tolist()
+    splits = [_split(range(start, stop), frequencies) for start, stop in pairwise(edges)]
+    rare = np.array([term for own, _ in splits for term in own], np.int64)
+    numbers, rows = index.containing(bounds.take(rare, axis=1))
+    # Each text has a cell for each row of the index.
+    firsts = np.arange(len(texts) + 1) * version.count
+    cells = rows + firsts[:-1].repeat([len(own) for own, _ in splits]).take(numbers)
+    cells, all_shared = _summed(cells, numbers, weights.take(rare), firsts.item(-1))
+    for text, (start, stop) in enumerate(pairwise(cells.searchsorted(firsts).tolist())):
+        check_cancelled()
+        own, shared = weights[edges[text] : edges[text + 1]], all_shared[start:stop]
+        rows = cells[start:stop] - text * version.count
+        if start == stop:
+            yield Candidates(rows, shared, shared, own, ())
+            continue
+        # Estimate a passage's total weight from its length. The exact weight finds no more contradicted memories.
+        # Being shorter than the text is no merit.
+        total = float(own.sum())
+        both = total + np.maximum(version.lengths[0].take(rows), len(own)) * (total / len(own))
+        best = (-shared / both).argpartition(min(counts[text], len(shared)) - 1)[: counts[text]]
+        common = ((tokens.item(term), weights.item(term)) for term in splits[text][1])
+        yield Candidates(rows.take(best), shared.take(best), both.take(best), own, common)
+
+
+def _summed(cells: IntArray, terms: IntArray, weights: FloatArray, size: int) -> tuple[IntArray, FloatArray]:
+    """Given pairs of a cell below ``size`` and a term, return the cells in order, and the weight of their terms."""
+    if size <= CELLS_A_POSTING * len(cells):
+        sums = np.bincount(cells, weights.take(terms)).astype(np.float64, copy=False)
+        found = (sums > 0).nonzero()[0]
+        return found, sums.take(found)
+    bits = len(weights).bit_length()
+    width = np.int32 if size << bits < 1 << 31 else np.int64  # narrow numbers sort twice as fast
+    pairs = (cells << bits | terms).astype(width, copy=False)
+    pairs.sort()
+    starts = run_starts(ordered := pairs >> bits)
+    return ordered.take(starts).astype(np.int64), np.add.reduceat(weights.take(pairs & (1 << bits) - 1), starts)
+
+
+def _split(terms: range, documents: list[int]) -> tuple[list[int], list[int]]:
+    """Divide term numbers into those that choose candidates and the other known ones, each rarest first."""
+    frequency = documents.__getitem__
+    order = sorted(filter(frequency, terms), key=frequency)
+    split = max(1, bisect_left(list(accumulate(map(frequency, order))), POSTINGS_MAX))
+    return order[:split], order[split:]

@@ -1,0 +1,453 @@
+"""Rank memories by relevance to a question, and estimate whether the store knows anything about it.
+
+A score is a weighted sum of named arrays, which ``Ranking._scores`` computes and docs/architecture/recall.md describes.
+They cover all matches in a small corpus, and in a large one those that the indexes select. Texts are read only for
+passages that can still be among the best, and only the results are explained.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from functools import partial, reduce
+from itertools import compress
+from typing import TYPE_CHECKING, Any, Final, TypeAlias
+
+import numpy as np
+from msgspec import Struct
+from msgspec.structs import replace
+from numpy.typing import NDArray
+
+from memoradb.core.array_sets import union_of
+from memoradb.core.arrays import largest
+from memoradb.core.columns import BoolArray, FloatArray, IntArray
+from memoradb.core.pieces import checked
+from memoradb.storage.text.corpus import Postings
+from memoradb.storage.text.scoring import Scorer
+from memoradb.storage.text.tokens import tokens
+
+from ..cache import Cache
+from ..embed.choice import questions_of
+from ..schema import CLEAR_FIT
+from ..selecting.corpus import Corpus, among, sessions_of
+from ..selecting.filters import Filter, are_memories, have_lapsed, passing
+from ..selecting.outline import title_of
+from .baseline import Searched
+from .citations import Citations
+from .cues import cues_of, with_memories
+from .fading import strengths
+from .files import named_files
+from .fit import OTHER_DAY_FIT, Clues, Nearness
+from .identifiers import PASSAGES_MAX, identifiers_in, rows_naming
+from .links import CHOICE, Links
+from .meaning import Meaning
+from .preselection import preselected
+from .question import QUESTION_MAX, Question, understand, written
+from .sessions import about_sessions
+from .times import WITHIN, Calendar, fit_of_date
+from .top import Hit, NoMemory, Scores, Words, best_memories, upper_bounds
+from .turns import CodingTurns
+from .why import NEAR_IN_MEANING, why
+
+if TYPE_CHECKING:
+    from ..call import Call
+
+Lap: TypeAlias = Callable[[str, int], None]
+"""Under PROFILE, adds rows and the time since its last call to one of the ``stages``."""
+
+_CONSTANT: Final = np.dtype([("session", np.int64), ("faded", np.float64)])
+_FADING: Final = ("at", "checked_at", "pinned", "held", "importance")
+_ConstantSignals: Final = partial(Cache, _FADING, ("IN_SESSION", "FROM"))
+"""Keeps the signals that do not depend on the question."""
+_MATCHES: Final = ("text", "exact", "subject", "link", "cited")
+"""The components by which a passage itself matches a question without a date."""
+
+WEIGHTS: Final = {
+    "text": 1.0,
+    "session": 0.6,
+    "speaker": 0.5,
+    "date": 0.9,
+    "time": 0.4,
+    "standing": 0.2,
+    "exact": 2.0,
+    "assistant": -0.8,
+    "captured": -1.0,
+    "project": 0.8,
+    "subject": 0.6,
+    "link": 1.6,
+    "cited": 0.8,
+    "distilled": 0.8,
+    "meaning": 0.1,
+    "faded": -0.01,
+}
+"""Weights of the score components, tuned on conversations between people and with assistants."""
+EVERYWHERE: Final = 0.5
+"""The ``project`` component of a memory that holds everywhere."""
+OTHER_WEIGHT: Final = 0.7
+"""What a further word of the caller's counts, relative to one of the question."""
+OTHERS_MAX: Final = 32
+"""The further words that are searched."""
+COVERED: Final = 0.7
+"""The share of a question's terms from which matching words keep their full weight beside meaning."""
+
+
+class Recalled(Struct, frozen=True):
+    """The result of a search."""
+
+    fit: float
+    """How much the store knows about the question, 0 to 1; see ``fit``."""
+    hits: list[Hit]
+
+
+class _Search(Struct):
+    """The passages that lead by their words, those that may be results, and their ranking."""
+
+    scorer: Scorer
+    leading: BoolArray
+    allowed: BoolArray
+    """Masks over the rows of the index."""
+    hits: list[Hit] = []
+    rows: list[int] = []
+    fit: float = 0.0
+    lacks_words: bool = False
+    """Whether another passage has a term that the best hit lacks. If not, no mention can lead to the rest."""
+
+
+class Ranking:
+    """Ranks the passages of a space for one question. With ``cites``, distilled facts lead to their messages."""
+
+    cites = False
+    meaning: Meaning | None = None
+    _citations: Citations | None = None
+    _nearness: Nearness | None = None
+    _trust = 1.0
+    """With an embedder, the weight of words. Links do not change it."""
+
+    def __init__(
+        self,
+        call: Call,
+        corpus: Corpus,
+        question: str,
+        lap: Lap | None = None,
+        narrow: Callable[[Question], Question] | None = None,
+        projects: Sequence[str] = (),
+        turns: CodingTurns | None = None,
+        searched: Searched | None = None,
+    ) -> None:
+        """``narrow`` may drop some words of the question. With ``searched``, only the words of those passages count."""
+        self._call, self._corpus, self._lap, self._turns, self._searched = call, corpus, lap, turns, searched
+        self._projects, self._have_lapsed = projects if corpus.has_projects else (), partial(have_lapsed, corpus, call)
+        self._calendar = Calendar(corpus, call.now, searched and searched.mask)
+        asked = understand(question, corpus, self._calendar)
+        asked = self.asked = narrow(asked) if narrow else asked
+        if lap:
+            lap("AnalyseQuestion", len(asked.words))
+        if not asked.is_about_date and (questions := questions_of(call.state)):
+            if (vector := questions.vector(asked.nameless())) is not None:
+                self.meaning = Meaning(corpus, vector, questions.name, questions.scale)
+            if lap:
+                lap("EmbedQuestion", int(vector is not None))
+        self._identifiers = identifiers_in(asked.text)
+        self._exact = rows_naming(corpus, self._identifiers)
+        self.terms = corpus.index.postings(list(asked.words))
+        self._cues = cues_of(call, corpus)
+        if self._cues:
+            self.terms = self._cues.added(self.terms, asked.text)
+        self._files = [] if searched else named_files(call, corpus, asked, self.terms)
+        for file in self._files:
+            self.terms = [
+                with_memories(corpus, term, file.slots) if term.name in file.terms else term for term in self.terms
+            ]
+            if any(file.spelling.endswith(identifier) for identifier in self._identifiers):
+                self._exact = union_of(self._exact, corpus.rows_of(file.slots)[1][-PASSAGES_MAX:])
+        self._spelled, self._others = dict(asked.words), list[Postings]()
+        """The token of each searched term, and the postings of those that are not the question's."""
+        self._links = Links(corpus, asked, self.terms)
+        self._scored = [term.within(searched.mask) for term in self.terms] if searched else self.terms
+        self._clues = Clues(call, corpus, asked, self._scored, searched)
+
+    def add_words(self, text: str) -> bool:
+        """Search also for words that an answer might contain. Return False if they add nothing."""
+        if not text or self.asked.is_about_date:
+            return False
+        corpus, text = self._corpus, text[:QUESTION_MAX]
+        words = written(tokens(text), corpus)
+        terms = corpus.index.postings([term for term in words if term not in self._spelled][:OTHERS_MAX])
+        self._spelled |= {term.name: words[term.name] for term in terms}
+        for term in self._cues.added(terms, text) if self._cues else terms:
+            if term.documents:
+                self._others.append(replace(term, weight=OTHER_WEIGHT * term.weight))
+        return bool(self._others)
+
+    def best(
+        self, k: int, filters: list[Filter], narrowing: Sequence[Filter] = (), *, with_lapsed: bool = False
+    ) -> Recalled:
+        """Return the best ``k`` memories that pass all filters. Links may lead through what fails only ``narrowing``.
+
+        Lapsed memories are rare, and so are nodes that are no memories. They cost a second search.
+        """
+        k = min(k, self._corpus.index.size)
+        try:
+            search = self._linked_search(k, filters, narrowing)
+        except NoMemory:
+            return self.best(k, [*filters, partial(are_memories, self._corpus)], narrowing, with_lapsed=with_lapsed)
+        hits = search.hits[: self._most(k)]
+        if self._corpus.may_lapse:
+            lapsed = self._have_lapsed(np.array(search.rows[: len(hits)] + self._links.rows(), np.int64)).tolist()
+            if any(lapsed) and not with_lapsed:
+                return self.best(k, [*filters, lambda rows: ~self._have_lapsed(rows)], narrowing)
+            hits = [replace(hit, has_lapsed=has_lapsed) for hit, has_lapsed in zip(hits, lapsed, strict=False)]
+        for number, hit in enumerate(hits):
+            if hit.match < CLEAR_FIT and "\n" in hit.passage.text and self._is_named_by_title(hit):
+                hits[number], search.fit = replace(hit, match=CLEAR_FIT), max(search.fit, CLEAR_FIT)
+        return Recalled(search.fit, hits)
+
+    def of_date(self, hits: list[Hit]) -> list[Hit]:
+        """Return those hits of the latest search that were said on a date of the question, or refer to one."""
+        if not hits:
+            return []
+        rows = self._latest.words.rows.take([hit.place for hit in hits])
+        return list(compress(hits, self._calendar.closeness(rows, self.asked.dates) >= WITHIN))
+
+    def _most(self, k: int) -> int:
+        """Return the most hits that ``k`` results can need, since the two sides of a turn make one."""
+        return 2 * k if self._turns else k
+
+    def _linked_search(self, k: int, filters: list[Filter], narrowing: Sequence[Filter]) -> _Search:
+        """Search, follow links from the best hits, and rank those again together with what they lead to."""
+        links = self._links
+        links.paths = {}
+        wider = self._search(CHOICE, filters, None) if narrowing and links.may_lead else None
+        search = self._search(max(k, CHOICE), [*narrowing, *filters], self._lap)
+        starts = wider or search
+        best = [(row, hit.score) for row, hit in zip(starts.rows, starts.hits[:CHOICE], strict=False)]
+        if links.has_graph or starts.lacks_words:
+            links.follow(best, starts.allowed, filters)
+        if len(reached := passing(np.array(sorted(links.paths), np.int64), list(narrowing))):
+            search.allowed = self._mask(search.rows, reached)
+            self._rank(k, search)
+        if self._lap:
+            self._lap("FollowLinks", len(reached))
+        return search
+
+    def _search(self, k: int, filters: list[Filter], lap: Lap | None) -> _Search:
+        """Rank the passages that match in any way and pass the filters."""
+        corpus = self._corpus
+        scorer = corpus.reader.scorer(corpus.index, [*self._scored, *self._others])
+        text_filters, further = _measured(filters, "SearchPassages", lap), [self._exact, self._links.about_subjects()]
+        leading, chosen = preselected(scorer, self._most(k), text_filters, self._named(), self._bonus, corpus.is_small)
+        if self.cites:
+            self._citations = Citations(corpus, leading, self._have_lapsed)
+            further.append(self._citations.rows)
+        if filters and any(map(len, further)):
+            further = [passing(self._mask(*further).nonzero()[0], text_filters)]
+        search = _Search(scorer, self._mask(leading), self._mask(chosen, *further))
+        if lap:
+            lap("SearchPassages", int(search.allowed.sum()))
+        if self.meaning is not None:
+            nearest = self.meaning.nearest(2 * self._most(k), _measured(filters, "SearchVectors", lap))
+            if lap:
+                lap("SearchVectors", len(nearest))
+            nearest_scores = self.meaning.admit(search.allowed, nearest)
+            if self.meaning.scale:
+                self._nearness = Nearness(self._call, corpus, self.meaning, nearest_scores, self._searched)
+        if np.count_nonzero(search.allowed):
+            self._rank(k, search)
+        if lap:
+            lap("RankPassages", len(search.hits))
+        return search
+
+    def _named(self) -> Iterator[IntArray]:
+        """Yield the passages that count without a word."""
+        corpus, asked = self._corpus, self.asked
+        if asked.is_about_date:
+            yield self._calendar.near(asked.dates)
+        if asked.speaker is not None:
+            yield corpus.rows_in(corpus.said_by(asked.speaker))
+
+    def _rank(self, k: int, search: _Search) -> None:
+        """Score the allowed passages and those that their scores depend on, and choose the best."""
+        related = self._mask(self._links.rows(), self._citations.rows if self._citations else [])
+        words = self._words(search.scorer, (search.leading | search.allowed | related).nonzero()[0])
+        self._latest = self._scores(words, search.leading.take(words.rows), search.allowed.take(words.rows))
+        search.hits = best_memories(self._corpus, k, self._latest)
+        search.rows = [words.rows.item(hit.place) for hit in search.hits]
+        search.lacks_words = any(held.item(hit.place) < 1 for hit in search.hits[:1] for held in words.holds.values())
+        search.fit = max(search.fit, largest(self._latest.matches))
+
+    def _mask(self, *rows: IntArray | list[int]) -> BoolArray:
+        """Return a mask over the index of the rows in some arrays."""
+        mask = np.zeros(self._corpus.version.count, np.bool_)
+        for some in filter(len, rows):
+            mask[some] = True
+        return mask
+
+    def _words(self, scorer: Scorer, rows: IntArray) -> Words:
+        """Score the searched terms in ascending rows. Those that the selection has not summed are looked up."""
+        near = scorer.narrowed(rows)
+        words, shares, missing = Words(rows, near.around(rows), np.zeros(len(rows)), {}), near.shares, scorer.terms
+        if self._turns and len(shares) > 1:  # the sums count neighbours that a captured message takes no words from
+            shares = shares * self._turns.may_borrow(words.around)
+        elif scorer.knows_nearness:
+            words.text, words.holds, missing = scorer.sums.take(rows), scorer.nearness(rows), scorer.waiting
+        for terms, scores in near.look_up(missing, words.around):
+            words.text += (scores * shares).max(axis=1).sum(axis=0)
+            words.holds.update(zip([term.name for term in terms], ((scores > 0) * shares).max(axis=1), strict=True))
+        return words
+
+    def _scores(self, words: Words, leading: BoolArray, allowed: BoolArray) -> Scores:
+        """Compute all components. They are relative to the ``leading`` rows, which no filter affects."""
+        corpus, asked, rows, holds = self._corpus, self.asked, words.rows, dict(words.holds)
+        cache = self._call.state.cache(_ConstantSignals)
+        constant = corpus.taken(cache, rows, self._constant_signals, self._call.now.days)
+        further = sum(holds.pop(term.name) * corpus.rarity(term.documents) for term in self._others)
+
+        parts = self._plain_parts(rows)
+        topical = text = parts["text"] = np.minimum(1.0, words.text / (largest(words.text * leading) or 1.0))
+        if self._citations and len(self._citations.rows):
+            parts["cited"], parts["distilled"], is_fact = self._citations.parts(rows, text)
+            topical = np.where(is_fact, text, (text + parts["cited"]) / 2)
+            leading = (leading | (parts["cited"] > 0)) & ~is_fact
+        parts["session"] = about_sessions(corpus, words.around, constant["session"], topical, leading)
+        if not asked.is_about_date:
+            parts["standing"] = upper_bounds(corpus, "standing").take(rows)
+            if corpus.assistants is not None:
+                parts["standing"] &= ~corpus.assistants.take(corpus.group_of(rows))
+        if asked.wants_time:
+            parts["time"] = upper_bounds(corpus, "time").take(rows)
+        if not asked.dates:
+            parts["faded"] = constant["faded"]
+        if len(self._exact):
+            rarity, own = self._rarity(), set(tokens(" ".join(self._identifiers)))
+            # In Chinese, a number is part of a longer token, but a term of its own.
+            share = sum(rarity[term] for term, token in asked.words.items() if token in own or term in own)
+            parts["exact"] = among(rows, self._exact) * (share / (sum(rarity.values()) or 1.0))
+        if self.meaning:
+            parts["meaning"] = np.zeros(len(rows))
+            parts["meaning"][allowed] = self.meaning.scores(rows.compress(allowed))
+        parts |= self._links.parts(rows, holds)
+
+        matches = self._matches(rows, holds, further, parts) * allowed
+        scores = Scores(words, parts, WEIGHTS, allowed, constant["session"], matches)
+        if asked.dates or self.meaning:
+            self._weigh_by_coverage(scores, holds, further)
+        elif self._turns:  # a captured message is no result for being next to a match
+            does_match = np.any([parts[name] for name in _MATCHES if name in parts], axis=0)
+            scores.eligible = allowed & (does_match | (parts["captured"] == 0))
+        return scores
+
+    def _bonus(self, rows: IntArray) -> FloatArray | float:
+        """Return what the plain components add, in units of ``text``, which also tends to raise ``session``."""
+        unit = WEIGHTS["text"] + WEIGHTS["session"] / 2
+        return sum(part * (WEIGHTS[name] / unit) for name, part in self._plain_parts(rows).items())
+
+    def _plain_parts(self, rows: IntArray) -> dict[str, Any]:
+        """Return the components that depend on neither words nor other rows."""
+        corpus, asked, parts = self._corpus, self.asked, dict[str, Any]()
+        if asked.speaker is not None:
+            parts["speaker"] = corpus.said_by(asked.speaker).take(corpus.group_of(rows))
+        if corpus.assistants is not None and not asked.wants_replies:
+            parts["assistant"] = corpus.assistants.take(corpus.group_of(rows))
+        if self._turns:
+            parts["captured"] = self._turns.component(rows)
+            if "assistant" in parts:
+                parts["assistant"] &= parts["captured"] == 0
+        if asked.dates:
+            parts["date"] = self._calendar.closeness(rows, asked.dates)
+        if self._projects:
+            parts["project"] = corpus.in_projects(rows, self._projects) + EVERYWHERE * corpus.in_projects(rows, [None])
+        return parts
+
+    def _constant_signals(self, rows: IntArray) -> NDArray[Any]:
+        corpus, signals = self._corpus, np.empty(len(rows), _CONSTANT)
+        signals["session"] = sessions_of(corpus, rows)
+        signals["faded"] = 1 - strengths(corpus.view, corpus.version.slots.take(rows), self._call.now.days)
+        return signals
+
+    def _rarity(self) -> dict[str, float]:
+        """Return how much each term tells about the topic."""
+        rarity, asked = self._links.rarity, self.asked
+        return rarity if asked.is_about_date else rarity | dict.fromkeys(asked.date_terms & rarity.keys(), 0.0)
+
+    def _matches(self, rows: IntArray, holds: dict[str, FloatArray], further: Any, parts: dict[str, Any]) -> FloatArray:
+        """Return the ``fit`` of each passage alone. ``further`` sums the rarities of the other words in it."""
+        if self.asked.is_about_date:
+            has_words = reduce(np.minimum, (holds.get(term.name, 0.0) for term in self.terms), bool(self.terms)) == 1
+            return np.maximum(fit_of_date(parts["date"]), has_words)
+        shares = self._clues.shares(len(rows), holds, parts)
+        if self._others:
+            shares = self._clues.raised(shares, further / self._corpus.rarity(1))
+        if "exact" in parts:  # another spelling may have no term
+            shares = np.maximum(shares, parts["exact"])
+        matches = self._clues.fits(shares)
+        if self._nearness:
+            matches = self._nearness.joined(matches, parts["meaning"], self._clues.is_vague)
+        if self.asked.dates:
+            is_of_other_day = self._calendar.name_days(rows) & (parts["date"] < WITHIN)
+            matches = np.where(is_of_other_day, np.minimum(matches, OTHER_DAY_FIT), matches)
+        return matches
+
+    def _weigh_by_coverage(self, scores: Scores, holds: dict[str, FloatArray], further: Any) -> None:
+        """Let a date count as far as a passage covers the topic, and meaning the more, the less any passage does."""
+        asked, parts, allowed, rarity = self.asked, scores.parts, scores.eligible, self._rarity()
+        covered: Any = sum(rarity[term] * shares for term, shares in holds.items()) * allowed
+        if asked.dates and not asked.is_about_date and asked.speaker is None:
+            if covered.any():
+                parts["date"] *= covered / largest(covered)
+                self._calendar.put_soonest_first(asked.dates, parts, covered)
+            if self.meaning is None:  # sharing only the date's words is not enough
+                scores.eligible = allowed & (covered + further + parts.get("exact", 0.0) > 0)
+        if self.meaning is None:
+            return
+        parts["meaning"][np.isnan(parts["meaning"])] = 0.0
+        if self.meaning.scale:
+            if not self._links.paths:
+                coverage = (covered + further) / ((sum(rarity.values()) or 1.0) + further)
+                most_covered = largest(np.maximum(coverage, parts.get("exact", 0.0)) * allowed)
+                self._trust = min(1.0, most_covered / COVERED) ** 2
+            factors = dict.fromkeys(("text", "session", "cited", "distilled"), self._trust) | {"meaning": 2.0}
+            scores.weights = {name: weight * factors.get(name, 1.0) for name, weight in WEIGHTS.items()}
+
+    def _is_named_by_title(self, hit: Hit) -> bool:
+        title = "" if self.asked.dates else title_of(self._corpus, hit.slot, hit.session)
+        return bool(title) and self._clues.are_title(written(tokens(title), self._corpus))
+
+    def explained(self, hits: list[Hit]) -> list[Hit]:
+        """Complete the ``why`` of results that come from the latest search."""
+        explained: list[Hit] = []
+        for hit in checked(hits):
+            reasons = filter(None, (hit.why, self._why(hit) if hit.place >= 0 else "", *hit.notes))
+            explained.append(replace(hit, why="; ".join(reasons), notes=(), place=-1, shown=-1))
+        return explained
+
+    def _why(self, hit: Hit) -> str:
+        rows, holds, weights, cues = self._latest.words.rows, self._latest.words.holds, self._latest.weights, []
+        terms = [term for term in self._spelled if term in holds and holds[term].item(hit.shown) == 1]
+        files = [file for file in self._files if hit.slot in file.slots]
+        terms = [term for term in terms if not any(term in file.terms for file in files)]
+        if self._cues:
+            row = rows.take([hit.shown])
+            cued = [term.name for term in self._corpus.index.postings(terms) if not among(row, term.rows).item()]
+            cues = self._cues.matching(self._corpus.version.slots.item(row.item()), cued) if cued else []
+            terms = [term for term in terms if term not in cued]
+        shares = {name: part / weights.get(name, 1.0) for name, part in hit.parts.items()}
+        if hit.session < 0:  # it has none to tell of
+            shares.pop("session", None)
+        words = list(dict.fromkeys(map(self._spelled.__getitem__, terms)))
+        speaker = self.asked.speaker if "speaker" in shares else None
+        way = self._links.way_to(self._call, rows.item(hit.place))
+        reason = why(words, speaker, shares, way, cues, [file.spelling for file in files])
+        return reason or (NEAR_IN_MEANING if self.meaning else "")
+
+
+def _measured(filters: list[Filter], search: str, lap: Lap | None) -> list[Filter]:
+    """Under PROFILE, make filters report their time apart from that of the ``search`` that calls them."""
+    if lap is None:
+        return filters
+
+    def run(test: Filter, rows: IntArray) -> BoolArray:
+        lap(search, 0)
+        passed = test(rows)
+        lap("FilterPassages", int(np.count_nonzero(passed)) if test is filters[-1] else 0)
+        return passed
+
+    return [partial(run, test) for test in filters]

@@ -1,0 +1,379 @@
+"""Find the later memory that perhaps takes the place of an earlier one.
+
+Pairs are found when they are read, among the neighbours that ``closeness`` gives. So they follow every correction,
+erasure, undo and sync, and storing pays nothing for them. Only a person's word that both hold is kept, in
+``holds_with``. Few memories are in a pair, so the cheapest tests come first.
+
+Reconsider storing the pairs when this search is a large part of recall's time.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable, Sequence
+from functools import partial
+from typing import TYPE_CHECKING, Final
+
+import numpy as np
+from msgspec import Struct
+
+from memoradb.core.attributes import cached_property
+from memoradb.core.pieces import checked
+from memoradb.core.temporal import DateTime
+from memoradb.storage.text.links import newest_neighbours
+from memoradb.storage.view import Direction, Element
+
+from ..cache import Cache
+from ..conflicts.changes import FEW, Certainty, answers, certainty, is_answer_first, link_of, may_follow
+from ..conflicts.outlines import Glance, Outline, glance_at, outline_of, terms_of, voice_of
+from ..conflicts.updates import outdates
+from ..graph.facts import KEY_PREFIX
+from ..graph.names import speaker_of
+from ..local_time import is_announced
+from ..model.conversation import role_of
+from ..model.statements import last_statements, repetitions_stamp
+from ..model.status import would_lapse
+from ..schema import CURRENT, MEDIUM, level_of
+from ..selecting.corpus import Corpus
+from ..selecting.filters import Filter
+from .closeness import Closeness
+from .reversals import may_reverse
+
+if TYPE_CHECKING:
+    from ..call import Call
+
+TEXT_MAX: Final = 300
+"""The most characters of a statement. A longer text says too much to be outdated as a whole."""
+LINE_MAX: Final = 200
+"""The same for a line of a conversation or of an imported text."""
+CHAIN_MAX: Final = 4
+"""The most changes that are followed from one statement."""
+LINKED: Final = 0.3
+"""The closeness below which two notes are no pair, unless their wording makes it sure."""
+ONE_SUBJECT: Final = 2.0
+"""The closeness from which they are a pair by cues and meaning.
+
+It is up to twice that if the later lacks what was asked, and half if it tells of a change.
+"""
+RIVAL: Final = 1.25
+"""A note is rather about another earlier one, if that is this many times as close."""
+
+_SAME_CHAIN: Final = 0.6
+"""Three values of one thing are all close: each pair has at least this share of the closeness of the best."""
+_JUDGED_MAX: Final = 3
+_QUESTION_MAX: Final = 1_000
+_READ: Final = ("content", "speaker", "role", "key", "valid_from", "at")
+_OUTSIDE: Final = ("external_api", "external_tool")
+
+
+class Said(Struct, dict=True):
+    """A memory that is short enough to change another, or to be changed."""
+
+    slot: int
+    text: str
+    speaker: str
+    time_ns: int
+    is_record: bool
+    """Whether it is a line of a conversation or of an imported text. Many of those are close without being changes."""
+    is_reply: bool
+    """Whether an assistant said it."""
+    is_spoken: bool
+
+    @cached_property
+    def glance(self) -> Glance:
+        """Enough of its wording to rule out most pairs."""
+        return glance_at(self.text, self.speaker)
+
+    @property
+    def outline(self) -> Outline:
+        """Its wording."""
+        return outline_of(self.text, self.speaker)
+
+
+class Successor(Struct, frozen=True):
+    """The later memory of a pair."""
+
+    said: Said
+    id: str
+    is_sure: bool
+
+
+class Successors:
+    """Finds pairs in a space. A search finds only later memories that pass the ``filters``.
+
+    With a ``question``, pairs that are not sure count too, for memories that were searched from or are in ``tied``.
+    """
+
+    def __init__(self, call: Call, corpus: Corpus, question: str | None = None, filters: Sequence[Filter] = ()) -> None:
+        self._call, self._corpus, self._question, self._filters = call, corpus, question, filters
+        self._close: dict[int, dict[int, float]] = {}
+        self._item, self._last_stated = partial(corpus.view.item, Element.NODE), last_statements(corpus.view)
+        self.sessions: dict[int, int] = {}
+        """The slot of the session of each memory, or a negative number. The caller may add those that it knows."""
+        self.tied: dict[int, set[int]] = {}
+        """For a slot, those that answer the question as well, so that time decides the order. The caller adds them."""
+        self.leading: set[int] = set()
+        """The slots of the hits that every limit ranks. Only among them do ties count, so that pages agree."""
+        cache = corpus.caches.setdefault("said", Cache(_READ))
+        self._known: dict[tuple[int, bool], Said | None] = cache.table(corpus.view, repetitions_stamp(corpus.view))
+        """By slot, and by whether it is in a session, which no property tells."""
+
+    @cached_property
+    def _closeness(self) -> Closeness:
+        return Closeness(self._call, self._corpus, self._filters, self._close)
+
+    @cached_property
+    def _asked(self) -> frozenset[str]:
+        return frozenset(terms_of((self._question or "")[:_QUESTION_MAX]))
+
+    def read(self, slots: Iterable[int]) -> list[Said]:
+        """Return those of some memories that can be in a pair."""
+        found = [self._said(slot) for slot in checked(list(slots))]
+        if self.find_sessions([said.slot for said in found if said and said.is_spoken]):
+            found = [said and self._said(said.slot) for said in found]
+        return list(filter(None, found))
+
+    def find_sessions(self, slots: list[int]) -> bool:
+        """Add some memories to ``sessions``. Return whether any was missing."""
+        if unknown := [slot for slot in slots if slot not in self.sessions]:
+            sessions = newest_neighbours(self._corpus.view, np.array(unknown), "IN_SESSION", Direction.OUT)
+            self.sessions.update(zip(unknown, sessions.tolist(), strict=True))
+        return bool(unknown)
+
+    def _said(self, slot: int) -> Said | None:
+        if (key := (slot, self.sessions.get(slot, -1) >= 0)) not in self._known:
+            self._known[key] = self._read(*key)
+        return self._known[key]
+
+    def _read(self, slot: int, has_session: bool) -> Said | None:
+        text = self._corpus.text(slot, "content")
+        if not text or len(text) > TEXT_MAX:
+            return None
+        speaker, role = self._corpus.text(slot, "speaker"), self._corpus.text(slot, "role")
+        is_record = bool(has_session and (speaker or role)) or (self._corpus.text(slot, "key") or "").startswith(
+            KEY_PREFIX
+        )
+        if is_record and len(text) > LINE_MAX:
+            return None
+        time = self._last_stated(slot, self._item(slot, "valid_from") or self._item(slot, "at"))
+        if not isinstance(time, DateTime):
+            return None
+        is_reply = role_of(speaker, role) == "assistant"
+        return Said(slot, text, speaker_of(speaker, role), time.utc_ns(), is_record, is_reply, bool(speaker or role))
+
+    def search(self, memories: Iterable[Said], *, widely: bool = False) -> None:
+        """Look up the neighbours of memories, so that ``chain`` compares them; ``widely`` also by cues and meaning."""
+        if not (notes := [said for said in memories if not said.is_record]):
+            return
+        self._closeness.search({said.slot: said.text for said in notes})
+        if widely and self._closeness.may_widen:
+            for said in notes:
+                self._closeness.widen(said.slot, said.glance.terms)
+
+    def outdated_by(self, slot: int, similar: Iterable[int]) -> list[str]:
+        """Return the ids of the notes that a note surely outdates. Those of a change need not be among ``similar``."""
+        ids: list[str] = []
+        for new in self.read([slot]):
+            self.search([new] if new.glance.is_change else [])
+            for old in self.read(dict.fromkeys((*similar, *self._close.get(slot, ())))):
+                if not (new.is_record or old.is_record) and self.certainty(new, old):
+                    ids.append(self._item(old.slot, "id"))
+        return ids
+
+    def chain(self, said: Said, others: Collection[Said] = ()) -> list[Successor]:
+        """Return the successor of a memory, the successor of that, and so on.
+
+        Each is among ``others``, or among those that ``search`` has found. The search goes on after a sure link.
+        """
+        chain: list[Successor] = []
+        is_liberal = self._question is not None and (said.slot in self._close or said.slot in self.tied)
+        least = Certainty.ALIKE if is_liberal else Certainty.SURE
+        while len(chain) < CHAIN_MAX and (link := self._successor(said, others, least)):
+            chain.append(link)
+            said, least = link.said, max(least, Certainty.LIKELY)
+            if link.is_sure:
+                self.search([said])
+        return chain
+
+    def _successor(self, old: Said, others: Collection[Said], least: Certainty) -> Successor | None:
+        """Return the latest sure successor of a memory, or else the closest."""
+        if close := self._close.get(old.slot):
+            later = [slot for slot in close if (said := self._said(slot)) and said.time_ns >= old.time_ns]
+            others = [*(said for said in self.read(later) if not said.is_record), *others]
+        if not (candidates := {new.slot: new for new in others if _is_later(new, old)}):
+            return None
+        sure = [new for new in candidates.values() if _may_replace(new.glance, old.glance) and self.certainty(new, old)]
+        if sure:
+            latest = max(sure, key=lambda new: (new.time_ns, new.slot))
+            return Successor(latest, self._item(latest.slot, "id"), True)
+        return None if least == Certainty.SURE or old.is_record else self._guessed(old, candidates, least)
+
+    def _guessed(self, old: Said, candidates: dict[int, Said], least: Certainty) -> Successor | None:
+        """Return the closest later note that probably follows a note. For a long one, it must state a change."""
+        close, is_brief = self._close.get(old.slot, {}), old.glance.is_brief
+        rivals = [
+            new for slot, new in candidates.items() if not new.is_record and (slot in close or slot in self.leading)
+        ]
+        eligible = {new.slot for new in rivals if is_brief or (new.glance.is_change and new.glance.is_claim)}
+        to_old = self._how_close(old, rivals) if eligible else {}
+        pairs = [(closeness, *_order(candidates[slot])) for slot, closeness in to_old.items()]
+        for closeness, _, slot in sorted(pairs, reverse=True)[:_JUDGED_MAX]:
+            new = candidates[slot]
+            is_likely = slot in eligible and self._is_likely(new, old, closeness, least)
+            if is_likely and not (self._has_closer(old, new) or self._has_closer(new, old)):
+                return Successor(new, self._item(slot, "id"), False)
+        return None
+
+    def overruling(self, rules: Sequence[Said], is_rule: Callable[[str], bool]) -> dict[int, list[Said]]:
+        """Map the slot of each rule to the latest note that may overrule it, the one that may overrule that, and so on.
+
+        All that pass the ``filters`` must hold in one place, so that their projects may differ.
+        """
+        self._closeness.search({rule.slot: rule.text for rule in rules})
+        chains: dict[int, list[Said]] = {}
+        for rule in rules:
+            chain, old = list[Said](), rule
+            while len(chain) < CHAIN_MAX and (new := self._overruling(old, is_rule)):
+                chain.append(old := new)
+                self._closeness.search({new.slot: new.text})
+            chains[rule.slot] = chain
+        return chains
+
+    def _overruling(self, old: Said, is_rule: Callable[[str], bool]) -> Said | None:
+        for new in sorted(self.read(self._close[old.slot]), key=_order, reverse=True):
+            if _order(new) <= _order(old):
+                break
+            if new.is_record and new.time_ns == old.time_ns:  # the lines of one file hold together
+                continue
+            if self.certainty(new, old):
+                return new
+            if may_reverse(new.text, old.text, is_rule(new.text)) and self._has_standing(new, old, ("space",)):
+                return new
+        return None
+
+    def _terms(self, said: Said) -> frozenset[str]:
+        tags = self._closeness.tags(said.slot)
+        return said.glance.terms | tags if tags else said.glance.terms
+
+    def _how_close(self, said: Said, others: Sequence[Said]) -> dict[int, float]:
+        return self._closeness.of(said.slot, said.glance.terms, {other.slot: other.glance.terms for other in others})
+
+    def _is_likely(self, new: Said, old: Said, closeness: float, least: Certainty) -> bool:
+        """Return whether wording, closeness or the ranking make a pair of two notes."""
+        if closeness < LINKED:
+            return False
+        is_first_link = least == Certainty.ALIKE
+        if self.certainty(new, old, least):
+            return is_first_link or link_of(new.outline, old.outline) > 1  # loose links would drift to another subject
+        if not is_first_link or new.time_ns == old.time_ns or not new.glance.is_claim:
+            return False
+        asked = self._terms(old).intersection(self._asked)
+        missed = asked - self._terms(new)
+        weight = self._closeness.weight
+        needed = ONE_SUBJECT / 2 if new.glance.is_change else ONE_SUBJECT
+        # The words of the texts were judged above. Two allergies share most of theirs.
+        beyond_words = closeness - weight(new.glance.terms & old.glance.terms)
+        if beyond_words >= needed:
+            needed *= 1 + weight(missed) / (weight(asked) or 1.0)
+        if beyond_words < needed and not self._is_tied(new, old):
+            return False
+        return may_follow(new.outline, old.outline, missed) and self._has_standing(new, old)
+
+    def _is_tied(self, new: Said, old: Said) -> bool:
+        """Return whether a note ranks nearly as high as another, for the same words, which few memories have."""
+        if new.slot not in self.tied.get(old.slot, ()):
+            return False
+        words = old.glance.terms.intersection(self._asked)
+        return not words or (words <= new.glance.terms and self._closeness.count(words) <= FEW)
+
+    def certainty(self, new: Said, old: Said, least: Certainty = Certainty.SURE) -> Certainty:
+        """Return how sure it is that one memory outdates another, or ``NONE`` if that is below ``least``."""
+        if new.is_record or old.is_record:
+            least = Certainty.SURE
+        asked = self._asked
+        if not (_is_later(new, old) and _may_compete(new, old, least, asked)):
+            return Certainty.NONE
+        found = certainty(new.outline, old.outline, self._closeness.count)
+        if found == Certainty.SURE and not self._is_in_force(new):
+            found = Certainty.LIKELY
+        if new.time_ns == old.time_ns and not new.glance.is_change:
+            found = Certainty.LIKELY if found == Certainty.LIKELY else Certainty.NONE
+        if found < least:
+            return Certainty.NONE
+        if found < Certainty.SURE:
+            if new.time_ns == old.time_ns and not answers(old.glance.terms, asked):
+                return Certainty.NONE  # notes that come in together are often close, and seldom changes
+            lacks_asked = not asked & old.glance.terms <= new.glance.terms
+            if new.time_ns == old.time_ns and lacks_asked and not new.outline.is_change:
+                return Certainty.NONE  # "needs new toner" does not answer whether the printer jams
+            if not is_answer_first(new.outline, old.outline, found, asked, self._closeness.count):
+                return Certainty.NONE
+        return found if self._has_standing(new, old) else Certainty.NONE
+
+    def _has_standing(self, new: Said, old: Said, place: Sequence[str] = ("space", "project")) -> bool:
+        """Return whether both are current in the same place, and the later one's source may overrule the other's."""
+        ours, theirs = partial(self._item, new.slot), partial(self._item, old.slot)
+        if any((ours(key) or None) != (theirs(key) or None) for key in place):
+            return False
+        if new.is_reply and not old.is_reply:
+            return False
+        if level_of(ours("trust")) < min(level_of(theirs("trust")), MEDIUM):
+            return False
+        if ours("source") in _OUTSIDE and theirs("source") not in _OUTSIDE:
+            return False
+        for said, other in ((new, old), (old, new)):
+            id, compatible = self._corpus.text(other.slot, "id"), self._item(said.slot, "holds_with")
+            if id is None or (isinstance(compatible, list) and id in compatible):
+                return False
+            if (self._item(said.slot, "status") or "active") not in CURRENT:
+                return False
+        return not (self._corpus.may_lapse and would_lapse(self._call, np.array([new.slot, old.slot])).any())
+
+    def _is_in_force(self, said: Said) -> bool:
+        """Return False for a memory that is only proposed, or announced for a later day."""
+        times = {key: self._item(said.slot, key) for key in ("valid_from", "at")}
+        return not is_announced(times, self._call.now.utc_ns()) and self._item(said.slot, "status") != "proposed"
+
+    def _has_closer(self, note: Said, partner: Said) -> bool:
+        """Return whether a note is rather about an earlier one that has another subject than its partner."""
+        self.search([note], widely=True)
+        earlier = [
+            other for other in self.read(self._close[note.slot]) if not other.is_record and _is_later(note, other)
+        ]
+        to_note = self._how_close(note, [partner, *earlier])
+        closer = [other for other in earlier if to_note[other.slot] > RIVAL * to_note[partner.slot]]
+        to_partner = self._how_close(partner, closer)
+        return any(to_partner[other.slot] < _SAME_CHAIN * to_note[other.slot] for other in closer)
+
+
+def _order(said: Said) -> tuple[int, int]:
+    return said.time_ns, said.slot
+
+
+def _is_later(new: Said, old: Said) -> bool:
+    """Of two notes of one moment, such as those of one ``store_all``, only the wording can tell which is the later."""
+    if new.time_ns != old.time_ns:
+        return new.time_ns > old.time_ns
+    if new.slot <= old.slot or new.is_record or old.is_record:
+        return False
+    return not old.glance.is_change and new.glance.is_news
+
+
+def _may_compete(new: Said, old: Said, least: Certainty, asked: frozenset[str]) -> bool:
+    """Return False for most memories that are no pair, without the cost of outlines."""
+    later, earlier = new.glance, old.glance
+    if _may_replace(later, earlier):
+        return True
+    if least == Certainty.SURE or not later.is_claim:
+        return False
+    if not later.is_news:
+        return least == Certainty.ALIKE and answers(earlier.terms, asked) and not asked.isdisjoint(later.terms)
+    is_relevant = later.is_change or answers((*earlier.terms, voice_of(old.speaker)), asked)
+    return is_relevant and not later.terms.isdisjoint(earlier.terms)
+
+
+def _may_replace(new: Glance, old: Glance) -> bool:
+    """Return False for most memories that are no sure pair."""
+    if (new.is_change or (new.has_number and old.has_number)) and new.is_claim and old.is_claim:
+        if len(new.terms & old.terms) >= (1 if new.is_change else 2):
+            return True
+    return not new.statement.keys.isdisjoint(old.statement.keys) and outdates(new.statement, old.statement)

@@ -1,0 +1,207 @@
+"""Give a message together with its turn: a prompt with its reply, and a reply with the user's answer to it.
+
+A chatbot's user states facts, so there each message is a result of its own. A coder gives orders, and a question
+resembles those more than their replies. So in a coding session a matching prompt stands for its reply. It is the result
+itself only if it states something about the question that the reply does not, as a correction does.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from typing import Final, NamedTuple
+
+import numpy as np
+from msgspec.structs import replace
+from numpy.typing import NDArray
+
+from memoradb.core.arrays import distinct
+from memoradb.core.columns import BoolArray, FloatArray, IntArray
+from memoradb.core.pieces import checked
+from memoradb.storage.text.corpus import Postings
+
+from ..model.conversation import DIALOGUES, Kind, Part
+from ..model.restrictions import have
+from ..selecting.corpus import Corpus, Passage
+from ..selecting.filters import Filter, passing
+from ..text.everyday import FILLER_TERMS
+from ..text.patterns import objects
+from .top import Hit
+
+ANSWER, PROMPT, NARRATION = 0.3, 0.55, 1.2
+"""The ``captured`` component of each kind of message."""
+ACKNOWLEDGEMENT_MAX: Final = 200
+"""A final reply with fewer characters says little without its prompt."""
+STANDS_FOR: Final = "answers a prompt that matches"
+
+_SENTENCE: Final = re.compile(r"(?:[^\n.!?\u3002\uff1f]|[.!?](?=\w))+[.!?\u3002\uff1f]*")
+_OTHER, _PROMPT, _REPLY, _NOT_FINAL = range(4)
+_COMPONENTS: Final = np.array([0.0, PROMPT, ANSWER, NARRATION])
+
+
+def coding_turns(corpus: Corpus) -> CodingTurns | None:
+    """Return the turns of a space's coding sessions, or None if it has none."""
+    if {"user", "assistant"}.isdisjoint(corpus.speakers()):
+        return None
+
+    def read(slots: IntArray) -> NDArray[np.int8]:
+        messages = corpus.messages_in(slots)
+        is_each = [~messages.are_in(Kind.CODING), messages.are(Part.PROMPT), messages.are(Part.REPLY)]
+        is_each.append(messages.are(Part.UNFINISHED, Part.NARRATION))
+        return np.select(is_each, [_OTHER, _PROMPT, _REPLY, _NOT_FINAL], _OTHER).astype(np.int8)
+
+    parts = corpus.by_row("coding parts", ("message", "branch"), read)
+    return CodingTurns(corpus, parts) if np.count_nonzero(parts) else None
+
+
+class CodingTurns:
+    """Ranks the messages of coding sessions. ``parts`` has an entry for each row of the index."""
+
+    def __init__(self, corpus: Corpus, parts: NDArray[np.int8]) -> None:
+        links = corpus.reader.links()
+        assert links is not None, "the index of memories has neighbours"
+        self._corpus, self._links, self._slots = corpus, links, corpus.version.slots
+        self._parts = np.append(parts, np.int8(_OTHER))  # the spare entry is for the missing neighbour, -1
+
+    def are_narration(self, rows: IntArray) -> BoolArray:
+        """Return a mask of the passages that the assistant said before the end of its turn."""
+        return self._parts.take(rows) == _NOT_FINAL
+
+    def component(self, rows: IntArray) -> FloatArray:
+        """Return the ``captured`` component."""
+        return _COMPONENTS.take(self._parts.take(rows))
+
+    def may_borrow(self, around: IntArray) -> BoolArray:
+        """Return which neighbours' words count for the passages ``around[0]``; see ``Scorer.around``.
+
+        A captured message takes them only from itself and from its prompt, since the next turn may be about anything.
+        """
+        is_own = self._slots.take(around) == self._slots.take(around[0])
+        is_prompt = (self._parts.take(around) == _PROMPT) & (around == self._links.before.take(around[0]))
+        return is_own | is_prompt | (self._parts.take(around[0]) == _OTHER)
+
+    def gathered(
+        self, hits: Sequence[Hit], k: int, terms: Sequence[Postings], quotable: list[Filter], wanted: list[Filter]
+    ) -> list[Hit]:
+        """Return the first ``k`` results that some hits lead to. A prompt that tells nothing and has no reply is last.
+
+        Args:
+            hits: in order, the best first.
+            k: the number of results.
+            terms: those of the question.
+            quotable: what a message must pass to be quoted.
+            wanted: what it must also pass to be a result.
+        """
+        if all(self._part(hit.slot) == _OTHER for hit in hits[:k]):
+            return list(hits[:k])
+        texts, found = _Texts(self._corpus, hits, terms, quotable), dict[int, Hit]()
+        orders: list[Hit] = []
+        for hit, turn in zip(checked(hits), texts.turns, strict=True):
+            if len(found) == k:
+                break
+            if turn is None or self._part(hit.slot) == _OTHER:
+                found.setdefault(hit.slot, hit)
+            elif terms and hit.slot == turn.prompt and not (texts.has(turn.reply) or texts.states(turn)):
+                orders.append(hit)
+            else:
+                result = self._result(hit, turn, texts, wanted)
+                found.setdefault(result.slot, result)
+        return [*found.values(), *orders][:k]
+
+    def _result(self, hit: Hit, turn: _Turn, texts: _Texts, wanted: list[Filter]) -> Hit:
+        """Return the side of a turn that stands for it."""
+        follow_up = texts.beginning(turn.follow_up)
+        is_corrected = follow_up is not None and objects(follow_up.text)
+        if hit.slot != turn.prompt:
+            only_confirms = not (hit.passage.offsets or is_corrected) and len(hit.passage.text) < ACKNOWLEDGEMENT_MAX
+            if only_confirms and texts.states(turn) and (prompt := texts.passage(turn.prompt, wanted)):
+                return replace(hit, slot=turn.prompt, passage=prompt, has_lapsed=False)
+            return hit
+        reply = texts.passage(turn.reply, wanted)
+        if reply is None or self._part(turn.reply) != _REPLY or (texts.states(turn) and not is_corrected):
+            return hit
+        session = self._corpus.messages_in(np.array([turn.reply])).sessions.item()  # a recurring prompt's is another
+        why = STANDS_FOR if hit.parts else hit.why
+        return replace(hit, slot=turn.reply, session=session, passage=reply, why=why, has_lapsed=False)
+
+    def _part(self, slot: int) -> int:
+        return self._parts.item(self._links.last.item(slot))
+
+
+def with_quotes(corpus: Corpus, hits: list[Hit], terms: Sequence[Postings], quotable: list[Filter]) -> list[Hit]:
+    """Add the rest of its turn to each hit in a dialogue, as far as that passes the filters."""
+    if not hits or corpus.assistants is None:
+        return hits
+    texts, quoted = _Texts(corpus, hits, terms, quotable), list[Hit]()
+    for hit, turn in zip(checked(hits), texts.turns, strict=True):
+        if turn is None:
+            quoted.append(hit)
+        elif hit.slot != turn.prompt:
+            quoted.append(replace(hit, in_reply_to=texts.passage(turn.prompt), reply=texts.beginning(turn.follow_up)))
+        else:
+            reply = texts.passage(turn.reply)
+            quoted.append(replace(hit, reply=reply, follow_up=reply and texts.beginning(turn.follow_up)))
+    return quoted
+
+
+class _Turn(NamedTuple):
+    """The slots of the messages around a hit, which is one of the first two. The slot -1 stands for no message."""
+
+    prompt: int
+    reply: int
+    follow_up: int
+
+
+class _Texts:
+    """Reads the turns of some hits together, and chooses passages of their messages for one question."""
+
+    def __init__(self, corpus: Corpus, hits: Sequence[Hit], terms: Sequence[Postings], quotable: list[Filter]) -> None:
+        self._corpus = corpus
+        self._rarity = corpus.rarities(terms)
+        self.turns: list[_Turn | None] = [None] * len(hits)
+        self._passages: dict[int, dict[int, float]] = {}
+        """By slot, how much of the question each row covers."""
+        slots = np.array([hit.slot for hit in hits], np.int64)
+        if all(hit.session < 0 for hit in hits) and not have(corpus.view, slots, "message").any():
+            return
+        messages = corpus.messages_in(slots)
+        is_prompt = messages.are(Part.PROMPT)
+        in_turn = messages.are_in(*DIALOGUES) & messages.are() & ~messages.are(Part.COMMENT)
+        prompts = np.where(is_prompt, messages.slots, messages.prompts())
+        replies = np.where(is_prompt, messages.replies(), messages.slots)
+        slots = np.where(in_turn, [prompts, replies, messages.follow_ups(np.where(in_turn, replies, -1))], -1)
+        self.turns = [_Turn(*turn) if max(turn) >= 0 else None for turn in slots.T.tolist()]
+
+        rows = passing(corpus.rows_of(distinct(slots[slots >= 0]))[1], quotable)
+        covered, narrow = np.zeros(len(rows)), rows.astype(np.int32)
+        for term in checked([term for term in terms if term.documents]):
+            covered += self._rarity[term.name] * (term.values_at(narrow) > 0)
+        for slot, row, share in zip(corpus.version.slots.take(rows).tolist(), rows.tolist(), covered, strict=True):
+            self._passages.setdefault(slot, {})[row] = share
+
+    def has(self, slot: int) -> bool:
+        """Return whether a message may be quoted."""
+        return slot in self._passages
+
+    def beginning(self, slot: int) -> Passage | None:
+        """Return a message's first passage."""
+        return self._corpus.passage(min(self._passages[slot])) if self.has(slot) else None
+
+    def passage(self, slot: int, filters: list[Filter] | None = None) -> Passage | None:
+        """Return the first of a message's passages that cover most of the question, if it passes further filters."""
+        if not self.has(slot):
+            return None
+        row = max(self._passages[slot], key=self._passages[slot].__getitem__)
+        return self._corpus.passage(row) if not filters or len(passing(np.array([row]), filters)) else None
+
+    def states(self, turn: _Turn) -> bool:
+        """Return whether a sentence of a prompt adds to the question, and covers more of it than the reply does."""
+        passage = self.passage(turn.prompt)
+        answered = max(self._passages.get(turn.reply, {}).values(), default=0.0)
+        for sentence in _SENTENCE.findall(passage.text if passage else ""):
+            terms = set(self._corpus.reader.settings.analyze(sentence))
+            covered = sum(rarity for term, rarity in self._rarity.items() if term in terms)
+            adds = terms - self._rarity.keys() - FILLER_TERMS
+            if covered > answered + 1e-9 and adds and not sentence.endswith(("?", "\uff1f")):
+                return True
+        return False

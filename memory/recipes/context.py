@@ -1,0 +1,318 @@
+"""``context``: the memories that are relevant to a task, within a budget of words. ``CONTEXT`` is the recipe."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from functools import partial
+from operator import attrgetter
+from typing import Any, Final
+
+from msgspec import Struct
+from msgspec.structs import replace
+
+from memoradb.core.attributes import cached_property
+
+from ..call import Call
+from ..conflicts.outlines import glance_at
+from ..correcting.corrector import Corrector
+from ..graph.projects import present_name, present_names
+from ..packing.footer import Footer
+from ..packing.lists import Lists
+from ..packing.packer import Packer
+from ..packing.parts import LINE_BYTES_MAX, in_turns, lines_of
+from ..packing.recipe import Recipe, Step, at_most, leaving, share, share_of_rest
+from ..packing.sections import Budget, Sections
+from ..ranking.hits import Context, Found, find, pinned
+from ..schema import CLEAR_FIT, CURRENT
+from ..search.branches import Branch
+from ..selecting.corpus import Corpus
+from ..selecting.filters import filters_of
+from ..selecting.turns import Turns
+from ..selection import spaces_of
+from ..threads.finding import UNPREPARED, Finder
+from ..threads.later_words import LaterWords
+from ..threads.newest import newest_turns
+from ..writing.excerpts import PASSAGE_CHARACTERS, shortened
+from ..writing.lines import (
+    CLOSING,
+    CONTEXT_OPENING,
+    CUT,
+    LIST_LEFT_OUT,
+    PARTIAL,
+    SHORT_HEADING,
+    Excerpt,
+    Form,
+    Line,
+    Notice,
+)
+
+_HEADING: Final = f"{CONTEXT_OPENING} about this{CLOSING}"
+_PERHAPS_HEADING: Final = f"{CONTEXT_OPENING}, perhaps relevant{CLOSING}"
+_RECENT_HEADING: Final = f"{CONTEXT_OPENING} of the newest turns, on any subject{CLOSING}"
+_HEADING_WORDS_MIN: Final = 24
+"""A smaller budget gets the ``SHORT_HEADING``."""
+_FIT_MIN: Final = 0.25
+"""Lower than for the hook, since the caller has asked: a missing memory costs more here than a needless one."""
+_MEMORIES_MAX: Final = 100
+_WORDS_MIN: Final = 2
+"""The words of the shortest line; bounds how many memories a budget can hold."""
+_WORD_BYTES_MAX: Final = 8
+"""A line counts at least a word for this many bytes, since some scripts have no spaces."""
+_LEADING: Final = 5
+"""The matches that go before the threads."""
+_LATER_WORDS: Final = 50
+"""The most words of later turns. With 100, BEAM's evidence falls by almost two points."""
+_GUESS: Final = "perhaps related"
+_SECTION_WORDS: Final = 12
+"""Words that a section's first line has beyond those of a line with its path."""
+
+
+def context_of(
+    call: Call, task: str, words_max: int, fit_min: float | None, selection: Mapping[str, Any], *, recent: bool
+) -> Context:
+    """Fill ``words_max`` words with what is known about a task."""
+    count = max(1, min(_MEMORIES_MAX, words_max // _WORDS_MIN))
+    matches = find(call, task, count, selection, fit_min=fit_min or 0.0, only_current=True)
+    lacking = Branch(call, selection.get("current_project"), selection.get("branch")).reasons(matches)
+    matches = [memory for memory in matches if memory.id not in lacking]
+    if fit_min is None and matches and not _is_fair(matches[0]):
+        matches = []
+    here = selection.get("current_project") or ([selection["project"]] if selection.get("project") else None)
+    spaces = spaces_of(call, selection)
+    here = None if here is None else present_names(call, here, spaces)
+    matched = {memory.id: memory for memory in matches}
+    # A pinned memory comes whole, and keeps what its match has found out about it.
+    always = [
+        replace(matched.get(memory.id, memory), content=memory.content, passage=[])
+        for memory in pinned(call, spaces, here)
+    ]
+    fit = matches[0].fit if matches else 0.0
+    if not (matches or always or recent):
+        return Context("", [], 0, 0, fit)
+
+    heading = _HEADING if fit >= CLEAR_FIT or always else _PERHAPS_HEADING
+    if words_max < _HEADING_WORDS_MIN:
+        heading = SHORT_HEADING
+    footer = Footer(Corrector(call, task, here, metadata=selection.get("metadata")), Form(call.is_by_model, here or ()))
+    finder = Finder(_turns(call, selection, spaces, CURRENT if _takes_threads(selection) else ()), here or ())
+    lines = lines_of(call, matches[:1], max(LINE_BYTES_MAX, words_max * _WORD_BYTES_MAX // 3))
+    lines, pins = lines + lines_of(call, matches[1:]), lines_of(call, always)
+    sections = Sections(call, task, selection) if any(memory.heading for memory in matches) else None
+    packer = Packer(footer, _words)
+    packer.want("matches", list({memory.id: memory for memory in (*matches, *always)}.values()))
+    CONTEXT.run(
+        _Read(call, task, selection, words_max, packer, heading, finder, Lists(call), lines, pins, sections, recent)
+    )
+
+    given = {memory.id: memory for memory in packer.memories}
+    call.giving(list(given.values()))
+    text = "\n".join(packer.lines())
+    return Context(text, list(given), len(text.split()), packer.left_out("matches"), fit)
+
+
+class _Read(Struct, dict=True):
+    """The sources of one text, and the steps that offer them to its packer."""
+
+    call: Call
+    task: str
+    selection: Mapping[str, Any]
+    budget: int
+    packer: Packer
+    heading: str
+    finder: Finder
+    lists: Lists
+    matches: Sequence[Line]
+    pins: Sequence[Line]
+    sections: Sections | None
+    """None if no match is an item of a note."""
+    wants_newest: bool
+
+    # --- matches as lines
+
+    @cached_property
+    def lines(self) -> Sequence[Line]:
+        """The matches that go before any section: those that would fit if no item came in its section."""
+        if self.sections is None:
+            return self.matches
+        if self.is_item_best:
+            return []
+        footer = Footer(self.packer.footer.corrector, self.packer.footer.form)
+        CONTEXT.run(trial := replace(self, packer=Packer(footer, _words), sections=None, wants_newest=False))
+        return [line for line in self.singles if trial.packer.has_line_of(line.memory.id)]
+
+    def clear_threads(self, until: float) -> None:
+        for part in in_turns(thread.parts() for thread in self.finder.matching(self.task, UNPREPARED).clear):
+            self.packer.add(self.heading, part, until)
+
+    def later_words(self, until: float) -> None:
+        for line in self._later_lines(self.packer.has_line_of):
+            self.packer.add(self.heading, [line], until)
+
+    @cached_property
+    def _later(self) -> LaterWords:
+        return self.finder.later_words(self.task, [line.memory.id for line in self.lines[:_LEADING]])
+
+    @cached_property
+    def room_for_later_words(self) -> int:
+        """What the later words on the leading matches need, before those matches are added."""
+        if not self.lines:
+            return 0
+        lines = self._later_lines({line.memory.id for line in self.lines[:_LEADING]}.__contains__)
+        return min(_LATER_WORDS, self.packer.size_with(self.heading, lines) - self.packer.size)
+
+    def _later_lines(self, is_quoted: Callable[[str], bool]) -> list[Line]:
+        """Return the lines of later words. Part of a long prompt displaces a match, so it must tell of a change."""
+        chosen = self._later.chosen(lambda hit: is_quoted(hit.passage.id))
+        kept = (one for one in chosen if CUT not in one.words or glance_at(one.words, "").is_change)
+        return [self.finder.line_of(one, _GUESS) for one in kept]
+
+    def add_best(self, matches: Sequence[Line], until: float) -> None:
+        """Add the best match that may be given, and cut it if it does not fit. Instructions are never cut."""
+        packer, heading = self.packer, self.heading
+        parts = (self.finder.part_for(line, self.task, is_needed=True) for line in matches)
+        if not (part := next(filter(None, parts), None)):
+            return
+        if self.lists.of(part[0].memory) is None:
+            packer.add(heading, packer.fitted(heading, part, until, self.finder.weight(self.task)), until)
+        elif not packer.add(heading, self.lists.around(part), until):
+            packer.add(heading, [Notice(part[0].memory.id, LIST_LEFT_OUT)], until)
+
+    def add(self, lines: Iterable[Line], until: float) -> None:
+        """Add the lines that fit. Each test costs less than the next, and reading a line's turn costs the most."""
+        packer = self.packer
+        for line in lines:
+            may_fit = packer.size + len(line.text) // _WORD_BYTES_MAX <= until or packer.has_given(line.memory)
+            if may_fit and packer.size_with(self.heading, [line]) <= until:
+                packer.add(self.heading, self.lists.around(self.finder.part_for(line, self.task)), until)
+
+    # --- items of notes
+
+    @cached_property
+    def _item_ids(self) -> set[str]:
+        return self.sections.members([line.memory for line in self.matches]) if self.sections else set()
+
+    @property
+    def singles(self) -> list[Line]:
+        return [line for line in self.matches if line.memory.id not in self._item_ids]
+
+    @property
+    def is_item_best(self) -> bool:
+        return self.sections is not None and self.matches[0].memory.id in self._item_ids
+
+    def room_for_best_item(self) -> int:
+        return _words(self.matches[0].text) + _SECTION_WORDS if self.is_item_best else 0
+
+    @cached_property
+    def excerpts(self) -> list[Excerpt]:
+        """The sections that fit the words that are left."""
+        budget = Budget(self.budget - self.packer.size, lambda text: _words(text) + 1, _SECTION_WORDS)
+        while self.sections and budget.total > 0:
+            excerpts = self.sections.of([line.memory for line in self.matches], budget, keeps_matches=False)
+            excess = self.packer.size_with(self.heading, excerpts) - self.budget  # days and marks are not in the budget
+            if excess <= 0:
+                return excerpts
+            budget = budget._replace(total=budget.total - max(excess, budget.total // 50))
+        return []
+
+    def lacks_best_section(self) -> bool:
+        quoted = (memory.id for excerpt in self.excerpts for memory in excerpt.memories)
+        return self.is_item_best and self.matches[0].memory.id not in quoted
+
+    def has_sections(self) -> bool:
+        return self.sections is not None and not self.lacks_best_section()
+
+    @property
+    def close_singles(self) -> list[Line]:
+        return [line for line in self.singles if line.memory.match >= self.matches[0].memory.match / 2]
+
+    def bare_items(self, until: float) -> None:
+        bare = [replace(line, marks=(PARTIAL,)) if line.memory.id in self._item_ids else line for line in self.matches]
+        self.add_best(bare, until)
+        self.add(bare, until)
+
+    # --- the end of the conversation
+
+    def newest_turns(self, until: float) -> None:
+        """Add the newest turns of one space, except for the messages that are among the matches."""
+        call, selection, packer = self.call, self.selection, self.packer
+        if (space := _own_space(call, selection)) is None:
+            return
+        statuses = [status for status in selection.get("statuses") or CURRENT if status in CURRENT]
+        start = packer.size
+        for messages in newest_turns(_turns(call, selection, [space], statuses), space):
+            part = [_brief(line) for line in lines_of(call, messages) if not packer.has_given(line.memory)]
+            if packer.size_with(_RECENT_HEADING, part) > until:
+                if packer.size == start:
+                    packer.add(_RECENT_HEADING, packer.fitted(_RECENT_HEADING, part, until), until)
+                return  # an earlier turn must not come without this one, which may overrule it
+            packer.add(_RECENT_HEADING, part, until)
+
+
+def _lines(chosen: Callable[[_Read], Iterable[Line]]) -> Callable[[_Read, float], None]:
+    return lambda read, until: read.add(chosen(read), until)
+
+
+_HAS_LINES, _IS_ITEM_BEST = attrgetter("lines"), attrgetter("is_item_best")
+_LEAVING_LATER_WORDS: Final = leaving(attrgetter("room_for_later_words"))
+
+CONTEXT: Final[Recipe[_Read]] = Recipe(
+    # It is cut if need be, so that a small budget still gets the answer.
+    Step("best match", lambda read, until: read.add_best(read.lines, until)),
+    # The user wants these known whatever the task is.
+    Step("pinned", _lines(lambda read: read.pins), leaving(_Read.room_for_best_item)),
+    # Before the threads, which would otherwise use up the room for a question of fact.
+    Step("leading matches", _lines(lambda read: read.lines[:_LEADING]), share_of_rest(0.5), _LEAVING_LATER_WORDS),
+    # A new problem resembles the start of an old thread, but its decision is at the end. Without threads, one decision
+    # in 13 is lost. With twice this share, BEAM's evidence falls by two points.
+    Step("threads", _Read.clear_threads, share(0.25), _LEAVING_LATER_WORDS, when=_HAS_LINES),
+    # What the user said later may overrule a quoted turn, in words that do not match the task.
+    Step("later words", _Read.later_words, at_most(_LATER_WORDS), when=_HAS_LINES),
+    Step("other matches", _lines(lambda read: read.lines)),
+    # A long list must not push out a memory that answers almost as well as its item.
+    Step("close matches", _lines(lambda read: read.close_singles), share_of_rest(1 / 3), when=_IS_ITEM_BEST),
+    # One item of a list would pass for all of it.
+    Step("sections", lambda read, until: read.packer.add(read.heading, read.excerpts, until), when=_Read.has_sections),
+    Step("matches beside sections", _lines(lambda read: read.singles), when=_Read.has_sections),
+    # Where its section does not fit, a bare match is better than none.
+    Step("bare items", _Read.bare_items, when=_Read.lacks_best_section),
+    # A chatbot that keeps no history of its own asks for these.
+    Step("newest turns", _Read.newest_turns, when=attrgetter("wants_newest")),
+)
+
+
+def _is_fair(best: Found) -> bool:
+    """Return whether a best match is worth giving. A question about a speaker may share few words with its answer."""
+    return best.fit >= _FIT_MIN or bool(best.parts.get("speaker") and best.parts.get("text"))
+
+
+def _brief(line: Line) -> Line:
+    """Shorten a message, so that one long reply does not push out what the user said before."""
+    is_reply = line.memory.source == "llm_inference"
+    return replace(line, text=shortened(line.text, PASSAGE_CHARACTERS if is_reply else LINE_BYTES_MAX))
+
+
+def _own_space(call: Call, selection: Mapping[str, Any]) -> str | None:
+    """Return the user's own among the searched spaces: the only one, the one in ``space``, or the caller's home."""
+    spaces, rights = spaces_of(call, selection), call.context.caller.spaces
+    own = selection.get("space")
+    if own is None:
+        own = spaces[0] if len(spaces) == 1 else rights and rights.home
+    return own if own in spaces else None
+
+
+def _turns(call: Call, selection: Mapping[str, Any], spaces: list[str], statuses: Sequence[str]) -> Turns:
+    """Return the turns whose messages are selected."""
+    corpus = Corpus(call, spaces, statuses)
+    filters = list(filters_of(corpus, selection))
+    if (project := selection.get("project")) is not None:
+        filters.append(partial(corpus.in_projects, projects=[present_name(call, project, spaces)]))
+    return Turns(call, corpus, filters)
+
+
+def _takes_threads(selection: Mapping[str, Any]) -> bool:
+    """Return False for a selection of single messages, such as those of one speaker."""
+    return not any(selection.get(name) for name in ("speaker", "types", "importance", "confidence", "statuses"))
+
+
+def _words(text: str) -> int:
+    return max(len(text.split()), len(text.encode()) // _WORD_BYTES_MAX)

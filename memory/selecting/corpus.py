@@ -1,0 +1,331 @@
+"""The passages of some spaces in the full-text index of memories. They are identified by their rows in that index."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable, Sequence
+from functools import reduce
+from typing import TYPE_CHECKING, Any, Final, cast
+from weakref import ref
+
+import numpy as np
+from msgspec import Struct
+from msgspec.structs import replace
+from numpy.typing import NDArray
+
+from memoradb.core.array_sets import intersection_of
+from memoradb.core.arrays import distinct
+from memoradb.core.columns import BoolArray, Column, IntArray
+from memoradb.storage.graph.bitmaps import contained
+from memoradb.storage.overlay.overlay import Overlay
+from memoradb.storage.overlay.recorder import Recorder
+from memoradb.storage.samples import untracked
+from memoradb.storage.store.snapshot import Snapshot
+from memoradb.storage.text.corpus import Postings, idf
+from memoradb.storage.text.reader import TextReader
+from memoradb.storage.view import Direction, Element, GraphView, IndexDefinition, IndexKind
+
+from ..cache import ENTRIES_MAX, Arrays, Cache, snapshot_of
+from ..graph.spaces import searched
+from ..model.access import Audience
+from ..model.restrictions import neighbours
+from ..model.status import may_lapse
+from ..schema import TEXT_INDEX, TEXT_OPTIONS
+from ..text.memo import memoized
+from .gate import Gate
+from .mentions import Entities
+from .messages import Messages
+from .speakers import voices_in
+from .temporary_index import TemporaryIndex, TemporaryIndexes
+
+if TYPE_CHECKING:
+    from ..call import Call
+    from ..state import State
+
+OTHER_PASSAGES: Final = 1_000
+"""Imaginary passages added to the collection size in ``rarity``, since no word is rare in a tiny store."""
+SMALL_ROWS_MAX: Final = 1_024
+"""Up to this many passages, scoring all that match takes less time than choosing among them."""
+
+SPARSE: Final = 8
+"""A restricted caller with fewer than one in this many rows caches only those. Arrays by row are faster for others."""
+
+_SEARCHES_MAX: Final = 256
+"""Sets of spaces whose entities are kept."""
+_TERMS_MAX, _RAREST = 12, 3
+"""The terms of a text that are looked up, and those of them that a memory must have to be compared with it."""
+_KEYS: Final = ("content", TEXT_OPTIONS["partition"], *TEXT_OPTIONS["stored"])
+MEMORY_TEXT: Final = IndexDefinition(
+    TEXT_INDEX, IndexKind.FULLTEXT, Element.NODE, ("Memory",), _KEYS, tuple(sorted(TEXT_OPTIONS.items()))
+)
+
+
+class _KnownEntities(dict[tuple[str, ...] | None, Entities]):
+    """The names of entities, by the spaces that were searched."""
+
+
+class Passage(Struct, frozen=True, gc=False):
+    """All or part of the text of the memory ``id``."""
+
+    id: str
+    text: str
+    offsets: list[int]
+    """Where it starts and ends in the memory's text; empty if it is the whole."""
+
+
+class Corpus:
+    """The memories of some spaces that have one of ``statuses``. Others affect neither statistics nor neighbours.
+
+    Unless ``noted``, a serializable transaction does not conflict with concurrent changes to what is read here.
+    """
+
+    def __init__(
+        self, call: Call, name: str | list[str] | None, statuses: Collection[str], *, noted: bool = True
+    ) -> None:
+        view = call.context.view
+        self.view: GraphView = view if noted and isinstance(view, Recorder) else _unwrapped(view)
+        self.names = searched(call, None, name) if isinstance(name, list) else searched(call, name or "")
+        self._call, self.caches = call, call.state.cache(Arrays)
+        self.has_projects = "project" in self.view.property_keys()
+        self.may_lapse = not isinstance(self.view, Snapshot) or may_lapse(self.view)
+        self.reader = text_reader(self.view, call.state, MEMORY_TEXT)
+        self.version, self.partitions = self.reader.version, [*self.names, *[None] * ("" in self.names)]
+        groups, key = self.version.groups, (tuple(self.names), frozenset(statuses))
+        known = self.caches.setdefault("voices", Cache(())).table(self.view, ref(groups), self.version.count)
+        self.voices, replying = known[key] = known.get(key) or voices_in(groups, self.partitions, statuses)
+        self.index = self.reader.corpus(tuple(self.voices))
+        self.is_small = self.index.size <= SMALL_ROWS_MAX
+        self._is_sparse = self.view.spaces is not None and SPARSE * self.index.size < self.version.count
+        self._tables = self.caches.setdefault("tables", Cache(())).table(self.view, ref(self.index))
+        self.masks: dict[str, BoolArray] = {} if self._is_sparse else self.table("masks")
+        """A ``table`` of masks over all rows, which a user who has few of them does not keep."""
+        self.assistants = self.index.group_mask(replying) if replying else None
+        """A mask of the groups in which an assistant speaks, if there are any."""
+        self._project_hashes: IntArray | None = None
+        self._first_admitted: dict[tuple[Audience, bool], tuple[IntArray, BoolArray]] = {}
+        """A reminder asks about all rows of its project first, and then about parts of them."""
+        cache = self.caches.setdefault("passages", Cache(("id", "content")))
+        self._passages: dict[tuple[int, int, int], Passage] = cache.table(self.view)
+
+    def groups(self, test: Callable[[str | None, str | None], bool]) -> BoolArray:
+        """Return a mask of the groups whose speaker and role pass a test."""
+        return self.index.group_mask([group for group, voice in self.voices.items() if test(*voice)])
+
+    def speakers(self) -> tuple[str, ...]:
+        """Return the names of those who have a passage here. ``voices`` also has those of hidden and removed ones."""
+        if "speakers" not in self._tables:
+            names = (name for group, (name, _) in self.voices.items() if name and self.index.has_group.item(group))
+            self._tables["speakers"] = tuple(dict.fromkeys(names))
+        return self._tables["speakers"]
+
+    def said_by(self, speaker: str) -> BoolArray:
+        """Return a mask of the groups of a speaker, ignoring case."""
+        if speaker not in (known := self.table("said by")):
+            known[speaker] = self.groups(lambda name, _: name is not None and name.casefold() == speaker.casefold())
+        return known[speaker]
+
+    def have_status(self, rows: IntArray, statuses: Collection[str]) -> BoolArray:
+        """Return a mask of the passages with one of these statuses."""
+        groups = [group for group in self.voices if (self.version.groups.values[group][1] or "active") in statuses]
+        return self.index.group_mask(groups).take(self.group_of(rows))
+
+    def group_of(self, rows: IntArray) -> IntArray:
+        """Return the group of each passage."""
+        return self.version.columns["group"].take(rows)
+
+    def rows_in(self, groups: BoolArray) -> IntArray:
+        """Return all passages of the groups in a mask."""
+        return self.index.rows_with("group", tuple(groups.nonzero()[0].tolist()))
+
+    def rows_of(self, slots: IntArray) -> tuple[IntArray, IntArray]:
+        """Return the searched passages of some nodes: the position of each one's node, and its row."""
+        links = self.reader.links()
+        last = (links.last if links else np.append(self.version.last_rows(), -1)).take(slots, mode="clip")
+        places = (last >= 0).nonzero()[0]
+        counts = self.version.columns["part"].take(last := last.take(places)) + 1
+        rows = (last + 1 - counts.cumsum()).repeat(counts) + np.arange(counts.sum())
+        places = places.repeat(counts)
+        if (visible := self.index.visible) is None:
+            return places, rows
+        return places.compress(is_seen := visible.take(rows)), rows.compress(is_seen)
+
+    def rows_with_any(self, terms: Sequence[str]) -> IntArray:
+        """Return the passages that have some terms, once for each term."""
+        return self.index.containing(self.index.bounds(self.index.tokens(terms)))[1]
+
+    def with_words_of(self, texts: Iterable[str]) -> list[int] | None:
+        """Return the ids of the nodes that have the rarest of the first terms of a text; None if one has no term."""
+        found = [np.zeros(0, np.int64)]
+        for text in texts:
+            if not (terms := list(dict.fromkeys(self.reader.settings.analyze(text)))[:_TERMS_MAX]):
+                return None
+            each = sorted((postings.rows for postings in self.index.postings(terms)), key=len)[:_RAREST]
+            slots = [self.version.slots.take(self.index.among(rows)).astype(np.int64) for rows in each]
+            found += [reduce(intersection_of, slots)] if slots else []
+        return self.view.ids(Element.NODE, distinct(np.concatenate(found))).tolist()
+
+    def entities(self) -> Entities:
+        """Return the names of the entities in these spaces."""
+        view, known = _unwrapped(self.view), self._call.state.cache(_KnownEntities)
+        if not view.nodes_with_label("Entity"):
+            return Entities()
+        spaces = None if self._call.shares_nodes else tuple(self.names)
+        found = (known.get(spaces) or Entities()).of(view, self.reader.settings.analyze.phrase, spaces)
+        if isinstance(view, Snapshot):
+            if spaces not in known and len(known) >= _SEARCHES_MAX:
+                known.clear()
+            known[spaces] = found
+        return found
+
+    def property(self, rows: IntArray, key: str) -> Column:
+        """Read a property of each passage's memory."""
+        return self.view.property(Element.NODE, self.version.slots.take(rows), key)
+
+    def text(self, slot: int, key: str) -> str | None:
+        """Read a property of a node if it is a string. Plain MemQL may have written anything, and -1 is no node."""
+        value = self.view.item(Element.NODE, slot, key) if slot >= 0 else None
+        return value if type(value) is str else None
+
+    def messages(self, rows: IntArray) -> Messages:
+        """Read the place of each passage's memory in its conversation."""
+        return self.messages_in(self.version.slots.take(rows))
+
+    def messages_in(self, slots: IntArray) -> Messages:
+        """Read the place of some memories in their conversations."""
+        return Messages(self._call, self.view, slots.astype(np.int64))
+
+    def admits(self, audience: Audience, rows: IntArray, *, is_match: bool = False) -> BoolArray:
+        """Return a mask of the passages that an audience may read."""
+        if (audience, is_match) in self._first_admitted:
+            known, admitted = self._first_admitted[audience, is_match]
+            if (places := places_in(known, rows)) is not None:
+                return admitted.take(places)
+        admitted = Gate(self._call, audience, is_match=is_match).admits(self.version.slots.take(rows))
+        if len(rows) and isinstance(self.view, Snapshot):
+            self._first_admitted.setdefault((audience, is_match), (rows, admitted.copy()))
+        return admitted
+
+    def by_row(self, purpose: str, keys: tuple[str, ...], read: Callable[[IntArray], NDArray[Any]]) -> NDArray[Any]:
+        """Return a cached function of some properties of the node of every row. Hidden rows may have 0 instead."""
+        cache, slots = self.caches.setdefault(f"{purpose}, {self._is_sparse}", Cache(keys)), self.version.slots
+        if not self._is_sparse and snapshot_of(self.view) is not None:  # a transaction may have deleted some nodes
+            return cache.get(self.view, slots, read)
+        own = contained(slots, _unwrapped(self.view).nodes_with_label("Memory")).nonzero()[0]
+        values = cache.gather(self.view, slots.take(own), read)
+        found = np.zeros(len(slots), values.dtype)
+        found[own] = values
+        return found
+
+    def taken(self, cache: Cache, rows: IntArray, compute: Callable[[IntArray], NDArray[Any]], *inputs: object) -> Any:
+        """Return ``Cache.take`` for some rows, unless that would fill the cache with the rows of others."""
+        return compute(rows) if self._is_sparse else cache.take(self.view, self.version.slots, rows, compute, *inputs)
+
+    def of_all_rows(self, key: str) -> NDArray[np.object_]:
+        """Read a property for every row of the index, and keep it for later statements."""
+
+        def read(slots: IntArray) -> NDArray[np.object_]:
+            return np.fromiter(self.view.property(Element.NODE, slots, key).values(), np.object_, len(slots))
+
+        return self.by_row(f"all {key}", (key,), read)
+
+    def table(self, purpose: str) -> dict[Any, Any]:
+        """Return a dictionary for results that depend only on the index. It is kept until these passages change."""
+        if (table := self._tables.get(purpose)) is None or len(table) > ENTRIES_MAX:
+            table = self._tables[purpose] = {}
+        return table
+
+    def in_projects(self, rows: IntArray, projects: Collection[str | None]) -> BoolArray:
+        """Return a mask of the passages in these projects. None stands for those that hold everywhere."""
+
+        def read(slots: IntArray) -> IntArray:
+            # Hashes of 64 bits stand for the names, since comparing objects took a third of a reminder's time.
+            names = self.view.property(Element.NODE, slots, "project").values()
+            return np.fromiter(map(hash, map(repr, names)), np.int64, len(slots))
+
+        if self._project_hashes is None:
+            self._project_hashes = self.by_row("projects", ("project",), read)
+        hashes, found = self._project_hashes.take(rows), np.zeros(len(rows), np.bool_)
+        for project in projects:
+            found |= hashes == hash(repr(project))
+        return found
+
+    def hold_in(self, rows: IntArray, projects: Collection[str]) -> BoolArray:
+        """Return a mask of the passages that are in these projects or hold everywhere."""
+        return self.in_projects(rows, (*projects, None))
+
+    def passage(self, row: int) -> Passage | None:
+        """Read a passage. Return None if its node has the label ``Memory`` but is not a memory."""
+        slot, columns = self.version.slots.item(row), self.version.columns
+        start, stop = columns["start"].item(row), columns["stop"].item(row)
+        if (key := (slot, start, stop)) not in self._passages:  # unlike the row, these outlast a change of the index
+            id, content = self.text(slot, "id"), self.text(slot, "content")
+            if id is None or content is None:
+                return None
+            self._passages[key] = Passage(id, content[start:stop], [start, stop] if stop - start < len(content) else [])
+        return self._passages[key]
+
+    def rarity(self, documents: Any, size: int | None = None) -> Any:
+        """Return how much a term tells, given how many of all or of ``size`` passages have it; also for an array."""
+        return idf(documents, (self.index.size if size is None else size) + OTHER_PASSAGES)
+
+    def rarities(self, terms: Iterable[Postings]) -> dict[str, float]:
+        """Return the ``rarity`` of some terms, by their names."""
+        return {term.name: self.rarity(term.documents) for term in terms}
+
+
+def sessions_of(corpus: Corpus, rows: IntArray) -> IntArray:
+    """Return the slot of each passage's session. A memory without one gets a negative number of its own."""
+    slots = corpus.version.slots.take(rows)
+    sessions = neighbours(corpus.view, slots, "IN_SESSION", Direction.OUT)
+    return np.where(sessions < 0, ~slots, sessions)
+
+
+@memoized
+def analysed(text: str, analyze: Callable[[str], list[str]]) -> list[str]:
+    """Return the terms of a text."""
+    return analyze(text)
+
+
+def among(rows: IntArray, ascending: IntArray) -> BoolArray:
+    """Return a mask of the rows that are in an ascending array."""
+    if not len(ascending):
+        return np.zeros(len(rows), np.bool_)
+    rows = rows.astype(ascending.dtype)
+    return ascending.take(ascending.searchsorted(rows), mode="clip") == rows
+
+
+def places_in(known: IntArray, rows: IntArray) -> IntArray | None:
+    """Return the position of each row among some ascending ones, or None if one is missing."""
+    places = np.minimum(known.searchsorted(rows), len(known) - 1)
+    return None if np.count_nonzero(known.take(places) != rows) else places
+
+
+def has_text_index(view: GraphView, needed: IndexDefinition = MEMORY_TEXT) -> bool:
+    """Return whether a full-text index of memories is online and defined as recall needs it."""
+    for index in view.indexes():
+        if index.name == needed.name:
+            is_same = index == needed or replace(index, options=tuple(sorted(index.options))) == needed
+            return is_same and view.index_state(needed.name).is_online
+    return False
+
+
+def _unwrapped(view: GraphView) -> GraphView:
+    """Return a view that records no reads: the snapshot itself, if the transaction has not written."""
+    return snapshot_of(view) or cast("GraphView", untracked(view))
+
+
+def text_reader(view: GraphView, state: State, index: IndexDefinition) -> TextReader:
+    """Read a full-text index, or a ``TemporaryIndex`` if the view lacks it."""
+    plain = view.overlay if isinstance(view, Recorder) else view
+    temporary = state.cache(TemporaryIndexes)
+    known = temporary.get(index.name)
+    if has_text_index(plain, index):
+        temporary.pop(index.name, None)
+        return view.text_reader(index.name)
+    if isinstance(view, Recorder):
+        view.text_scan(index)
+    plain = _unwrapped(plain)
+    assert isinstance(plain, Overlay | Snapshot)
+    version = (plain.schema_version, plain.position) if isinstance(plain, Snapshot) else None
+    if known is None or version is None or known.state != version:
+        known = temporary[index.name] = TemporaryIndex(index, plain, version, known)
+    return known.index.reader(0, plain.text_graph())

@@ -1,0 +1,114 @@
+"""Number the turns of the conversations between the user and an assistant, so that they can be scored together."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from functools import partial
+from typing import Any, Final
+
+import numpy as np
+from numpy.typing import NDArray
+
+from memoradb.core.columns import FloatArray, IntArray
+from memoradb.core.temporal import DateTime
+from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
+from memoradb.storage.view import Element, GraphView
+
+from ..cache import Cache
+from ..call import Call
+from ..model.access import Audience
+from ..model.conversation import Kind, Part
+from .corpus import Corpus
+from .filters import Filter, have_lapsed, passing
+from .messages import Messages, in_order
+
+DAY_NS: Final = 86_400 * 10**9
+
+_PLACE: Final = np.dtype(
+    [("session", np.int64), ("is_in_turn", "?"), ("is_prompt", "?"), ("has_prompt", "?"), ("is_coding", "?")]
+)
+_Places: Final = partial(Cache, ("message", "kind", "source"), ("IN_SESSION", "ANSWERS"))
+"""Keeps the place of each message in its conversation, which later messages do not change."""
+
+
+class Turns:
+    """The turns whose messages pass some filters, by session and in order. Each array has an entry per turn."""
+
+    def __init__(self, call: Call, corpus: Corpus, filters: Sequence[Filter] = ()) -> None:
+        self.call, self.corpus, self.filters = call, corpus, filters
+        rows = corpus.rows_in(corpus.groups(lambda speaker, role: speaker is not None or role is not None))
+        rows = passing(rows.compress(corpus.version.columns["part"].take(rows) == 0), list(filters))
+        rows = rows.compress(~have_lapsed(corpus, call, rows))
+        messages = corpus.taken(call.state.cache(_Places), rows, partial(_places, corpus))
+        slots = corpus.version.slots.take(rows)
+        self._spoken, self._are_coding = slots, messages["is_coding"]
+        order = in_order(call, corpus.view, slots, messages["session"])
+        order = order.compress((messages["is_in_turn"] & corpus.admits(Audience.SEARCH, rows)).take(order))
+        slots, messages = slots.take(order), messages.take(order)
+        sessions, is_reply = messages["session"], ~messages["is_prompt"]
+
+        # A reply shares a turn with the prompt before it. That may be one that was typed while the assistant worked.
+        follows_prompt = np.zeros(len(slots), np.bool_)
+        follows_prompt[1:] = ~is_reply[:-1] & (sessions[1:] == sessions[:-1])
+        is_first = ~(follows_prompt & messages["has_prompt"])
+        turn_of_message = is_first.cumsum() - 1
+
+        self.count = int(np.count_nonzero(is_first))
+        self.sessions = sessions.compress(is_first)
+        self.prompts, self.replies = np.full((2, self.count), -1)
+        """The slots of the messages, or -1."""
+        self.prompts[turn_of_message[~is_reply]] = slots[~is_reply]
+        self.replies[turn_of_message[is_reply]] = slots[is_reply]
+        self.days = np.zeros(self.count)
+        """The time of the last message, in days since 1970."""
+        np.maximum.at(self.days, turn_of_message, days_said(corpus).take(rows.take(order)))
+
+        self.of_row = np.full(corpus.version.count, -1)
+        """The turn of each passage in the index, or -1."""
+        places, passages = corpus.rows_of(slots)
+        self.of_row[passages] = turn_of_message.take(places)
+        self.in_reply = np.zeros(corpus.version.count, np.bool_)
+        self.in_reply[passages] = is_reply.take(places)
+
+    def of_slot(self, slot: int) -> int | None:
+        """Return the turn that has a message."""
+        found = ((self.prompts == slot) | (self.replies == slot)).nonzero()[0]
+        return int(found[0]) if len(found) else None
+
+    def is_coding(self, slot: int) -> bool:
+        """Return whether a memory is in a coding session."""
+        if len(found := (self._spoken == slot).nonzero()[0]):
+            return self._are_coding.item(found[0])
+        return self.corpus.messages_in(np.array([slot])).are_in(Kind.CODING).item()
+
+    def was_answered(self, turn: int) -> bool:
+        """Return whether a turn's prompt had a reply, even if that has been removed since."""
+        whole = self.call.unguarded
+        return Messages(whole, whole.context.view, self.prompts[turn : turn + 1]).replies().item() >= 0
+
+    def session_of(self, turn: int) -> range:
+        """Return the turns of a turn's session."""
+        session = self.sessions[turn]
+        return range(int(self.sessions.searchsorted(session)), int(self.sessions.searchsorted(session, "right")))
+
+
+def _places(corpus: Corpus, rows: IntArray) -> NDArray[Any]:
+    messages, found = corpus.messages_in(corpus.version.slots.take(rows)), np.empty(len(rows), _PLACE)
+    found["session"], found["is_in_turn"] = messages.sessions, messages.are_in_turns()
+    found["is_prompt"], found["has_prompt"] = messages.are(Part.PROMPT), messages.prompts() >= 0
+    found["is_coding"] = messages.are_in(Kind.CODING)
+    return found
+
+
+def days_said(corpus: Corpus) -> FloatArray:
+    """Return ``days_of`` for each passage of the index. Do not modify the result."""
+    return corpus.by_row("days said", ("at",), partial(days_of, corpus.view))
+
+
+def days_of(view: GraphView, slots: IntArray) -> FloatArray:
+    """Return when each message was said, in days since 1970; 0 if it has no time."""
+    times = view.property(Element.NODE, slots, "at")
+    if isinstance(times, TemporalColumn) and times.kind is TemporalKind.DATETIME and times.mask is None:
+        seconds, nanoseconds = times.arrays[:2]
+        return (seconds + nanoseconds / 1e9) / 86_400
+    return np.array([at.utc_ns() / DAY_NS if isinstance(at, DateTime) else 0.0 for at in times.values()])

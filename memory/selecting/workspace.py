@@ -1,0 +1,67 @@
+"""Where a model works, and what may therefore be offered to it unasked."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+import numpy as np
+
+from memoradb.core.array_sets import is_in
+from memoradb.core.columns import BoolArray, IntArray
+from memoradb.core.repository import Place
+from memoradb.storage.view import Element
+
+from ..call import Call
+from ..model.access import Audience
+from .corpus import Corpus
+from .gate import Gate
+
+
+class Workspace(NamedTuple):
+    """Where a model works."""
+
+    spaces: list[str]
+    projects: Sequence[str]
+    branch: str | None
+    """Outside a repository, the folder."""
+    session: str | None
+    """The client's id of its own session."""
+    left_out: Sequence[int] = ()
+    """The nodes of the imported lines that the client loads itself, or that their files have lost."""
+    compacted_ns: int | None = None
+    """When the model last lost the earlier turns of its session."""
+    asks: bool = False
+    """Whether the model is asked to store rules."""
+    stale: Sequence[int] = ()
+    """Those of ``left_out`` that their files have lost. The others still complete a list."""
+    worktree: str | None = None
+    """The folder in which git can be asked for a branch that has no name."""
+
+    @property
+    def is_repository(self) -> bool:
+        """Whether the project is a git repository, and not a plain folder."""
+        return Place(tuple(self.projects), self.branch or "").is_repository
+
+    def may_show(self, call: Call, slot: int) -> bool:
+        """Return whether a memory that did not match may be quoted here, because it corrects another text."""
+        project = call.context.view.item(Element.NODE, slot, "project")
+        if project is not None and project not in self.projects:
+            return False
+        return not self.is_repository or Gate(call, Audience.REPOSITORY_BRIEFING).admits_one(slot)
+
+    def offers(self, corpus: Corpus, rows: IntArray) -> BoolArray:
+        """Return a mask of the passages that may be offered here unasked, as far as their place decides that."""
+        holds = corpus.hold_in(rows, self.projects) if corpus.has_projects else np.ones(len(rows), np.bool_)
+        if self.is_repository:
+            here = holds.nonzero()[0]
+            holds[here] = corpus.admits(Audience.REPOSITORY_REMINDER, rows.take(here), is_match=True)
+        if self.left_out:
+            slots = corpus.view.slots_of_ids(Element.NODE, np.array(self.left_out, np.int64))
+            holds &= ~is_in(corpus.version.slots.take(rows), slots)
+        return holds
+
+    def standing(self, corpus: Corpus, rows: IntArray) -> IntArray:
+        """Return the passages that may be a rule here, or enter the briefing."""
+        rows = rows.compress(self.offers(corpus, rows))
+        return rows.compress(corpus.admits(Audience.BRIEFING, rows))
