@@ -182,6 +182,7 @@ def _ranked_search(source: Source, search: RankedSearch, scope: Scope) -> Row:
     source.give_up_if(f"len({queries.name}) != 1")  # batches search several queries together
     row, (count, query) = replayed(source, queries, scope.argument)
     if is_text:
+        assert arm.mode != "exact"
         function, source.needs_ledger = source.constant("matched", partial(matched, arm.mode)), True
     else:
         function, source.searches_vectors = source.constant("searched", searched), True

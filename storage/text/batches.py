@@ -59,8 +59,8 @@ def extend_by_batch(table: Table, settings: Settings, elements: Elements, positi
             chunks = _Chunks(settings, table)
         terms, words = chunks.numbered([field[0] if field else "" for row in step for field in row.terms])
         lengths = np.diff(terms[0]).reshape(-1, table.fields).T
-        segments = (Segment.of(table.count, table.fields, *lists) for lists in (terms, words))
-        table.append(step, *segments, lengths)
+        of_terms, of_words = (Segment.of(table.count, table.fields, *lists) for lists in (terms, words))
+        table.append(step, of_terms, of_words, lengths)
 
 
 def _steps(rows: Iterable[Row]) -> Iterator[list[Row]]:
