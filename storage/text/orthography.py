@@ -100,10 +100,13 @@ _HINDI_LETTERS: Final = {
 _BEFORE_STEMMING: Final = Orthography(_replacing(_HINDI_LETTERS))
 _NASALS: Final = dict.fromkeys((_ANUSVARA, "\N{DEVANAGARI SIGN CANDRABINDU}"), "न")
 """The signs stand for *na* without its vowel. Writing that letter for them keeps a prefix that ends in it."""
+_SHORT_VERB: Final = re.compile("(.[\u0947\u094b])(?:कर|[नत][\u093e\u093f\u0947])")
+"""A form of a verb such as *lena* or *hona*. Snowball removes these endings only after a consonant."""
 
 
 def _hindi_root(word: str) -> str:
-    return HINDI(snowball("hindi", _BEFORE_STEMMING(word.replace("न" + _VIRAMA, _ANUSVARA))))
+    word = _BEFORE_STEMMING(word.replace("न" + _VIRAMA, _ANUSVARA))
+    return HINDI(snowball("hindi", verb[1] if (verb := _SHORT_VERB.fullmatch(word)) else word))
 
 
 HINDI: Final[Orthography] = Orthography(_replacing(_HINDI_LETTERS | _NASALS), _hindi_root)

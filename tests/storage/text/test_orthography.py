@@ -28,6 +28,7 @@ from tests.storage.text.searching import fill, found, indexed
         ("arabic", "2024", "٢٠٢٤"),
         ("hindi", "फोल्डर", "फ़ोल्डर"),
         ("hindi", "हिंदी", "हिन्दी"),
+        ("hindi", "लेना", "लेकर"),
         ("hindi", '"हिंदी फोल्डर"', "हिन्दी फ़ोल्डर"),
         ("hindi", "हिन*", "हिन्दी"),
         ("hindi", "2024", "२०२४"),
