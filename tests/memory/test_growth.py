@@ -3,6 +3,7 @@
 Work is the Python calls and the stored values that an operation reads. The manual has an example of every operation.
 """
 
+import operator
 import re
 import sys
 from datetime import UTC, datetime, timedelta
@@ -86,10 +87,10 @@ def unrelated(count):
     ]
 
 
-def in_transaction(db, work, statement, isolation):
+def in_transaction(db, run, statement, isolation="snapshot"):
     transaction = db.begin(isolation=isolation)
     try:
-        return work.of(transaction.execute, statement)
+        return run(transaction.execute, statement)
     except MemoraDBError:  # such as an erasure, which must run alone
         return 0
     finally:
@@ -103,8 +104,10 @@ def work_of_examples(count, work):
         last = None
         for name in (*OPERATIONS, "remind", "capture"):
             statement = re.sub(r"(?<=memory\.undo\()\d+", str(last), STATEMENTS[name])
-            for isolation in ("snapshot", "snapshot", "snapshot", "serializable"):  # the first ones fill the caches
-                found[name, isolation] = in_transaction(db, work, statement, isolation)
+            for _ in range(2):  # these fill the caches
+                in_transaction(db, operator.call, statement)
+            for isolation in ("snapshot", "serializable"):
+                found[name, isolation] = in_transaction(db, work.of, statement, isolation)
             found[name, "alone"] = work.of(db.execute, statement)
             if (
                 name in EXAMPLES and STATEMENTS[name] != EXAMPLES[name]
