@@ -318,10 +318,9 @@ def is_small(expr: e.Expr) -> bool:
     for part in found:
         if isinstance(part, e.Subquery):
             found.append(part.plan)
-        elif isinstance(part, e.ListOf) and _is_plain_list(part):
-            continue
         elif e.is_expression(part):
-            found += e.children(part)
+            if not (isinstance(part, e.ListOf) and _is_plain_list(part)):
+                found += e.children(part)
         elif is_logical(part):
             found += (*children(part), *expressions_of(part))
         if len(found) > COPIED_NODES_MAX:
