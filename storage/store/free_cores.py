@@ -53,6 +53,17 @@ class FreeCores:
             with self._lock:
                 self.builds -= 1
 
+    def reporter(self) -> Callable[[], None]:
+        """Return a function that adds the processor time which this thread has used since the last call."""
+        last_ns = time.thread_time_ns()
+
+        def report() -> None:
+            nonlocal last_ns
+            before_ns, last_ns = last_ns, time.thread_time_ns()
+            self.add(last_ns - before_ns)
+
+        return report
+
     def add(self, build_ns: int) -> None:
         """Record processor time of a build."""
         with self._lock:

@@ -11,7 +11,6 @@ from __future__ import annotations
 
 import atexit
 import threading
-import time
 from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext, suppress
 from functools import partial
@@ -74,11 +73,7 @@ class _While(Cancellation):
     def __init__(self, is_wanted: Callable[[], bool]) -> None:
         super().__init__(SystemClock())
         self._is_wanted = is_wanted
-        self._reported_ns = time.thread_time_ns()
-
-    def report(self) -> None:
-        reported_ns, self._reported_ns = self._reported_ns, time.thread_time_ns()
-        FREE_CORES.add(self._reported_ns - reported_ns)
+        self.report = FREE_CORES.reporter()
 
     def check(self) -> None:
         self.report()
@@ -269,7 +264,7 @@ class IndexBuilder:
         """Cancel unfinished builds without waiting for them, and start no more."""
         with self._completed:
             self._stopping.set()
-            for job in list(self._failed):
+            for job in [job for job in self._jobs if job in self._failed]:
                 self._remove(job)
 
     def _finish(self, seconds: float | None = None) -> None:
