@@ -65,4 +65,8 @@ def test_the_everyday_commands_beside_a_holder_do_not_import_the_engine(tmp_path
         given = (f"{words} --data store" for words in asked)
         printed = run(sys.executable, "-c", COMMANDS, *given, cwd=tmp_path, env=environment()).stdout
     assert "Ada likes tea" in printed
-    assert not set(printed.splitlines()[-1].split()) & {*ENGINE, "memoradb.memory.memory"}
+    loaded = set(printed.splitlines()[-1].split())
+    assert loaded & set(ENGINE) == set()
+    operations = {name.rpartition(".")[2] for name in loaded if name.startswith("memoradb.memory.operations.")}
+    imported_by_them = {"curate", "listing", "review", "sources", "topics"}
+    assert operations - imported_by_them == {"store", "recall", "change", "browse", "inspecting"}
