@@ -6,6 +6,7 @@ import pytest
 
 import memoradb
 from memoradb.core.origin import Origin
+from memoradb.core.signals import ready_to_hold
 from memoradb.memql.options import Options
 from tests.memql.work import calls
 
@@ -13,15 +14,16 @@ from tests.memql.work import calls
 @pytest.mark.parametrize(
     ("text", "calls_max"),
     [
-        ("MATCH (p:P {id: $id}) SET p.x = p.x + 1", 470),
-        ("MATCH (p:P {id: $id}) CREATE (p)-[:K]->(:Q {id: $id, text: 'new'})", 590),
-        ("MATCH (p:P {id: $id}), (q:P {id: 99}) MERGE (p)-[:K]->(q)", 545),
-        ("MATCH (:P {id: $id})-[k:K]->() WITH k LIMIT 1 DELETE k", 495),
+        ("MATCH (p:P {id: $id}) SET p.x = p.x + 1", 445),
+        ("MATCH (p:P {id: $id}) CREATE (p)-[:K]->(:Q {id: $id, text: 'new'})", 565),
+        ("MATCH (p:P {id: $id}), (q:P {id: 99}) MERGE (p)-[:K]->(q)", 520),
+        ("MATCH (:P {id: $id})-[k:K]->() WITH k LIMIT 1 DELETE k", 470),
     ],
     ids=["set", "create", "merge", "delete"],
 )
 def test_a_one_row_commit_makes_few_calls(tmp_path, text, calls_max):
-    with memoradb.open(tmp_path / "db") as db:
+    # A commit otherwise swaps each signal handler that earlier tests have left in the process, with seven calls each.
+    with memoradb.open(tmp_path / "db") as db, ready_to_hold():
         db.execute("CREATE INDEX FOR (p:P) ON (p.id)")
         db.execute("UNWIND range(0, 99) AS i CREATE (:P {id: i, x: 0})-[:K]->(:Q)")
         engine, counts = db.query_engine, []
