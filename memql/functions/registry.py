@@ -98,7 +98,9 @@ def type_text(type: Type) -> str:
 
 
 _FUNCTIONS: dict[str, FunctionDefinition] = {}
-_unloaded = "operators aggregate graph lists text conversion numeric labels vector temporal collections".split()
+_unloaded = (
+    "operators aggregate graph lists text conversion numeric labels vector temporal collections stored_vectors"
+).split()
 """The modules that have yet to register their functions, most used first."""
 _loading = threading.RLock()
 
