@@ -6,11 +6,11 @@
 from __future__ import annotations
 
 import math
-import re
 from decimal import Decimal
 from typing import Final
 
 from .errors import TypeMismatch
+from .lazy_patterns import lazy_pattern
 from .pieces import CHARACTERS
 from .semantics import type_name
 from .spatial import Point
@@ -19,9 +19,9 @@ from .temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
 from .values import INTEGER_MAX, INTEGER_MIN, Value
 
 _DIGITS: Final = r"\d++(?:_\d++)*+"
-_DECIMAL: Final = re.compile(rf"[+-]?(?:{_DIGITS}(?:\.(?:{_DIGITS})?)?|\.{_DIGITS})(?:[eE][+-]?{_DIGITS})?")
-_PREFIXED: Final = re.compile(r"[+-]?0(?:[xX](?:_?[0-9a-fA-F])++|o(?:_?[0-7])++|b(?:_?[01])++)")
-_JAVA_FLOAT: Final = re.compile(
+_DECIMAL: Final = lazy_pattern(rf"[+-]?(?:{_DIGITS}(?:\.(?:{_DIGITS})?)?|\.{_DIGITS})(?:[eE][+-]?{_DIGITS})?")
+_PREFIXED: Final = lazy_pattern(r"[+-]?0(?:[xX](?:_?[0-9a-fA-F])++|o(?:_?[0-7])++|b(?:_?[01])++)")
+_JAVA_FLOAT: Final = lazy_pattern(
     r"[+-]?(?:NaN|Infinity)|([+-]?(?:\d++\.?\d*+|\.\d++)(?:[eE][+-]?\d++)?)[fFdD]"
     r"|([+-]?0[xX](?:[0-9a-fA-F]++\.?[0-9a-fA-F]*+|\.[0-9a-fA-F]++)[pP][+-]?[0-9]++)[fFdD]?"
 )

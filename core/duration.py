@@ -6,12 +6,12 @@ fraction of a month becomes days using the mean Gregorian month (30.436875 days)
 
 from __future__ import annotations
 
-import re
 from datetime import date, timedelta
 from fractions import Fraction
 from typing import Any, Final
 
 from .errors import ArgumentError, ArithmeticOverflow, TypeMismatch
+from .lazy_patterns import lazy_pattern
 from .temporal_parts import canonical_keys, canonical_name
 from .temporal_python import PythonLike
 from .values import INTEGER_MAX, INTEGER_MIN, Value
@@ -248,11 +248,11 @@ def duration_from_map(parts: dict[str, Value]) -> Duration | None:
 
 
 _N = r"[+-]?\d{1,4000}+(?:[.,]\d{1,4000}+)?"  # Python refuses to parse much longer integers
-_UNITS: Final = re.compile(
+_UNITS: Final = lazy_pattern(
     rf"([+-])?P(?:({_N})Y)?(?:({_N})M)?(?:({_N})W)?(?:({_N})D)?"
     rf"(?:T(?:({_N})H)?(?:({_N})M)?(?:([+-]?(?:\d{{0,4000}}+[.,])?\d{{1,4000}}+)S)?)?"
 )
-_DATE_LIKE: Final = re.compile(r"P(\d{4})-?(\d\d)-?(\d\d)(?:T(\d\d):?(\d\d)(?::?(\d\d(?:[.,]\d{1,4000})?))?)?")
+_DATE_LIKE: Final = lazy_pattern(r"P(\d{4})-?(\d\d)-?(\d\d)(?:T(\d\d):?(\d\d)(?::?(\d\d(?:[.,]\d{1,4000})?))?)?")
 
 
 def parse_duration(text: str) -> Duration:

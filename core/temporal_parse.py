@@ -17,9 +17,10 @@ from .calendar import (
     week_start,
 )
 from .errors import ArgumentError
+from .lazy_patterns import lazy_pattern
 from .temporal import Date, DateTime, LocalDateTime, LocalTime, Time, Zone, at_zone
 
-_DATE: Final = re.compile(
+_DATE: Final = lazy_pattern(
     r"(?P<year>[+-]\d{1,9}|\d{4})"
     r"(?:-?W(?P<week>\d\d)(?:-?(?P<weekday>\d))?"
     r"|-?Q(?P<quarter>\d)(?:-?(?P<quarterday>\d\d))?"
@@ -27,9 +28,11 @@ _DATE: Final = re.compile(
     r"|-?(?P<ordinal>\d{3})"
     r"|(?P<month2>\d\d)(?P<day2>\d\d)?)?"
 )
-_TIME: Final = re.compile(r"(?P<hour>\d\d)(?::?(?P<minute>\d\d)(?::?(?P<second>\d\d)(?:[.,](?P<fraction>\d{1,9}))?)?)?")
-_ZONE: Final = re.compile(r"(?P<utc>[Zz])?(?P<offset>[+-]\d\d(?::?\d\d(?::?\d\d)?)?)?(?:\[(?P<name>[^\]]{1,200})\])?")
-_TIMESTAMP: Final = re.compile(
+_TIME: Final = lazy_pattern(
+    r"(?P<hour>\d\d)(?::?(?P<minute>\d\d)(?::?(?P<second>\d\d)(?:[.,](?P<fraction>\d{1,9}))?)?)?"
+)
+_ZONE: Final = lazy_pattern(r"(?P<utc>[Zz])?(?P<offset>[+-]\d\d(?::?\d\d(?::?\d\d)?)?)?(?:\[(?P<name>[^\]]{1,200})\])?")
+_TIMESTAMP: Final = lazy_pattern(
     r"(?P<date>(?:[+-]\d{1,9}|\d{4})-\d\d-\d\d)[T ](?P<time>\d\d:[\d:.,]++) ?(?P<zone>UTC|[Zz+\[-].*)?"
 )
 """A date and a time as SQL databases print them. Only these full forms may be separated by a space."""

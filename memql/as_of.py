@@ -15,6 +15,7 @@ from msgspec import Struct
 
 from memoradb.core.batch import Batch
 from memoradb.core.errors import MemQLError, SemanticError
+from memoradb.core.lazy_patterns import lazy_pattern
 from memoradb.core.pieces import checked
 from memoradb.core.spans import Span, position_of
 from memoradb.core.values import Value
@@ -30,7 +31,7 @@ if TYPE_CHECKING:
     from .syntax import ast_expr as e
 
 _SKIP: Final = r"(?>\s+|//[^\n]*|/\*(?s:.*?)\*/)"
-_BEGINNING: Final = re.compile(
+_BEGINNING: Final = lazy_pattern(
     rf"(?>{_SKIP}*(?:CYPHER{_SKIP}+(?:[\d.]++{_SKIP}+)?)*(?:(?:EXPLAIN|PROFILE){_SKIP}+(?:VERBOSE{_SKIP}+)?)?)"
     rf"AS(?>{_SKIP}+)OF\b",
     re.IGNORECASE,

@@ -12,6 +12,7 @@ from functools import lru_cache
 from itertools import product, takewhile
 from typing import Any, Final
 
+from memoradb.core.lazy_patterns import lazy_pattern
 from memoradb.core.temporal import DateTime
 
 from ..local_time import has_passed
@@ -30,7 +31,7 @@ sent/send built/build ate/eat saw/see uses/use used/use using/use""".split()
 )
 
 
-_INFLECTION: Final = re.compile(r"(?<=[a-z]{3})(ies|ied|ing|ed|es|(?<!s)s|e|y)$")
+_INFLECTION: Final = lazy_pattern(r"(?<=[a-z]{3})(ies|ied|ing|ed|es|(?<!s)s|e|y)$")
 
 
 @lru_cache(16_384)
@@ -40,7 +41,7 @@ def stem(word: str) -> str:
 
 
 def _pattern(words: str) -> re.Pattern[str]:
-    return re.compile(rf"(?<!\S)(?:{words})(?!\S)")
+    return lazy_pattern(rf"(?<!\S)(?:{words})(?!\S)")
 
 
 NEGATION: Final = _pattern(

@@ -17,6 +17,7 @@ from typing import Final
 from msgspec import Struct
 
 from memoradb.core.attributes import cached_property
+from memoradb.core.lazy_patterns import lazy_pattern
 from memoradb.storage.text.analyzer import analyzer
 
 from ..graph.names import USER
@@ -32,32 +33,32 @@ answer down and 8 lifted it."""
 _ENDED: Final = "replaced|swapped|dropped|ditched|abandoned|removed|retired|cancell?ed|sold|stopped"
 _ENDS: Final = f"{_ENDED}|instead of|rather than|in place of|no longer|traded|drop|quit|left|gave up|given up"
 """Phrases before what has ended."""
-_CHANGE: Final = re.compile(
+_CHANGE: Final = lazy_pattern(
     rf"\W(?:{_ENDS}|now(?: on)?|nowadays|instead|any ?more|current(?:ly)?|these days|lately|going forward|from here on"
     "|as of|switch(?:ed|ing)|mov(?:ed|ing)|relocated|migrated|ported|transferred|converted|changed|renamed|rewritten"
     "|rewrote|upgraded|downgraded|updated|bumped|raised|lowered|increased|decreased|reduced|doubled|halved|extended"
     "|shortened|promoted|rescheduled|postponed|pushed|shifted|slipped|(?:up|down|rose|fell) to|replaces"
     r"|t(?:ook|aken|akes|aking) over|broken? up|gone|ended)(?![\w-])"
 )
-_NEWS: Final = re.compile(r"\W(?:new|again|since|started|joined|became|bought|got|signed|adopted)\b")
+_NEWS: Final = lazy_pattern(r"\W(?:new|again|since|started|joined|became|bought|got|signed|adopted)\b")
 """Words that tell of something new, which may as well be an addition."""
-_FORMER: Final = re.compile(
+_FORMER: Final = lazy_pattern(
     rf"\W(?:(?:{_ENDS}|from(?= .+ to ))\b|(?P<after>(?:is|are|was|were|been) (?:gone|over$|{_ENDED})))"
 )
 _FORMER_MAX: Final = 3
 """The most terms of a thing that is said to have ended."""
-_NO_CLAIM: Final = re.compile(r"\W(?:also|too|another|as well|second|might|maybe|would|could|if|whether)\b")
-_NOT_YET: Final = re.compile(r"\b(?:will|going to|plans?|planning|wants?|should|considering|thinking)\b|'ll\b")
-_PAST: Final = re.compile(
+_NO_CLAIM: Final = lazy_pattern(r"\W(?:also|too|another|as well|second|might|maybe|would|could|if|whether)\b")
+_NOT_YET: Final = lazy_pattern(r"\b(?:will|going to|plans?|planning|wants?|should|considering|thinking)\b|'ll\b")
+_PAST: Final = lazy_pattern(
     r"\W(?<!is )(?<!are )(?:was|were|had|did|went|bought|got|took|made|met|came|ran|won|lost|gave|saw|put|chose|agreed"
     r"|felt|found|\w{5,}+(?<=[^e]ed))\b"
 )
-_WORD: Final = re.compile(r"\w++(?:[.:,/-]\w++)*|[.;:!,]")
-_UNSAID: Final = re.compile(r"'s\b|\u2019s\b|\.(?<=\b[DM]r\.)|\.(?<=\bMrs\.)")
+_WORD: Final = lazy_pattern(r"\w++(?:[.:,/-]\w++)*|[.;:!,]")
+_UNSAID: Final = lazy_pattern(r"'s\b|\u2019s\b|\.(?<=\b[DM]r\.)|\.(?<=\bMrs\.)")
 """The ending of a possessive, and the full stop of a title."""
-_CLAUSE_END: Final = re.compile(r"[.;:!,](?:\s|$)")
-_DIGIT: Final = re.compile(r"\d")
-_CLOCK: Final = re.compile(r"\d\d?(?::\d\d(?:[ap]m)?|[ap]m)")
+_CLAUSE_END: Final = lazy_pattern(r"[.;:!,](?:\s|$)")
+_DIGIT: Final = lazy_pattern(r"\d")
+_CLOCK: Final = lazy_pattern(r"\d\d?(?::\d\d(?:[ap]m)?|[ap]m)")
 _BEFORE_NOUN: Final = frozenset("the a an my our his her their in old use uses using".split())
 _SELF: Final = frozenset("i me my user".split())
 _NO_TOPIC: Final = frozenset("over last next week month year today yesterday ago recently every pm".split())
@@ -66,7 +67,7 @@ _IMPLIED: Final = {
     "works": re.compile(r"\W(?:job|joined|employer|started at)\b"),
 }
 """The words by which a state is usually told, each with the other words of its change."""
-_POSSESSIVE: Final = re.compile(r"(?:the )?(?:my|our|\w+'s) ")
+_POSSESSIVE: Final = lazy_pattern(r"(?:the )?(?:my|our|\w+'s) ")
 
 
 class Glance:

@@ -12,6 +12,8 @@ from typing import Final
 
 from msgspec import Struct
 
+from memoradb.core.lazy_patterns import lazy_pattern
+
 from ..graph.names import USER
 from ..text.memo import memoized
 from .contradictions import DAY, NEGATION, NUMBER, PRONOUNS, are_opposite, shared_start, stem
@@ -19,9 +21,9 @@ from .contradictions import DAY, NEGATION, NUMBER, PRONOUNS, are_opposite, share
 _VALUE_MAX: Final = 4
 """The most words of a value that is recognised by the words around it."""
 # In the next two patterns, each alternative starts with a literal character. `re` then skips ahead to those.
-_CLAUSE_END: Final = re.compile(r"\.(?:\s+|$)|;(?:\s+|$)|!(?:\s+|$)|:(?:\s+|$)|\n| but |, (?:but|and|so) ")
-_CONTRACTED: Final = re.compile(r"(?:c(?<!\wc)an't|w(?<!\ww)on't|n't|'(?:s|m|re|ve))\b")
-_WORD: Final = re.compile(r"\w++(?:[.:/-]\w++)*")
+_CLAUSE_END: Final = lazy_pattern(r"\.(?:\s+|$)|;(?:\s+|$)|!(?:\s+|$)|:(?:\s+|$)|\n| but |, (?:but|and|so) ")
+_CONTRACTED: Final = lazy_pattern(r"(?:c(?<!\wc)an't|w(?<!\ww)on't|n't|'(?:s|m|re|ve))\b")
+_WORD: Final = lazy_pattern(r"\w++(?:[.:/-]\w++)*")
 _SPELLED_OUT: Final = {"can't": "can not", "won't": "will not", "n't": " not", "'m": " is", "'re": " is"}
 _FORMS: Final = {"am": "is", "are": "is", "our": "we", "us": "we", "favourite": "favorite", "cannot": "not"}
 _CHANGE: Final = "now nowadays instead anymore currently current"
@@ -33,11 +35,11 @@ _UNSURE: Final = frozenset("also too another might maybe would could if was were
 _LINKS: Final = frozenset("of to in on at for with by from as and is".split())
 _VERBS: Final = frozenset("is use have need pay cost start meet deploy weigh earn".split())
 """Verbs of lasting states. Others are recognised by the ending of the third person."""
-_MOVE: Final = re.compile(
+_MOVE: Final = lazy_pattern(
     r" (?:(?:is|was|has|have|has been) )?(?:(moved|relocated)|changed|rescheduled|postponed)(?: from .+?)? to (\S+)"
 )
-_NEW_JOB: Final = re.compile(r" (?:has |have )?(?:started|took|taken|got|begun|began) job (?=at |as )")
-_ONE_VALUE: Final = re.compile(
+_NEW_JOB: Final = lazy_pattern(r" (?:has |have )?(?:started|took|taken|got|begun|began) job (?=at |as )")
+_ONE_VALUE: Final = lazy_pattern(
     r".* (?:(?:lives?|based|located) in|works? (?:at|for|as)|married to|reports? to|is (?:called|named)"
     r"|(?:name|favorite(?: \S+){1,3}|address|email|number|manager|boss|job|deadline|version|default(?: \S+)?) is)(?= )"
 )

@@ -10,6 +10,8 @@ from collections.abc import Callable
 from functools import cache
 from typing import Final
 
+from memoradb.core.lazy_patterns import lazy_pattern
+
 TYPED_MAX: Final = 1_000
 """Characters up to which a prompt without markup counts as typed."""
 LIST_MAX: Final = 300
@@ -20,22 +22,22 @@ READ_MAX: Final = 50_000
 """Characters that are read of a message."""
 PASTED: Final = "[pasted text]"
 
-_ENCLOSED: Final = re.compile(
+_ENCLOSED: Final = lazy_pattern(
     r'```.*?(?:```|\Z)|""".*?(?:"""|\Z)|<([A-Za-z][\w-]*)[^<>\n]{0,200}>.{80,5000}?</\1>|(?:^>.*?(?:\n|\Z))+'
     r'|["\u201c][^"\u201c\u201d]{200,}["\u201d]',
     re.DOTALL | re.MULTILINE,
 )
-_DOCUMENT: Final = re.compile(r"^(?:#{1,6} |-{3,}$|={3,}$|\|.*\|$|<!?[A-Za-z]|Traceback )", re.MULTILINE)
+_DOCUMENT: Final = lazy_pattern(r"^(?:#{1,6} |-{3,}$|={3,}$|\|.*\|$|<!?[A-Za-z]|Traceback )", re.MULTILINE)
 """A line that begins a page, a plan or a log."""
-_LEAD_IN: Final = re.compile(r"[:\uff1a][ \t]*\n")
-_ANNOUNCED: Final = re.compile(
+_LEAD_IN: Final = lazy_pattern(r"[:\uff1a][ \t]*\n")
+_ANNOUNCED: Final = lazy_pattern(
     r"\b(?:this|that|following|here is (?:the|an?)|got (?:the|an?)) (?:\w+ )?"
     r"(?:page|article|e?mail|message|comment|ticket|text|post|document)\b",
     re.IGNORECASE,
 )
 """Says that somebody else's text follows, however short."""
-LIST_ITEM: Final = re.compile(r"\s*(?:[-*\u2022]|\d+[.)]) ")
-SENTENCE_END: Final = re.compile(r"(?<=[.!?] )|(?<=[\u3002\uff01\uff1f])")
+LIST_ITEM: Final = lazy_pattern(r"\s*(?:[-*\u2022]|\d+[.)]) ")
+SENTENCE_END: Final = lazy_pattern(r"(?<=[.!?] )|(?<=[\u3002\uff01\uff1f])")
 
 
 def without_context(prompt: str) -> str:

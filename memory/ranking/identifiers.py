@@ -14,6 +14,7 @@ from typing import Final
 import numpy as np
 
 from memoradb.core.columns import IntArray
+from memoradb.core.lazy_patterns import lazy_pattern
 from memoradb.core.pieces import checked
 from memoradb.storage.text.tokens import fold, tokens
 
@@ -27,16 +28,18 @@ _LENGTHS: Final = range(3, 65)
 """The possible numbers of letters and digits."""
 _CUTS_MAX: Final = 4
 
-_SIGN: Final = re.compile(r"[\d@_/\\]|\.\w\w")
+_SIGN: Final = lazy_pattern(r"[\d@_/\\]|\.\w\w")
 """What tells an identifier from a word."""
 _WORD: Final = r"@?[\wÀ-ɏ]+(?:[-.:/\\@+]{1,3}[\wÀ-ɏ]+)*"
-_GROUPS: Final = re.compile(rf"{_WORD}(?:(?:(?<=\d)\)? \(?(?=\d|[A-Z]{{2}})|(?<=[A-Z]{{2}}) (?=\d)){_WORD})*", re.ASCII)
+_GROUPS: Final = lazy_pattern(
+    rf"{_WORD}(?:(?:(?<=\d)\)? \(?(?=\d|[A-Z]{{2}})|(?<=[A-Z]{{2}}) (?=\d)){_WORD})*", re.ASCII
+)
 """A word, or the groups of a telephone number, postcode or account."""
-_QUANTITY: Final = re.compile(r"\d{1,4}(?::\d\d?)?(?:-?[a-z]+| [A-Z]+)?|\d{1,4}\.\d\d?(?:-?[a-z]+| [A-Z]+)")
+_QUANTITY: Final = lazy_pattern(r"\d{1,4}(?::\d\d?)?(?:-?[a-z]+| [A-Z]+)?|\d{1,4}\.\d\d?(?:-?[a-z]+| [A-Z]+)")
 """Such as 2023, 3rd, 10:30, 5-day or 2.5km. Without a unit, 3.11 may be a version, section or price."""
-_CONTINUED: Final = re.compile(r"[-.@+_/\\]?[a-z\d]")
-_PRECEDED: Final = re.compile(r"[a-z\d](?<!www)[-.+_]?\Z")
-_PIECE: Final = re.compile(r"\d+(?:(?:(?<!\d{3})\.|\.(?!\d{3}))\d+)*|[a-z]+|[^-.:/\\@+_ ()]")
+_CONTINUED: Final = lazy_pattern(r"[-.@+_/\\]?[a-z\d]")
+_PRECEDED: Final = lazy_pattern(r"[a-z\d](?<!www)[-.+_]?\Z")
+_PIECE: Final = lazy_pattern(r"\d+(?:(?:(?<!\d{3})\.|\.(?!\d{3}))\d+)*|[a-z]+|[^-.:/\\@+_ ()]")
 """All but separators. A full stop separates only long groups of digits, since 2.4.11 is not 2.41.1."""
 
 

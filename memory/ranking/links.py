@@ -20,6 +20,7 @@ from msgspec import Struct
 
 from memoradb.core.arrays import distinct
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
+from memoradb.core.lazy_patterns import lazy_pattern
 from memoradb.storage.text.corpus import Postings
 from memoradb.storage.view import Direction, Element
 
@@ -65,8 +66,8 @@ OTHER_PASSAGES: Final = 100
 
 _ABOUT: Final = ("ABOUT",)
 _RELATIONS: Final = tuple(name.upper() for name in Relation.NAMES)
-_OWNED: Final = re.compile(r"\b(?:my|our|user's|meine?[mnrs]?|unsere?[mnrs]?|mon|ma|mes|mis?) (\w+)", re.IGNORECASE)
-_WHY: Final = re.compile(r"\b(?:why|cause[ds]?|reasons?|warum|pourquoi|por qué)\b", re.IGNORECASE)
+_OWNED: Final = lazy_pattern(r"\b(?:my|our|user's|meine?[mnrs]?|unsere?[mnrs]?|mon|ma|mes|mis?) (\w+)", re.IGNORECASE)
+_WHY: Final = lazy_pattern(r"\b(?:why|cause[ds]?|reasons?|warum|pourquoi|por qué)\b", re.IGNORECASE)
 
 
 class Step(Struct, frozen=True):

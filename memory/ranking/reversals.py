@@ -5,18 +5,19 @@ Such a pair only puts the later text after the rule, so this asks less than ``co
 
 from __future__ import annotations
 
-import re
 from itertools import product
 from typing import Final, NamedTuple
+
+from memoradb.core.lazy_patterns import lazy_pattern
 
 from ..conflicts.contradictions import NEGATION
 from ..conflicts.outlines import outline_of
 from ..text.everyday import COMMON_TERMS, FILLER_TERMS
 from ..text.memo import memoized
 
-_CLAUSE_END: Final = re.compile(r"[.;!:,](?:\s+|$)|\n")
-_GERMAN_NEGATION: Final = re.compile(r"\b(?:nie|niemals|nicht|keine?n?)\b")
-_WORD: Final = re.compile(r"[a-z\d]+|[^\Wa-z\d]+")
+_CLAUSE_END: Final = lazy_pattern(r"[.;!:,](?:\s+|$)|\n")
+_GERMAN_NEGATION: Final = lazy_pattern(r"\b(?:nie|niemals|nicht|keine?n?)\b")
+_WORD: Final = lazy_pattern(r"[a-z\d]+|[^\Wa-z\d]+")
 """Also parts a name from a script that has no spaces."""
 _EVERYDAY: Final = COMMON_TERMS | FILLER_TERMS
 

@@ -7,7 +7,6 @@ itself only if it states something about the question that the reply does not, a
 
 from __future__ import annotations
 
-import re
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
@@ -17,6 +16,7 @@ from numpy.typing import NDArray
 
 from memoradb.core.arrays import distinct
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
+from memoradb.core.lazy_patterns import lazy_pattern
 from memoradb.core.pieces import checked
 from memoradb.storage.text.corpus import Postings
 
@@ -34,7 +34,7 @@ ACKNOWLEDGEMENT_MAX: Final = 200
 """A final reply with fewer characters says little without its prompt."""
 STANDS_FOR: Final = "answers a prompt that matches"
 
-_SENTENCE: Final = re.compile(r"(?:[^\n.!?\u3002\uff1f]|[.!?](?=\w))+[.!?\u3002\uff1f]*")
+_SENTENCE: Final = lazy_pattern(r"(?:[^\n.!?\u3002\uff1f]|[.!?](?=\w))+[.!?\u3002\uff1f]*")
 _OTHER, _PROMPT, _REPLY, _NOT_FINAL = range(4)
 _COMPONENTS: Final = np.array([0.0, PROMPT, ANSWER, NARRATION])
 

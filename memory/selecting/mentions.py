@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Collection, Iterator
 from typing import Final, TypeAlias
 
@@ -10,6 +9,7 @@ import numpy as np
 from msgspec import Struct
 from pyroaring import BitMap
 
+from memoradb.core.lazy_patterns import lazy_pattern
 from memoradb.core.pieces import checked
 from memoradb.storage.store.snapshot import Snapshot
 from memoradb.storage.view import Element, GraphView
@@ -24,11 +24,11 @@ TERMS_MAX: Final = 12
 """Longer names are not looked for in texts."""
 
 _WORD: Final = r"[A-ZÀ-ÖØ-ÞĆČĐİŁŚŞŠŻŽΑ-ΩА-ЯЁІЄ][\w'’-]*"  # noqa: RUF001
-_CAPITALISED: Final = re.compile(
+_CAPITALISED: Final = lazy_pattern(
     rf"(?<!\w){_WORD}(?:(?:(?<=\b\w)\.)? (?:(?:of|the|v[ao]n|bin|la|al|d[aei]l?) )*{_WORD})*"
 )
 _EVERYDAY: Final = frozenset(f"{COMMON} {FILLER}".split())
-_QUALIFIER: Final = re.compile(r"\s+\([^()]*\)$")
+_QUALIFIER: Final = lazy_pattern(r"\s+\([^()]*\)$")
 """What tells namesakes apart in a title, as in "Mercury (planet)"."""
 
 

@@ -11,6 +11,8 @@ import re
 from calendar import isleap
 from typing import Final, NamedTuple
 
+from memoradb.core.lazy_patterns import lazy_pattern
+
 from .date_words import WEEKDAYS
 from .dates import READ_MAX, date_of, day_of, mentions
 
@@ -21,17 +23,17 @@ _SETS: Final = {name: (number,) for number, name in enumerate(WEEKDAYS)} | {"wee
 _NAME: Final = "|".join(_SETS)
 _TIME_OF_DAY: Final = "(?: (?:morning|afternoon|evening|night))"
 _FURTHER: Final = rf"(?:(?:, | ?/ ?|,? and | & )(?:{_NAME})s?)*"
-_WEEKLY: Final = re.compile(
+_WEEKLY: Final = lazy_pattern(
     r"\b(?P<former>(?:instead of|rather than|from|except|other|first|second|third|last) (?:on )?)?"
     rf"(?:(?:every|each|weekly on|every week on) (?:{_NAME})|(?:{_NAME}){_FURTHER}{_TIME_OF_DAY}?s){_FURTHER}\b"
 )
-_IS_OVER: Final = re.compile(r"\b(?:used to|no longer|not|never|stopped|cancell?ed|(?:was|were)(?! \w+ed\b))\b|n't\b")
-_YEARLY: Final = re.compile(
+_IS_OVER: Final = lazy_pattern(r"\b(?:used to|no longer|not|never|stopped|cancell?ed|(?:was|were)(?! \w+ed\b))\b|n't\b")
+_YEARLY: Final = lazy_pattern(
     r"\b(?=[abey])"  # the first letters of the alternatives, so that most words try none
     r"(?:(?:birthday|anniversary)(?= (?:is|was|falls|on|of)\b|\s*[^\w\s]|\s*$| \d| \w+ \d)"  # not a birthday party
     r"|(?:born|(?:every|each) year|yearly|annually)\b)"
 )
-_SENTENCE_END: Final = re.compile(r"\.\s(?=[A-Z])|[!?;]\s|\n")
+_SENTENCE_END: Final = lazy_pattern(r"\.\s(?=[A-Z])|[!?;]\s|\n")
 _LEAP_YEAR: Final = range(2000, 2001)
 """The year in which a day without one is read, so that 29 February exists."""
 

@@ -24,6 +24,8 @@ from functools import cache
 from itertools import pairwise
 from typing import Final, NamedTuple, TypeAlias
 
+from memoradb.core.lazy_patterns import lazy_pattern
+
 from .date_tense import Tense, sentence_around, tense_at
 from .date_words import WEEKDAYS, translated
 
@@ -51,17 +53,17 @@ _SIGNS: Final = frozenset(
     (*_MONTH_NUMBERS, *WEEKDAYS, *_UNIT_DAYS, *(f"{unit}s" for unit in _UNIT_DAYS), "weekend")
 ).union(phrase.split()[-1] for phrase in _NEAR)
 """Every English date has one of these words, or matches ``_ISO_SIGN``."""
-_ISO_SIGN: Final = re.compile(r"-(?<=\d{4}-)\d")
-_NAME_BEFORE: Final = re.compile(r"(?P<word>\w )?\b[A-Z][a-z]+ $")
-_TIME_AFTER: Final = re.compile(r",? (?:(?:at |from )?\d|at noon|morning|afternoon|evening|night)")
-_VERB_AFTER: Final = re.compile(r" (?:is|are|was|were|has|have)\b")
-_REPEATS_BEFORE: Final = re.compile(r"\b(?:(?:every|each) \w+|(?:never|not|always) \w* ?on a|any) $")
-_REPEATS_AFTER: Final = re.compile(
+_ISO_SIGN: Final = lazy_pattern(r"-(?<=\d{4}-)\d")
+_NAME_BEFORE: Final = lazy_pattern(r"(?P<word>\w )?\b[A-Z][a-z]+ $")
+_TIME_AFTER: Final = lazy_pattern(r",? (?:(?:at |from )?\d|at noon|morning|afternoon|evening|night)")
+_VERB_AFTER: Final = lazy_pattern(r" (?:is|are|was|were|has|have)\b")
+_REPEATS_BEFORE: Final = lazy_pattern(r"\b(?:(?:every|each) \w+|(?:never|not|always) \w* ?on a|any) $")
+_REPEATS_AFTER: Final = lazy_pattern(
     r"(?:(?:,|,? and| &) \w+day)* (?:(?:morning|afternoon|evening|night)s|of (?:each|every) month)\b"
 )
-_BACK_BEFORE: Final = re.compile(r"\b(?:since|past) (?:the )?$")
-_RANGE_BETWEEN: Final = re.compile(r" ?[-\u2013\u2014] ?| (?:(?:to|until|through) (?:the )?)?")
-_YEAR_BETWEEN: Final = re.compile(r",? (?:(?:of|on|in) )?(?:the )?")
+_BACK_BEFORE: Final = lazy_pattern(r"\b(?:since|past) (?:the )?$")
+_RANGE_BETWEEN: Final = lazy_pattern(r" ?[-\u2013\u2014] ?| (?:(?:to|until|through) (?:the )?)?")
+_YEAR_BETWEEN: Final = lazy_pattern(r",? (?:(?:of|on|in) )?(?:the )?")
 _SPACES: Final = bytes.maketrans(string.punctuation.encode(), b" " * len(string.punctuation))
 _EPOCH: Final = dt.date(1970, 1, 1).toordinal()
 _FIRST, _LAST = 1 - _EPOCH, dt.date.max.toordinal() - _EPOCH

@@ -17,6 +17,8 @@ import unicodedata
 from collections.abc import Iterator
 from typing import Final
 
+from memoradb.core.lazy_patterns import lazy_pattern
+
 FOLDED_MAX: Final = 20_000
 """Maximum characters to normalise. Longer texts are documents, and are compared exactly."""
 
@@ -46,7 +48,7 @@ _ALIKE: Final = _table()
 _CASED_UNITS: Final = frozenset("mw mb gb kb tb pb mbps gbps kbps mv mg mj ma mm ml mpa mhz mbit gbit kbit pg".split())
 """Units that are case-sensitive after a number: 5 mW is not 5 MW."""
 
-_TOKEN: Final = re.compile(
+_TOKEN: Final = lazy_pattern(
     r" ?("  # skipping a space is faster than trying every alternative on it
     r"[A-Za-z]+(?= )"  # plain words, first because they are the most frequent
     r"|(?:https?://|www\.)[^\s\"'<>]*[\w/]"
@@ -60,18 +62,18 @@ _TOKEN: Final = re.compile(
     r")"
 )
 
-_PLAIN: Final = re.compile(r"[A-Za-z ]*(?:[.,] [A-Za-z ]*)*\.?")
+_PLAIN: Final = lazy_pattern(r"[A-Za-z ]*(?:[.,] [A-Za-z ]*)*\.?")
 """Unaccented words, commas and full stops, which need no tokenizer."""
 
-_FOOT_OR_INCH: Final = re.compile(r"(?<=\d)['\"](?!\w)")
+_FOOT_OR_INCH: Final = lazy_pattern(r"(?<=\d)['\"](?!\w)")
 
 
-_DROPPED_SIGN: Final = re.compile(
+_DROPPED_SIGN: Final = lazy_pattern(
     r"(?<=\d) *[mм](?=[A-ZА-ЯΩ])"  # milli, not mega
     r"|!(?==)|(?<!\S)(?:\.(?=\d)|-(?=[$€£¥.]\d))"  # != is not =, .5 is not 5, -$5 is not $5
 )
-_GREEK: Final = re.compile("[Α-ω]{2}")
-_QUOTE_IN_CJK: Final = re.compile('"(?:(?<=[ぁ-鿿]")|(?=[ぁ-鿿]))')
+_GREEK: Final = lazy_pattern("[Α-ω]{2}")
+_QUOTE_IN_CJK: Final = lazy_pattern('"(?:(?<=[ぁ-鿿]")|(?=[ぁ-鿿]))')
 """Such a mark divides no words, just as corner brackets do not."""
 _TURKISH: Final = str.maketrans("Iİ", "ıi")
 

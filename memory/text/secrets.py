@@ -12,6 +12,7 @@ from typing import Annotated, Any, Final, NamedTuple
 from urllib.parse import quote, unquote
 
 from memoradb.core.cancellation import check_cancelled
+from memoradb.core.lazy_patterns import lazy_pattern
 
 from ..text.memo import memoized
 
@@ -29,7 +30,7 @@ _NAME: Final = (
 )
 _IS: Final = r"""(?:["']? {0,9}[:=] *|(?: (?:for|of|to)(?: \S{1,40}){1,3})? ist?:? )"""
 _VALUE: Final = r"""("[^"\n]{4,200}"|'[^'\n]{4,200}'|[^\s"'`]{3,}[^\s"'`,;.)])"""
-_REFERENCE: Final = re.compile(r"""["']?(?:\$\{|\$[A-Z_]+\b|[<{\[]|\*\*\*)|[a-z_][\w.]*[(\[]""")
+_REFERENCE: Final = lazy_pattern(r"""["']?(?:\$\{|\$[A-Z_]+\b|[<{\[]|\*\*\*)|[a-z_][\w.]*[(\[]""")
 
 
 def _is_literal(value: str) -> bool:
@@ -94,7 +95,7 @@ class _Rule(NamedTuple):
 
 
 _RANDOM: Final = r"(?<![\w+/-])([\w+/-]{32,}={0,2})"
-_UUID: Final = re.compile(r"(?i)(?<![^/])[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}")
+_UUID: Final = lazy_pattern(r"(?i)(?<![^/])[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}")
 """Not after a prefix, as some keys have it."""
 _PART_MIN: Final = 12
 _NAMED: Final = ("pass", "_pwd", "secret", "token", "api", "access", "private", "account")
@@ -134,7 +135,7 @@ _SECRET_NAME: Final = rf"[\w.-]{{0,40}}(?:{_NAME.removeprefix('(?i)')}|signature
 _AMBIGUOUS_NAME: Final = r"(?:[\w.-]{1,40}[_-])?(?:key|code|auth|hmac|jwt)|appid|authkey|session_?id"
 _AFTER_LOGIN: Final = r"(?i)[/_-](?:token|password|reset|verify|confirm|activate|magic|login|signin)/"
 """After these words, even a UUID or a hexadecimal number lets its holder in."""
-_PORT_AND_QUERY: Final = re.compile(r"\d{2,5}[?#][\w.-]{1,40}=")
+_PORT_AND_QUERY: Final = lazy_pattern(r"\d{2,5}[?#][\w.-]{1,40}=")
 _LOGIN_RULES: Final = (
     # The user may be a mail address, and the password may have a slash.
     _Rule(("://",), r"://[^\s:/?#\[]{0,200}:(?!\d{1,5}/)([^\s/]+|[^\s@,;]{1,200})@", _is_literal),
@@ -173,9 +174,9 @@ _NAME_RULES: Final = tuple(
 """All rules but that for random strings."""
 _RANDOM_RULE: Final = _Rule((), _RANDOM, _is_random)
 
-_SLUG: Final = re.compile(r"(?:sk|xai|pplx)(?:-(?:[a-z]{1,20}|[a-z\d]{1,4}))+")
+_SLUG: Final = lazy_pattern(r"(?:sk|xai|pplx)(?:-(?:[a-z]{1,20}|[a-z\d]{1,4}))+")
 """The name of an article that begins like a token, such as "xai-raises-6-billion"."""
-_HINT: Final = re.compile("pass|_pwd|secret|token|key|@|curl|mysql|maria")
+_HINT: Final = lazy_pattern("pass|_pwd|secret|token|key|@|curl|mysql|maria")
 _TOKEN_MIN: Final = 13
 """Every rule needs a ``_HINT`` or a word of this many characters. Testing that first is ten times faster."""
 _ENTITY_NAMES: Final = ("name", "entityName", "from", "to")

@@ -26,6 +26,7 @@ import msgspec
 from msgspec import Struct
 from msgspec.structs import replace
 
+from memoradb.core.lazy_patterns import lazy_pattern
 from memoradb.core.printable import printable
 from memoradb.core.temporal import Date, DateTime
 
@@ -56,12 +57,12 @@ _TOPIC: Final = "about"
 _INDENT: Final = "  "
 _GAP: Final = f"{_INDENT}{CUT}"
 _ROLE_TAG: Final = r"(?:[a-z]+[-_])*(?:system|user|assistant|human|hook|instructions|private)[-_\s>]"
-_UNSAFE: Final = re.compile(
+_UNSAFE: Final = lazy_pattern(
     rf"<(?=\||{_ROLE_TAG})|(?<!\w)<(?=(?i:{_ROLE_TAG}))|[\u061c\u200e\u200f\U000e0000-\U000e007f]"
 )
 """What ``printable`` leaves: the start of a client's tag, marks of the writing direction, and invisible characters."""
-_CLOSING_TAG: Final = re.compile(r"(< *)/")
-_PLAIN_NAME: Final = re.compile(r"\w[\w.'-]{0,30}(?: \w[\w.'-]{0,30}){0,3}")
+_CLOSING_TAG: Final = lazy_pattern(r"(< *)/")
+_PLAIN_NAME: Final = lazy_pattern(r"\w[\w.'-]{0,30}(?: \w[\w.'-]{0,30}){0,3}")
 _USUAL_SOURCES: Final = (None, "user_input", "human_curation", "memory_transfer")
 
 _HEADING: Final = rf"(?:{OPENING}|{CONTEXT_OPENING})[^\n]{{1,400}}?{CLOSING[:-1]}[:.]"
@@ -72,7 +73,7 @@ _NOTICE: Final = rf"- \[\S+ (?:withdrawn|holds again|{LIST_LEFT_OUT}|replaced by
 _DENIAL: Final = rf"- (?:wrong in whole or in part|outdated): {_STRING}(?: \[.*?\])?(?:; the user said: {_STRING})?"
 _LINE: Final = rf"[> \t]*+(?:{_ENTRY}|{_DENIAL}|{_NOTICE}|{_STRING}:|\d{{4}}-\d\d-\d\d:|\.{{3}})"
 _FURTHER: Final = rf"(?:[ \t]*+\r?\n{_LINE}(?=[ \t]*\r?$))*"
-_OWN_TEXT: Final = re.compile(
+_OWN_TEXT: Final = lazy_pattern(
     rf"(?:^[> ]*)?(?:{_HEADING}|{SHORT_HEADING}){_FURTHER}"
     rf"|^[> ]*(?:\d{{4}}-\d\d-\d\d:\r?\n[> ]*)?- {_QUOTE} \[0[0-9a-z]{{15}}\b.*\](?=\r?$){_FURTHER}\r?\n?"
     rf"|{ASKING} learn (?s:.{{1,40000}}?){END_OF_BATCH}"

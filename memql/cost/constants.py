@@ -107,3 +107,7 @@ class Costs(Struct, frozen=True, kw_only=True):
 
 
 DEFAULT_COSTS: Final = Costs()
+
+
+RARE_SHARE: Final = 1e-3
+"""Below this selectivity, the relationship sample is too small to show a correlation with node degree."""

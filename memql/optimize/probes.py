@@ -17,10 +17,10 @@ from msgspec.structs import replace
 from memoradb.core.values import Value
 from memoradb.storage.view import RangeBound, ValueSummary
 
+from ..cost.constants import RARE_SHARE
 from ..cost.selectivity import LIST_SAMPLE, RANGE_OPERATORS, Condition, Unknown, evaluator, share_between, tried_shares
 from ..plan.expr import MIRRORED, Call, Expr, Parameter, Property, Variable, free_variables
 from .catalog import PlanningCatalog
-from .patterns.estimates import RARE_SHARE
 
 CHEAP_NS: Final = 500_000
 """The estimated cost below which a better plan cannot repay planning, which takes a millisecond or more."""

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import threading
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import cache
 from itertools import islice
@@ -298,11 +297,20 @@ class Procedure(Struct, frozen=True):
         return value
 
 
+@cache
+def _built_in() -> dict[str, Procedure]:
+    """Return the built-in procedures by lower-case name. A program that calls only the memory never loads them."""
+    from .builtin import builtin_procedures
+
+    return {procedure.name.lower(): procedure for procedure in builtin_procedures()}
+
+
 class ProcedureRegistry:
     """The built-in and user-defined procedures of one database."""
 
     def __init__(self) -> None:
-        self._known: dict[str, Procedure] | None = None
+        self._procedures: dict[str, Procedure] = {}
+        """Those that are not built in, by lower-case name."""
         self.further: dict[str, Callable[[], Iterable[Procedure]]] = {}
         """Loaders for the procedures of higher layers, keyed by namespace and called on first use."""
         self.by_name: dict[str, Callable[[str], Procedure | None]] = {}
@@ -310,24 +318,12 @@ class ProcedureRegistry:
         self.has_user_defined = False
         self.kept: dict[str, Any] = {}
         """What the procedures of a family keep between statements, by family."""
-        self._reading = threading.Lock()
         self.disclosure = Disclosure()
         """Decides which values the examples of ``db.schema.outline``, and notifications, may show."""
         self.checkpoint: Callable[[], None] | None = None
         """The callback that implements ``db.checkpoint``."""
         self.await_indexes: Callable[[str | None, float], bool] | None = None
         """A callback that takes an index name (None for all) and seconds to wait, and returns True once online."""
-
-    @property
-    def _procedures(self) -> dict[str, Procedure]:
-        """The procedures by lower-case name. Built-in procedures are loaded on first access."""
-        if self._known is None:
-            from .builtin import builtin_procedures
-
-            with self._reading:
-                if self._known is None:
-                    self._known = {procedure.name.lower(): procedure for procedure in builtin_procedures()}
-        return self._known
 
     def register(
         self,
@@ -366,7 +362,7 @@ class ProcedureRegistry:
             self._make_further(prefix)
         elif name not in self._procedures and (made := self.by_name[prefix](name)):
             self._procedures.setdefault(name, made)
-        found = self._procedures.get(name)
+        found = self._procedures.get(name) or _built_in().get(name)
         if found is None and (family := family_of(name)):
             load_family(family)
             return _OF_FAMILIES.get(name)
@@ -382,7 +378,7 @@ class ProcedureRegistry:
             self._make_further(prefix)
         for family in FAMILIES:
             load_family(family)
-        known = _OF_FAMILIES | self._procedures
+        known = _OF_FAMILIES | _built_in() | self._procedures
         listed = (p for p in known.values() if p.action is not Action.ADMINISTER)  # statements call those
         return iter(sorted(listed, key=lambda p: p.name))
 

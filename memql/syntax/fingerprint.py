@@ -22,6 +22,7 @@ from typing import Final
 from msgspec import Struct
 
 from memoradb.core.cancellation import check_cancelled
+from memoradb.core.lazy_patterns import lazy_pattern
 from memoradb.core.spans import Span
 from memoradb.core.values import INTEGER_MAX, Value
 
@@ -36,7 +37,7 @@ class Fingerprint(Struct, frozen=True):
     parameters: Mapping[str, Value]
 
 
-_PIECE: Final = re.compile(
+_PIECE: Final = lazy_pattern(
     r"""
     (?!\B\w)  # no piece starts inside a word, so most places try no alternative
     (?:\s*+(?:(?P<operator><>|<=|>=|=~|=|<|>|\b(?:CONTAINS|STARTS\s+WITH|ENDS\s+WITH)\b)|(?P<key>\b[A-Za-z_]\w*+)\s*+:)
@@ -54,7 +55,7 @@ _PIECE: Final = re.compile(
     re.VERBOSE | re.IGNORECASE,
 )
 
-_SPACE: Final = re.compile(r"\s+")
+_SPACE: Final = lazy_pattern(r"\s+")
 
 _UNCHECKED_MAX: Final = 2_048
 """Characters that are scanned without cancellation checks."""
@@ -69,7 +70,7 @@ _DECISIVE: Final = frozenset(("0", "1"))
 """Literals that are not lifted when compared with a count, so that ``count_to_exists`` can still apply."""
 _COUNTS: Final = ("}", "])")
 """The closing characters of ``COUNT { ... }`` and ``size([...])``."""
-_VARIABLE: Final = re.compile(r"[\s(][^\W\d]\w*\Z")
+_VARIABLE: Final = lazy_pattern(r"[\s(][^\W\d]\w*\Z")
 _VARIABLE_MAX: Final = 64
 """The characters before a comparison that are searched for the start of a variable."""
 
@@ -198,7 +199,7 @@ class _Walk:
         return f" {lead}{gap}{new}"
 
 
-_NEXT: Final = re.compile(
+_NEXT: Final = lazy_pattern(
     r"(?:MATCH|WHERE|SET|CREATE|MERGE|RETURN|WITH|ORDER|SKIP|OFFSET|LIMIT|UNWIND|CALL|DELETE|DETACH|REMOVE|UNION|OPTIONAL"
     r"|FOREACH|AS)\b",
     re.IGNORECASE,

@@ -7,6 +7,7 @@ import re
 from collections.abc import Iterable
 from typing import Final, assert_never
 
+from memoradb.core.lazy_patterns import lazy_pattern
 from memoradb.core.values import Value
 
 from . import ast_expr as e
@@ -14,9 +15,9 @@ from . import ast_pattern as p
 from .contextual import CONTEXTUAL
 from .tokens import RESERVED
 
-_NAME: Final = re.compile(r"[^\W\d]\w*")
-_PARAMETER: Final = re.compile(r"\w+")
-_LIKE_A_COMPREHENSION: Final = re.compile(r"(?:[^\W\d]\w*|`(?:[^`]|``)*`) IN ")
+_NAME: Final = lazy_pattern(r"[^\W\d]\w*")
+_PARAMETER: Final = lazy_pattern(r"\w+")
+_LIKE_A_COMPREHENSION: Final = lazy_pattern(r"(?:[^\W\d]\w*|`(?:[^`]|``)*`) IN ")
 """Matches a first list item that needs parentheses: ``[x IN y, z]`` would parse as a comprehension."""
 
 # The precedence tiers of precedence.py, plus one for operands that can take a dot or subscript.
@@ -251,7 +252,7 @@ def _subquery(expr: e.SubqueryExpression) -> str:
 # --- literals
 
 _ESCAPES: Final = {"\\": "\\\\", "'": "\\'", "\n": "\\n", "\r": "\\r", "\t": "\\t", "\b": "\\b", "\f": "\\f"}
-_ESCAPED: Final = re.compile(r"[\\'\x00-\x1f\x7f-\x9f\u2028\u2029]")
+_ESCAPED: Final = lazy_pattern(r"[\\'\x00-\x1f\x7f-\x9f\u2028\u2029]")
 
 
 def _literal(value: Value) -> tuple[str, int]:

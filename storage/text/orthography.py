@@ -9,10 +9,11 @@ Connell 2002, and those for Hindi of Larkey, Connell and Abduljaleel 2003. Lucen
 
 from __future__ import annotations
 
-import re
 import unicodedata
 from collections.abc import Callable, Mapping
 from typing import Final
+
+from memoradb.core.lazy_patterns import lazy_pattern
 
 from .stemming import snowball
 
@@ -64,7 +65,7 @@ DIGITS: Final = Orthography()
 
 _ARABIC_LETTERS: Final = {"آ": "ا", "أ": "ا", "إ": "ا", "ى": "ي", "ة": "ه"}
 _PERSIAN_LETTERS: Final = {"ی": "ي", "ے": "ي", "ک": "ك", "ہ": "ه", "ۀ": "ه", "\N{ARABIC HAMZA ABOVE}": ""}
-_ARTICLE: Final = re.compile("^(?:(?:[وبكف]?ال|لل)(?=..)|و(?=...))")
+_ARTICLE: Final = lazy_pattern("^(?:(?:[وبكف]?ال|لل)(?=..)|و(?=...))")
 """The article, also after a conjunction or preposition, or the conjunction *wa* alone."""
 _ARABIC_SUFFIXES: Final = ("ها", "ان", "ات", "ون", "ين", "يه", "ه", "ي")
 
@@ -100,7 +101,7 @@ _HINDI_LETTERS: Final = {
 _BEFORE_STEMMING: Final = Orthography(_replacing(_HINDI_LETTERS))
 _NASALS: Final = dict.fromkeys((_ANUSVARA, "\N{DEVANAGARI SIGN CANDRABINDU}"), "न")
 """The signs stand for *na* without its vowel. Writing that letter for them keeps a prefix that ends in it."""
-_SHORT_VERB: Final = re.compile("(.[\u0947\u094b])(?:कर|[नत][\u093e\u093f\u0947])")
+_SHORT_VERB: Final = lazy_pattern("(.[\u0947\u094b])(?:कर|[नत][\u093e\u093f\u0947])")
 """A form of a verb such as *lena* or *hona*. Snowball removes these endings only after a consonant."""
 
 

@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Final, TypeAlias
 
+from memoradb.core.lazy_patterns import lazy_pattern
 from memoradb.core.pieces import CHARACTERS
 from memoradb.core.strings import at_word_breaks
 
@@ -23,10 +24,10 @@ _CHARACTERS_PER_WORD: Final = 2
 Span: TypeAlias = tuple[int, int]
 """Start and end character offsets of a passage."""
 
-_LINE: Final = re.compile(r"(?m)^[^\S\n]*+\S[^\n]*")
-_SENTENCE: Final = re.compile(r"\S.*?(?:[.!?](?=\s)|[。！？]|\Z)", re.DOTALL)  # noqa: RUF001 (these end sentences too)
+_LINE: Final = lazy_pattern(r"(?m)^[^\S\n]*+\S[^\n]*")
+_SENTENCE: Final = lazy_pattern(r"\S.*?(?:[.!?](?=\s)|[。！？]|\Z)", re.DOTALL)  # noqa: RUF001 (these end sentences too)
 _LETTERS: Final = UNSPACED.pattern[1:-2]
-_PART: Final = re.compile(
+_PART: Final = lazy_pattern(
     rf"(?:(?:(?<!\s)\s++)?(?:[{_LETTERS}]{{1,{_CHARACTERS_PER_WORD}}}|[^\s{_LETTERS}]{{1,400}})){{1,{PASSAGE_WORDS}}}"
 )
 

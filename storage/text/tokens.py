@@ -15,24 +15,25 @@ from typing import Final
 
 from memoradb.core.attributes import cached_property
 from memoradb.core.cancellation import check_cancelled
+from memoradb.core.lazy_patterns import lazy_pattern
 
 PIECE: Final = 2_048
 """Characters analysed between checks for cancellation. A longer word is cut."""
 
-_PIECE: Final = re.compile(rf"(?s).{{1,{PIECE}}}(?:\Z|(?<=[\s。]))|.{{1,{PIECE}}}(?<=\W)|.{{1,{PIECE}}}")
+_PIECE: Final = lazy_pattern(rf"(?s).{{1,{PIECE}}}(?:\Z|(?<=[\s。]))|.{{1,{PIECE}}}(?<=\W)|.{{1,{PIECE}}}")
 _EMOJI: Final = (
     "[\U0001f1e6-\U0001f1ff]{2}"  # a flag
     "|[\u231a\u231b\u23e9-\u23fa\u2600-\u27bf\u2b05-\u2b55\U0001f000-\U0001faff]"
 )
-_IGNORED: Final = re.compile(
+_IGNORED: Final = lazy_pattern(
     "[\u00ad\u200d\u2060\ufe00-\ufe0f\U000e0100-\U000e01ef"  # soft hyphen, joiners, variation selectors
     "\u0591-\u05bd\u05c1\u05c2\u0640\u064b-\u0652"  # optional signs of Hebrew and Arabic
     "\U0001f3fb-\U0001f3ff]"  # skin tones
 )
-_ACCENTS: Final = re.compile("(?<=[a-z\u03b1-\u03c9\u0435])[\u0300-\u036f]+")
+_ACCENTS: Final = lazy_pattern("(?<=[a-z\u03b1-\u03c9\u0435])[\u0300-\u036f]+")
 _PLAIN_LETTERS: Final = str.maketrans({"æ": "ae", "œ": "oe", "ø": "o", "ł": "l", "đ": "d", "\u0131": "i"})
-ASCII_PARTS: Final = re.compile(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+|\d+")
-_RUNS: Final = re.compile(r"[^\d_']+(?:'[^\d_']+)*|\d+")
+ASCII_PARTS: Final = lazy_pattern(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+|\d+")
+_RUNS: Final = lazy_pattern(r"[^\d_']+(?:'[^\d_']+)*|\d+")
 
 
 def pieces(text: str) -> Iterator[str]:

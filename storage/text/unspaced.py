@@ -11,7 +11,9 @@ import unicodedata
 from operator import add
 from typing import Final
 
-UNSPACED: Final = re.compile(
+from memoradb.core.lazy_patterns import lazy_pattern
+
+UNSPACED: Final = lazy_pattern(
     "["
     "\u0e00-\u0eff\u1000-\u109f\u1780-\u17ff"  # Thai, Lao, Burmese, Khmer
     "\u3005-\u3007\u3040-\u30ff\u3400-\u4dbf\u4e00-\u9fff\uf900-\ufaff\U00020000-\U0003ffff"  # Japanese, Chinese

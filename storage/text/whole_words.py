@@ -15,6 +15,8 @@ from typing import Final
 
 import numpy as np
 
+from memoradb.core.lazy_patterns import lazy_pattern
+
 from .analysis import Analyzer
 from .corpus import Corpus, Counts, Postings
 from .tokens import blanks_except, normalized, pieces, split_at
@@ -32,11 +34,11 @@ LENGTH_MAX: Final = 256
 
 _SIGNS: Final = ".:/\\@_+-"
 _SIGN: Final = f"[{re.escape(_SIGNS)}]"
-_JOINT: Final = re.compile(rf"[^\W_]{_SIGN}{{1,3}}[^\W_]|\d,\d|[^\W\d_]\d")
+_JOINT: Final = lazy_pattern(rf"[^\W_]{_SIGN}{{1,3}}[^\W_]|\d,\d|[^\W\d_]\d")
 """Up to three signs between two parts, as in ``https://``, the comma in a number, or a name such as ``sha256``."""
-_SEPARATING_COMMA: Final = re.compile(r"(?<!\d),|,(?!\d)")
+_SEPARATING_COMMA: Final = lazy_pattern(r"(?<!\d),|,(?!\d)")
 _BLANKS: Final = blanks_except(ascii_letters + digits + _SIGNS + "',")
-_ABBREVIATION: Final = re.compile(r"\W*(?:[^\W\d_]\.)+[^\W\d_]\W*")
+_ABBREVIATION: Final = lazy_pattern(r"\W*(?:[^\W\d_]\.)+[^\W\d_]\W*")
 _SATURATED: Final = 1e12
 """A count that has a term's whole weight in a text of any length."""
 

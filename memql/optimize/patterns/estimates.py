@@ -7,6 +7,7 @@ from typing import Final
 from memoradb.storage.view import Direction, Follows
 
 from ...cost.cardinality import degree, degree_of_reached, label_rows
+from ...cost.constants import RARE_SHARE
 from ...cost.corrections import part_of_degree
 from .access_path import AccessPath
 from .bitsets import PatternIndex
@@ -14,9 +15,6 @@ from .partial_plan import State
 from .parts import name_of, part_of_follow
 from .steps import Follow
 from .subgraphs import bits
-
-RARE_SHARE: Final = 1e-3
-"""Below this selectivity, the relationship sample is too small to show a correlation with node degree."""
 
 TERMS_MAX: Final = 12
 """Only this many of the most selective terms on the same variables count; back-off leaves the rest almost no weight."""
