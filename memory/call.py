@@ -156,6 +156,11 @@ class Call:
         return zone_of(self.context.view)
 
     @property
+    def notes(self) -> Mapping[str, Value]:
+        """The latest graph notes, whatever the caller may see."""
+        return self.state.engine.storage.store.notes
+
+    @property
     def _origin(self) -> Origin:
         return (self.context.options and self.context.options.origin) or _UNKNOWN
 

@@ -92,8 +92,8 @@ class MemoryLayer(State):
 
         def run(context: Context, *arguments: Value) -> Table | list[dict[str, Value]]:
             given = dict(zip(operation.arguments, arguments, strict=False))
-            options = given.pop(OPTIONS, None)
-            inputs = _joined(given, options)
+            options: Any = given.pop(OPTIONS, None) or {}
+            inputs = {**options, **given}  # an argument overrides an option of the same name
             call = Call(context, self) if operation.writes else Call(context, self).guarded
             call.inputs = inputs
             call.named = [name for name, value in inputs.items() if value is not None]
@@ -197,11 +197,6 @@ def _tell_of_stale(call: Call, results: list[Any], inputs: Mapping[str, Any], wr
         note_stale(call, results)
         results = [getattr(result, "similar", None) or getattr(result, "same", None) for result in results]
     mark_stale(call, results, inputs)
-
-
-def _joined(given: Mapping[str, Value], options: Mapping[str, Value] | None) -> dict[str, Value]:
-    """Merge arguments and options. An argument overrides an option of the same name."""
-    return {**(options or {}), **given}
 
 
 def _argument_type(parameter: Parameter) -> str:

@@ -7,6 +7,7 @@ them in its record. Opening a store imports this module, so it loads little.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from functools import partial
 from importlib import import_module
 from typing import TYPE_CHECKING, Any, Final
 
@@ -69,13 +70,8 @@ def _with_other_days(call: Call, nodes: list[int]) -> list[int]:
     return found
 
 
-def _ended_early(call: Call, nodes: list[int]) -> list[int]:
-    rows: list[Any] = call.rows(_ENDED_EARLY, nodes=nodes, now=call.now)
-    return [node for (node,) in rows]
-
-
-def _old_messages(call: Call, nodes: list[int]) -> list[int]:
-    rows: list[Any] = call.rows(_OLD_MESSAGES, nodes=nodes)
+def _selected(statement: str, call: Call, nodes: list[int]) -> list[int]:
+    rows: list[Any] = call.rows(statement, nodes=nodes, now=call.now)
     return [node for (node,) in rows]
 
 
@@ -103,18 +99,13 @@ def _without_former_text(call: Call, nodes: list[int]) -> list[int]:
     return [node for node, revision, former in rows if former is None or former_in(former).revision != revision]
 
 
-def _rewritten(call: Call, nodes: list[int]) -> list[int]:
-    rows: list[Any] = call.rows(_REWRITTEN, nodes=nodes)
-    return [node for (node,) in rows]
-
-
 UPGRADES: Final[dict[str, Callable[[Call, list[int]], list[int]]]] = {
     "days": _with_other_days,
-    "successions": _ended_early,
-    "conversations": _old_messages,
+    "successions": partial(_selected, _ENDED_EARLY),
+    "conversations": partial(_selected, _OLD_MESSAGES),
     "kinds": _without_kind,
     "former_texts": _without_former_text,
-    "rewritten": _rewritten,
+    "rewritten": partial(_selected, _REWRITTEN),
 }
 """In their order, the name of each upgrade, which is its module in ``upgrades/``, and what finds the memories that may
 need it among some nodes."""

@@ -13,7 +13,7 @@ from difflib import SequenceMatcher
 from functools import lru_cache
 from itertools import chain, islice
 from math import fsum
-from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
+from typing import Final, NamedTuple, TypeAlias
 
 import numpy as np
 
@@ -23,12 +23,10 @@ from memoradb.storage.text.unspaced import UNSPACED
 
 from ..cache import ENTRIES_MAX
 from ..model.typed import SENTENCE_END
+from ..selecting.corpus import Corpus
 from ..text.everyday import COMMON_TERMS, FILLER_TERMS, is_foreign_stop_word
 from ..text.memo import memoized
 from ..text.patterns import objects
-
-if TYPE_CHECKING:
-    from ..selecting.corpus import Corpus
 
 Terms: TypeAlias = frozenset[str]
 

@@ -9,7 +9,7 @@ from collections import defaultdict
 from collections.abc import Callable, Collection, Iterator
 from functools import cache, partial
 from itertools import islice
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 import numpy as np
 
@@ -21,6 +21,7 @@ from memoradb.core.pieces import checked
 from memoradb.core.temporal import at_instant
 from memoradb.storage.view import Direction, Element, GraphView
 
+from ..call import Call
 from ..local_time import local
 from ..model.access import Audience
 from ..model.changed import Change, changes, with_metadata
@@ -39,9 +40,6 @@ from ..selecting.gate import Gate
 from ..selecting.messages import Messages
 from ..text.normalising import is_same
 from .claims import SHORT_MAX, Claim, ClaimIndex, Rarity, Terms, claim_of, sentences_in, terms_in
-
-if TYPE_CHECKING:
-    from ..call import Call
 
 NOW_TRUE, WRONG, OUTDATED = "now true", "wrong in whole or in part", "outdated"
 _NODE: Final = Element.NODE

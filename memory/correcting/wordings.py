@@ -6,20 +6,18 @@ Hiding a memory and storing a message use the same tests, so it does not matter 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from memoradb.core.pieces import checked
 from memoradb.storage.text.tokens import fold, tokens
 
+from ..call import Call
 from ..model.former import former_in
 from ..model.typed import SENTENCE_END
 from ..model.withdrawals import REPEATS
 from ..text.everyday import COMMON_TERMS
 from ..text.normalising import is_same
 from .claims import Claim, ClaimIndex, Rarity, Terms, claim_of, numbers_in, terms_in
-
-if TYPE_CHECKING:
-    from ..call import Call
 
 _STATEMENT_WORDS_MIN: Final = 3
 """Fewer words, such as "the cache", only name a topic."""

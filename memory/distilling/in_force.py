@@ -5,9 +5,11 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import Final
 
+from ..activity.conversations import Conversation
 from ..call import Call
 from ..model.cues import with_cues
 from ..packing.lists import Lists
+from ..packing.offer import Offer
 from ..reminding.standing import Standing
 from ..schema import BRIEFING_BYTES, MEDIUM, level_of
 from ..selecting.corpus import Corpus
@@ -28,7 +30,8 @@ class RulesInForce:
     """The rules of one workspace, and which of them a batch has taken so far."""
 
     def __init__(self, call: Call, corpus: Corpus, workspace: Workspace, space: str | None) -> None:
-        ids = [rule.id for rule in Standing(call, corpus, workspace, approved_only=False).rules()]
+        standing = Standing(Offer(call, corpus, workspace, Conversation()), approved_only=False)
+        ids = [rule.id for rule in standing.rules()]
         lists, stored = Lists(call, is_discreet=True), given(call, ids)
         introduced = [rule | {"content": lists.introduced(id, rule["content"])} for id, rule in stored.items()]
         self._rules = {

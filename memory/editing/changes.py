@@ -38,7 +38,7 @@ from .stored_memory import StoredMemory
 _UNLINK: Final = "MATCH (:Memory {{id: $id}})-[r:ABOUT]->(n:{}) WHERE NOT n.key IN $keys DELETE r"
 _FORGETTABLE: Final = """\
 MATCH (m:Memory {id: $id})
-RETURN m {node: id(m), .status, .ended_by, .content, .subject, .predicate, .object, .space, .project}"""
+RETURN m {node: id(m), .id, .status, .ended_by, .content, .subject, .predicate, .object, .space, .project}"""
 _ENDED: Final = f"""\
 MATCH (m:Memory {{id: $id}})-[:SUPERSEDES]->(old:Memory {{ended_by: $id}})
 WHERE old.status IN {[*CURRENT, "ended"]} AND NOT coalesce(old.locked, false)"""
@@ -261,7 +261,7 @@ def replace(call: Call, memory: StoredMemory, given: dict[str, Any], withhold: b
         if settings.get("pinned") and stored.status == "reinforced":
             check_not_promoted(call, StoredMemory(call, stored.id), settings)
         if settings:
-            edit.set({_forgettable(call, stored.id)["node"]: settings}, overrides_lock=True, keeps_version=True)
+            edit.set({forgettable(call, stored.id)["node"]: settings}, overrides_lock=True, keeps_version=True)
     return stored
 
 
@@ -277,7 +277,7 @@ def forget_all(call: Call, ids: Iterable[str], mode: str, *, disputes: bool = Tr
     last_of_topic: dict[Topic, str] = {}
     with Edit(call, disputes=disputes) as edit:
         for id in dict.fromkeys(ids):
-            memory = _forgettable(call, id)
+            memory = forgettable(call, id)
             restored[id] = []
             if memory["status"] in ("retracted", mode):
                 edit.check([memory["node"]], ends=True)
@@ -296,7 +296,7 @@ def forget_all(call: Call, ids: Iterable[str], mode: str, *, disputes: bool = Tr
     return {id: (status, restored[id]) for id, status in statuses.items()}
 
 
-def _forgettable(call: Call, id: str) -> dict[str, Any]:
+def forgettable(call: Call, id: str) -> dict[str, Any]:
     """Read a memory even if it is withheld, since a model may take back what it has proposed."""
     rows: list[Any] = call.rows(_FORGETTABLE, id=id)
     if not rows:

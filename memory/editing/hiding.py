@@ -14,22 +14,20 @@ import numpy as np
 from ..call import Call
 from ..correcting.repeats import informed_replies
 from ..model.changing import Edit
-from ..model.visibility import HIDDEN, IS_ADMITTED, is_visible, no_memory
+from ..model.visibility import HIDDEN, IS_ADMITTED, is_visible
 from ..ranking.hits import find
 from ..schema import CURRENT, FORGOTTEN
 from ..search.similar import TEXT_MAX, Similar
 from ..selecting.corpus import Corpus
 from ..storing.rejection import retraction
 from ..text.contact_details import details_in, pattern_of
+from .changes import forgettable
 
 SAME_MAX: Final = 10
 SHARE_MIN: Final = 0.35
 """The part of a text's terms, weighted by rarity, that another must contain. A model then judges the candidates."""
 
 _STATUSES: Final = (*CURRENT, "ended", *FORGOTTEN)
-_READ: Final = """\
-MATCH (m:Memory {id: $id})
-RETURN m {node: id(m), .id, .content, .subject, .predicate, .object, .space, .project}"""
 _COPIES: Final = f"""\
 MATCH (:Memory {{id: $id}})<-[:COPIED_FROM*]-(m:Memory) WHERE {IS_ADMITTED} AND coalesce(m.locked, m.held) IS NULL
 RETURN DISTINCT m {{node: id(m), .id, .content, .subject, .predicate, .object, .space, .project}}"""
@@ -60,12 +58,7 @@ SET old.ended_by = null, old.own_valid_to = null"""
 
 def hide_all(call: Call, ids: Iterable[str]) -> dict[str, list[Similar]]:
     """Hide memories and their copies. Return for each the others that may say the same; none is listed twice."""
-    memories: dict[str, Any] = {}
-    for id in ids:
-        rows = call.rows(_READ, id=id)
-        if not rows:
-            raise no_memory(call, id)
-        memories[id] = rows[0][0]
+    memories = {id: forgettable(call, id) for id in ids}
     copies = {copy["id"]: copy for memory in memories.values() for copy in _copies(call, memory)}
     named = {*memories, *copies}
     same: dict[str, list[Similar]] = {}

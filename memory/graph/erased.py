@@ -127,7 +127,7 @@ class Erased:
     """The marks of a store."""
 
     def __init__(self, call: Call) -> None:
-        self._call, self._notes = call, call.state.engine.storage.store.notes
+        self._call, self._notes = call, call.notes
         self._positions: dict[str, dict[str, None]] = {}
 
     def __bool__(self) -> bool:

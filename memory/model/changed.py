@@ -20,6 +20,7 @@ from ..graph.metadata import CONDITION, wanted
 from ..schema import CURRENT, FORGOTTEN
 from .conversation import Kind
 from .former import CORRECTS, FORMER, Secret, former_in
+from .restrictions import have
 from .status import may_lapse, status_then, would_lapse
 
 _DECIDING: Final = ("status", FORMER, "valid_to")
@@ -83,10 +84,7 @@ def changes(call: Call) -> tuple[Change, ...]:
 def _may_have_changed(view: GraphView, slots: IntArray) -> BoolArray:
     statuses = view.property(Element.NODE, slots, "status").values()
     found = np.fromiter(map(("ended", *FORGOTTEN).__contains__, statuses), np.bool_, len(slots))
-    for key in (FORMER, "valid_to"):
-        nulls = view.property(Element.NODE, slots, key).nulls()
-        found |= True if nulls is None else ~nulls
-    return found
+    return found | have(view, slots, FORMER) | have(view, slots, "valid_to")
 
 
 def _change(slot: int, memory: dict[str, Any], now_ns: int) -> Change | None:

@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Final
 
-from memoradb.core.temporal import at_instant
 from memoradb.core.values import Element
 
 from ..local_time import has_passed
@@ -84,14 +83,9 @@ def would_lapse(call: Call, slots: IntArray) -> BoolArray:
     from memoradb.core.array_sets import is_in
     from memoradb.core.arrays import distinct
 
-    from ..provenance.staleness import on_side
+    from ..provenance.staleness import have_passed
 
-    view = call.context.view
-    ends = view.property(Element.NODE, slots, "valid_to")
-    if (nulls := ends.nulls()) is not None and nulls.all():
-        lapsed = ~nulls
-    else:
-        lapsed = on_side(ends, at_instant(call.now.utc_ns() + 1, 0), before=True)
+    view, lapsed = call.context.view, have_passed(call, slots)
     if view.nodes_with_label("Summary") and (is_summary := view.has_label(slots, "Summary")).any():
         return lapsed | is_in(slots, _stale_among(call, distinct(slots[is_summary])))
     return lapsed

@@ -216,7 +216,7 @@ def _of_other_machines(call: Call, is_by_text: bool) -> list[str]:
     """Say how far an erasure reaches in the store's sync groups."""
     from ..sync.state import groups
 
-    sends = [not state.settings.get("receive_only") for state in groups(call.state.engine.storage.store.notes)]
+    sends = [not state.settings.get("receive_only") for state in groups(call.notes)]
     notes: list[str] = []
     if any(sends) and is_by_text:
         notes.append("Other machines follow, but may have it in their own history or questions. Erase it there too.")

@@ -25,8 +25,6 @@ from ..writing.lines import POSTPONED, remark_line
 if TYPE_CHECKING:
     from ..packing.offer import Offer
     from ..reminding.outbox import Outbox
-    from ..selecting.corpus import Corpus
-    from ..selecting.workspace import Workspace
 
 REQUEST_BYTES: Final = 400
 """Room for ``AT_START``, which follows a hook's briefing outside of its budget."""
@@ -78,7 +76,7 @@ def briefing(
     if rules:
         from ..recipes.briefing import rules_as_markdown  # loads NumPy
 
-        return Briefing(*rules_as_markdown(call, *_located(call, setting, Conversation())))
+        return Briefing(*rules_as_markdown(_offer(call, setting, Conversation())))
     if assistant:
         return _preview(call, assistant, budget, setting)
     conversation = _conversation(call, setting)
@@ -112,10 +110,8 @@ def _preview(call: Call, assistant: str, budget: int, setting: Any) -> Briefing:
         return Briefing(notice, [])
     if "budget" not in call.named and (room_bytes := ASSISTANTS[assistant].hooks.briefing_bytes):
         budget = room_bytes - REQUEST_BYTES
-    corpus, workspace = _located(call, setting, Conversation(), assistant=assistant)
-    workspace = workspace._replace(asks=not setting.get("agent"))
-    offer = _offer(call, Conversation(), workspace)
-    _brief(call, corpus, workspace, offer, budget, setting)
+    offer = _offer(call, setting, Conversation(), assistant=assistant)
+    _brief(offer, budget, setting)
     return Briefing(*offer.hand_over())
 
 
@@ -224,14 +220,13 @@ def _postponed(call: Call) -> str:
 
 def _for_start(call: Call, conversation: Conversation, job: Job, budget: int) -> _Composed:
     """Return the briefing, or only the corrections if the session has had it."""
-    corpus, workspace = _located(call, job.setting, conversation)
-    offer = _offer(call, conversation, workspace)
+    offer = _offer(call, job.setting, conversation)
     if conversation.is_briefed:
-        _correct(call, corpus, workspace, offer, conversation, budget)
+        _correct(offer, conversation, budget)
     else:
-        _correct(call, corpus, workspace, offer, conversation, min(budget, BEFORE_BRIEFING_BYTES))
-        _brief(call, corpus, workspace, offer, budget, job.setting)
-    return *_handed_over(call, offer, conversation, job.setting, is_briefed=True), 0.0
+        _correct(offer, conversation, min(budget, BEFORE_BRIEFING_BYTES))
+        _brief(offer, budget, job.setting)
+    return *_handed_over(offer, conversation, job.setting, is_briefed=True), 0.0
 
 
 def _for_prompt(
@@ -247,40 +242,37 @@ def _for_prompt(
     from ..packing.offer import TEXT_BYTES_MAX
     from ..recipes.reminder import STORED_BYTES, add_reminders  # loads NumPy
 
-    corpus, workspace = _located(call, job.setting, conversation, worktree)
-    offer = _offer(call, conversation, workspace, prompt)
+    offer = _offer(call, job.setting, conversation, worktree, prompt)
     if briefing_bytes and not conversation.is_briefed:
-        _correct(call, corpus, workspace, offer, conversation, BEFORE_BRIEFING_BYTES)
-        _brief(call, corpus, workspace, offer, briefing_bytes, job.setting)
+        _correct(offer, conversation, BEFORE_BRIEFING_BYTES)
+        _brief(offer, briefing_bytes, job.setting)
     else:
-        _correct(call, corpus, workspace, offer, conversation)
-    _brief_on_entering(call, corpus, workspace, offer, conversation, job.setting)
+        _correct(offer, conversation)
+    _brief_on_entering(offer, conversation, job.setting)
     fit, room_bytes = 0.0, TEXT_BYTES_MAX - offer.size
     if room_bytes > 0:
-        fit = add_reminders(call, corpus, workspace, offer, prompt, min_fit, is_first=not conversation.prompts)
+        fit = add_reminders(offer, prompt, min_fit, is_first=not conversation.prompts)
     if room_bytes < STORED_BYTES and call.session:  # a long briefing has taken the room
         conversation.miss(job)
-    handed = _handed_over(call, offer, conversation, job.setting, is_briefed=bool(briefing_bytes))
+    handed = _handed_over(offer, conversation, job.setting, is_briefed=bool(briefing_bytes))
     conversation.prompts += 1
     return *handed, round(fit, 3)
 
 
 def _for_action(call: Call, conversation: Conversation, job: Job, trigger: Trigger, worktree: str | None) -> _Composed:
     """Return the rules and fixes for a tool call, each once, even if a briefing or a prompt had it long ago."""
-    corpus, workspace = _located(call, job.setting, conversation, worktree)
-    offer = _offer(call, Conversation(given=conversation.given_at_calls), workspace)
-    _correct(call, corpus, workspace, offer, conversation)
+    at_calls = Conversation(given=conversation.given_at_calls, compacted_ns=conversation.compacted_ns)
+    offer = _offer(call, job.setting, at_calls, worktree)
+    _correct(offer, conversation)
     corrected = list(offer.told)
-    call.recorded |= _add_for_action(call, corpus, workspace, offer, trigger, conversation.given)
-    _brief_on_entering(call, corpus, workspace, offer, conversation, job.setting)
-    handed = _handed_over(call, offer, conversation, job.setting, is_briefed=False)
+    call.recorded |= _add_for_action(offer, trigger, conversation.given)
+    _brief_on_entering(offer, conversation, job.setting)
+    handed = _handed_over(offer, conversation, job.setting, is_briefed=False)
     conversation.given.update(corrected)
     return *handed, 0.0
 
 
-def _add_for_action(
-    call: Call, corpus: Corpus, workspace: Workspace, offer: Offer, trigger: Trigger, had: set[str]
-) -> dict[str, Any]:
+def _add_for_action(offer: Offer, trigger: Trigger, had: set[str]) -> dict[str, Any]:
     """Add the rules and fixes for a tool call. Return its inputs as they are to be recorded."""
     from ..packing.offer import TEXT_BYTES_MAX
     from ..recipes.reminder import add_fixes
@@ -288,9 +280,9 @@ def _add_for_action(
     from ..reminding.prompts import failures
 
     errors = [] if only_looks(trigger.command) else failures(trigger.output)  # a file that is shown may quote errors
-    command, files = add_named_rules(call, corpus, workspace, offer, trigger, had, TEXT_BYTES_MAX)
+    command, files = add_named_rules(offer, trigger, had, TEXT_BYTES_MAX)
     if errors:
-        add_fixes(call, corpus, workspace, offer, errors)
+        add_fixes(offer, errors)
     return {"command": command or None, "files": files or None, "output": "\n".join(errors) or None}
 
 
@@ -308,22 +300,15 @@ def _is_up_to_date(call: Call, conversation: Conversation) -> bool:
     return not conversation.known or conversation.compared_at == call.context.position
 
 
-def _correct(
-    call: Call,
-    corpus: Corpus,
-    workspace: Workspace,
-    offer: Offer,
-    conversation: Conversation,
-    budget_bytes: int = CORRECTIONS_BYTES,
-) -> None:
+def _correct(offer: Offer, conversation: Conversation, budget_bytes: int = CORRECTIONS_BYTES) -> None:
     """Begin an offer with what has changed of the memories that the session was given."""
     from ..reminding.changes import Corrections  # loads NumPy
 
-    stamp = offer.footer.corrector.stamp
+    call, stamp = offer.call, offer.footer.corrector.stamp
     if _is_up_to_date(call, conversation):
         conversation.claims_compared = stamp
         return
-    corrections = Corrections(call, corpus, workspace, conversation.known_after_delivery())
+    corrections = Corrections(offer, conversation.known_after_delivery())
     is_complete = corrections.add_to(offer, budget_bytes)
     if conversation.claims_compared != stamp:
         is_complete &= corrections.add_repeated(offer, budget_bytes)
@@ -331,60 +316,61 @@ def _correct(
         conversation.compared_at, conversation.claims_compared = call.context.position, stamp
 
 
-def _brief(call: Call, corpus: Corpus, workspace: Workspace, offer: Offer, budget_bytes: int, setting: Any) -> None:
+def _brief(offer: Offer, budget_bytes: int, setting: Any) -> None:
     from ..recipes.briefing import brief
     from ..reminding.asking import AT_START  # these load NumPy
 
-    brief(call, corpus, workspace, offer, budget_bytes, is_for_task=bool(setting.get("agent")))
-    if workspace.asks:
+    brief(offer, budget_bytes, is_for_task=bool(setting.get("agent")))
+    if offer.workspace.asks:
         offer.add_line(AT_START)
 
 
-def _brief_on_entering(
-    call: Call, corpus: Corpus, workspace: Workspace, offer: Offer, conversation: Conversation, setting: Any
-) -> None:
+def _brief_on_entering(offer: Offer, conversation: Conversation, setting: Any) -> None:
     """Add the rules of a repository in which a session works, although it began elsewhere."""
     from ..recipes.briefing import brief  # loads NumPy
 
-    if conversation.is_briefed and workspace.is_repository and _project_of(setting) not in conversation.briefed_in:
+    if (
+        conversation.is_briefed
+        and offer.workspace.is_repository
+        and _project_of(setting) not in conversation.briefed_in
+    ):
         offer.turn_to(conversation)
-        brief(call, corpus, workspace, offer, BRIEFING_BYTES, is_for_task=True)
+        brief(offer, BRIEFING_BYTES, is_for_task=True)
 
 
 def _project_of(setting: Any) -> str:
     return next(iter(setting["current_project"] or ()), "")
 
 
-def _located(
-    call: Call, setting: Any, conversation: Conversation, worktree: str | None = None, assistant: str | None = None
-) -> tuple[Corpus, Workspace]:
+def _offer(
+    call: Call,
+    setting: Any,
+    conversation: Conversation,
+    worktree: str | None = None,
+    prompt: str | None = None,
+    assistant: str | None = None,
+) -> Offer:
+    """Return an empty text for the place where the model works. With ``assistant``, it is a preview of its hook's."""
+    from ..packing.offer import Offer  # these load NumPy
     from ..reminding.asking import may_ask
-    from ..selecting.corpus import Corpus  # loads NumPy
+    from ..selecting.corpus import Corpus
     from ..selecting.workspace import Workspace
     from ..transfer.instruction_files import not_to_offer
 
-    spaces = spaces_of(call, setting)
+    spaces, is_subagent = spaces_of(call, setting), bool(setting.get("agent"))
     projects, session = present_names(call, setting["current_project"], spaces), setting["session"]
-    stale, loaded = not_to_offer(call, setting["current_project"], bool(setting.get("agent")), assistant)
-    asks = bool(session) and may_ask(call, is_subagent=bool(setting.get("agent")))
+    stale, loaded = not_to_offer(call, setting["current_project"], is_subagent, assistant)
+    asks = not is_subagent if assistant else bool(session) and may_ask(call, is_subagent)
     workspace = Workspace(
         spaces, projects, setting["branch"], session, stale + loaded, conversation.compacted_ns, asks, stale, worktree
     )
-    return Corpus(call, spaces, CURRENT), workspace
+    return Offer(call, Corpus(call, spaces, CURRENT), workspace, conversation, prompt)
 
 
-def _offer(call: Call, conversation: Conversation, workspace: Workspace, prompt: str | None = None) -> Offer:
-    from ..packing.offer import Offer  # loads NumPy
-
-    return Offer(call, conversation, workspace, prompt)
-
-
-def _handed_over(
-    call: Call, offer: Offer, conversation: Conversation, setting: Any, is_briefed: bool
-) -> tuple[str, list[str]]:
+def _handed_over(offer: Offer, conversation: Conversation, setting: Any, is_briefed: bool) -> tuple[str, list[str]]:
     from ..reminding.changes import states_of  # loads NumPy
 
-    if call.session:
+    if (call := offer.call).session:
         call.known = {id: replace(state, thread=offer.told[id]) for id, state in states_of(call, offer.told).items()}
     handed = offer.hand_over()
     conversation.is_briefed |= is_briefed

@@ -3,14 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from functools import partial
 from typing import TypeAlias
 
 from msgspec.structs import replace
 
-from ..call import Call
 from ..correcting.corrector import Correction, Corrector
-from ..selecting.workspace import Workspace
 from ..writing.footnotes import HEADING, STALE, line_of
 from ..writing.lines import Entry, Excerpt, Form, Line, Notice
 
@@ -25,11 +22,6 @@ class Footer:
         self.corrector, self.form = corrector, form
         self.corrections: dict[str, tuple[Correction, str]] = {}
         """By their ids, each with its line."""
-
-    @staticmethod
-    def at(call: Call, workspace: Workspace, prompt: str | None = None) -> Footer:
-        """Return an empty footer for the corrections that may be shown in a workspace."""
-        return Footer(Corrector(call, prompt, workspace.projects, partial(workspace.may_show, call)), Form())
 
     def admitted(self, entries: Sequence[Entry]) -> list[Entry]:
         """Return entries without the texts that stay out, and with the marks of corrected and stale memories."""

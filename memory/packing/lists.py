@@ -23,11 +23,10 @@ from ..model.status import status_then
 from ..model.visibility import are_admitted
 from ..provenance.derivation import read
 from ..ranking.hits import Found, Section, whole
-from ..ranking.later import outdated
+from ..ranking.later import marked_if_outdated
 from ..schema import CURRENT
 from ..selecting.corpus import Corpus
 from ..selecting.outline import with_replacements
-from ..selecting.workspace import Workspace
 from ..writing.lines import PARTIAL, Excerpt, Line
 
 _RESERVE: Final = 1.5
@@ -69,11 +68,6 @@ class Lists:
         self._call, self._view = call, call.context.view
         self._is_discreet, self._stale = is_discreet, set(stale)
         self._members: dict[ListId, list[_Member]] = {}
-
-    @staticmethod
-    def at(call: Call, workspace: Workspace) -> Lists:
-        """Return the lists as they may be offered in a workspace."""
-        return Lists(call, is_discreet=workspace.is_repository, stale=workspace.stale)
 
     def around(self, lines: Iterable[Line]) -> list[Line | Excerpt]:
         """Replace each line from an instruction file with all that must be given with it. That may be nothing."""
@@ -211,7 +205,8 @@ class Lists:
         places, slots = places.compress(is_admitted).tolist(), slots.compress(is_admitted)
         rows, nodes = list(read(call, slots, *_READ)), view.ids(Element.NODE, slots).tolist()
         memories = whole(call, [(slot, -1) for slot in slots.tolist()], 0.0)
-        later = self._later(memories) if id.is_whole and len(memories) > 1 else {}
+        if id.is_whole and len(memories) > 1:
+            memories = marked_if_outdated(call, Corpus(call, memories[0].space, CURRENT), memories)
         origins = list(read(call, originals, "heading", "project"))
         members = self._members[id] = []
         for place, node, memory, row in zip(places, nodes, memories, rows, strict=True):
@@ -220,13 +215,8 @@ class Lists:
             holds_here = memory.project in (None, project)
             is_current = holds_here and status_then(status, valid_to, call.context.now_ns) in CURRENT
             is_offered = node not in self._stale and not (self._is_discreet and personal)
-            memory.outdated_by = later.get(memory.id)
             members.append(_Member(placed[place][0], memory, str(heading or ""), is_current, is_offered))
         return members
-
-    def _later(self, memories: Sequence[Found]) -> dict[str, str]:
-        corpus = Corpus(self._call, memories[0].space, CURRENT)
-        return outdated(self._call, corpus, [memory.id for memory in memories if memory.status in CURRENT])
 
 
 def _introduction(id: ListId, members: Sequence[_Member]) -> list[Found] | None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from functools import partial
 from itertools import islice, pairwise
 from typing import Final, NamedTuple
 
@@ -12,9 +13,10 @@ from memoradb.core.cancellation import check_cancelled
 
 from ..activity.conversations import Conversation
 from ..call import Call
-from ..correcting.corrector import NOW_TRUE, Checked, Correction
+from ..correcting.corrector import NOW_TRUE, Checked, Correction, Corrector
 from ..model.headings import own_text
 from ..ranking.hits import Found
+from ..selecting.corpus import Corpus
 from ..selecting.workspace import Workspace
 from ..text.secrets import safe_to_quote
 from ..writing.lines import (
@@ -57,11 +59,15 @@ class Reason(NamedTuple):
 
 
 class Offer(Packer):
-    """One text for a model. It has no memory that the conversation has had, and no secret."""
+    """One text for a model in a workspace. It has no memory that the conversation has had, and no secret."""
 
-    def __init__(self, call: Call, conversation: Conversation, workspace: Workspace, prompt: str | None = None) -> None:
-        super().__init__(Footer.at(call, workspace, prompt))
-        self._call, self._conversation, self._lists = call, conversation, Lists.at(call, workspace)
+    def __init__(
+        self, call: Call, corpus: Corpus, workspace: Workspace, conversation: Conversation, prompt: str | None = None
+    ) -> None:
+        super().__init__(Footer(Corrector(call, prompt, workspace.projects, partial(workspace.may_show, call)), Form()))
+        self.call, self.corpus, self.workspace = call, corpus, workspace
+        self.lists = Lists(call, is_discreet=workspace.is_repository, stale=workspace.stale)
+        self._conversation = conversation
         self._given: dict[str, str] = {}
         self._why: dict[str, str] = {}
         self._headings: dict[str, str] = {}
@@ -110,7 +116,7 @@ class Offer(Packer):
         """
         count, earlier = 0, set(self._given)
         section_of = {item.id: section for section in sections for item in section.items.values()}
-        for line in lines_of(self._call, memories):
+        for line in lines_of(self.call, memories):
             memory = line.memory
             if count == count_max:
                 break
@@ -128,14 +134,14 @@ class Offer(Packer):
                 if self.add_new(heading, self.in_lists(part), until_bytes):
                     count += 1
                     continue
-                for excerpt in self._lists.of(memory) or ():
+                for excerpt in self.lists.of(memory) or ():
                     self.add_entries(heading, [Notice(excerpt.memories[0].id, LIST_LEFT_OUT)], until_bytes)
 
     def in_lists(self, lines: Sequence[Line]) -> list[Entry]:
         """Return lines as they are ``shown``. One from an instruction file comes in its list, and is not cut."""
         entries: list[Entry] = []
         own = {line.memory.id for line in lines}
-        for entry in self._lists.around(map(shown, lines)):
+        for entry in self.lists.around(map(shown, lines)):
             if isinstance(entry, Excerpt):
                 entries.append(_masked_section(entry))
             elif entry.memory.id in own or not self.has_line_of(entry.memory.id):
@@ -179,7 +185,7 @@ class Offer(Packer):
         lines = [Line(rule, rule.content, is_compact=is_compact), *_overruling(rule, later)]
         while lines and self.has_given(lines[0].memory):  # the latest word is repeated rather than left out
             del lines[0]
-        if lines and self._lists.least_bytes(lines[0].memory.id) > max(until_bytes, list_bytes) - self.size:
+        if lines and self.lists.least_bytes(lines[0].memory.id) > max(until_bytes, list_bytes) - self.size:
             return False  # a long file has many more lists than fit, and reading each would make the hook late
         entries = self.in_lists(lines)
         for excerpt in [entry for entry in entries if isinstance(entry, Excerpt)]:
@@ -277,9 +283,9 @@ class Offer(Packer):
             counted = said
         given: list[tuple[str, str | None]] = [(id, text) for id, text in self._given.items() if text]
         if self.told:  # other prompts stay unrecorded
-            self._call.given = given
+            self.call.given = given
         lines = self.lines()
-        self._call.why, self._call.given_bytes = self._why, sum(map(size_bytes, lines))
+        self.call.why, self.call.given_bytes = self._why, sum(map(size_bytes, lines))
         return "\n".join(lines), [id for id, _ in given]
 
 

@@ -19,7 +19,7 @@ from typing import Any, Final, NamedTuple
 import numpy as np
 from msgspec import Struct
 
-from memoradb.core.columns import BoolArray, Column, IntArray, StringColumn
+from memoradb.core.columns import BoolArray, Column, IntArray
 from memoradb.core.errors import HistoryUnavailable
 from memoradb.core.pieces import paced
 from memoradb.core.temporal import SECOND_NS, DateTime, at_instant
@@ -29,6 +29,7 @@ from memoradb.storage.view import Element
 from ..cache import stamp_of
 from ..call import Call
 from ..local_time import has_passed
+from ..model.restrictions import have, have_value
 from ..schema import FORGOTTEN
 from .derivation import SOURCES, grouped, read, spread, walk
 from .sources import Mark, marks_in
@@ -75,6 +76,8 @@ def is_in_use(call: Call, status: Any, valid_to: Any) -> bool:
 def have_passed(call: Call, slots: IntArray) -> BoolArray:
     """Return a mask of the memories whose ``valid_to`` has passed."""
     ends = call.context.view.property(Element.NODE, slots, "valid_to")
+    if (nulls := ends.nulls()) is not None and nulls.all():
+        return ~nulls
     return on_side(ends, at_instant(call.context.now_ns + 1, 0), before=True)
 
 
@@ -129,24 +132,16 @@ class Staleness:
         passed = have_passed(self._call, changed)
         return stamp and (stamp, [array.tobytes() for array in (*self.links, changed, passed)])
 
-    def _have_status(self, slots: IntArray, name: str) -> BoolArray:
-        status = self._call.context.view.property(Element.NODE, slots, "status")
-        if isinstance(status, StringColumn):
-            return (status.codes == status.dictionary.code(name)) & (status.codes >= 0)
-        return np.array([value == name for value in status.values()], np.bool_)
-
     def _changed(self, slots: IntArray) -> IntArray:
         """Leave out the memories that are active, have no end and were never edited, which most are."""
-        is_plain = self._have_status(slots, "active")
-        for key in ("valid_to", "version"):
-            nulls = self._call.context.view.property(Element.NODE, slots, key).nulls()
-            is_plain &= False if nulls is None else nulls
-        return slots[~is_plain]
+        view = self._call.context.view
+        is_edited = have(view, slots, "valid_to") | have(view, slots, "version")
+        return slots[is_edited | ~have_value(view, slots, "status", "active")]
 
     def _since(self, slots: IntArray, since: DateTime) -> IntArray:
         """Keep the memories that ended, or were retracted or corrected, since a time or beyond the history's reach."""
         context, node = self._call.context, Element.NODE
-        is_dated = have_passed(self._call, slots) & ~self._have_status(slots, "retracted")
+        is_dated = have_passed(self._call, slots) & ~have_value(context.view, slots, "status", "retracted")
         is_recent = on_side(context.view.property(node, slots, "valid_to"), since, before=False)
         kept, undated = slots[is_dated & is_recent].tolist(), slots[~is_dated].tolist()
         if undated and context.past is not None:

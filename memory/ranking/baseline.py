@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Hashable
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 import numpy as np
 
@@ -11,13 +11,11 @@ from memoradb.core.arrays import distinct
 from memoradb.core.columns import BoolArray, FloatArray, IntArray, ragged_positions
 
 from ..cache import stamp_of
+from ..call import Call
 from ..embed.index import CURRENT, NEXT
 from ..embed.scale import Scale
 from ..selecting.corpus import Corpus
 from .meaning import Meaning
-
-if TYPE_CHECKING:
-    from ..call import Call
 
 PASSAGES_MAX: Final = 1_024
 """The passages whose words are counted. A larger store knows hardly more of a question's words."""

@@ -14,6 +14,7 @@ from memoradb.core.arrays import distinct
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.storage.view import Direction
 
+from ..model.restrictions import have
 from ..selecting.corpus import Corpus
 from ..selecting.filters import Filter
 
@@ -40,14 +41,10 @@ class Citations:
     def _pairs(self, rows: IntArray) -> tuple[IntArray, IntArray]:
         """Return each distilled fact among the rows once for each passage that it cites, and those passages."""
         corpus = self._corpus
-        rows = rows.compress(_has(corpus, rows, "distilled"))
-        is_summary = corpus.view.has_label(corpus.version.slots.take(rows), "Summary")  # it cites a whole session
-        rows = rows.compress(~_has(corpus, rows, "revision") & ~is_summary & ~self._have_lapsed(rows))
+        rows = rows.compress(have(corpus.view, corpus.version.slots.take(rows), "distilled"))
+        slots = corpus.version.slots.take(rows)
+        is_summary = corpus.view.has_label(slots, "Summary")  # it cites a whole session
+        rows = rows.compress(~have(corpus.view, slots, "revision") & ~is_summary & ~self._have_lapsed(rows))
         found = corpus.view.expand(corpus.version.slots.take(rows), ("BASED_ON",), Direction.OUT)
         places, cited = corpus.rows_of(found.node)
         return rows.take(found.source_position.take(places)), cited
-
-
-def _has(corpus: Corpus, rows: IntArray, key: str) -> BoolArray:
-    nulls = corpus.property(rows, key).nulls()
-    return np.ones(len(rows), np.bool_) if nulls is None else ~nulls

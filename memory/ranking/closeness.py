@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from functools import partial
 from math import fsum
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import numpy as np
 
@@ -17,6 +17,7 @@ from memoradb.core.pieces import slices
 from memoradb.storage.text.corpus import idf
 from memoradb.storage.view import Direction, Element
 
+from ..call import Call
 from ..conflicts.outlines import terms_of
 from ..embed.choice import questions_of
 from ..model.cues import CUES_MAX
@@ -26,9 +27,6 @@ from ..text.memo import memoized
 from .cues import cues_of
 from .likeness import candidates_for
 from .meaning import meaning_of
-
-if TYPE_CHECKING:
-    from ..call import Call
 
 CANDIDATES_MAX: Final = 12
 """The closest memories that are compared with one: by words, again by cues, and again by meaning."""

@@ -7,7 +7,7 @@ such as the choice of candidates, the score and ``fit``, counts cues without kno
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import numpy as np
 
@@ -18,12 +18,10 @@ from memoradb.storage.text.corpus import K1, Postings, idf
 from memoradb.storage.text.tokens import tokens
 from memoradb.storage.view import Element, IndexDefinition, IndexKind
 
+from ..call import Call
 from ..model.cues import CUE_INDEX, CUE_OPTIONS, each_cue, has_cues
 from ..selecting.corpus import Corpus, text_reader
 from .likeness import POSTINGS_MAX
-
-if TYPE_CHECKING:
-    from ..call import Call
 
 OCCURRENCES: Final = 0.7
 """How often a cue counts as being said. It is less than once, so that a memory that has the word itself goes first."""

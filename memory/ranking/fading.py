@@ -7,21 +7,19 @@ half-life. Being recalled does not renew it: reads never write, and a first hit 
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import numpy as np
 
 from memoradb.core.columns import FloatArray, IntArray
-from memoradb.core.temporal import DAY_NS, DateTime
-from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
+from memoradb.core.temporal import DAY_NS
 from memoradb.storage.view import Direction, Element, GraphView
 
+from ..call import Call
 from ..ids import first_id_at
 from ..schema import RESTS_ON
 from ..selecting.filters import levels
-
-if TYPE_CHECKING:
-    from ..call import Call
+from ..selecting.turns import days_of
 
 FRESH_DAYS: Final = 30
 HALF_LIVES: Final = np.array([np.nan, 45, 90, 180, 720, np.inf])
@@ -40,27 +38,17 @@ RETURN collect(id(m))"""
 
 def strengths(view: GraphView, slots: IntArray, today: int) -> FloatArray:
     """Return the strength of each memory, from 0 to 1, on a day counted from 1970."""
-    renewed, fresh = days_of(view, slots, "at"), today - FRESH_DAYS
+    renewed, fresh = days_of(view, slots), today - FRESH_DAYS
     if not (renewed < fresh).any():
         return np.ones(len(slots))
     renewed = np.fmax(renewed, days_of(view, slots, "checked_at"))
     if len((episodes := view.expand(slots, ("FROM",), Direction.OUT)).node):
-        np.fmax.at(renewed, episodes.source_position, days_of(view, episodes.node, "at"))
+        np.fmax.at(renewed, episodes.source_position, days_of(view, episodes.node))
     for key in ("pinned", "held"):
         if any(flags := view.property(_NODE, slots, key).values()):
             renewed[list(map(bool, flags))] = today
-    return np.exp2(np.fmin(0, renewed - fresh) / HALF_LIVES.take(levels(view.property(_NODE, slots, "importance"))))
-
-
-def days_of(view: GraphView, slots: IntArray, key: str) -> FloatArray:
-    """Read a datetime property as days since 1970 in UTC; NaN for other values."""
-    times = view.property(_NODE, slots, key)
-    if isinstance(times, TemporalColumn) and times.kind is TemporalKind.DATETIME:
-        days = np.floor(times.arrays[0] / 86_400)
-        return days if times.mask is None else np.where(times.mask, np.nan, days)
-    if (nulls := times.nulls()) is not None and nulls.all():
-        return np.full(len(slots), np.nan)
-    return np.array([at.utc_ns() // DAY_NS if type(at) is DateTime else np.nan for at in times.values()], np.float64)
+    half_lives = HALF_LIVES.take(levels(view.property(_NODE, slots, "importance")))
+    return np.exp2(np.fmin(0, np.floor(renewed) - fresh) / half_lives)
 
 
 def unused(call: Call) -> Iterator[str]:

@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 from collections import defaultdict
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 
 import numpy as np
 
@@ -20,12 +20,10 @@ from memoradb.storage.text.tokens import tokens
 from memoradb.storage.view import Element, GraphView
 
 from ..cache import Arrays, Cache
+from ..call import Call
 from ..model.restrictions import GUARDED_KEYS, have
 from ..selecting.corpus import Corpus
 from .question import Question
-
-if TYPE_CHECKING:
-    from ..call import Call
 
 _PATH: Final = re.compile(r"[\w.-]+(?:[/\\][\w.-]+)*")
 _DECIDING: Final = ("changed", *GUARDED_KEYS)

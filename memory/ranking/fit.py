@@ -17,7 +17,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import numpy as np
 
@@ -25,6 +25,7 @@ from memoradb.core.columns import FloatArray
 from memoradb.storage.text.corpus import Postings
 from memoradb.storage.text.tokens import fold
 
+from ..call import Call
 from ..schema import CLEAR_FIT, KNOWN_FIT
 from ..selecting.corpus import Corpus
 from ..text.dates import MONTHS
@@ -33,9 +34,6 @@ from .baseline import Searched, cosines_by_chance, known_share, of_nearest
 from .meaning import Meaning
 from .question import Question
 from .times import fit_of_date
-
-if TYPE_CHECKING:
-    from ..call import Call
 
 COMMON_WEIGHT, NAME_WEIGHT, DATE_WEIGHT = 0.6, 1.5, 0.5
 """Relative to an ordinary word that occurs once."""

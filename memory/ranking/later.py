@@ -6,9 +6,9 @@ only a sure one marks a memory or keeps it out of the briefing.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import takewhile
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import numpy as np
 from msgspec.structs import replace
@@ -16,16 +16,15 @@ from msgspec.structs import replace
 from memoradb.core.pieces import checked
 from memoradb.storage.view import Element
 
+from ..call import Call
 from ..correcting.corrector import NOW_TRUE, Corrector
 from ..provenance.derivation import read, slots_of
 from ..schema import CURRENT, KNOWN_FIT
 from ..selecting.corpus import Corpus, Passage, sessions_of
 from ..selecting.filters import Filter, passing
+from .hits import Found
 from .successors import Successor, Successors
 from .top import Hit
-
-if TYPE_CHECKING:
-    from ..call import Call
 
 BEYOND: Final = 4
 """Hits to rank beyond the limit, since the later statement may be among them."""
@@ -98,8 +97,10 @@ def corrected_first(corrector: Corrector, corpus: Corpus, hits: list[Hit], filte
     return list(ordered.values())
 
 
-def outdated(call: Call, corpus: Corpus, ids: Sequence[str]) -> dict[str, str]:
+def outdated(call: Call, corpus: Corpus, found: Iterable[Found]) -> dict[str, str]:
     """Map the id of each of these memories that a later one surely outdates to the id of the latest word on it."""
+    if not (ids := [memory.id for memory in found if memory.status in CURRENT and not memory.outdated_by]):
+        return {}
     successors = Successors(call, corpus)
     memories = successors.read(slots_of(call, ids).tolist())
     successors.search(memories)
@@ -108,6 +109,12 @@ def outdated(call: Call, corpus: Corpus, ids: Sequence[str]) -> dict[str, str]:
         if chain := successors.chain(said):
             latest[corpus.view.item(Element.NODE, said.slot, "id")] = chain[-1].id
     return latest
+
+
+def marked_if_outdated(call: Call, corpus: Corpus, found: Sequence[Found]) -> list[Found]:
+    """Set ``outdated_by`` of all that are. A ranking searches only from its best few."""
+    later = outdated(call, corpus, found)
+    return [replace(memory, outdated_by=later.get(memory.id, memory.outdated_by)) for memory in found]
 
 
 def overruling(

@@ -7,14 +7,12 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.columns import FloatArray, IntArray
-from memoradb.core.pieces import paced
-from memoradb.core.temporal import DateTime
+from memoradb.core.columns import IntArray
 from memoradb.storage.text.analyzer import analyzer
-from memoradb.storage.view import Element
 
 from ..selecting.corpus import Corpus, sessions_of
 from ..selecting.filters import Filter, passing
+from ..selecting.turns import days_said
 
 QUESTION_MAX: Final = 100
 """Characters from which a question surely has a topic."""
@@ -36,14 +34,9 @@ def asks_for_all(question: str) -> bool:
 
 def in_listed_order(corpus: Corpus, filters: list[Filter], projects: Sequence[str]) -> IntArray:
     """Return the first passage of each memory that passes the filters. Other projects than these follow their kind."""
-
-    def read_seconds(slots: IntArray) -> FloatArray:
-        times = paced(corpus.view.property(Element.NODE, slots, "at").values())
-        return np.array([at.utc_ns() / 1e9 if isinstance(at, DateTime) else -np.inf for at in times])
-
     rows = passing(corpus.index.rows(corpus.version.columns["part"] == 0), filters)
-    seconds = corpus.by_row("seconds", ("at",), read_seconds)
     has_speaker = corpus.groups(lambda speaker, _: speaker is not None).take(corpus.group_of(rows))
     is_message = has_speaker & (sessions_of(corpus, rows) >= 0)
     is_elsewhere = ~corpus.hold_in(rows, projects) if projects else np.zeros(len(rows), np.bool_)
-    return rows.take(np.lexsort((-corpus.version.slots.take(rows), -seconds.take(rows), is_elsewhere, is_message)))
+    days = days_said(corpus).take(rows)
+    return rows.take(np.lexsort((-corpus.version.slots.take(rows), -days, is_elsewhere, is_message)))

@@ -8,7 +8,7 @@ texts to 1 for a typical answer.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sized
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import Final, TypeAlias
 
 import numpy as np
 from numpy.typing import NDArray
@@ -23,15 +23,13 @@ from memoradb.storage.graph.bitmaps import bitmap_of
 from memoradb.storage.view import Element, GraphView, IndexDefinition
 
 from ..cache import Cache
+from ..call import Call
 from ..embed.choice import WANTED, Embedders, questions_of
 from ..embed.index import CURRENT, NEXT, vector_index
 from ..embed.scale import Scale
 from ..model.cues import has_cues
 from ..selecting.corpus import Corpus, among, places_in
 from ..selecting.filters import Filter, passing
-
-if TYPE_CHECKING:
-    from ..call import Call
 
 SAMPLE: Final = 128
 """Minimum number of evenly spaced memories from which the mean and spread of the cosines are estimated."""

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial, reduce
 from itertools import compress
-from typing import TYPE_CHECKING, Any, Final, TypeAlias
+from typing import Any, Final, TypeAlias
 
 import numpy as np
 from msgspec import Struct
@@ -26,6 +26,7 @@ from memoradb.storage.text.scoring import Scorer
 from memoradb.storage.text.tokens import tokens
 
 from ..cache import Cache
+from ..call import Call
 from ..embed.choice import questions_of
 from ..schema import CLEAR_FIT
 from ..selecting.corpus import Corpus, among, sessions_of
@@ -47,9 +48,6 @@ from .times import WITHIN, Calendar, fit_of_date
 from .top import Hit, NoMemory, Scores, Words, best_memories, upper_bounds
 from .turns import CodingTurns
 from .why import NEAR_IN_MEANING, why
-
-if TYPE_CHECKING:
-    from ..call import Call
 
 Lap: TypeAlias = Callable[[str, int], None]
 """Under PROFILE, adds rows and the time since its last call to one of the ``stages``."""

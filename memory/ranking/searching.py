@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from msgspec.structs import replace
 
 from memoradb.core.columns import IntArray
 from memoradb.core.pieces import checked
 
+from ..call import Call
 from ..correcting.corrector import Corrector
 from ..graph.projects import present_names
 from ..model.access import Audience
@@ -29,9 +30,6 @@ from .ranking import Lap, Ranking, Recalled
 from .top import Hit
 from .turns import coding_turns, with_quotes
 from .why import LISTED
-
-if TYPE_CHECKING:
-    from ..call import Call
 
 
 def recall(

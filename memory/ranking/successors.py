@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Sequence
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import numpy as np
 from msgspec import Struct
@@ -23,6 +23,7 @@ from memoradb.storage.text.links import newest_neighbours
 from memoradb.storage.view import Direction, Element
 
 from ..cache import Cache
+from ..call import Call
 from ..conflicts.changes import FEW, Certainty, answers, certainty, is_answer_first, link_of, may_follow
 from ..conflicts.outlines import Glance, Outline, glance_at, outline_of, terms_of, voice_of
 from ..conflicts.updates import outdates
@@ -37,9 +38,6 @@ from ..selecting.corpus import Corpus
 from ..selecting.filters import Filter
 from .closeness import Closeness
 from .reversals import may_reverse
-
-if TYPE_CHECKING:
-    from ..call import Call
 
 TEXT_MAX: Final = 300
 """The most characters of a statement. A longer text says too much to be outdated as a whole."""

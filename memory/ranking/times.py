@@ -56,18 +56,16 @@ class Calendar:
         self.today = local(now, self._zone).days
         self.coming: Days = (self.today, self.today + _COMING_DAYS)
         """The range that "coming up" stands for. Only what a memory refers to can be in it."""
-        self._days: FloatArray | None = None
 
+    @cached_property
     def days(self) -> FloatArray:
-        """Return days since 1970 by row; NaN for rows without a time or outside the space."""
-        if self._days is None:
-            corpus, cached = self._corpus, self._corpus.caches.setdefault("days", Cache(("at",)))
-            if corpus.index.visible is None:
-                self._days = cached.get(corpus.view, corpus.version.slots, self._read, self._zone)
-            else:
-                self._days, rows = np.full(corpus.version.count, np.nan), corpus.index.rows()
-                self._days[rows] = cached.get(corpus.view, corpus.version.slots.take(rows), self._read, self._zone)
-        return self._days
+        """Days since 1970 by row; NaN for rows without a time or outside the space."""
+        corpus, cached = self._corpus, self._corpus.caches.setdefault("days", Cache(("at",)))
+        if corpus.index.visible is None:
+            return cached.get(corpus.view, corpus.version.slots, self._read, self._zone)
+        days, rows = np.full(corpus.version.count, np.nan), corpus.index.rows()
+        days[rows] = cached.get(corpus.view, corpus.version.slots.take(rows), self._read, self._zone)
+        return days
 
     def _read(self, slots: IntArray) -> FloatArray:
         days = np.empty(len(slots))
@@ -82,7 +80,7 @@ class Calendar:
         return self._references_of(self._corpus.index.rows(self._mask))
 
     def _references_of(self, rows: IntArray) -> _References:
-        return _References(self._corpus, rows, self.days(), self.coming)
+        return _References(self._corpus, rows, self.days, self.coming)
 
     def name_days(self, rows: IntArray) -> BoolArray:
         """Return a mask of the passages whose memory refers to some days."""
@@ -100,7 +98,7 @@ class Calendar:
 
     def years(self) -> range:
         """Return the years that the memories span, going back at most ``_YEARS_MAX`` from the newest."""
-        limits = np.array([extreme.reduce(self.days(), initial=np.nan) for extreme in (np.fmin, np.fmax)])
+        limits = np.array([extreme.reduce(self.days, initial=np.nan) for extreme in (np.fmin, np.fmax)])
         if np.isnan(limits[0]):
             return range(0)
         first, last = limits.astype(np.int64).astype("datetime64[D]").astype("datetime64[Y]").astype(np.int64) + 1970
@@ -116,7 +114,7 @@ class Calendar:
         return rows if len(rows) else self._around(dates, 8, 20)
 
     def _around(self, dates: Sequence[Days], before: int, after: int) -> IntArray:
-        days = self.days()
+        days = self.days
         found = np.zeros(len(days), np.bool_)
         for first, last in checked(self._begun(dates)):
             found |= (days >= first - before) & (days <= last + after)
@@ -133,12 +131,12 @@ class Calendar:
 
     def _begun(self, dates: Sequence[Days]) -> list[Days]:
         """Return the dates on which something can have been said."""
-        newest = np.fmax.reduce(self.days(), initial=self.today) if max(dates)[0] > self.today else self.today
+        newest = np.fmax.reduce(self.days, initial=self.today) if max(dates)[0] > self.today else self.today
         return [days for days in dates if days[0] <= newest and days != self.coming]
 
     def closeness(self, rows: IntArray, dates: Sequence[Days]) -> FloatArray:
         """Return about 1 within a date, falling by a factor of e every 3 days before it and every 7 days after it."""
-        starts = run_starts(days := self.days().take(rows))  # consecutive passages are mostly of one day
+        starts = run_starts(days := self.days.take(rows))  # consecutive passages are mostly of one day
         days, nearest = days.take(starts), np.full(len(starts), -np.inf)
         for first, last in checked(self._begun(dates)):
             nearest = np.fmax(nearest, np.minimum(0, np.minimum((last - days) / 7, (days - first) / 3)))

@@ -13,21 +13,16 @@ from typing import Final, NamedTuple
 from memoradb.core.attributes import cached_property
 from memoradb.core.printable import printable
 
-from ..call import Call
 from ..local_time import local
 from ..model.visibility import count_hidden
-from ..packing.footer import Footer
 from ..packing.lists import Lists
 from ..packing.offer import Offer, Reason
-from ..packing.packer import Packer
 from ..packing.parts import in_turns
 from ..packing.recipe import Recipe, Step, leaving, share, share_of_rest
 from ..ranking.hits import Found
 from ..reminding.actions import is_strict
 from ..reminding.earlier import EarlierThreads
 from ..reminding.standing import Part, Standing
-from ..selecting.corpus import Corpus
-from ..selecting.workspace import Workspace
 from ..text.dates import date_of
 from ..text.secrets import without_secrets
 from ..writing.footnotes import STALE
@@ -88,23 +83,21 @@ class _Waiting(NamedTuple):
     """The size of the text before these lines."""
 
 
-def brief(call: Call, corpus: Corpus, workspace: Workspace, offer: Offer, budget: int, *, is_for_task: bool) -> None:
+def brief(offer: Offer, budget: int, *, is_for_task: bool) -> None:
     """Add the briefing to an offer. One that ``is_for_task``, as a subagent's, has only what a task must respect."""
-    BRIEFING.run(_Read(call, corpus, workspace, offer, budget, is_for_task))
+    BRIEFING.run(_Read(offer, budget, is_for_task))
 
 
 class _Read:
     """What holds in a workspace, and the steps that offer it to the packer."""
 
-    def __init__(
-        self, call: Call, corpus: Corpus, workspace: Workspace, offer: Offer, budget: int, is_for_task: bool
-    ) -> None:
-        self._call, self._spaces, self.packer, self.budget = call, workspace.spaces, offer, budget
+    def __init__(self, offer: Offer, budget: int, is_for_task: bool) -> None:
+        self.packer, self.budget, call = offer, budget, offer.call
         self.has_room_for_notices = not is_for_task and budget > 4 * _REMARK_BYTES
-        threads = () if is_for_task else EarlierThreads(call, corpus, workspace).on_branch()
+        threads = () if is_for_task else EarlierThreads(offer).on_branch()
         self._stopped = list(islice(threads, THREADS_MAX))
         # A task gets nothing unapproved, since no user is there to correct it.
-        standing = self._standing = Standing(call, corpus, workspace, approved_only=is_for_task, budget_bytes=budget)
+        standing = self._standing = Standing(offer, approved_only=is_for_task, budget_bytes=budget)
         self._pinned, due = standing.pinned(), None if is_for_task else standing.due()
         self._parts = [
             (_PERSON, standing.person(with_profile=not is_for_task)),
@@ -119,10 +112,10 @@ class _Read:
             offer.want(reason.why, part.memories, part.further)
 
     def notices(self, _: float) -> None:
-        arrivals = self._call.state.engine.arrivals
+        arrivals = self.packer.call.state.engine.arrivals
         if arrivals and (notice := arrivals.notice()):
             self.packer.remark(f"that {notice}")
-        if hidden := count_hidden(self._call, self._spaces):
+        if hidden := count_hidden(self.packer.call, self.packer.workspace.spaces):
             self.packer.remark(f"that hidden memories ({hidden}) wait for the user to erase or revive them: {_REVIEW}")
 
     def headings(self, _: float) -> None:
@@ -205,11 +198,10 @@ BRIEFING: Final[Recipe[_Read]] = Recipe(
 )
 
 
-def rules_as_markdown(call: Call, corpus: Corpus, workspace: Workspace) -> tuple[str, list[str]]:
+def rules_as_markdown(packer: Offer) -> tuple[str, list[str]]:
     """Return the rules in force as a list for an instruction file, and their ids."""
-    rules = Standing(call, corpus, workspace, approved_only=False).rules()
-    lists = Lists(call, is_discreet=True, stale=workspace.stale)
-    packer = Packer(Footer.at(call, workspace))
+    rules = Standing(packer, approved_only=False).rules()
+    lists = Lists(packer.call, is_discreet=True, stale=packer.workspace.stale)
     packer.add("", lists.around(Line(rule, rule.content) for rule in rules), math.inf)
     lines: list[str] = []
     for entry in packer.record("").entries.values():
@@ -221,7 +213,7 @@ def rules_as_markdown(call: Call, corpus: Corpus, workspace: Workspace) -> tuple
             if len(entry.items) < entry.total:
                 items += f"\n- {CUT}"
             lines.append(f"{_bullet(entry.heading)}\n{indent(items, '  ')}" if entry.heading else items)
-    given = {memory.id: memory for memory in call.giving(packer.memories)}
+    given = {memory.id: memory for memory in packer.call.giving(packer.memories)}
     return "\n".join(lines), list(given)
 
 

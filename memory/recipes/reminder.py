@@ -9,12 +9,12 @@ from itertools import islice
 from operator import attrgetter
 from typing import Final
 
-from ..call import Call
 from ..packing.offer import TEXT_BYTES_MAX, Offer, Reason, masked
 from ..packing.parts import LINE_BYTES_MAX
 from ..packing.recipe import Recipe, Step, at_most, leaving
 from ..packing.sections import Budget, Sections, line_bytes
 from ..ranking.hits import Found
+from ..ranking.later import marked_if_outdated
 from ..reminding.asking import ask_for_rule
 from ..reminding.commits import current_commits
 from ..reminding.earlier import EarlierThreads
@@ -22,7 +22,6 @@ from ..reminding.prompts import errors, mentions, searches, without_errors, with
 from ..reminding.stored import Stored
 from ..schema import CLEAR_FIT
 from ..selecting.corpus import Corpus
-from ..selecting.workspace import Workspace
 from ..text.links import LINK, is_word
 from ..text.patterns import objects
 from ..threads.finding import UNDER_WAY, UNPREPARED, Matches
@@ -80,11 +79,9 @@ _WHERE_STOPPED: Final = re.compile(
 )
 
 
-def add_reminders(
-    call: Call, corpus: Corpus, workspace: Workspace, offer: Offer, prompt: str, fit_min: float | None, is_first: bool
-) -> float:
+def add_reminders(offer: Offer, prompt: str, fit_min: float | None, is_first: bool) -> float:
     """Add the memories that fit a prompt to an offer. Return the fit of the best one that was stored on purpose."""
-    REMINDER.run(read := _Read(call, corpus, workspace, offer, prompt, fit_min, is_first))
+    REMINDER.run(read := _Read(offer, prompt, fit_min, is_first))
     return read.fit
 
 
@@ -93,20 +90,11 @@ class _Read:
 
     budget = TEXT_BYTES_MAX
 
-    def __init__(
-        self,
-        call: Call,
-        corpus: Corpus,
-        workspace: Workspace,
-        offer: Offer,
-        prompt: str,
-        fit_min: float | None,
-        is_first: bool,
-    ) -> None:
-        self._call, self._corpus, self.workspace, self.packer = call, corpus, workspace, offer
-        self.stored, self.earlier = Stored(call, corpus, workspace), EarlierThreads(call, corpus, workspace)
+    def __init__(self, offer: Offer, prompt: str, fit_min: float | None, is_first: bool) -> None:
+        self.packer, self.stored, self.earlier = offer, Stored(offer), EarlierThreads(offer)
         self._prompt, self._is_first = prompt, is_first
-        self._words, self._errors, self._links = without_pastes(prompt), errors(prompt), _bare_links(corpus, prompt)
+        self._words, self._errors = without_pastes(prompt), errors(prompt)
+        self._links = _bare_links(offer.corpus, prompt)
         self._texts = searches(prompt, self._words)
         self._is_plan = len(self._words) > SEARCHED_MAX or (
             len(prompt) > SEARCHED_MAX and bool(plan_heading(self._words))
@@ -130,6 +118,7 @@ class _Read:
 
     def _rank_stored(self, fit_min: float | None) -> None:
         stored, offer = self.stored, self.packer
+        marked = partial(marked_if_outdated, offer.call, offer.corpus)
         each = (stored.fitting(text, MEMORIES_MAX) for text in self._texts)
         fits = max(each, key=lambda found: max((fit for _, fit in found), default=0))
         if self._links is not None:
@@ -138,13 +127,13 @@ class _Read:
         fit_min = stored.fit_min if fit_min is None else fit_min  # the search has set it
         # Weaker memories come along with the best one, but not after it.
         least = 0.0 if best and self.fit >= fit_min and not offer.has_given(best) else fit_min
-        self._fixes = stored.marked([memory for error in self._errors for memory in _fixes(stored, error)])
-        self._fitting = stored.marked([memory for memory, fit in fits if fit >= least])
+        self._fixes = marked([memory for error in self._errors for memory in _fixes(stored, error)])
+        self._fitting = marked([memory for memory, fit in fits if fit >= least])
         self.is_clear = any(fit >= CLEAR_FIT and not offer.has_given(memory) for memory, fit in fits)
 
     def _matching(self, text: str) -> Matches:
         finder = self.earlier.finder
-        if (links := _bare_links(self._corpus, text)) is None:
+        if (links := _bare_links(self.packer.corpus, text)) is None:
             return finder.matching(text, self._thresholds)
         return Matches(list(islice(finder.saying(text, partial(_has_link, links)), len(links))), iter(()))
 
@@ -182,7 +171,7 @@ class _Read:
         if any(memory.heading for memory in memories):
             singles = sum(min(line_bytes(memory.content), LINE_BYTES_MAX) for memory in memories if not memory.heading)
             budget = Budget(min(_SECTIONS_BYTES, int(until) - offer.size - singles - _HEADING_BYTES))
-            sections = Sections(self._call, self._texts[0], {}, is_discreet=self.workspace.is_repository)
+            sections = Sections(offer.call, self._texts[0], {}, is_discreet=offer.workspace.is_repository)
             excerpts = sections.of(memories, budget, fills=self.fit >= CLEAR_FIT)
         part_for = partial(self.earlier.finder.part_for, text=self._searched[0])
         in_dialogue = _THREAD if self._has_clear_thread else None
@@ -190,7 +179,7 @@ class _Read:
 
     def request_for_rule(self, _: float) -> None:
         prompt = self._searched[0] if self._errors else self._prompt
-        ask_for_rule(self._call, self._corpus, self.workspace, self.earlier, self.packer, prompt)
+        ask_for_rule(self.packer, self.earlier, prompt)
 
     def clear_threads(self, until: float) -> None:
         """Add the threads that clearly match, those of the first search first."""
@@ -219,7 +208,7 @@ class _Read:
         _add_solved(self.earlier, self.packer, self._errors, until)
 
     def commits(self, until: float) -> None:
-        matching = partial(current_commits, self._call, self._corpus, self.workspace, self.stored.commit_rows)
+        matching = partial(current_commits, self.packer, self.stored.commit_rows)
         of_texts = (matching(text, self._thresholds) for text in self._searched)
         for reason, lines in zip((_COMMIT, _COMMIT_PERHAPS), next(filter(any, of_texts), ([], [])), strict=True):
             self.packer.add_each(reason, ([masked(line)] for line in lines), COMMITS_MAX, until)
@@ -258,7 +247,7 @@ REMINDER: Final[Recipe[_Read]] = Recipe(
     # A prompt seldom has the words of the rule that it should follow. The heading lets the model ignore these.
     Step("perhaps fitting memories", _Read.unsure_memories, _LEAVING_THREADS),
     # The user has said the same before, so the assistant is asked to store it.
-    Step("request for a rule", _Read.request_for_rule, when=attrgetter("workspace.asks")),
+    Step("request for a rule", _Read.request_for_rule, when=attrgetter("packer.workspace.asks")),
     # A new problem resembles the start of an old thread, but its decision is at the end.
     Step("threads", _Read.clear_threads, at_most(THREADS_BYTES)),
     # A new session often goes on with yesterday's work, in other words.
@@ -293,12 +282,13 @@ def _has_link(links: set[str], text: str) -> bool:
     return not links.isdisjoint(LINK.findall(text))
 
 
-def add_fixes(call: Call, corpus: Corpus, workspace: Workspace, offer: Offer, failures: list[str]) -> None:
+def add_fixes(offer: Offer, failures: list[str]) -> None:
     """Add the stored memories and the earlier threads that are about some error lines."""
-    stored, earlier = Stored(call, corpus, workspace), EarlierThreads(call, corpus, workspace)
+    stored, earlier = Stored(offer), EarlierThreads(offer)
     for error in failures:
         part_for = partial(earlier.finder.part_for, text=error)
-        offer.add_memories(_FIX, stored.marked(_fixes(stored, error)), FIXES_MAX, TEXT_BYTES_MAX, part_for)
+        fixes = marked_if_outdated(offer.call, offer.corpus, _fixes(stored, error))
+        offer.add_memories(_FIX, fixes, FIXES_MAX, TEXT_BYTES_MAX, part_for)
     _add_solved(earlier, offer, failures, TEXT_BYTES_MAX)
 
 

@@ -29,7 +29,6 @@ from ..ranking.hits import HIT, Found, places_of, whole
 from ..ranking.later import overruling
 from ..selecting.corpus import Corpus
 from ..selecting.filters import Filter
-from ..selecting.workspace import Workspace
 from ..text.everyday import COMMON, FILLER
 from ..text.memo import memoized
 
@@ -78,14 +77,13 @@ _WITH_SUBCOMMANDS: Final = ("git", "gh")
 _EVERYDAY: Final = frozenset(f"{COMMON} {FILLER}".split())
 
 
-def add_named_rules(
-    call: Call, corpus: Corpus, workspace: Workspace, offer: Offer, action: Trigger, had: set[str], until_bytes: int
-) -> tuple[str, list[str]]:
+def add_named_rules(offer: Offer, action: Trigger, had: set[str], until_bytes: int) -> tuple[str, list[str]]:
     """Add the rules that name a shell command or edited files. Return the words and files that they name.
 
     A rule from the user's prompts does not come again if the session ``had`` its id, in the briefing or with a prompt.
     With 30 such rules, one tool call in seven would get a text.
     """
+    call, corpus, workspace = offer.call, offer.corpus, offer.workspace
     commands, files = list(_simple_commands(action.command)), action.files
     terms = corpus.reader.settings.analyze(" ".join([*(" ".join(words[:2]) for words in commands), *files]))
     each = [postings.rows for postings in corpus.index.postings(list(dict.fromkeys(terms)))]

@@ -15,6 +15,7 @@ from typing import Final
 import numpy as np
 
 from memoradb.core.columns import IntArray
+from memoradb.core.temporal import DAY_NS
 from memoradb.storage.view import Direction, Element
 
 from ..call import Call
@@ -23,9 +24,6 @@ from ..model.typed import PASTED, typed
 from ..packing.offer import Offer
 from ..ranking.cues import cues_of
 from ..ranking.hits import Found
-from ..selecting.corpus import Corpus
-from ..selecting.turns import DAY_NS
-from ..selecting.workspace import Workspace
 from ..text.secrets import without_secrets
 from ..threads.recurring import Recurrence, Recurrences
 from ..writing.excerpts import around
@@ -77,18 +75,16 @@ def may_ask(call: Call, is_subagent: bool) -> bool:
     return is_hook and may_store and not is_subagent
 
 
-def ask_for_rule(
-    call: Call, corpus: Corpus, workspace: Workspace, earlier: EarlierThreads, offer: Offer, prompt: str
-) -> None:
+def ask_for_rule(offer: Offer, earlier: EarlierThreads, prompt: str) -> None:
     """If the user has said the same in other sessions and no rule covers it, quote that."""
-    finder, turns = earlier.finder, earlier.finder.turns
+    call, finder, turns = offer.call, earlier.finder, earlier.finder.turns
     among = (turns.prompts >= 0) & ~earlier.are_own
     said = Recurrences(turns).of(prompt, among, ignored=_PLAIN_QUESTION)
     if said is None or said.sessions < SESSIONS_MIN or _PLAIN_QUESTION.fullmatch(said.sentence):
         return
     slots = turns.prompts[said.turns]
-    ids = set(map(str, corpus.view.property(Element.NODE, slots, "id").values()))
-    if offer.was_asked_about(ids) or _is_cited(call, slots) or _is_covered(call, corpus, workspace, said):
+    ids = set(map(str, offer.corpus.view.property(Element.NODE, slots, "id").values()))
+    if offer.was_asked_about(ids) or _is_cited(call, slots) or _is_covered(offer, said):
         return
     quoted_prompt, latest = finder.prompt_of(said.turn), finder.prompt_of(said.turns[-1])
     if quoted_prompt and latest and latest.at and not _was_in_vain(call, ids, said):
@@ -119,10 +115,11 @@ def _is_cited(call: Call, prompts: IntArray) -> bool:
     return bool((view.has_label(citing, "Preference") | view.has_label(citing, "Decision")).any())
 
 
-def _is_covered(call: Call, corpus: Corpus, workspace: Workspace, said: Recurrence) -> bool:
+def _is_covered(offer: Offer, said: Recurrence) -> bool:
     """Return whether a rule has most of the terms that recur, in its text or its cues."""
+    corpus, workspace = offer.corpus, offer.workspace
     postings = corpus.index.postings(sorted(said.terms))
-    if cues := cues_of(call, corpus):
+    if cues := cues_of(offer.call, corpus):
         postings = cues.added(postings, said.sentence)
     counts = Counter(row for term in postings for row in corpus.index.among(term.rows).tolist())
     least = max(2, len(said.terms) // 2)

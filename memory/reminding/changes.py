@@ -20,24 +20,22 @@ from zlib import crc32
 import numpy as np
 from msgspec.structs import replace
 
-from memoradb.storage.view import Direction, Element
+from memoradb.storage.view import Direction
 
 from ..activity.question_log import STORED, Asked, Known
 from ..call import Call
-from ..correcting.corrector import latest
+from ..correcting.corrector import latest, slot_of
 from ..model.access import Audience
 from ..model.changing import version_of
 from ..model.status import status_then
-from ..packing.lists import Lists
 from ..packing.offer import Offer, Reason, masked, shown
 from ..provenance.derivation import read, slots_of
 from ..provenance.stale_index import StaleIndex
 from ..ranking.hits import Found, whole
 from ..schema import CURRENT
-from ..selecting.corpus import Corpus, sessions_of
+from ..selecting.corpus import sessions_of
 from ..selecting.gate import Gate
 from ..selecting.own_session import working_session, working_sessions
-from ..selecting.workspace import Workspace
 from ..writing.lines import Entry, Line, Notice
 
 _CHANGED: Final = Reason("that these memories, given earlier, have changed", "corrects what it was given")
@@ -89,10 +87,9 @@ def note_stored(call: Call, ids: Collection[str], spaces: Sequence[str], project
 class Corrections:
     """The differences between what a session knows and what holds."""
 
-    def __init__(self, call: Call, corpus: Corpus, workspace: Workspace, known: dict[str, Known]) -> None:
-        self._call, self._corpus, self._workspace, self._known = call, corpus, workspace, dict(known)
-        self._states = states_of(call, self._known)
-        self._lists = Lists.at(call, workspace)
+    def __init__(self, offer: Offer, known: dict[str, Known]) -> None:
+        self._call, self._corpus, self._workspace, self._lists = offer.call, offer.corpus, offer.workspace, offer.lists
+        self._known, self._states = dict(known), states_of(offer.call, known)
 
     def add_to(self, offer: Offer, until_bytes: int) -> bool:
         """Add the corrections that fit. Return whether those were all."""
@@ -100,9 +97,9 @@ class Corrections:
         for id, known in self._known.items():
             if known.stored_after >= self._call.context.position or not known.differs_from(self._states[id]):
                 continue
-            slot = next(iter(slots_of(self._call, [id]).tolist()), -1)
+            slot = slot_of(self._corpus.view, id)
             # A session may ask in another space than before.
-            is_here = slot < 0 or (self._item(slot, "space") or "") in self._corpus.names
+            is_here = slot < 0 or (self._corpus.text(slot, "space") or "") in self._corpus.names
             if is_here and offer.add_correction(_CHANGED, id, self._correction(id, slot, offer), until_bytes):
                 for memory in self._restored(id, slot):
                     offer.add_new(_CHANGED, [self._line(memory, "holds again")], until_bytes)
@@ -165,12 +162,9 @@ class Corrections:
         if slot < 0:
             return None
         _, rows = self._corpus.rows_of(np.array([slot]))
-        id = self._item(slot, "id")
-        if not (len(rows) and isinstance(id, str) and states_of(self._call, [id])[id].holds):
+        id = self._corpus.text(slot, "id")
+        if not (len(rows) and id is not None and states_of(self._call, [id])[id].holds):
             return None
         if id not in self._known and not self._workspace.offers(self._corpus, rows).all():
             return None
         return whole(self._call, [(slot, sessions_of(self._corpus, rows).item(0))])[0]
-
-    def _item(self, slot: int, key: str) -> Any:
-        return self._corpus.view.item(Element.NODE, slot, key)

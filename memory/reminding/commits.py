@@ -16,15 +16,15 @@ from memoradb.core.arrays import distinct
 from memoradb.core.columns import IntArray
 
 from ..call import Call
+from ..packing.offer import Offer
 from ..packing.parts import lines_of
 from ..ranking.hits import shown
 from ..ranking.top import Hit
 from ..search.branches import Branch
 from ..selecting.corpus import Corpus
 from ..selecting.filters import have_lapsed
-from ..selecting.workspace import Workspace
-from ..threads.finding import CLEAR_MEANING, NEAR_BEST, Thresholds, are_clear, best_first, by_meaning
-from ..threads.matching import Matcher, is_informative
+from ..threads.finding import CLEAR_MEANING, NEAR_BEST, Thresholds, are_clear, by_meaning
+from ..threads.matching import Matcher, best_first, is_informative
 from ..threads.quoting import changed_marks
 from ..writing.lines import Line
 
@@ -37,11 +37,9 @@ NEARLY_ALL: Final = 0.95
 _HASH_CHARACTERS: Final = 8
 
 
-def current_commits(
-    call: Call, corpus: Corpus, workspace: Workspace, rows: IntArray, text: str, thresholds: Thresholds
-) -> tuple[list[Line], list[Line]]:
+def current_commits(offer: Offer, rows: IntArray, text: str, thresholds: Thresholds) -> tuple[list[Line], list[Line]]:
     """Return what ``Commits.matching`` finds among the commits that the session's branch has, and has not reverted."""
-    projects = tuple(workspace.projects)
+    call, corpus, workspace, projects = offer.call, offer.corpus, offer.workspace, tuple(offer.workspace.projects)
     branch = Branch(call, projects, workspace.branch, workspace.worktree)
     clear, weak = Commits(call, corpus, rows).matching(text, thresholds, projects)
     if not branch.reasons([line.memory for line in clear + weak]):  # without a match, git is not asked

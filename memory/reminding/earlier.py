@@ -14,14 +14,12 @@ from memoradb.core.columns import BoolArray, IntArray
 from memoradb.core.repository import SHARED_BRANCHES
 from memoradb.storage.view import Element
 
-from ..call import Call
 from ..model.conversation import Kind
+from ..packing.offer import Offer
 from ..ranking.times import Calendar
-from ..selecting.corpus import Corpus
 from ..selecting.filters import Filter
 from ..selecting.own_session import outside_session
 from ..selecting.turns import Turns
-from ..selecting.workspace import Workspace
 from ..text.dates import Days
 from ..threads.finding import Finder
 from ..threads.quoting import Thread
@@ -36,8 +34,8 @@ RECENT_DAYS: Final = 14
 class EarlierThreads:
     """The threads of a project, and those that hold everywhere, that are not in the model's context."""
 
-    def __init__(self, call: Call, corpus: Corpus, workspace: Workspace) -> None:
-        self._call, self._corpus, self._workspace = call, corpus, workspace
+    def __init__(self, offer: Offer) -> None:
+        self._call, self._corpus, self._workspace = offer.call, offer.corpus, offer.workspace
 
     @cached_property
     def finder(self) -> Finder:

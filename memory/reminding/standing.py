@@ -18,20 +18,21 @@ from memoradb.core.array_sets import is_in
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.storage.view import Direction, Element
 
-from ..call import Call
 from ..conflicts.updates import statement_of
 from ..graph.names import USER, speaker_of
 from ..model.access import Audience
-from ..packing.lists import Lists
-from ..ranking.fading import FADED, days_of, strengths
+from ..model.restrictions import have
+from ..packing.offer import Offer
+from ..provenance.derivation import slots_of
+from ..ranking.fading import FADED, strengths
 from ..ranking.hits import Found, whole
-from ..ranking.later import outdated
+from ..ranking.later import marked_if_outdated, outdated
 from ..ranking.times import Calendar
 from ..schema import MEDIUM
-from ..selecting.corpus import Corpus, sessions_of
+from ..selecting.corpus import sessions_of
 from ..selecting.filters import are_memories, have_lapsed, levels
 from ..selecting.gate import Gate
-from ..selecting.workspace import Workspace
+from ..selecting.turns import days_of
 from ..text.dates import date_of
 from ..writing.lines import COMPACT_BYTES
 from .actions import is_directive, is_strict, later_words
@@ -60,7 +61,6 @@ _NEED_WORDS: Final = "answers replies responses spelling tone diet vegan vegetar
 _NAMING_WORDS: Final = ("name", "called", "user")
 _NAMING: Final = re.compile(r"(?i:(?:the )?user is(?: called)?|(?:my|(?:the )?user['\u2019]s) name is) (\w+)")
 _FROM_USER: Final = "MATCH (m:Preference|Decision)-[:BASED_ON]->({source: 'user_input'}) RETURN DISTINCT id(m)"
-_NODES: Final = "UNWIND $ids AS id MATCH (m:Memory {id: id}) RETURN id(m)"
 
 
 class Part(NamedTuple):
@@ -89,11 +89,9 @@ class Standing:
     ``budget_bytes`` could hold.
     """
 
-    def __init__(
-        self, call: Call, corpus: Corpus, workspace: Workspace, approved_only: bool, budget_bytes: int = 0
-    ) -> None:
-        self._lists, self._budget_bytes = Lists.at(call, workspace), budget_bytes
-        self._call, self._corpus = call, corpus
+    def __init__(self, offer: Offer, approved_only: bool, budget_bytes: int = 0) -> None:
+        call, corpus, workspace = offer.call, offer.corpus, offer.workspace
+        self._call, self._corpus, self._lists, self._budget_bytes = call, corpus, offer.lists, budget_bytes
         rows = workspace.standing(corpus, corpus.index.rows_with("part", (0,)))
         self._rows = rows = rows.compress(~have_lapsed(corpus, call, rows))
         self._slots = corpus.version.slots.take(rows).astype(np.int64)
@@ -101,10 +99,10 @@ class Standing:
         is_standing = np.zeros(corpus.version.count, np.bool_)
         is_standing[rows] = True
         self._calendar = Calendar(corpus, call.now, is_standing)
-        self._days = np.nan_to_num(self._calendar.days().take(rows))
+        self._days = np.nan_to_num(self._calendar.days.take(rows))
         if "Episode" in corpus.view.labels():  # a memory is as old as its last statement
             repeated = corpus.view.expand(self._slots, ("FROM",), Direction.OUT)
-            np.fmax.at(self._days, repeated.source_position, days_of(corpus.view, repeated.node, "at"))
+            np.fmax.at(self._days, repeated.source_position, np.floor(days_of(corpus.view, repeated.node)))
         self._importance = levels(corpus.property(rows, "importance"))
         self._is_important = self._importance > MEDIUM
         self._is_general = ~self._have("project")
@@ -145,9 +143,7 @@ class Standing:
     def pinned(self) -> Part:
         """Return the pinned memories. One that is outdated is marked, since only its user may unpin it."""
         places = self._best(self._is_pinned)
-        memories = list(self._read(places[:PINNED_MAX]).values())
-        later = self._later(memories)
-        marked = [replace(memory, outdated_by=later.get(memory.id)) for memory in memories]
+        marked = marked_if_outdated(self._call, self._corpus, list(self._read(places[:PINNED_MAX]).values()))
         return Part(without_repeats(marked), set(), self._ids(places[PINNED_MAX:]))
 
     def due(self) -> Part:
@@ -267,16 +263,13 @@ class Standing:
 
     def _current(self, memories: dict[int, Found]) -> dict[int, Found]:
         """Put the later word in the place of each outdated memory, or nothing if that may not be in this part."""
-        if not (later := self._later(list(memories.values()))):
+        if not (later := outdated(self._call, self._corpus, memories.values())):
             return memories
-        nodes = (node for (node,) in self._call.rows(_NODES, ids=sorted(set(later.values()))))
-        successors = self._read((self._is_free & self._among(nodes)).nonzero()[0])
+        is_later = is_in(self._slots, slots_of(self._call, later.values()))
+        successors = self._read((self._is_free & is_later).nonzero()[0])
         by_id = {memory.id: (place, memory) for place, memory in (memories | successors).items()}
         ids = (later.get(memory.id, memory.id) for memory in memories.values())
         return dict(by_id[id] for id in ids if id in by_id)
-
-    def _later(self, memories: list[Found]) -> dict[str, str]:
-        return outdated(self._call, self._corpus, [memory.id for memory in memories]) if memories else {}
 
     def _rules_first(self, is_chosen: BoolArray, *comes_later: BoolArray) -> IntArray:
         is_rule = np.zeros(len(self._rows), np.bool_)
@@ -294,7 +287,7 @@ class Standing:
         evidence = view.expand(self._slots.take(places), ("BASED_ON", "FROM"), Direction.OUT)
         if not len(evidence.node):
             return days
-        np.fmax.at(days, evidence.source_position, days_of(view, evidence.node, "at"))
+        np.fmax.at(days, evidence.source_position, np.floor(days_of(view, evidence.node)))
         times = np.bincount(evidence.source_position, view.has_label(evidence.node, "Memory"), len(places))
         repeated = np.bincount(evidence.source_position, view.has_label(evidence.node, "Episode"), len(places))
         return days + DOUBLING_DAYS * np.log2(np.maximum(times, 1 + repeated))
@@ -335,16 +328,10 @@ class Standing:
 
     def _have(self, key: str, *values: object) -> BoolArray:
         """Return a mask of the memories whose property has one of some values, or any if none is given."""
-        found = np.zeros(len(self._rows), np.bool_)
-        if key not in self._corpus.view.property_keys():
-            return found
-        if not values:
-            nulls = self._corpus.property(self._rows, key).nulls()
-            return ~found if nulls is None else ~nulls
+        if not values or key not in self._corpus.view.property_keys():
+            return have(self._corpus.view, self._slots, key)
         stored = self._corpus.of_all_rows(key).take(self._rows)
-        for value in values:
-            found |= stored == value
-        return found
+        return np.logical_or.reduce([stored == value for value in values])
 
     def _are(self, *labels: str) -> BoolArray:
         return np.logical_or.reduce([self._corpus.view.has_label(self._slots, label) for label in labels])

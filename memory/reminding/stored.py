@@ -10,13 +10,13 @@ from msgspec.structs import replace
 
 from memoradb.core.columns import IntArray
 
-from ..call import Call
 from ..local_time import local
 from ..model.access import Audience
 from ..model.conversation import Kind
+from ..packing.offer import Offer
 from ..ranking.baseline import Searched
 from ..ranking.hits import Found, shown
-from ..ranking.later import BEYOND, later_first, outdated
+from ..ranking.later import BEYOND, later_first
 from ..ranking.question import Question, understand
 from ..ranking.ranking import WEIGHTS, Ranking
 from ..ranking.times import WITHIN, Calendar
@@ -39,12 +39,11 @@ _WHAT: Final = re.compile(r"\b(?:what|which|any|summar|recap|wa[st]\b|qu[eé']|c
 class Stored:
     """The memories that may be offered in a workspace. The others do not even count towards how rare a word is."""
 
-    def __init__(self, call: Call, corpus: Corpus, workspace: Workspace) -> None:
-        self._call, self._corpus, self._projects = call, corpus, workspace.projects
-        self._is_repository = workspace.is_repository
-        self._offered, self.commit_rows = _offered(corpus, workspace)
+    def __init__(self, offer: Offer) -> None:
+        self._call, self._corpus, self._workspace = offer.call, offer.corpus, offer.workspace
+        self._offered, self.commit_rows = _offered(offer.corpus, offer.workspace)
         """The first is None if that is the whole corpus. The commits are searched apart."""
-        self._is_empty = not (self._offered.mask.any() if self._offered else corpus.index.size)
+        self._is_empty = not (self._offered.mask.any() if self._offered else offer.corpus.index.size)
         self.fit_min = PERHAPS_BY_WORDS
         """The fit from which a memory is worth offering, given what ``fitting`` could compare."""
         self.dates: list[Days] = []
@@ -58,8 +57,8 @@ class Stored:
             calendar = Calendar(self._corpus, self._call.now, self._offered and self._offered.mask)
             self._note_dates(understand(prompt, self._corpus, calendar))
             return []
-        offered = self._offered
-        ranking = Ranking(self._call, self._corpus, prompt, narrow=_topic, projects=self._projects, searched=offered)
+        offered, projects = self._offered, self._workspace.projects
+        ranking = Ranking(self._call, self._corpus, prompt, narrow=_topic, projects=projects, searched=offered)
         filters: list[Filter] = [offered.mask.take] if offered else []
         is_asked = self._note_dates(ranking.asked)
         if ranking.asked.is_about_date:
@@ -72,7 +71,7 @@ class Stored:
             return [(memory, 1.0) for memory in shown(self._call, 1.0, ranking.explained(dated))]
         hits = ranking.best(k + BEYOND, filters).hits if _has_topic(ranking.asked) else []
         hits = later_first(self._call, self._corpus, hits, k, prompt, filters)
-        if self._is_repository and hits:
+        if self._workspace.is_repository and hits:
             admitted = Gate(self._call, Audience.REPOSITORY_REMINDER).admits(np.array([hit.slot for hit in hits]))
             hits = [
                 hit for hit, is_admitted in zip(hits, admitted, strict=True) if is_admitted or hit.match >= CLEAR_FIT
@@ -84,12 +83,6 @@ class Stored:
         best = max(hit.match for hit in hits)
         hits = ranking.explained([hit for hit in hits if hit.match > SHARE_OF_BEST * best])
         return [(memory, hit.match) for memory, hit in zip(shown(self._call, best, hits), hits, strict=True)]
-
-    def marked(self, memories: list[Found]) -> list[Found]:
-        """Mark all that are outdated, before they are given. ``fitting`` searches only from the best few."""
-        unmarked = [memory.id for memory in memories if not memory.outdated_by]
-        later = outdated(self._call, self._corpus, unmarked) if unmarked else {}
-        return [replace(memory, outdated_by=later.get(memory.id, memory.outdated_by)) for memory in memories]
 
     def _note_dates(self, asked: Question) -> bool:
         """Set ``dates`` for "What did we do today?", but not for "Can you do it today?". Return whether it did."""

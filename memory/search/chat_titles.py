@@ -13,7 +13,7 @@ from ..correcting.corrector import Corrector
 from ..graph.titles import shortened
 from ..schema import CURRENT
 from ..text.secrets import safe_to_quote
-from .key_sentences import SENTENCE_MAX, extract, sentences_of
+from .key_sentences import SENTENCE_BREAK, SENTENCE_MAX, extract
 
 _TITLES_MAX: Final = 100
 """Titles for one answer: more than a page of the web UI. Each takes milliseconds, and a chat has thousands of days."""
@@ -43,7 +43,7 @@ def _title(call: Call, node: int) -> str | None:
     for message, content, _ in messages:
         if corrector.is_shown(view.slot_of_id(Element.NODE, message)):
             # Only the words that fit into a title count.
-            sentences += ((shortened(text), 1) for text in sentences_of(safe_to_quote(content)[:SENTENCE_MAX]))
+            sentences += ((shortened(text), 1) for text in SENTENCE_BREAK.split(safe_to_quote(content)[:SENTENCE_MAX]))
     if not sentences:
         return None
     *_, space = messages[0]

@@ -25,12 +25,7 @@ SENTENCE_MAX: Final = 600
 """Longer sentences are not quoted."""
 
 _NO_ABBREVIATION: Final = r"(?<!\b\w\.)(?<!\b[A-Z][a-z]\.)(?<!\bMrs\.)(?<!\bProf\.)"
-_BREAK: Final = re.compile(rf"\n|(?<=[\u3002\uff01\uff1f\u0964])|(?<=[.!?]){_NO_ABBREVIATION}\s++(?![a-z\d])")
-
-
-def sentences_of(text: str) -> list[str]:
-    """Split a text into its sentences and lines."""
-    return _BREAK.split(text)
+SENTENCE_BREAK: Final = re.compile(rf"\n|(?<=[\u3002\uff01\uff1f\u0964])|(?<=[.!?]){_NO_ABBREVIATION}\s++(?![a-z\d])")
 
 
 def extract(call: Call, space: str | None, texts: Sequence[tuple[str, int]], count: int) -> list[tuple[int, str]]:
@@ -40,7 +35,7 @@ def extract(call: Call, space: str | None, texts: Sequence[tuple[str, int]], cou
     filler = {*analyze(FILLER), *(term for name in within.speakers() for term in analyze(name))}
     sentences: list[tuple[int, str, set[str], float]] = []
     for place, (text, importance) in enumerate(checked(texts)):
-        for part in [text] if len(text) <= WHOLE_MAX else sentences_of(text):
+        for part in [text] if len(text) <= WHOLE_MAX else SENTENCE_BREAK.split(text):
             if len(sentence := " ".join(part.split())) <= SENTENCE_MAX and (terms := analyze(sentence)):
                 worth = importance / (len(terms) + 4) ** 0.5 / (2 if sentence[-1] in "?\uff1f" else 1)
                 sentences.append((place, sentence, {*terms} - filler, worth))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Sequence
 from functools import reduce
-from typing import TYPE_CHECKING, Any, Final, cast
+from typing import Any, Final, cast
 from weakref import ref
 
 import numpy as np
@@ -25,21 +25,19 @@ from memoradb.storage.text.reader import TextReader
 from memoradb.storage.view import Direction, Element, GraphView, IndexDefinition, IndexKind
 
 from ..cache import ENTRIES_MAX, Arrays, Cache, snapshot_of
+from ..call import Call
 from ..graph.spaces import searched
 from ..model.access import Audience
 from ..model.restrictions import neighbours
 from ..model.status import may_lapse
 from ..schema import TEXT_INDEX, TEXT_OPTIONS
+from ..state import State
 from ..text.memo import memoized
 from .gate import Gate
 from .mentions import Entities
 from .messages import Messages
 from .speakers import voices_in
 from .temporary_index import TemporaryIndex, TemporaryIndexes
-
-if TYPE_CHECKING:
-    from ..call import Call
-    from ..state import State
 
 OTHER_PASSAGES: Final = 1_000
 """Imaginary passages added to the collection size in ``rarity``, since no word is rare in a tiny store."""

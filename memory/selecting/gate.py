@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING
 
 import numpy as np
 
@@ -14,6 +13,7 @@ from memoradb.storage.guard import Guarded
 from memoradb.storage.overlay.recorder import Recorder
 from memoradb.storage.view import Direction
 
+from ..call import Call
 from ..model.access import INHERITED, TABLE, Access, Audience, Restriction
 from ..model.denied import Denied
 from ..model.restrictions import (
@@ -29,9 +29,6 @@ from ..model.restrictions import (
     with_sources,
 )
 from .messages import Messages
-
-if TYPE_CHECKING:
-    from ..call import Call
 
 
 class Gate:

@@ -7,7 +7,7 @@ part was stored by an earlier release, and is read as its upgrade will leave it.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 
 import numpy as np
 
@@ -15,13 +15,11 @@ from memoradb.core.attributes import cached_property
 from memoradb.core.columns import BoolArray, Column, IntArray, StringColumn
 from memoradb.storage.view import Direction, Element, GraphView
 
+from ..call import Call
 from ..model.conversation import DIALOGUES, REPLIES, Author, Kind, Part, author_of
 from ..model.restrictions import are_spoken, have, neighbours
 from ..schema import Source
 from ..upgrading import module_of
-
-if TYPE_CHECKING:
-    from ..call import Call
 
 _PARTS: Final = (None, *Part)
 _KINDS: Final = (None, *Kind)

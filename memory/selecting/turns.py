@@ -10,7 +10,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from memoradb.core.columns import FloatArray, IntArray
-from memoradb.core.temporal import DateTime
+from memoradb.core.pieces import paced
+from memoradb.core.temporal import DAY_NS, DateTime
 from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
 from memoradb.storage.view import Element, GraphView
 
@@ -21,8 +22,6 @@ from ..model.conversation import Kind, Part
 from .corpus import Corpus
 from .filters import Filter, have_lapsed, passing
 from .messages import Messages, in_order
-
-DAY_NS: Final = 86_400 * 10**9
 
 _PLACE: Final = np.dtype(
     [("session", np.int64), ("is_in_turn", "?"), ("is_prompt", "?"), ("has_prompt", "?"), ("is_coding", "?")]
@@ -101,14 +100,16 @@ def _places(corpus: Corpus, rows: IntArray) -> NDArray[Any]:
 
 
 def days_said(corpus: Corpus) -> FloatArray:
-    """Return ``days_of`` for each passage of the index. Do not modify the result."""
-    return corpus.by_row("days said", ("at",), partial(days_of, corpus.view))
+    """Return ``days_of`` for each passage of the index, and 0 without a time. Do not modify the result."""
+    return corpus.by_row("days said", ("at",), lambda slots: np.nan_to_num(days_of(corpus.view, slots)))
 
 
-def days_of(view: GraphView, slots: IntArray) -> FloatArray:
-    """Return when each message was said, in days since 1970; 0 if it has no time."""
-    times = view.property(Element.NODE, slots, "at")
-    if isinstance(times, TemporalColumn) and times.kind is TemporalKind.DATETIME and times.mask is None:
-        seconds, nanoseconds = times.arrays[:2]
-        return (seconds + nanoseconds / 1e9) / 86_400
-    return np.array([at.utc_ns() / DAY_NS if isinstance(at, DateTime) else 0.0 for at in times.values()])
+def days_of(view: GraphView, slots: IntArray, key: str = "at") -> FloatArray:
+    """Read a datetime property as days since 1970 in UTC, with their fractions; NaN for other values."""
+    times = view.property(Element.NODE, slots, key)
+    if isinstance(times, TemporalColumn) and times.kind is TemporalKind.DATETIME:
+        days = (times.arrays[0] + times.arrays[1] / 1e9) / 86_400
+        return days if times.mask is None else np.where(times.mask, np.nan, days)
+    if (nulls := times.nulls()) is not None and nulls.all():
+        return np.full(len(slots), np.nan)
+    return np.array([at.utc_ns() / DAY_NS if type(at) is DateTime else np.nan for at in paced(times.values())])

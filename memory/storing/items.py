@@ -8,7 +8,7 @@ within its project.
 from __future__ import annotations
 
 from base64 import urlsafe_b64encode
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from functools import cache
 from hashlib import blake2b
 from typing import Annotated, Any, Final, TypeAlias, cast
@@ -115,8 +115,8 @@ def store_items(
     names = names_by_space(call)
     items = [names(item.get("space")).resolved(item) for item in checked(items)]
     items, corrected = _with_corrections(call, items, withhold)
-    items, notes = _with_members(items)
-    items, notes_on_cues = _with_tidy_cues(items)
+    items, notes = _converted(items, "metadata", dict, members_of)
+    items, notes_on_cues = _converted(items, "cues", str | list, tidied)
     keys = [[key] if (key := item.get("key")) else keys_of(item, item["content"]) for item in checked(items)]
     for place, item in enumerate(checked(items)):
         items[place] = as_spoken(item) or item  # `store` must answer with an id, so it keeps a bare quotation
@@ -181,25 +181,16 @@ def check_not_hidden(call: Call, items: Sequence[Item]) -> None:
                 raise ArgumentError(f"This repeats memory `{id}`: {WAS_HIDDEN}.", hint="Nothing was stored.")
 
 
-def _with_members(items: Sequence[Item]) -> tuple[list[Item], dict[int, str | None]]:
-    """Return the items with ``metadata`` in its stored form, and by their places the notes on it."""
+def _converted(
+    items: Sequence[Item], name: str, kind: Any, convert: Callable[[Any], tuple[object, str | None]]
+) -> tuple[list[Item], dict[int, str | None]]:
+    """Return the items with an input in its stored form, and by their places the notes on it."""
     converted: list[Any] = list(items)
     notes: dict[int, str | None] = {}
     for place, item in enumerate(checked(items)):
-        if isinstance(metadata := item.get("metadata"), dict):
-            members, notes[place] = members_of(metadata)
-            converted[place] = {**item, "metadata": members}
-    return converted, notes
-
-
-def _with_tidy_cues(items: Sequence[Item]) -> tuple[list[Item], dict[int, str | None]]:
-    """Return the items with ``cues`` in their stored form, and by their places the notes on them."""
-    converted: list[Any] = list(items)
-    notes: dict[int, str | None] = {}
-    for place, item in enumerate(checked(items)):
-        if item.get("cues") is not None:
-            cues, notes[place] = tidied(item.get("cues"))
-            converted[place] = {**item, "cues": cues}
+        if isinstance(given := item.get(name), kind):
+            stored, notes[place] = convert(given)
+            converted[place] = {**item, name: stored}
     return converted, notes
 
 

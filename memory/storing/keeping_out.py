@@ -144,5 +144,5 @@ def _name(*parts: str) -> str:
 
 
 def _read(call: Call, name: str) -> str | None:
-    text = call.state.engine.storage.store.notes.get(name)
+    text = call.notes.get(name)
     return text if isinstance(text, str) else None

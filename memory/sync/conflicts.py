@@ -19,6 +19,7 @@ from ..model.cues import OF_CUES, is_reworded
 from ..model.visibility import HIDDEN, WAITING
 from ..schema import CURRENT
 from ..storing.rejection import COMPARED, KEYS, Rejections, retraction
+from ..transfer.revising import text_and_value
 from .nodes import Node, Nodes, claim_of, decoded, name_of, parts
 from .records import BORN, CLAIM, Cell, Entry, Name, Record, Vector, entries, winners
 
@@ -82,12 +83,12 @@ def copies(name: Name, record: Record, machines: Mapping[str, str]) -> Iterator[
     if label != "Memory":
         return
     kept = decoded(winner.value)
-    texts = [_text(kept)]
+    texts = [text_and_value(kept)]
     for loser in losers:
         claim = decoded(loser.value)
-        if _text(claim) in texts:
+        if text_and_value(claim) in texts:
             continue
-        texts.append(_text(claim))
+        texts.append(text_and_value(claim))
         copy_id = id[:10] + blake2b(ascii((id, loser.store, loser.number)).encode(), digest_size=3).hexdigest()
         changes = _behind(kept, claim, claim["life"])
         life = changes.pop("status", claim["life"])
@@ -148,10 +149,6 @@ def withhold_copies(call: Call, claims: Mapping[str, Mapping[str, Any]], late: C
     if rows:
         call.rows(_SET, rows=rows)
     return {node for node, _ in rows}
-
-
-def _text(memory: Mapping[str, Any]) -> tuple[Any, Any]:
-    return memory.get("content"), memory.get("object")
 
 
 def _behind(original: Mapping[str, Any], copy: Mapping[str, Any], status: str) -> dict[str, Any]:
@@ -248,7 +245,7 @@ class Repairs:
                     kept, spare = b, a
             elif a.values.get("status") not in CURRENT or b.values.get("status") not in CURRENT:
                 continue
-            elif _text(a.values) != _text(b.values):
+            elif text_and_value(a.values) != text_and_value(b.values):
                 self._dispute(a.id, b.id)
                 continue
             if not (spare.values.get("locked") or spare.values.get("held")):
@@ -287,7 +284,7 @@ def _are_one_item(a: Mapping[str, Any], b: Mapping[str, Any]) -> bool:
     for memory in (a, b):
         if memory.get("ended_by") or not (memory.get("status") in (*CURRENT, "ended") or is_removed(memory)):
             return False
-    return _text(a) == _text(b) or bool(a.get("revision")) != bool(b.get("revision"))
+    return text_and_value(a) == text_and_value(b) or bool(a.get("revision")) != bool(b.get("revision"))
 
 
 def _standing(memory: Mapping[str, Any]) -> tuple[bool, ...]:
@@ -299,7 +296,7 @@ def _retraction_from(source: Mapping[str, Any], target: Mapping[str, Any]) -> di
     """Return the properties that ``target`` gets because ``source`` was retracted or hidden, if any."""
     if target.get("copy_of") == source["id"]:
         return _behind(source, target, target.get("status", "active"))
-    if source.get("status") == "retracted" and _text(source) == _text(target):
+    if source.get("status") == "retracted" and text_and_value(source) == text_and_value(target):
         return retraction(target) | _behind(source, target, "retracted")
     return {}
 

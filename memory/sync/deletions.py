@@ -31,7 +31,7 @@ class Deletions:
     @cached_property
     def counts(self) -> dict[str, int]:
         """All counts, by the hash of a name."""
-        note = self._call.state.engine.storage.store.notes.get(_NOTE, "{}")
+        note = self._call.notes.get(_NOTE, "{}")
         return msgspec.json.decode(str(note), type=dict[str, int])
 
     def is_gone(self, name: Name) -> bool:

@@ -16,7 +16,6 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from memoradb.core.array_sets import is_in
-from memoradb.core.values import Value
 from memoradb.storage.erasure import receipts
 
 from ..call import Call
@@ -35,7 +34,7 @@ def announce(call: Call, state: State) -> bool:
     is_news = False
     for store, nodes in undecided.kept_nodes(call).items():
         if store == state.store or store in state.machines:  # else it is of another group
-            erased, _ = receipts.ids_of(receipts.erasures(_notes(call)))
+            erased, _ = receipts.ids_of(receipts.erasures(call.notes))
             known = state.confirmed.get(store, {})
             counts = {_KEPT: len(nodes), _ERASED_AGAIN: int(is_in(nodes, erased).sum())}
             state.confirmed[store] = merged(known, counts)
@@ -56,14 +55,14 @@ def _kept_memories(call: Call, state: State) -> set[int]:
 
 def _has_erased_kept(call: Call, state: State) -> bool:
     """Return whether this store has received the kept memories, and has erased them all again."""
-    spans = [span for span in receipts.reopened(_notes(call)) if _is_open(span, state)]
+    spans = [span for span in receipts.reopened(call.notes) if _is_open(span, state)]
     if not spans or _kept_memories(call, state):
         return False
-    erased, _ = receipts.ids_of(receipts.erasures(_notes(call)))
+    erased, _ = receipts.ids_of(receipts.erasures(call.notes))
     if nodes := [node for span in spans for node in span.nodes]:
         return bool(is_in(nodes, erased).all())
     # Releases up to 0.3.0 do not mark what they keep, so any later erasure is taken for the one that was asked for.
-    return all(span.last is not None and span.last < receipts.latest(_notes(call)) for span in spans)
+    return all(span.last is not None and span.last < receipts.latest(call.notes) for span in spans)
 
 
 def _is_open(span: receipts.Reopened, state: State) -> bool:
@@ -72,12 +71,12 @@ def _is_open(span: receipts.Reopened, state: State) -> bool:
 
 def update_receipts(call: Call, before: State, state: State, followed: Mapping[str, int]) -> None:
     """Reopen receipts after a round, or close them. ``followed`` has the last erasure that each store had confirmed."""
-    known = receipts.reopened(_notes(call))
+    known = receipts.reopened(call.notes)
     spans = known.copy()
     for store, (machine, _) in state.machines.items():
         if _count(state, store, _KEPT) > _count(before, store, _KEPT) and store not in undecided.kept_nodes(call):
             # What a store erased before its first round has reached nobody yet.
-            after = followed.get(store, 0) if before.seen else receipts.latest(_notes(call))
+            after = followed.get(store, 0) if before.seen else receipts.latest(call.notes)
             spans.append(receipts.Reopened(state.group, machine, after))
     for place, span in enumerate(spans):
         if not _is_open(span, state):
@@ -103,7 +102,3 @@ def _is_erased_again(state: State) -> bool:
 
 def _count(state: State, store: str, name: str) -> int:
     return state.confirmed.get(store, {}).get(name, 0)
-
-
-def _notes(call: Call) -> Mapping[str, Value]:
-    return call.state.engine.storage.store.notes

@@ -253,7 +253,7 @@ class _Round:
 
     def _note_erasures(self, is_new: bool) -> None:
         current = self._state
-        erasure = latest(self._call.state.engine.storage.store.notes)
+        erasure = latest(self._call.notes)
         if erasure > current.erasure:  # even if no node is gone: it may have been deleted before
             current.erasure = erasure
             current.erasing = current.erasing | {current.store: self._number}

@@ -72,14 +72,10 @@ def groups(notes: Mapping[str, Value]) -> list[State]:
 
 def read(call: Call, group: str) -> State:
     """Return the state of one group."""
-    for state in groups(_notes(call)):
+    for state in groups(call.notes):
         if state.group == group:
             return state
     raise ArgumentError("The store does not sync with this target.")
-
-
-def _notes(call: Call) -> Mapping[str, Value]:
-    return call.state.engine.storage.store.notes
 
 
 def write(call: Call, state: State) -> None:
@@ -92,7 +88,7 @@ def start(call: Call, group: str, store: str, machine: str, spaces: list[str] | 
     if spaces is not None:
         spaces = sorted(set(spaces))
     new = State(group, store, machine, member=store, spaces=spaces, settings=settings)
-    states = all_states(_notes(call))
+    states = all_states(call.notes)
     for old in states:
         if old.group == group and old.has_left and old.spaces == spaces:  # it goes on from what it had seen
             new = msgspec.structs.replace(

@@ -123,7 +123,7 @@ def restore(call: Call, nodes: list[Waiting]) -> None:
 def kept_nodes(call: Call) -> dict[str, list[int]]:
     """Return the erased nodes that were brought back here, under the id that the store then had in their group."""
     written = cast("Overlay", call.context.overlay).changes.notes  # a round may restore nodes more than once
-    note = written.get(_KEPT_NOTE) or call.state.engine.storage.store.notes.get(_KEPT_NOTE, "{}")
+    note = written.get(_KEPT_NOTE) or call.notes.get(_KEPT_NOTE, "{}")
     return msgspec.json.decode(str(note))
 
 
@@ -131,7 +131,7 @@ def _note_kept(call: Call, nodes: list[Waiting]) -> None:
     from .state import all_states  # a store that does not sync never loads it
 
     kept = kept_nodes(call)
-    for state in all_states(call.state.engine.storage.store.notes):
+    for state in all_states(call.notes):
         if ids := [node.node for node in nodes if state.has(node.values["space"] or "")]:
             kept.setdefault(state.store, []).extend(ids)
     call.context.writer.put_note(_KEPT_NOTE, msgspec.json.encode(kept).decode())

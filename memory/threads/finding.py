@@ -10,7 +10,9 @@ import numpy as np
 from msgspec.structs import replace
 
 from memoradb.core.columns import BoolArray, FloatArray
+from memoradb.core.temporal import DAY_NS
 
+from ..correcting.corrector import slot_of
 from ..embed.choice import questions_of
 from ..model.conversation import Kind
 from ..model.typed import PASTED
@@ -19,11 +21,11 @@ from ..ranking.fit import Nearness
 from ..ranking.hits import Found, shown
 from ..ranking.meaning import Meaning
 from ..schema import CLEAR_FIT
-from ..selecting.turns import DAY_NS, Turns
+from ..selecting.turns import Turns
 from ..text.secrets import safe_to_quote
 from ..writing.lines import Line, Place
 from .later_words import QUOTED_MAX, Later, LaterWords
-from .matching import TERMS_MAX, Match, Units, is_informative
+from .matching import CANDIDATES_MAX, TERMS_MAX, Match, Units, best_first, is_informative
 from .quoting import Quoter, Thread, branch_marks
 from .reading import Reader, messages_of
 
@@ -40,8 +42,6 @@ NEAR_BEST: Final = 0.6
 OUTSTANDING_LEAD: Final = 1.6
 """The lead from which a match is worth a line at any age. Reports whose chat is not stored reach up to 1.59."""
 CLEAR_MAX: Final = 3
-CANDIDATES_MAX: Final = 12
-"""The best turns whose threads are read."""
 HALF_LIFE_DAYS: Final = 7
 TOPIC_SHARE_MIN: Final = 0.4
 """The share of a text that the topic of a weak match needs, unless it stands out. The model sees only that topic."""
@@ -137,7 +137,7 @@ class Finder:
     def later_words(self, text: str, memory_ids: Iterable[str]) -> LaterWords:
         """Find the later words on some memories that are quoted for a text, the best first."""
         turns = self.turns
-        slots = map(self._reader.slot_of, islice(memory_ids, QUOTED_MAX))
+        slots = (slot_of(turns.corpus.view, id) for id in islice(memory_ids, QUOTED_MAX))
         return LaterWords(turns.call, turns.corpus, turns.filters, self._projects, text, slots)
 
     def line_of(self, later: Later, *marks: str) -> Line:
@@ -168,7 +168,8 @@ class Finder:
         reader, id = self._reader, line.memory.id
         if not self.turns.count:
             return [line]
-        number, is_coding = reader.number_of(id), self.turns.is_coding(reader.slot_of(id))
+        slot = slot_of(self.turns.corpus.view, id)
+        number, is_coding = self.turns.of_slot(slot), self.turns.is_coding(slot)
         if number is None:
             return [] if is_coding else [line]
         turn, quoter = reader.turn(number), self._quoter(text)
@@ -275,9 +276,3 @@ def are_clear(match: Match, score_min: float) -> BoolArray:
     if match.baseline:
         return leads
     return leads & (match.covered >= np.interp(len(match.scores), list(COVERED_MIN), list(COVERED_MIN.values())))
-
-
-def best_first(scores: FloatArray, among: BoolArray) -> list[int]:
-    """Return the numbers of the best of some units."""
-    numbers = among.nonzero()[0][::-1]  # of equal scores, the later turn
-    return numbers.take((-scores.take(numbers)).argsort(kind="stable")[:CANDIDATES_MAX]).tolist()

@@ -16,6 +16,7 @@ from msgspec.structs import replace
 from memoradb.core.arrays import distinct
 from memoradb.core.attributes import cached_property
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
+from memoradb.core.temporal import DAY_NS
 
 from ..call import Call
 from ..conflicts.outlines import glance_at
@@ -28,11 +29,11 @@ from ..schema import PERHAPS_LATER
 from ..selecting.corpus import Corpus, Passage
 from ..selecting.filters import Filter, have_lapsed, passing
 from ..selecting.messages import Messages
-from ..selecting.turns import DAY_NS, days_said
+from ..selecting.turns import days_said
 from ..text.everyday import COMMON_TERMS
 from ..text.memo import memoized
 from ..writing.excerpts import around
-from .matching import COMMON_WEIGHT, PROMPT_PASSAGES, is_informative, terms_in
+from .matching import COMMON_WEIGHT, PROMPT_PASSAGES, best_first, is_informative, terms_in
 from .reading import PAUSE_NS
 
 LINES: Final = (2, 1)
@@ -256,12 +257,7 @@ class LaterWords:
 
 
 def _best(scores: FloatArray) -> IntArray:
-    """Return the places of the greatest positive scores. Of equal ones, the last comes first."""
-    places = (scores > 0).nonzero()[0][::-1]
-    if len(places) > CANDIDATES_MAX:
-        positive = scores.take(places)
-        places = places.compress(positive >= np.partition(positive, -CANDIDATES_MAX)[-CANDIDATES_MAX])
-    return places.take(np.argsort(-scores.take(places), kind="stable")[:CANDIDATES_MAX])
+    return np.array(best_first(scores, scores > 0, CANDIDATES_MAX), np.int64)
 
 
 @memoized

@@ -18,7 +18,7 @@ from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.core.pieces import slices
 from memoradb.storage.text.analysis import Analyzer
 from memoradb.storage.text.corpus import K1, TERMS_A_STEP, B, Postings
-from memoradb.storage.text.scoring import LOOKED_UP_CELLS
+from memoradb.storage.text.scoring import LOOKED_UP_CELLS, highest
 from memoradb.storage.text.tokens import tokens
 
 from ..call import Call
@@ -33,6 +33,8 @@ OTHER_TURNS: Final = 20
 COMMON_WEIGHT: Final = 0.5
 """The weight of an everyday word, relative to one as rare. With 1, the right thread leads by a tenth less."""
 TERMS_MAX: Final = 150
+CANDIDATES_MAX: Final = 12
+"""The best turns whose threads are read."""
 RUNNER_UP: Final = 5
 """The place of the session whose score counts as the baseline."""
 
@@ -153,3 +155,10 @@ def _topic(text: str, analyzer: Analyzer) -> list[str]:
 def is_informative(term: str) -> bool:
     """Return whether a term can name a topic."""
     return term not in FILLER_TERMS and term not in COMMON_TERMS and not term.isdigit()
+
+
+def best_first(scores: FloatArray, among: BoolArray, count: int = CANDIDATES_MAX) -> list[int]:
+    """Return the places of the greatest of some scores. Of equal ones, the last comes first."""
+    places = among.nonzero()[0]
+    places = places.take(highest(scores.take(places), count))[::-1]
+    return places.take((-scores.take(places)).argsort(kind="stable")[:count]).tolist()

@@ -13,7 +13,7 @@ from msgspec import Struct
 
 from memoradb.core.attributes import cached_property
 from memoradb.core.columns import BoolArray, IntArray
-from memoradb.core.temporal import DateTime
+from memoradb.core.temporal import DAY_NS, DateTime
 from memoradb.storage.view import Direction, Element
 
 from ..cache import Cache
@@ -22,12 +22,11 @@ from ..local_time import local
 from ..model.conversation import Part
 from ..model.restrictions import are_uncorrected, neighbours
 from ..model.typed import typed, without_context
-from ..provenance.derivation import slots_of
 from ..ranking.hits import Found, shown
 from ..ranking.top import Hit
 from ..schema import CURRENT
 from ..selecting.corpus import Passage
-from ..selecting.turns import DAY_NS, Turns
+from ..selecting.turns import Turns
 from ..text.memo import memoized
 from ..text.patterns import objects
 from ..writing.excerpts import asks
@@ -99,7 +98,6 @@ class Reader:
         self._view, self._erased = turns.corpus.view, Erased(turns.call)
         self._read: dict[int, Turn] = {}
         self._beside: dict[range, dict[int, tuple[int, int, bool]]] = {}
-        self._slots: dict[str, int] = {}
         self._terms: dict[int, tuple[list[str], list[str]]] = {}
 
     def thread(self, number: int, from_start: bool = True) -> list[Turn]:
@@ -125,17 +123,6 @@ class Reader:
         if number not in self._read:
             self._read[number] = self._turn(number)
         return self._read[number]
-
-    def number_of(self, memory_id: str) -> int | None:
-        """Return the turn that has a memory."""
-        slot = self.slot_of(memory_id) if self.turns.count else -1
-        return self.turns.of_slot(slot) if slot >= 0 else None
-
-    def slot_of(self, memory_id: str) -> int:
-        """Return the slot of a memory; -1 if there is none."""
-        if memory_id not in self._slots:
-            self._slots[memory_id] = next(iter(slots_of(self.turns.call, [memory_id]).tolist()), -1)
-        return self._slots[memory_id]
 
     def answer_to(self, turn: Turn) -> Turn | None:
         """Return the turn with the user's next words after a reply. A last order for another task answers nothing."""
@@ -241,7 +228,6 @@ class Reader:
             return None
         if slot == self.turns.prompts.item(number):
             content = _without_context(content) or content
-        self._slots[id] = slot
         hit = Hit(slot, self.turns.sessions.item(number), Passage(id, content, []), why="in the thread")
         return shown(self.turns.call, 1.0, [hit])[0]
 

@@ -83,7 +83,7 @@ def _correct(call: Call, node: Node, ours: _Memory, history: list[Any]) -> str |
     if _told(ours) == _told(received) and not is_undone:
         _take(call, theirs, ours)
         return "corrected"
-    is_new = all(_text(old) != _text(theirs) for *_, old in history)
+    is_new = all(text_and_value(old) != text_and_value(theirs) for *_, old in history)
     return "disputed" if is_new and theirs.get("status") in CURRENT and _copy(call, node) else None
 
 
@@ -91,7 +91,7 @@ def _take(call: Call, theirs: _Memory, ours: _Memory) -> None:
     given = {name: value for name, value in _told(theirs).items() if value != _told(ours)[name]}
     if ours["held"]:
         given.pop("valid_to", None)
-    if _text(theirs) != _text(ours):  # these describe the new text
+    if text_and_value(theirs) != text_and_value(ours):  # these describe the new text
         if not given.get("cues"):  # their lack is no person's wish, and a distilling model may write some
             given.pop("cues", None)
         cells = said(["Memory"], theirs)
@@ -114,7 +114,7 @@ def _take_age(call: Call, id: str, theirs: _Memory, values: _Memory) -> None:
 def _copy(call: Call, node: Node) -> bool:
     """Store an exported text as a rival of its memory. Its id is computed, so that this happens once."""
     theirs = node["properties"]
-    id = theirs["id"][:10] + blake2b(ascii((theirs["id"], _text(theirs))).encode(), digest_size=3).hexdigest()
+    id = theirs["id"][:10] + blake2b(ascii((theirs["id"], text_and_value(theirs))).encode(), digest_size=3).hexdigest()
     if by_id(id) in Erased(call):
         return False
     unlocked = {name: value for name, value in theirs.items() if name not in _NOT_COPIED}
@@ -132,7 +132,8 @@ def _told(memory: _Memory) -> dict[str, Any]:
     return told | {"valid_to": end if isinstance(end := expiry_of(memory), DateTime) else None}
 
 
-def _text(memory: _Memory) -> tuple[Any, Any]:
+def text_and_value(memory: _Memory) -> tuple[Any, Any]:
+    """Return what two versions of a memory must share to say the same."""
     return memory.get("content"), memory.get("object")
 
 

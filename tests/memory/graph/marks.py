@@ -7,5 +7,4 @@ from memoradb.memory.graph.erased import Erased
 
 def marks_in(notes):
     """Return the marks of a store that has only these notes."""
-    writer, storage = Having(put_note=notes.__setitem__), Having(store=Having(notes=notes))
-    return Erased(Having(context=Having(writer=writer), state=Having(engine=Having(storage=storage))))
+    return Erased(Having(context=Having(writer=Having(put_note=notes.__setitem__)), notes=notes))

@@ -11,6 +11,8 @@ from memoradb.memory.call import Call
 from memoradb.memory.layer import MemoryLayer
 from memoradb.memory.operations.remind import remind
 from memoradb.memory.packing.offer import Offer, Reason
+from memoradb.memory.schema import CURRENT
+from memoradb.memory.selecting.corpus import Corpus
 from memoradb.memory.selecting.workspace import Workspace
 from memoradb.memql.options import Options
 from memoradb.memql.procedures.registry import make_procedure
@@ -100,7 +102,7 @@ def test_an_earlier_memory_is_marked_unless_its_later_word_is_in_its_list(batche
         engine, procedure = database.backend.local().query_engine, make_procedure("offer", (), (), list)
         with engine.storage.begin() as transaction, engine.context_of(procedure, Options(), transaction) as context:
             call = Call(context, MemoryLayer())
-            offer = Offer(call, Conversation(), Workspace([""], (), None, None))
+            offer = Offer(call, Corpus(call, "", CURRENT), Workspace([""], (), None, None), Conversation())
             for batch in batches:
                 offer.add_memories(Reason("this", ""), [memories[place] for place in batch], 5, 4_000)
             assert ("perhaps outdated" in offer.hand_over()[0]) == is_marked
