@@ -35,6 +35,8 @@ def certainty(new: Outline, old: Outline, count: Count) -> Certainty:
     """Return how sure it is that a statement takes the place of an earlier one."""
     if outdates(new.statement, old.statement):
         return Certainty.SURE
+    if new.statement.counts_once and old.statement.counts_once and not (new.is_change or new.is_news):
+        return Certainty.NONE  # two payments
     words = shared_by(new, old) - {new.voice}
     is_named = _names_as_former(new, old)
     if not (new.is_claim and (words or is_named)):
@@ -46,9 +48,8 @@ def certainty(new: Outline, old: Outline, count: Count) -> Certainty:
         takes_place = len(words) > 1 and 2 * len(words) > len(old.topic)
         names_value = is_named and not new.common.isdisjoint(new.subject)
         return Certainty.LIKELY if new.is_change and (takes_place or names_value) else Certainty.NONE
-    if new.is_change and new.is_settled and old.is_claim and not old.is_event and _replaces(new, old, count):
-        return Certainty.SURE
-    if new.is_settled and old.is_claim and not old.is_event and _has_other_amount(new, old, count):
+    may_end = new.is_settled and old.is_claim and not old.is_event
+    if may_end and ((new.is_change and _replaces(new, old, count)) or _has_other_amount(new, old, count)):
         return Certainty.SURE
     if not (new.is_change or new.is_news or (new.is_event and not old.is_event)):
         return Certainty.ALIKE
@@ -113,6 +114,8 @@ def _replaces(new: Outline, old: Outline, count: Count) -> bool:
 def _has_other_amount(new: Outline, old: Outline, count: Count) -> bool:
     """Return whether a statement gives another number for the same rare thing, and adds no more than its verb."""
     if not _differ(new, old, "number") or new.values["number"] <= old.values["number"]:
+        return False
+    if old.statement.counts_once or (new.statement.counts_once and not new.is_change):
         return False
     if not {*old.subject} <= {*new.terms} or (new.subject != old.subject and {*new.subject} & {*old.subject}):
         return False

@@ -22,6 +22,7 @@ from memoradb.storage.text.analyzer import analyzer
 
 from ..graph.names import USER
 from ..model.typed import SENTENCE_END
+from ..text.date_tense import IRREGULAR_PAST
 from ..text.memo import memoized
 from .contradictions import NEGATION, PRONOUNS
 from .updates import Statement, kind_of, statement_of
@@ -49,10 +50,7 @@ _FORMER_MAX: Final = 3
 """The most terms of a thing that is said to have ended."""
 _NO_CLAIM: Final = lazy_pattern(r"\W(?:also|too|another|as well|second|might|maybe|would|could|if|whether)\b")
 _NOT_YET: Final = lazy_pattern(r"\b(?:will|going to|plans?|planning|wants?|should|considering|thinking)\b|'ll\b")
-_PAST: Final = lazy_pattern(
-    r"\W(?<!is )(?<!are )(?:was|were|had|did|went|bought|got|took|made|met|came|ran|won|lost|gave|saw|put|chose|agreed"
-    r"|felt|found|\w{5,}+(?<=[^e]ed))\b"
-)
+_PAST: Final = lazy_pattern(rf"\W(?<!is )(?<!are )(?:{IRREGULAR_PAST}|put|agreed|\w{{5,}}+(?<=[^e]ed))\b")
 _WORD: Final = lazy_pattern(r"\w++(?:[.:,/-]\w++)*|[.;:!,]")
 _UNSAID: Final = lazy_pattern(r"'s\b|\u2019s\b|\.(?<=\b[DM]r\.)|\.(?<=\bMrs\.)")
 """The ending of a possessive, and the full stop of a title."""

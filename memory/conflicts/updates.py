@@ -15,6 +15,7 @@ from msgspec import Struct
 from memoradb.core.lazy_patterns import lazy_pattern
 
 from ..graph.names import USER
+from ..text.date_tense import IRREGULAR_PAST
 from ..text.memo import memoized
 from .contradictions import DAY, NEGATION, NUMBER, PRONOUNS, are_opposite, shared_start, stem
 
@@ -44,6 +45,11 @@ _ONE_VALUE: Final = lazy_pattern(
     r"|(?:name|favorite(?: \S+){1,3}|address|email|number|manager|boss|job|deadline|version|default(?: \S+)?) is)(?= )"
 )
 """Matches up to a value of which there is only one."""
+_AMOUNT_OF_EVENT: Final = lazy_pattern(
+    rf"(?=\D*\d)(?:\D*?\b(?<!is )(?<!are )(?:{IRREGULAR_PAST}|(?<=[^s] )cost)\b"
+    r"|(?!.*\b(?:from|as of|since) ).*\btoday\b)"
+)
+"""Matches a text with a past form before its first number, or with a number that is only today's."""
 
 
 class Claim(Struct, frozen=True, gc=False):
@@ -72,6 +78,8 @@ class Statement(Struct, frozen=True, gc=False):
     claims: tuple[Claim, ...]
     keys: frozenset[str]
     """Claims that compete share one of these: their first two stems, or all but the second."""
+    counts_once: bool
+    """Whether its first amount is that of an event, such as a payment. Another amount then adds to it."""
 
 
 @memoized
@@ -98,7 +106,7 @@ def statement_of(text: str, speaker: str) -> Statement:
             stems = tuple(map(stem, words))
             claims.append(Claim(tuple(words), stems, tuple(written), bool(denials)))
             keys += " ".join(stems[:2]), " ".join((stems[0], "", *stems[2:]))
-    return Statement(tuple(claims), frozenset(keys))
+    return Statement(tuple(claims), frozenset(keys), _AMOUNT_OF_EVENT.match(text.lower()) is not None)
 
 
 @memoized
@@ -123,10 +131,11 @@ def outdates(new: Statement, old: Statement) -> bool:
     """
     if new.keys.isdisjoint(old.keys):
         return False
-    return any(_replaces(one, other) for one in new.claims for other in old.claims if one.stems[0] == other.stems[0])
+    pairs = ((one, other) for one in new.claims for other in old.claims if one.stems[0] == other.stems[0])
+    return any(_replaces(one, other, old.counts_once and new.counts_once) for one, other in pairs)
 
 
-def _replaces(new: Claim, old: Claim) -> bool:
+def _replaces(new: Claim, old: Claim, are_events: bool) -> bool:
     shared = shared_start(new.stems, old.stems)
     if new.is_denied or old.is_denied:
         denied = new if new.is_denied else old
@@ -144,7 +153,7 @@ def _replaces(new: Claim, old: Claim) -> bool:
         return False  # two events can both have happened
     if len(ours) == len(theirs) == 1 and are_opposite(ours[0], theirs[0]):
         return True
-    if shared < 2:
+    if shared < 2 or are_events:
         return False
     if not (kind_of(ours[0]) and kind_of(theirs[0]) and {*map(kind_of, ours)} & {*map(kind_of, theirs)} - {None}):
         return False

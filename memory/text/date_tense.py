@@ -11,6 +11,14 @@ from enum import Enum
 from functools import cache
 from typing import Final
 
+IRREGULAR_PAST: Final = (
+    "was|were|did|had|ate|became|began|blew|bought|broke|brought|built|burnt|came|caught|chose|dealt|drank|drew|drove"
+    "|dug|fed|fell|felt|flew|forgot|fought|found|froze|gave|got|grew|heard|held|hid|hung|kept|knew|laid|learnt|led|left"
+    "|lent|lost|made|met|overpaid|overspent|paid|ran|rang|repaid|rode|said|sang|sank|sat|saw|sent|shook|slept|sold"
+    "|spent|spoke|stole|stood|swam|swept|taught|threw|told|took|tore|went|withdrew|woke|won|wore|wrote"
+)
+"""A pattern of the past forms that do not end in "-ed", except those that are also a present form or a common noun."""
+
 _REACH: Final = 200
 """Characters on each side of a date that are read."""
 _SENTENCE_END: Final = re.compile(r"[.!?;]\s|\n")
@@ -30,10 +38,8 @@ class Tense(Enum):
 @cache
 def _verbs() -> re.Pattern[str]:
     """Compile the pattern of a verb. Its groups are the values of ``Tense``."""
-    past = r"was|were|did|had|went|met|saw|got|came|took|made|said|told|ate|ran|bought|left|began|won|lost|paid|gave"
-    past += "|built|wrote|spent|sold|sent|found|felt|fell|flew|drove|broke|brought|heard|spoke|slept|been|born"
     planned = r"(?!(?:schedul|plann|book|mov|postpon|reschedul|expect|clos|invit)ed\b)"
-    past = rf"\b(?:{past}|{planned}\w{{2,}}[^e\W]ed)\b"
+    past = rf"\b(?:{IRREGULAR_PAST}|been|born|{planned}\w{{2,}}[^e\W]ed)\b"
     future = r"(?:\b(?:will|shall|going to|due|until)|'ll)\b"
     present = r"(?:\b(?:am|is|are|has|have)|'(?:m|re|ve))\b"
     unclear = rf"(?:{present}(?: (?:a )?\w+)?|'s) {past}(?: {past})?|{past} {future}"
