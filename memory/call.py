@@ -49,6 +49,8 @@ class Call:
         """The id and text of each memory in the answer. Reads that set this are recorded in the ``question_log``."""
         self.why: dict[str, str] = {}
         """Why each of them was given, by its id."""
+        self.missing: int | None = None
+        """About how many further results as good lie beyond the limit of a list, if the operation has counted them."""
         self.given_bytes = 0
         """The length of the answer, if it is not that of their texts."""
         self.withdrawals: list[Withdrawal] = []

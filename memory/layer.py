@@ -38,6 +38,9 @@ if TYPE_CHECKING:
     from .distilling.worker import Distiller
     from .embed.embedder import Embedder
 
+COUNTED_MAX: Final = 100
+"""The results beyond its limit up to which the rest of a list is counted for a model."""
+
 _INTERNAL: Final = Operations("""
     capture.capture capture.may_say embedding.embedder embedding.reembed entities.changeEntities
     entities.readEntities health.health off_record.kept_out off_record.leave_out remind.deliver remind.remind
@@ -114,6 +117,8 @@ class MemoryLayer(State):
             memos = MEMOS.set(call.state.cache(Memos))
             try:
                 answer = operation.function(call, **checked)
+                if call.is_by_model and operation.is_list and not operation.writes:
+                    _tell_of_missing(call, operation, checked, len(answer))
             finally:
                 MEMOS.reset(memos)
                 call.state.account()
@@ -179,6 +184,18 @@ def _declaration(operation: Operation[Any, Any]) -> Procedure:
         action=operation.action,
         catch_up=CatchUp.BRIEFLY if operation.postpones else CatchUp.ALWAYS,
     )
+
+
+def _tell_of_missing(call: Call, operation: Operation[Any, Any], inputs: dict[str, Any], count: int) -> None:
+    """Tell a model that a list goes on beyond its limit. Unless the operation has counted the rest, it runs again."""
+    missing = call.missing
+    if missing is None and count and count >= inputs.get("limit", count + 1):
+        missing = len(operation.function(call.fresh(), **{**inputs, "limit": count + COUNTED_MAX})) - count
+    if missing:
+        about = "at least" if call.missing is None and missing >= COUNTED_MAX else "about"
+        advice = "Call again with `next_skip` as `skip`, and a higher `limit`."
+        description = f"Incomplete: {about} {missing} more results are left out. {advice}"
+        call.context.notify(NotificationKind.MORE_RESULTS, description)
 
 
 def _quoting(call: Call, results: list[Any], writes: bool) -> list[Any]:

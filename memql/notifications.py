@@ -198,6 +198,13 @@ class NotificationKind(Enum):
         "GENERIC",
         "A recall by words alone",
     )
+    MORE_RESULTS = _Kind(
+        "Neo.ClientNotification.Statement.MoreResults",
+        "03N42",
+        "INFORMATION",
+        "GENERIC",
+        "A list that goes on beyond its limit",
+    )
     UNSUPPORTED_TYPE = _Kind(
         "Neo.ClientNotification.Request.UnsupportedType",
         "01N83",

@@ -237,7 +237,7 @@ class Corrector:
     def corrected_on(self, id: str) -> str:
         """Return the day on which a current memory was last corrected, or an empty text."""
         change = self._claims.by_slot.get(slot_of(self._view, id))
-        return self._day(change) if change and change.kind == "corrected" else ""
+        return self.day_of(change) if change and change.kind == "corrected" else ""
 
     def _check(self, slot: int, text: str) -> Checked:
         whole, own = str(self._item(slot, "content")), self._claims.by_slot.get(slot)
@@ -328,7 +328,7 @@ class Corrector:
     def _read(self, change: Change) -> Correction | None:
         slot = latest(self._call, change.slot)
         last = self._claims.by_slot.get(slot)
-        day = self._day(last or change)
+        day = self.day_of(last or change)
         if not self.is_shown(slot):
             return Correction(change, change.slot, change.id, OUTDATED, "", day)
         id, text = str(self._item(slot, "id")), str(self._item(slot, "content"))
@@ -342,6 +342,12 @@ class Corrector:
         verdict = WRONG if last.kind == "wrong" else OUTDATED
         said = retracting_words(self._view, last, self.is_shown)
         return Correction(change, slot, id, verdict, text if is_disputed else "", day, said)
+
+    def may_quote(self, change: Change) -> bool:
+        """Return whether the reader may be given a changed memory itself. A removed message is not quoted again."""
+        if not self.is_shown(change.slot) or not self.is_shown(latest(self._call, change.slot)):
+            return False
+        return change.kind == "corrected" or not self._is_message(change.slot)
 
     def _is_message(self, slot: int) -> bool:
         return bool(Messages(self._call.unguarded, self._view, np.array([slot])).are().all())
@@ -383,7 +389,8 @@ class Corrector:
             self._corpora[space] = corpus, Rarity(corpus)
         return self._corpora[space]
 
-    def _day(self, change: Change) -> str:
+    def day_of(self, change: Change) -> str:
+        """Return the day of a change, or an empty text if that is not known."""
         return "" if change.time_ns is None else str(local(at_instant(change.time_ns, 0), self._call.zone))[:10]
 
     def _item(self, slot: int, key: str) -> Any:

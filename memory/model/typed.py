@@ -21,6 +21,7 @@ INLINE_MAX: Final = 100
 READ_MAX: Final = 50_000
 """Characters that are read of a message."""
 PASTED: Final = "[pasted text]"
+QUESTION_MARKS: Final = ("?", "\uff1f")
 
 _ENCLOSED: Final = lazy_pattern(
     r'```.*?(?:```|\Z)|""".*?(?:"""|\Z)|<([A-Za-z][\w-]*)[^<>\n]{0,200}>.{80,5000}?</\1>|(?:^>.*?(?:\n|\Z))+'
@@ -95,3 +96,8 @@ def _short_code_or_mark(found: re.Match[str]) -> str:
     code = found[0].strip("`").strip()
     is_inline = found[0].startswith("```") and "\n" not in found[0] and len(code) <= INLINE_MAX
     return f"`{code}`" if is_inline else f" {PASTED}\n"
+
+
+def statements(text: str) -> str:
+    """Return the sentences of a text that are no questions."""
+    return "".join(part for part in SENTENCE_END.split(text) if not part.rstrip().endswith(QUESTION_MARKS))

@@ -56,13 +56,16 @@ def recall(
             hint="Use it with the method, route or command `recall`, on `memoradb serve --databases`.",
         )
     if call.is_by_model and question is not None:
-        from ..ranking.listing import asks_for_all  # loads NumPy
+        from ..ranking.listing import listed_types  # loads NumPy
 
         words = question.strip()
         if time_of_id(words) and is_memory(call, words):
             id = id or words
-        elif not words or asks_for_all(words):
+        elif not words or (types := listed_types(words)) == []:
             question = None
+        elif types and find(call, None, 1, {**selection, "types": selection.get("types") or types}):
+            question, selection["types"] = None, selection.get("types") or types
+    call.missing = 0
     if id:
         names_spaces = selection.get("space") is not None or selection.get("spaces") is not None
         found = _given(call, opened(call, id, spaces_of(call, selection) if names_spaces else None)[skip:], None, {})

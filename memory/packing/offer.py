@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Container, Iterable, Mapping, Sequence
 from functools import partial
 from itertools import islice, pairwise
 from typing import Final, NamedTuple
@@ -88,6 +88,11 @@ class Offer(Packer):
         """Return whether the model knows a memory, or another one with its text."""
         said = self._conversation.given
         return memory.id in said or memory.id in self._given or _said(memory) in said or _said(memory) in self._given
+
+    @property
+    def known_ids(self) -> Container[str]:
+        """Has the ids of the memories that the model knows, with this text."""
+        return self._conversation.given | self._ids
 
     def is_corrected(self, memory: Found) -> bool:
         """Return whether a text repeats something that was corrected or taken back."""
@@ -259,8 +264,7 @@ class Offer(Packer):
         """Add a line of its own, such as one that asks the assistant for something. It may quote a memory."""
         if quoted and self.is_corrected(quoted):
             return  # nothing is asked about words that were taken back
-        self._records[line] = None
-        self.size += size_bytes(line)
+        self.add_own_line(line)
         if quoted:
             self._given[quoted.id], self._why[quoted.id], self.told[quoted.id] = quoted.content, why, None
             self._ids.add(quoted.id)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Sequence
+from math import inf
 
 from ..ranking.hits import Found
 from ..writing.lines import Entry, Excerpt, Form, Line, day_of, laid_out, longest_form, size_bytes
@@ -79,6 +80,13 @@ class Packer:
         record.days.update(map(day_of, joined.values()))
         self._ids.update(memory.id for entry in joined.values() for memory in entry.memories)
         return True
+
+    def add_own_line(self, line: str, until: float = inf) -> bool:
+        """Add a line below the headings so far, unless ``size`` would exceed ``until``. Return whether it was added."""
+        if fits := self.size + self._measure(line) <= until:
+            self._records[line] = None
+            self.size += self._measure(line)
+        return fits
 
     def fitted(
         self, heading: str, part: Sequence[Line], until: float, weight: Callable[[str], float] = lambda _: 0.0

@@ -27,6 +27,7 @@ from ..selection import check_period
 
 if TYPE_CHECKING:
     from ..selecting.corpus import Passage
+    from .missing import Missing
     from .top import Hit
 
 
@@ -86,7 +87,9 @@ class Found(OperationResult, msgspec.Struct):
     in_reply_to: Annotated[Quote | None, "In a chat with an assistant, the prompt that it answers."] = None
     reply: Annotated[Quote | None, "In such a chat, what the other side said next."] = None
     cues: Annotated[str | None, "Further words by which it is found."] = None
-    followed_by: Annotated[str | None, "Id of a later memory that may be on the same subject, and is put first."] = None
+    followed_by: Annotated[
+        str | None, "Id of a later memory that may be on the same subject, and is put beside it."
+    ] = None
     heading: Annotated[str | None, "For an item of a note, its title and headings."] = None
     section: Annotated[Section | None, "The list or section around it, unless a better result has that."] = None
     valid_from: Annotated[DateTime | None, "When it begins to hold, if that is still to come."] = None
@@ -95,6 +98,9 @@ class Found(OperationResult, msgspec.Struct):
     successor: Annotated[Quote | None, "What holds now in place of something that this turn says."] = None
     corrected: Annotated[str | None, "The day of its last correction, or else of the one in `successor`."] = None
     stale: StaleMark = None
+    times: Annotated[int, "How often this text was said. Only for a model are equal messages one result."] = 1
+    days: Annotated[list[str], "The days of those messages, or of many the first and the last, with a slash."] = []
+    ended_on: Annotated[str | None, "If changes were asked for, the day on which it was replaced or removed."] = None
 
 
 class Context(OperationResult, msgspec.Struct):
@@ -105,7 +111,18 @@ class Context(OperationResult, msgspec.Struct):
     words: Annotated[int, "Length of the text in words."]
     left_out: Annotated[int, "Number of matching memories that did not fit the budget."]
     fit: Annotated[float, "How well the store covers the task, from 0 to 1."]
+    missing: Annotated[int, "About how many of those match as well as the given ones. The text then says so."] = 0
 
+
+class Results(list[Found]):
+    """The results of a search."""
+
+    missing: Missing | None = None
+    """For a model, counts the good matches that some of them lack."""
+
+
+STANDARD_HITS: Final = 10
+"""The best results, which tell on every page of a recall how good a missing match must be."""
 
 _SHOWN: Final = (*named(Use.RECALL), "status", "refers_to", "valid_from")
 HIT: Final = "id(m), [(m)-[:IN_SESSION]->(s) | id(s)][-1]"
@@ -127,7 +144,7 @@ def find(
     as_turns: bool = False,
     only_current: bool = False,
     extend: Callable[..., list[Hit]] | None = None,
-) -> list[Found]:
+) -> Results:
     """Return the selected memories most relevant to a question, best first; none if the fit is below ``fit_min``."""
     # Imported lazily: this loads NumPy, which code that only reads the declarations does not need.
     from .searching import recall
@@ -137,10 +154,17 @@ def find(
     recalled = recall(
         call, question, skip + count, selection, lap, as_turns=as_turns, only_current=only_current, extend=extend
     )
-    found = shown(call, recalled.fit, recalled.hits[skip:]) if recalled.fit >= fit_min else []
+    found = Results(shown(call, recalled.fit, recalled.hits[skip:]) if recalled.fit >= fit_min else ())
+    found.missing = recalled.missing
+    if as_turns and recalled.missing and len(found) == count:
+        call.missing = recalled.missing.count(_quoted_ids(recalled.hits), STANDARD_HITS)
     if lap:
         lap("ReadMemories", len(found))
     return found
+
+
+def _quoted_ids(hits: list[Hit]) -> set[str]:
+    return {quote.id for hit in hits for quote in (hit.passage, hit.in_reply_to, hit.reply, hit.follow_up) if quote}
 
 
 def pinned(call: Call, spaces: list[str], projects: list[str] | None) -> list[Found]:
@@ -200,11 +224,14 @@ def shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
             refers_to=[] if passage.offsets else list(stored.refers_to),
             outdated_by=hit.outdated_by,
             followed_by=hit.followed_by,
+            ended_on=hit.ended_on,
             match=round(hit.match * 1_000) / 1_000,
             in_reply_to=hit.in_reply_to and _quote(hit.in_reply_to),
             reply=hit.reply and _quote(hit.reply),
             follow_up=hit.follow_up and _quote(hit.follow_up),
         )
+        if hit.times > 1:
+            result.times, result.days = hit.times, list(hit.days)
         if result.valid_from and result.valid_from.utc_ns() <= call.context.now_ns:
             result.valid_from = None
         if is_note(result.session):

@@ -1,7 +1,7 @@
 """Put the later of two statements on one subject first, and mark the earlier if it is probably outdated.
 
-Nothing is written. ``successors`` finds the pairs. A wrong pair must cost little, so any pair changes the order, but
-only a sure one marks a memory or keeps it out of the briefing.
+Nothing is written. ``successors`` finds the pairs. A wrong pair must cost little, so only a sure one marks a memory,
+keeps it out of the briefing, or overtakes it without matching the question.
 """
 
 from __future__ import annotations
@@ -37,15 +37,26 @@ NEAR_SCORE: Final = 0.7
 """A hit with this share of the best score is near the best."""
 NEAR_MATCH: Final = 0.9
 """If it also has this share of the best hit's ``match``, it answers the question as well."""
+GUESS_MATCH: Final = 0.5
+"""The share of a hit's ``match`` from which its guessed successor matches the question too."""
 EARLIER, LATER = "perhaps outdated by a later memory", "the later word on this"
 
 
 def later_first(
-    call: Call, corpus: Corpus, hits: Sequence[Hit], k: int, question: str, filters: Sequence[Filter]
+    call: Call,
+    corpus: Corpus,
+    hits: Sequence[Hit],
+    k: int,
+    question: str,
+    filters: Sequence[Filter],
+    *,
+    trusts_guesses: bool = False,
 ) -> list[Hit]:
-    """Return the best ``k`` hits. The later word on one comes just before it, and gets its score and ``match``.
+    """Return the best ``k`` hits. The sure later word on one comes just before it, and gets its score and ``match``.
 
-    It need not be among the hits, if it passes the ``filters``.
+    A guessed one keeps its own, and comes just after the hit unless it also matches the question. Either need not be
+    among the hits, if it passes the ``filters``. A reminder ``trusts_guesses`` as if they were sure, since it shows
+    no rank, and must not give a memory without its later word.
     """
     if not hits:
         return []
@@ -67,13 +78,20 @@ def later_first(
         if hit.slot in ordered:
             continue
         chain = successors.chain(compared[hit.slot], compared.values()) if hit.slot in compared else []
+        guesses: dict[int, Hit] = {}
         for place, link in reversed(list(enumerate(chain, 1))):
             successors.find_sessions([slot := link.said.slot])
             later = by_slot.get(slot) or Hit(slot, successors.sessions[slot], Passage(link.id, link.said.text, []))
             # A question about the time of the earlier one still gets that first.
-            if later.slot not in ordered and hit.parts.get("date", 0) <= later.parts.get("date", 0):
-                ordered[later.slot] = _marked(_lifted(later, hit), chain[place:])
-        ordered[hit.slot] = _marked(hit, chain)
+            if slot in ordered or hit.parts.get("date", 0) > later.parts.get("date", 0):
+                continue
+            if trusts_guesses or all(step.is_sure for step in chain[:place]):
+                ordered[slot] = _marked(_lifted(later, hit), chain[place:])
+            else:
+                does_match = later.match >= max(KNOWN_FIT, GUESS_MATCH * hit.match)
+                guess = _marked(replace(later, notes=(*later.notes, LATER)), chain[place:])
+                (ordered if does_match else guesses)[slot] = guess
+        ordered |= {hit.slot: _marked(hit, chain)} | guesses
     return list(ordered.values())[:k]
 
 

@@ -13,7 +13,7 @@ from memoradb.storage.text.tokens import fold, tokens
 
 from ..selecting.corpus import Corpus
 from ..selecting.speakers import named_in
-from ..text.dates import Days, mentions
+from ..text.dates import Days, joined_limits, mentions
 from .times import Calendar
 
 QUESTION_MAX: Final = 50_000
@@ -41,12 +41,13 @@ _NO_TOPIC: Final = _ASKING.union(
     analyzer("conversation").phrase(
         "happen happened go going went get got done work say said plan planned schedule scheduled appointment event "
         "agenda calendar due anything something everything thing new list show remind please need morning afternoon "
-        "free busy "
+        "free busy change "
         "evening night was haben habe wir ich ist gemacht passiert qu est ce que nous avons ai je fait qué hicimos "
         "hice pasó tengo cosa abbiamo fatto fizemos wat hebben gedaan что мы я делали было"
     )
 )
 """A question with a date and only these words asks for all memories of that date."""
+_CHANGES: Final = frozenset(analyzer("conversation").phrase("change correct correction update remove removal"))
 _NO_TOPIC_UNSPACED: Final = re.compile("我们|做了什么|有什么(?:安排)?|は?何をし(?:まし)?たか?|の予定は?|뭐 했\\w*")
 _TOKEN: Final = re.compile(r"([^\W_]+)(?:['\u2019]s\b)?")
 
@@ -69,6 +70,8 @@ class Question(Struct, frozen=True):
     """The search terms that are part of a date. They help to rank, but are not the topic."""
     is_about_date: bool = False
     """Whether it has a date and no topic."""
+    changed_topic: frozenset[str] | None = None
+    """If it asks what has changed, the terms of its topic, which may be none."""
 
     def nameless(self) -> str:
         """Return the question without speaker names, as passed to the embedder."""
@@ -81,7 +84,7 @@ def understand(text: str, corpus: Corpus, calendar: Calendar) -> Question:
     """Analyse a question about a space."""
     text = text[:QUESTION_MAX]
     dated = list(mentions(text, calendar.today, calendar.years))
-    dates, searched = list(dict.fromkeys(one.days for one in dated)), text
+    dates, searched = joined_limits(list(dict.fromkeys(one.days for one in dated))), text
     for phrase in dict.fromkeys(one.text for one in dated if one.is_relative):  # in a memory it means another day
         searched = re.sub(re.escape(phrase) + r"(?:['\u2019]s\b)?", " ", searched, flags=re.IGNORECASE)
     if dated:
@@ -100,6 +103,7 @@ def understand(text: str, corpus: Corpus, calendar: Calendar) -> Question:
     is_about_date = bool(dates) and all(
         term in _NO_TOPIC or term in date_terms or fold(token) in names for term, token in words.items()
     )
+    changed_topic = None if _CHANGES.isdisjoint(words) else frozenset(words.keys() - _NO_TOPIC - _CHANGES - date_terms)
     if is_about_date:  # the date's words still find a memory that has no ``refers_to``
         is_known = len(calendar.within(dates)) > 0
         words = {term: token for term, token in words.items() if term in date_terms and not is_known}
@@ -113,6 +117,7 @@ def understand(text: str, corpus: Corpus, calendar: Calendar) -> Question:
         names=names,
         date_terms=date_terms,
         is_about_date=is_about_date,
+        changed_topic=changed_topic,
     )
 
 

@@ -17,8 +17,8 @@ from msgspec import Struct
 from msgspec.structs import replace
 from numpy.typing import NDArray
 
-from memoradb.core.array_sets import union_of
-from memoradb.core.arrays import largest
+from memoradb.core.array_sets import intersection_of, union_of
+from memoradb.core.arrays import distinct, largest
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.core.pieces import checked
 from memoradb.storage.text.corpus import Postings
@@ -28,7 +28,7 @@ from memoradb.storage.text.tokens import tokens
 from ..cache import Cache
 from ..call import Call
 from ..embed.choice import questions_of
-from ..schema import CLEAR_FIT
+from ..schema import CLEAR_FIT, KNOWN_FIT
 from ..selecting.corpus import Corpus, among, sessions_of
 from ..selecting.filters import Filter, are_memories, have_lapsed, passing
 from ..selecting.outline import title_of
@@ -41,6 +41,7 @@ from .fit import OTHER_DAY_FIT, Clues, Nearness
 from .identifiers import PASSAGES_MAX, identifiers_in, rows_naming
 from .links import CHOICE, Links
 from .meaning import Meaning
+from .missing import Missing
 from .preselection import preselected
 from .question import QUESTION_MAX, Question, understand, written
 from .sessions import about_sessions
@@ -94,6 +95,8 @@ class Recalled(Struct, frozen=True):
     fit: float
     """How much the store knows about the question, 0 to 1; see ``fit``."""
     hits: list[Hit]
+    missing: Missing | None = None
+    """For a model, counts what its results lack."""
 
 
 class _Search(Struct):
@@ -134,8 +137,8 @@ class Ranking:
         """``narrow`` may drop some words of the question. With ``searched``, only the words of those passages count."""
         self._call, self._corpus, self._lap, self._turns, self._searched = call, corpus, lap, turns, searched
         self._projects, self._have_lapsed = projects if corpus.has_projects else (), partial(have_lapsed, corpus, call)
-        self._calendar = Calendar(corpus, call.now, searched and searched.mask)
-        asked = understand(question, corpus, self._calendar)
+        self.calendar = Calendar(corpus, call.now, searched and searched.mask)
+        asked = understand(question, corpus, self.calendar)
         asked = self.asked = narrow(asked) if narrow else asked
         if lap:
             lap("AnalyseQuestion", len(asked.words))
@@ -204,7 +207,45 @@ class Ranking:
         if not hits:
             return []
         rows = self._latest.words.rows.take([hit.place for hit in hits])
-        return list(compress(hits, self._calendar.closeness(rows, self.asked.dates) >= WITHIN))
+        return list(compress(hits, self.are_of_date(rows)))
+
+    def are_of_date(self, rows: IntArray) -> BoolArray:
+        """Return a mask of the passages that are of a date of the question. All are, if it has none."""
+        dates = self.asked.dates
+        return self.calendar.closeness(rows, dates) >= WITHIN if dates else np.ones(len(rows), np.bool_)
+
+    def with_own_matches(self, hits: list[Hit]) -> list[Hit]:
+        """Set ``is_own_match`` in hits of the latest search."""
+        if not hits or self.asked.is_about_date:
+            return hits
+        places, parts = [hit.shown for hit in hits], self._latest.parts
+        signs = [held.take(places) == 1 for held in self._latest.words.holds.values()]
+        signs += (parts[name].take(places) > 0 for name in _MATCHES[1:] if name in parts)
+        if self._nearness:
+            signs.append(self._nearness.fits(parts["meaning"].take(places)) >= KNOWN_FIT)
+        are_own = np.any([np.zeros(len(hits)), *signs], axis=0).tolist()
+        return [hit if is_own else replace(hit, is_own_match=False) for hit, is_own in zip(hits, are_own, strict=True)]
+
+    def missing(self, hits: list[Hit], filters: list[Filter], ranked: int) -> Missing:
+        """Return what counts the good matches beyond some of the hits. They are those of a search for ``ranked``."""
+        is_full = sum(hit.times for hit in hits) >= ranked
+        if self.asked.dates and (dated := self.of_date([hit for hit in hits if hit.place >= 0])):
+            hits = [*dated, *(hit for hit in hits if hit.place < 0)]
+        return Missing(self._corpus, hits, partial(self._count_like, filters) if is_full else None)
+
+    def _count_like(self, filters: list[Filter], hit: Hit) -> int:
+        """Count the memories that have the date, the speaker and the searched words of a hit."""
+        corpus, words = self._corpus, self._latest.words
+        terms = (term for term in (*self._scored, *self._others) if term.name in words.holds)
+        if self.asked.is_about_date or hit.place < 0:
+            rows = self.calendar.within(self.asked.dates)
+        elif own := [term.rows for term in terms if words.holds[term.name][hit.shown] == 1]:
+            rows, row = reduce(intersection_of, own).astype(np.int64), words.rows[hit.shown : hit.shown + 1]
+            rows = corpus.index.among(rows.compress(corpus.group_of(rows) == corpus.group_of(row)))
+            rows = rows.compress(self.are_of_date(rows) == self.are_of_date(row))
+        else:
+            return 0  # it is only near in meaning
+        return len(distinct(corpus.version.slots.take(passing(rows, filters))))
 
     def _most(self, k: int) -> int:
         """Return the most hits that ``k`` results can need, since the two sides of a turn make one."""
@@ -258,7 +299,7 @@ class Ranking:
         """Yield the passages that count without a word."""
         corpus, asked = self._corpus, self.asked
         if asked.is_about_date:
-            yield self._calendar.near(asked.dates)
+            yield self.calendar.near(asked.dates)
         if asked.speaker is not None:
             yield corpus.rows_in(corpus.said_by(asked.speaker))
 
@@ -350,7 +391,7 @@ class Ranking:
             if "assistant" in parts:
                 parts["assistant"] &= parts["captured"] == 0
         if asked.dates:
-            parts["date"] = self._calendar.closeness(rows, asked.dates)
+            parts["date"] = self.calendar.closeness(rows, asked.dates)
         if self._projects:
             parts["project"] = corpus.in_projects(rows, self._projects) + EVERYWHERE * corpus.in_projects(rows, [None])
         return parts
@@ -380,7 +421,7 @@ class Ranking:
         if self._nearness:
             matches = self._nearness.joined(matches, parts["meaning"], self._clues.is_vague)
         if self.asked.dates:
-            is_of_other_day = self._calendar.name_days(rows) & (parts["date"] < WITHIN)
+            is_of_other_day = self.calendar.name_days(rows) & (parts["date"] < WITHIN)
             matches = np.where(is_of_other_day, np.minimum(matches, OTHER_DAY_FIT), matches)
         return matches
 
@@ -391,7 +432,7 @@ class Ranking:
         if asked.dates and not asked.is_about_date and asked.speaker is None:
             if covered.any():
                 parts["date"] *= covered / largest(covered)
-                self._calendar.put_soonest_first(asked.dates, parts, covered)
+                self.calendar.put_soonest_first(asked.dates, parts, covered)
             if self.meaning is None:  # sharing only the date's words is not enough
                 scores.eligible = allowed & (covered + further + parts.get("exact", 0.0) > 0)
         if self.meaning is None:

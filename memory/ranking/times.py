@@ -28,17 +28,18 @@ from ..cache import Cache
 from ..local_time import local, zone_of
 from ..selecting.corpus import Corpus, among, analysed
 from ..text.date_recurrence import SIGNS, Weekly, Yearly, recurrences
-from ..text.dates import REFERRED_MAX, Days, day_of
+from ..text.dates import COMING_DAYS, REFERRED_MAX, Bounded, Days, day_of, is_mere_today
+from ..text.memo import memoized
 
 WITHIN: Final = 0.9
 """The ``closeness`` from which a passage counts as of a date; the day after it has 0.87."""
 
 _ONLY_SAID: Final = 0.95
 """The ``closeness`` of what was said on a date, if other passages refer to it."""
-_COMING_DAYS: Final = 730
 _WEEKLY_DAYS_MAX: Final = 14
 """The longest range that a weekly event answers. It says nothing special about a month."""
 _YEARS_MAX: Final = 50
+_is_mere_today: Final = memoized(is_mere_today)
 _STEP_ROWS: Final = 1 << 16
 
 _Periods: TypeAlias = tuple[IntArray, IntArray, IntArray]
@@ -54,7 +55,7 @@ class Calendar:
     def __init__(self, corpus: Corpus, now: DateTime, mask: BoolArray | None = None) -> None:
         self._corpus, self._zone, self._mask = corpus, zone_of(corpus.view), mask
         self.today = local(now, self._zone).days
-        self.coming: Days = (self.today, self.today + _COMING_DAYS)
+        self.coming: Days = (self.today, self.today + COMING_DAYS)
         """The range that "coming up" stands for. Only what a memory refers to can be in it."""
 
     @cached_property
@@ -111,9 +112,11 @@ class Calendar:
     def near(self, dates: Sequence[Days]) -> IntArray:
         """Return the rows within the dates, or if there are none, those whose ``closeness`` is above 0.05."""
         rows = self.within(dates)
-        return rows if len(rows) else self._around(dates, 8, 20)
+        return rows if len(rows) else self._around([days for days in dates if not isinstance(days, Bounded)], 8, 20)
 
     def _around(self, dates: Sequence[Days], before: int, after: int) -> IntArray:
+        if not dates:
+            return np.zeros(0, np.int64)
         days = self.days
         found = np.zeros(len(days), np.bool_)
         for first, last in checked(self._begun(dates)):
@@ -135,11 +138,17 @@ class Calendar:
         return [days for days in dates if days[0] <= newest and days != self.coming]
 
     def closeness(self, rows: IntArray, dates: Sequence[Days]) -> FloatArray:
-        """Return about 1 within a date, falling by a factor of e every 3 days before it and every 7 days after it."""
+        """Return about 1 within a date, falling by a factor of e every 3 days before it and every 7 days after it.
+
+        Outside a ``Bounded`` range it is 0.
+        """
         starts = run_starts(days := self.days.take(rows))  # consecutive passages are mostly of one day
         days, nearest = days.take(starts), np.full(len(starts), -np.inf)
-        for first, last in checked(self._begun(dates)):
-            nearest = np.fmax(nearest, np.minimum(0, np.minimum((last - days) / 7, (days - first) / 3)))
+        for date in checked(self._begun(dates)):
+            outside = np.minimum(0, np.minimum((date[1] - days) / 7, (days - date[0]) / 3))
+            nearest = np.fmax(
+                nearest, np.where(outside < 0, -np.inf, outside) if isinstance(date, Bounded) else outside
+            )
         said = np.exp(nearest).repeat(np.concatenate((starts[1:], [len(rows)])) - starts)
         referring, shares = self._references_of(distinct(rows)).referring(dates)
         if not len(referring):
@@ -169,10 +178,17 @@ class _References:
         first, last = days
         rows, starts, ends = map(np.concatenate, zip(self.named, self._recurring_in(days, with_weekly), strict=True))
         overlaps = (starts <= last) & ((starts if days == self._coming else ends) >= first)
+        if days == self._coming and len(today := (overlaps & (ends == first)).nonzero()[0]):
+            overlaps[today] = ~self._are_passing_remarks(rows.take(today))
         rows, starts, ends = rows[overlaps], starts[overlaps], ends[overlaps]
         # "Next year" says little about tomorrow.
-        shares = np.where(ends - starts <= max(6, last - first), 1 - 1e-4 * np.maximum(0, starts - first), 0.5)
+        shares = np.where(ends - starts <= max(6, last - first), 1 - 1e-4 * (starts - first).clip(0, COMING_DAYS), 0.5)
         return rows, np.maximum(starts, first), shares
+
+    def _are_passing_remarks(self, rows: IntArray) -> BoolArray:
+        """Return a mask of the messages that only say "today", as greetings do. What was stored on purpose counts."""
+        texts = self._corpus.property(rows, "content").values()
+        return self._corpus.messages(rows).are() & [type(text) is str and _is_mere_today(text) for text in paced(texts)]
 
     @cached_property
     def named(self) -> _Periods:

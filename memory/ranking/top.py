@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from bisect import insort
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain, compress
 from operator import attrgetter, itemgetter
 from typing import Any, Final
@@ -68,11 +68,18 @@ class Hit(Struct, frozen=True):
     outdated_by: str | None = None
     """The id of a later memory that perhaps takes its place; see ``later``."""
     followed_by: str | None = None
-    """The id of a later memory on its subject, which is put before it; see ``later``."""
+    """The id of a later memory on its subject, which is put beside it; see ``later``."""
     in_reply_to: Passage | None = None
     reply: Passage | None = None
     follow_up: Passage | None = None
     """The rest of its turn in a dialogue; see ``turns``."""
+    times: int = 1
+    days: Sequence[str] = ()
+    """How often its text was said, and on which days if that was more than once; see ``equal_texts``."""
+    ended_on: str | None = None
+    """The day on which it was replaced or removed; see ``changed``."""
+    is_own_match: bool = True
+    """False if only its neighbours match the question. It is known only in the hits for a model."""
     notes: tuple[str, ...] = ()
     """What ``why`` will end with."""
     place: int = -1

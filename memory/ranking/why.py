@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 
 NEAR_IN_MEANING = "near in meaning"
+CHANGED = "changed in this period"
 LISTED = "listed without a question"
 _REASONS = {
     "session": "its session is about this",
@@ -17,6 +18,7 @@ _REASONS = {
     "exact": "has the same identifier",
     "assistant": "said by an assistant, so it counts less",
     "captured": "captured, so it counts less than a stored memory",
+    "small_talk": "says little, so it counts less",
     "meaning": NEAR_IN_MEANING,
 }
 _LEAST = {"session": 0.75, "date": 0.5, "meaning": 2.0}

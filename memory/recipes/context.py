@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
+from math import ceil
 from operator import attrgetter
+from statistics import fmean
 from typing import Any, Final
 
 from msgspec import Struct
@@ -16,13 +18,17 @@ from ..call import Call
 from ..conflicts.outlines import glance_at
 from ..correcting.corrector import Corrector
 from ..graph.projects import present_name, present_names
+from ..model.typed import QUESTION_MARKS
 from ..packing.footer import Footer
 from ..packing.lists import Lists
 from ..packing.packer import Packer
 from ..packing.parts import LINE_BYTES_MAX, in_turns, lines_of
 from ..packing.recipe import Recipe, Step, at_most, leaving, share, share_of_rest
 from ..packing.sections import Budget, Sections
-from ..ranking.hits import Context, Found, find, pinned
+from ..ranking.hits import Context, Found, Results, find, pinned
+from ..ranking.listing import listed_types
+from ..ranking.missing import Missing
+from ..ranking.small_talk import SHORT_MAX
 from ..schema import CLEAR_FIT, CURRENT
 from ..search.branches import Branch
 from ..selecting.corpus import Corpus
@@ -39,11 +45,13 @@ from ..writing.lines import (
     CUT,
     LIST_LEFT_OUT,
     PARTIAL,
+    RECALL_THEM,
     SHORT_HEADING,
     Excerpt,
     Form,
     Line,
     Notice,
+    missing_line,
 )
 
 _HEADING: Final = f"{CONTEXT_OPENING} about this{CLOSING}"
@@ -53,9 +61,12 @@ _HEADING_WORDS_MIN: Final = 24
 """A smaller budget gets the ``SHORT_HEADING``."""
 _FIT_MIN: Final = 0.25
 """Lower than for the hook, since the caller has asked: a missing memory costs more here than a needless one."""
-_MEMORIES_MAX: Final = 100
-_WORDS_MIN: Final = 2
-"""The words of the shortest line; bounds how many memories a budget can hold."""
+_MATCHES: Final = 100
+"""The matches that are tried, unless a budget is very small or large."""
+_WORDS_MIN, _WORDS_USUAL = 2, 10
+"""The words of the shortest line, and of a short one. They tell how many memories a budget can hold."""
+_NOTICE_WORDS: Final = 8
+"""The length of the line that says what is missing. With 15 words, BEAM's evidence falls by half a point."""
 _WORD_BYTES_MAX: Final = 8
 """A line counts at least a word for this many bytes, since some scripts have no spaces."""
 _LEADING: Final = 5
@@ -71,8 +82,11 @@ def context_of(
     call: Call, task: str, words_max: int, fit_min: float | None, selection: Mapping[str, Any], *, recent: bool
 ) -> Context:
     """Fill ``words_max`` words with what is known about a task."""
-    count = max(1, min(_MEMORIES_MAX, words_max // _WORDS_MIN))
-    matches = find(call, task, count, selection, fit_min=fit_min or 0.0, only_current=True)
+    count = max(1, min(_MATCHES, words_max // _WORDS_MIN), words_max // _WORDS_USUAL)
+    matches = _listed(call, task, count, selection) or find(
+        call, task, count, selection, fit_min=fit_min or 0.0, only_current=True
+    )
+    missing = matches.missing
     lacking = Branch(call, selection.get("current_project"), selection.get("branch")).reasons(matches)
     matches = [memory for memory in matches if memory.id not in lacking]
     if fit_min is None and matches and not _is_fair(matches[0]):
@@ -100,14 +114,20 @@ def context_of(
     sections = Sections(call, task, selection) if any(memory.heading for memory in matches) else None
     packer = Packer(footer, _words)
     packer.want("matches", list({memory.id: memory for memory in (*matches, *always)}.values()))
-    CONTEXT.run(
-        _Read(call, task, selection, words_max, packer, heading, finder, Lists(call), lines, pins, sections, recent)
-    )
-
+    sources = finder, Lists(call), lines, pins, sections, recent, missing if matches else None, set(lacking)
+    read = _Read(call, task, selection, words_max, packer, heading, *sources)
+    CONTEXT.run(read)
     given = {memory.id: memory for memory in packer.memories}
     call.giving(list(given.values()))
     text = "\n".join(packer.lines())
-    return Context(text, list(given), len(text.split()), packer.left_out("matches"), fit)
+    return Context(text, list(given), len(text.split()), packer.left_out("matches"), fit, read.missing_count)
+
+
+def _listed(call: Call, task: str, count: int, selection: Mapping[str, Any]) -> Results | None:
+    """List the memories for "What do you know about me?" and "List all decisions", but not for "I know"."""
+    if (types := listed_types(task)) is None or not (types or task.rstrip().endswith(QUESTION_MARKS)):
+        return None
+    return find(call, None, count, {**selection, "types": selection.get("types") or types}, only_current=True)
 
 
 class _Read(Struct, dict=True):
@@ -126,6 +146,10 @@ class _Read(Struct, dict=True):
     sections: Sections | None
     """None if no match is an item of a note."""
     wants_newest: bool
+    missing: Missing | None
+    refused: set[str]
+    """The ids of the matches that no budget would give, such as routine orders."""
+    missing_count: int = 0
 
     # --- matches as lines
 
@@ -137,12 +161,23 @@ class _Read(Struct, dict=True):
         if self.is_item_best:
             return []
         footer = Footer(self.packer.footer.corrector, self.packer.footer.form)
-        CONTEXT.run(trial := replace(self, packer=Packer(footer, _words), sections=None, wants_newest=False))
+        CONTEXT.run(
+            trial := replace(self, packer=Packer(footer, _words), sections=None, wants_newest=False, missing=None)
+        )
         return [line for line in self.singles if trial.packer.has_line_of(line.memory.id)]
 
     def clear_threads(self, until: float) -> None:
-        for part in in_turns(thread.parts() for thread in self.finder.matching(self.task, UNPREPARED).clear):
+        for part in self._thread_parts:
             self.packer.add(self.heading, part, until)
+
+    def short_turns(self, until: float) -> None:
+        for part in self._thread_parts:
+            if all(len(line.memory.content) < SHORT_MAX and line.place and line.place.role == "user" for line in part):
+                self.packer.add(self.heading, part, until)
+
+    @cached_property
+    def _thread_parts(self) -> list[list[Line]]:
+        return list(in_turns(thread.parts() for thread in self.finder.matching(self.task, UNPREPARED).clear))
 
     def later_words(self, until: float) -> None:
         for line in self._later_lines(self.packer.has_line_of):
@@ -162,7 +197,8 @@ class _Read(Struct, dict=True):
 
     def _later_lines(self, is_quoted: Callable[[str], bool]) -> list[Line]:
         """Return the lines of later words. Part of a long prompt displaces a match, so it must tell of a change."""
-        chosen = self._later.chosen(lambda hit: is_quoted(hit.passage.id))
+        repeated = {line.memory.content for line in self.matches if line.memory.times > 1}  # these have their number
+        chosen = self._later.chosen(lambda hit: is_quoted(hit.passage.id) or hit.passage.text in repeated)
         kept = (one for one in chosen if CUT not in one.words or glance_at(one.words, "").is_change)
         return [self.finder.line_of(one, _GUESS) for one in kept]
 
@@ -183,7 +219,10 @@ class _Read(Struct, dict=True):
         for line in lines:
             may_fit = packer.size + len(line.text) // _WORD_BYTES_MAX <= until or packer.has_given(line.memory)
             if may_fit and packer.size_with(self.heading, [line]) <= until:
-                packer.add(self.heading, self.lists.around(self.finder.part_for(line, self.task)), until)
+                if part := self.lists.around(self.finder.part_for(line, self.task)):
+                    packer.add(self.heading, part, until)
+                else:
+                    self.refused.add(line.memory.id)
 
     # --- items of notes
 
@@ -230,6 +269,35 @@ class _Read(Struct, dict=True):
         self.add_best(bare, until)
         self.add(bare, until)
 
+    # --- what is left out
+
+    @cached_property
+    def room_for_notice(self) -> int:
+        """The words that are kept for ``notice``. None are if the matches will fit, even with a day and a role each."""
+        if (
+            self.missing is None
+            or sum(_words(line.text) + _WORDS_USUAL // 2 for line in self.matches) < self.budget / 2
+        ):
+            return 0
+        return _NOTICE_WORDS if self.budget >= _HEADING_WORDS_MIN else 0
+
+    def notice(self, until: float) -> None:
+        """Say how many good matches are missing, and how to get them as far as there is room for that."""
+        assert self.missing is not None
+        given = {memory.id for memory in self.packer.memories}
+        if not (count := self.missing.count(given, may_get=lambda hit: hit.passage.id not in self.refused)):
+            return
+        self.missing_count = count
+        advice = RECALL_THEM if self.call.is_by_model else f"words={self._budget_for(count)} gives all"
+        for line in missing_line(count, advice), missing_line(count):
+            if self.packer.add_own_line(line, until):
+                break
+
+    def _budget_for(self, count: int) -> int:
+        """Return a budget with room for further matches like the leading ones, beside the shares of other steps."""
+        line = max(_WORDS_USUAL, fmean(_words(line.text) for line in self.matches[:_WORDS_USUAL]) + _WORDS_USUAL / 2)
+        return 100 * ceil(1.5 * (self.budget + count * line) / 100)
+
     # --- the end of the conversation
 
     def newest_turns(self, until: float) -> None:
@@ -253,7 +321,8 @@ def _lines(chosen: Callable[[_Read], Iterable[Line]]) -> Callable[[_Read, float]
 
 
 _HAS_LINES, _IS_ITEM_BEST = attrgetter("lines"), attrgetter("is_item_best")
-_LEAVING_LATER_WORDS: Final = leaving(attrgetter("room_for_later_words"))
+_LEAVING_LATER_WORDS: Final = leaving(lambda read: read.room_for_later_words + read.room_for_notice)
+_LEAVING_NOTICE: Final = leaving(attrgetter("room_for_notice"))
 
 CONTEXT: Final[Recipe[_Read]] = Recipe(
     # It is cut if need be, so that a small budget still gets the answer.
@@ -265,16 +334,26 @@ CONTEXT: Final[Recipe[_Read]] = Recipe(
     # A new problem resembles the start of an old thread, but its decision is at the end. Without threads, one decision
     # in 13 is lost. With twice this share, BEAM's evidence falls by two points.
     Step("threads", _Read.clear_threads, share(0.25), _LEAVING_LATER_WORDS, when=_HAS_LINES),
+    # In a chat, "Please remove the second item" changes a document without a word of it.
+    Step("short turns", _Read.short_turns, share(0.15), _LEAVING_LATER_WORDS, when=_HAS_LINES),
     # What the user said later may overrule a quoted turn, in words that do not match the task.
-    Step("later words", _Read.later_words, at_most(_LATER_WORDS), when=_HAS_LINES),
-    Step("other matches", _lines(lambda read: read.lines)),
+    Step("later words", _Read.later_words, at_most(_LATER_WORDS), _LEAVING_NOTICE, when=_HAS_LINES),
+    Step("other matches", _lines(lambda read: read.lines), _LEAVING_NOTICE),
     # A long list must not push out a memory that answers almost as well as its item.
     Step("close matches", _lines(lambda read: read.close_singles), share_of_rest(1 / 3), when=_IS_ITEM_BEST),
     # One item of a list would pass for all of it.
     Step("sections", lambda read, until: read.packer.add(read.heading, read.excerpts, until), when=_Read.has_sections),
-    Step("matches beside sections", _lines(lambda read: read.singles), when=_Read.has_sections),
+    Step("matches beside sections", _lines(lambda read: read.singles), _LEAVING_NOTICE, when=_Read.has_sections),
     # Where its section does not fit, a bare match is better than none.
     Step("bare items", _Read.bare_items, when=_Read.lacks_best_section),
+    # A model cannot know what it was not given, and would add up what it has.
+    Step("notice", _Read.notice, when=attrgetter("missing")),
+    # A complete text needs no room for that.
+    Step(
+        "last matches",
+        _lines(lambda read: read.singles),
+        when=lambda read: read.room_for_notice and not read.missing_count,
+    ),
     # A chatbot that keeps no history of its own asks for these.
     Step("newest turns", _Read.newest_turns, when=attrgetter("wants_newest")),
 )

@@ -29,7 +29,7 @@ from ..threads.matching import is_informative
 from ..threads.quoting import SHORT_CHARACTERS, Thread
 from ..threads.reading import OPENING_CHARACTERS
 from ..writing.excerpts import plan_heading
-from ..writing.lines import Line
+from ..writing.lines import RECALL_THEM, Line, missing_line
 from .briefing import STOPPED
 
 MEMORIES_MAX, PERHAPS_MAX = 5, 4
@@ -101,6 +101,7 @@ class _Read:
         )
         self._briefed, self._hinted = set(offer.told), set[str]()
         """The memories that the text had before this recipe, and those that only weak threads have added."""
+        self._thresholds = UNPREPARED if is_first else UNDER_WAY
         self._rank_stored(fit_min)
 
         # A paste dilutes the user's words, so these are searched alone, and first. The paste can then only add.
@@ -108,7 +109,6 @@ class _Read:
         self._searched = list(
             dict.fromkeys(without_errors(text[:SEARCHED_MAX]) for text in (self._words or whole, whole))
         )
-        self._thresholds = UNPREPARED if is_first else UNDER_WAY
         self._matches = [self._matching(text) for text in self._searched]
         self._has_clear_thread = any(found.clear for found in self._matches)
         self._is_answered = bool(self._matches[0].clear)
@@ -119,16 +119,20 @@ class _Read:
     def _rank_stored(self, fit_min: float | None) -> None:
         stored, offer = self.stored, self.packer
         marked = partial(marked_if_outdated, offer.call, offer.corpus)
-        each = (stored.fitting(text, MEMORIES_MAX) for text in self._texts)
-        fits = max(each, key=lambda found: max((fit for _, fit in found), default=0))
+        each = ((text, stored.fitting(text, MEMORIES_MAX)) for text in self._texts)
+        text, fits = max(each, key=lambda found: max((fit for _, fit in found[1]), default=0))
+        self._missing = stored.missing.get(text) if self._links is None else None
         if self._links is not None:
             fits = [(memory, fit) for memory, fit in fits if _has_link(self._links, memory.content)]
         best, self.fit = max(fits, key=lambda pair: pair[1], default=(None, 0.0))
-        fit_min = stored.fit_min if fit_min is None else fit_min  # the search has set it
+        is_default, fit_min = fit_min is None, stored.fit_min if fit_min is None else fit_min  # the search has set it
         # Weaker memories come along with the best one, but not after it.
         least = 0.0 if best and self.fit >= fit_min and not offer.has_given(best) else fit_min
         self._fixes = marked([memory for error in self._errors for memory in _fixes(stored, error)])
-        self._fitting = marked([memory for memory, fit in fits if fit >= least])
+        weak = [memory for memory, fit in fits if fit < least and is_default and not self._is_plan]
+        also = stored.as_good_as_remarks(text[:SEARCHED_MAX], weak, self._thresholds)
+        also |= {memory.followed_by for memory in weak if memory.id in also and memory.followed_by}
+        self._fitting = marked([memory for memory, fit in fits if fit >= least or memory.id in also])
         self.is_clear = any(fit >= CLEAR_FIT and not offer.has_given(memory) for memory, fit in fits)
 
     def _matching(self, text: str) -> Matches:
@@ -219,6 +223,16 @@ class _Read:
         offer.add_each(_PERHAPS, topics, 1 if self._is_answered else LINES_MAX - offer.threads, until)
         self._hinted = offer.told.keys() - before
 
+    def notice(self, until: float) -> None:
+        """Say how many matches as good as the given ones the model still lacks."""
+        offer, count = self.packer, 0
+        if self._missing and any(offer.has_line_of(memory.id) for memory in self._fitting):
+            count = self._missing.count(offer.known_ids, may_get=self.stored.may_give)
+        if self.stored.dates and offer.told.keys() != self._briefed:
+            count = max(count, self.earlier.sessions_within(self.stored.dates) - LINES_MAX)
+        if count:
+            offer.add_own_line(missing_line(count, RECALL_THEM), until)
+
     def later_words(self, until: float) -> None:
         """Add the later turns that return to the best messages which matched the prompt."""
         offer, finder = self.packer, self.earlier.finder
@@ -264,8 +278,10 @@ REMINDER: Final[Recipe[_Read]] = Recipe(
     Step("where work stopped", _sessions(STOPPED, lambda read: read.earlier.latest()), when=_Read.asks_where_stopped),
     # One line for each, whose id the model can open.
     Step("weak threads", _Read.weak_threads, when=_Read.takes_hints),
-    # Last, because they follow whatever was quoted, and may overrule it.
+    # Late, because they follow whatever was quoted, and may overrule it.
     Step("later words", _Read.later_words, when=_Read.asks_about_subject),
+    # A model cannot know what it was not given, and would add up what it has.
+    Step("notice", _Read.notice),
 )
 
 

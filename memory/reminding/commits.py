@@ -15,16 +15,13 @@ from memoradb.core.array_sets import is_in
 from memoradb.core.arrays import distinct
 from memoradb.core.columns import IntArray
 
-from ..call import Call
 from ..packing.offer import Offer
 from ..packing.parts import lines_of
 from ..ranking.hits import shown
 from ..ranking.top import Hit
 from ..search.branches import Branch
-from ..selecting.corpus import Corpus
-from ..selecting.filters import have_lapsed
 from ..threads.finding import CLEAR_MEANING, NEAR_BEST, Thresholds, are_clear, by_meaning
-from ..threads.matching import Matcher, best_first, is_informative
+from ..threads.matching import Matcher, Singles, best_first, is_informative
 from ..threads.quoting import changed_marks
 from ..writing.lines import Line
 
@@ -50,19 +47,8 @@ def current_commits(offer: Offer, rows: IntArray, text: str, thresholds: Thresho
     return Commits(call, corpus, rows).matching(text, thresholds, projects) if len(rows) else ([], [])
 
 
-class Commits:
-    """The commits among some passages, as ``Units``. Each is a session of its own."""
-
-    def __init__(self, call: Call, corpus: Corpus, rows: IntArray) -> None:
-        self.call, self.corpus = call, corpus
-        rows = rows.compress(~have_lapsed(corpus, call, rows))
-        self._slots, firsts, numbers = np.unique(corpus.version.slots.take(rows), True, True)
-        self._first_rows = rows.take(firsts)
-        self.count = len(self._slots)
-        self.sessions = np.arange(self.count)
-        self.of_row = np.full(corpus.version.count, -1)
-        self.of_row[rows] = numbers
-        self.in_reply = self.of_row >= 0
+class Commits(Singles):
+    """The commits among some passages."""
 
     def matching(self, text: str, thresholds: Thresholds, projects: tuple[str, ...]) -> tuple[list[Line], list[Line]]:
         """Return the commits that clearly concern a text, and else the one that perhaps does; the best first."""
@@ -85,8 +71,8 @@ class Commits:
     def _lines(self, numbers: list[int]) -> list[Line]:
         hits: list[Hit] = []
         for number in numbers:
-            if passage := self.corpus.passage(self._first_rows.item(number)):
-                hits.append(Hit(self._slots.item(number), -1, passage))
+            if passage := self.corpus.passage(self.first_rows.item(number)):
+                hits.append(Hit(self.slots.item(number), -1, passage))
         return [_with_marks(line) for line in lines_of(self.call, shown(self.call, 1.0, hits), WHOLE_BYTES_MAX)]
 
 

@@ -9,6 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from memoradb.core.array_sets import is_in
+from memoradb.core.arrays import distinct
 from memoradb.core.attributes import cached_property
 from memoradb.core.columns import BoolArray, IntArray
 from memoradb.core.repository import SHARED_BRANCHES
@@ -91,10 +92,16 @@ class EarlierThreads:
 
     def within(self, dates: Sequence[Days]) -> Iterator[list[Line]]:
         """Yield the threads of some dates, newest first."""
+        return (thread.ending() for thread in self.finder.latest(self._are_within(dates)))
+
+    def sessions_within(self, dates: Sequence[Days]) -> int:
+        """Count the sessions that have a turn of some dates."""
+        return len(distinct(self.finder.turns.sessions.compress(self._are_within(dates))))
+
+    def _are_within(self, dates: Sequence[Days]) -> BoolArray:
         turns = self.finder.turns
         calendar = Calendar(self._corpus, self._call.now, turns.of_row >= 0)
-        is_dated = is_in(np.arange(turns.count), turns.of_row.take(calendar.within(dates)))
-        return (thread.ending() for thread in self.finder.latest(is_dated))
+        return is_in(np.arange(turns.count), turns.of_row.take(calendar.within(dates)))
 
     def solving(self, error: str) -> Iterator[Thread]:
         """Yield the threads in which an error was met."""

@@ -3,23 +3,29 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 from typing import Final
 
 import numpy as np
 from msgspec.structs import replace
 
+from memoradb.core.array_sets import is_in
 from memoradb.core.columns import IntArray
 
+from ..correcting.corrector import slot_of
 from ..local_time import local
 from ..model.access import Audience
 from ..model.conversation import Kind
 from ..packing.offer import Offer
 from ..ranking.baseline import Searched
+from ..ranking.equal_texts import EqualTexts
 from ..ranking.hits import Found, shown
 from ..ranking.later import BEYOND, later_first
+from ..ranking.missing import Missing
 from ..ranking.question import Question, understand
-from ..ranking.ranking import WEIGHTS, Ranking
+from ..ranking.ranking import WEIGHTS, Ranking, Recalled
 from ..ranking.times import WITHIN, Calendar
+from ..ranking.top import Hit
 from ..schema import CLEAR_FIT, KNOWN_FIT
 from ..selecting.corpus import Corpus
 from ..selecting.filters import Filter
@@ -27,11 +33,15 @@ from ..selecting.gate import Gate
 from ..selecting.workspace import Workspace
 from ..text.dates import Days
 from ..text.everyday import COMMON_TERMS, without_filler
+from ..threads.finding import Thresholds, are_given
+from ..threads.matching import Matcher, Singles, is_informative
 
 SHARE_OF_BEST: Final = 0.3
 """Memories with less than this share of the best fit are left out. They would add 7 % to the text."""
 PERHAPS_BY_WORDS: Final = 0.5
-"""The least fit that is offered without an embedding model. Below it, a prompt mostly just shares a word."""
+"""The least fit that is offered without an embedding model. Below it, a prompt mostly just shares a word.
+
+A weaker memory is still offered if a thread with its words would be."""
 
 _WHAT: Final = re.compile(r"\b(?:what|which|any|summar|recap|wa[st]\b|qu[eé']|cosa|что)", re.IGNORECASE)
 
@@ -41,8 +51,11 @@ class Stored:
 
     def __init__(self, offer: Offer) -> None:
         self._call, self._corpus, self._workspace = offer.call, offer.corpus, offer.workspace
-        self._offered, self.commit_rows = _offered(offer.corpus, offer.workspace)
-        """The first is None if that is the whole corpus. The commits are searched apart."""
+        self._corrector = offer.footer.corrector
+        self._offered, self.commit_rows, self._purposeful = _offered(offer.corpus, offer.workspace)
+        """The first is None if that is the whole corpus. Commits are searched apart. The last has no messages."""
+        self.missing: dict[str, Missing] = {}
+        """For each prompt that ``fitting`` has searched, what counts the good matches beyond its results."""
         self._is_empty = not (self._offered.mask.any() if self._offered else offer.corpus.index.size)
         self.fit_min = PERHAPS_BY_WORDS
         """The fit from which a memory is worth offering, given what ``fitting`` could compare."""
@@ -62,15 +75,15 @@ class Stored:
         filters: list[Filter] = [offered.mask.take] if offered else []
         is_asked = self._note_dates(ranking.asked)
         if ranking.asked.is_about_date:
-            hits = ranking.best(k, filters).hits if is_asked else []
-            dated = [hit for hit in hits if hit.parts.get("date", 0) >= WITHIN * WEIGHTS["date"]]
+            hits = self._best(ranking, k, filters) if is_asked else []
+            dated = [hit for hit in hits[:k] if hit.parts.get("date", 0) >= WITHIN * WEIGHTS["date"]]
             if dated and max(self.dates)[1] >= local(self._call.now, self._call.zone).days:
                 # For a day to come, the later word matters even if it names another day or none.
                 dated = [replace(hit, parts={}) for hit in ranking.explained(dated)]
-            dated = later_first(self._call, self._corpus, dated, k + BEYOND, prompt, filters)
+            dated = later_first(self._call, self._corpus, dated, k + BEYOND, prompt, filters, trusts_guesses=True)
             return [(memory, 1.0) for memory in shown(self._call, 1.0, ranking.explained(dated))]
-        hits = ranking.best(k + BEYOND, filters).hits if _has_topic(ranking.asked) else []
-        hits = later_first(self._call, self._corpus, hits, k, prompt, filters)
+        hits = self._best(ranking, k, filters) if _has_topic(ranking.asked) else []
+        hits = later_first(self._call, self._corpus, hits, k, prompt, filters, trusts_guesses=True)
         if self._workspace.is_repository and hits:
             admitted = Gate(self._call, Audience.REPOSITORY_REMINDER).admits(np.array([hit.slot for hit in hits]))
             hits = [
@@ -84,6 +97,36 @@ class Stored:
         hits = ranking.explained([hit for hit in hits if hit.match > SHARE_OF_BEST * best])
         return [(memory, hit.match) for memory, hit in zip(shown(self._call, best, hits), hits, strict=True)]
 
+    def _best(self, ranking: Ranking, k: int, filters: list[Filter]) -> list[Hit]:
+        """Rank a few more than ``k`` memories, with equal texts once."""
+
+        def search(further: Sequence[Filter] = ()) -> Recalled:
+            return ranking.best(k + BEYOND, filters, further)
+
+        hits = EqualTexts(self._corpus, ranking, filters).distinct_hits(search().hits, search, k + BEYOND, k)
+        if self._workspace.is_repository:  # a personal memory is given there only if it is a clear match
+            filters = [*filters, *Gate(self._call, Audience.REPOSITORY_REMINDER).filters(self._corpus.version.slots)]
+        self.missing[ranking.asked.text] = ranking.missing(hits, filters, k + BEYOND)
+        return hits
+
+    def may_give(self, hit: Hit) -> bool:
+        """Return False for a hit that only repeats what was taken back, and in a repository for a personal one."""
+        if self._corrector.stays_out(hit.passage.id, hit.passage.text, only_current=True):
+            return False
+        return not self._workspace.is_repository or Gate(self._call, Audience.REPOSITORY_REMINDER).admits_one(hit.slot)
+
+    def as_good_as_remarks(self, text: str, memories: Sequence[Found], thresholds: Thresholds) -> set[str]:
+        """Return the ids of those memories that were stored on purpose, and would be given if they had been said."""
+        slots = {slot_of(self._corpus.view, memory.id): memory.id for memory in memories}
+        if not slots or not is_in(self._corpus.rows_of(np.array(list(slots)))[1], self._purposeful).any():
+            return set()
+        units = Singles(self._call, self._corpus, self._purposeful)
+        matcher = Matcher(units)
+        if not any(map(is_informative, matcher.terms(text))):
+            return set()
+        given = units.slots.compress(are_given(matcher.match(text), thresholds))
+        return {slots[slot] for slot in slots.keys() & given.tolist()}
+
     def _note_dates(self, asked: Question) -> bool:
         """Set ``dates`` for "What did we do today?", but not for "Can you do it today?". Return whether it did."""
         if is_asked := asked.is_about_date and _WHAT.search(asked.text) is not None:
@@ -93,20 +136,22 @@ class Stored:
         return is_asked
 
 
-def _offered(corpus: Corpus, workspace: Workspace) -> tuple[Searched | None, IntArray]:
-    if not (corpus.has_projects or workspace.left_out or "Session" in corpus.view.labels()):
-        return None, np.zeros(0, np.int64)
+def _offered(corpus: Corpus, workspace: Workspace) -> tuple[Searched | None, IntArray, IntArray]:
     every = corpus.index.rows()
+    if not (corpus.has_projects or workspace.left_out or "Session" in corpus.view.labels()):
+        return None, np.zeros(0, np.int64), every
     rows = every.compress(workspace.offers(corpus, every))
     messages = corpus.messages(rows)
     is_current = corpus.admits(Audience.SEARCH, rows)
     commits = rows.compress(messages.are_in(Kind.COMMIT) & is_current)
-    rows = rows.compress(~messages.are_in(Kind.CODING, Kind.COMMIT) & is_current)  # the first come as threads
+    is_offered = ~messages.are_in(Kind.CODING, Kind.COMMIT) & is_current  # the first come as threads
+    rows, purposeful = rows.compress(is_offered), rows.compress(is_offered & ~messages.are())
     if len(rows) == len(every) and not corpus.has_projects:
-        return None, commits
+        return None, commits, purposeful
     offered = np.zeros(corpus.version.count, np.bool_)
     offered[rows] = True
-    return Searched(("stored", workspace.is_repository, len(workspace.left_out), *workspace.projects), offered), commits
+    name = "stored", workspace.is_repository, len(workspace.left_out), *workspace.projects
+    return Searched(name, offered), commits, purposeful
 
 
 def _topic(asked: Question) -> Question:

@@ -10,6 +10,7 @@ other languages than English.
 "Next Tuesday" is the first one after today, and "last Tuesday" the last one before. A date without a year is the
 nearest such day, and the tense decides only if both are far. "On Tuesday" and "this weekend" follow the tense. Where
 that leaves two readings, a question searches for both, and a memory keeps neither: a model would believe a wrong one.
+In a question, "since", "after", "before" and "until" make a date the limit of a range.
 A weekday that ends a name, as in "Sheffield Wednesday", is no date.
 """
 
@@ -38,6 +39,9 @@ REFERRED_MAX: Final = 4
 READ_MAX: Final = 2_000
 """Characters of a memory that are searched for dates."""
 
+COMING_DAYS: Final = 730
+"""How far a question about the future reaches, if it names no end."""
+
 _NEAR_DAYS: Final = 100
 """Up to this distance the nearest day wins. In BEAM's chats, the past tense put 176 such days into the year before."""
 _CLOSE_DAYS: Final = 30
@@ -62,11 +66,26 @@ _REPEATS_AFTER: Final = lazy_pattern(
     r"(?:(?:,|,? and| &) \w+day)* (?:(?:morning|afternoon|evening|night)s|of (?:each|every) month)\b"
 )
 _BACK_BEFORE: Final = lazy_pattern(r"\b(?:since|past) (?:the )?$")
+_LIMIT: Final = lazy_pattern(r"\b(?P<word>since|after|before|until) (?:the )?")
+_RANGE_START: Final = lazy_pattern(r"\b(?:from|between) (?:the )?$")
+_RANGE_END: Final = lazy_pattern(r" (?:and|to|until|through) (?:the )?")
+_LENGTH: Final = lazy_pattern(r"\bhow (?:long|much time|many (?:day|week|month|year)s)\b")
+_COUNTED_FROM: Final = lazy_pattern(r"(?:day|night|evening|morning|week|weekend|month|year|just|right|shortly)s? $")
+_PART_OF_DAY: Final = lazy_pattern(r"'s\b|morning|afternoon|evening|night|\b(?:at |noon)")
+_CLOCK: Final = lazy_pattern(r"\b(?:at (?:\d|noon)|\d\d?(?::\d\d| ?[ap]\.?m\b))")
 _RANGE_BETWEEN: Final = lazy_pattern(r" ?[-\u2013\u2014] ?| (?:(?:to|until|through) (?:the )?)?")
 _YEAR_BETWEEN: Final = lazy_pattern(r",? (?:(?:of|on|in) )?(?:the )?")
 _SPACES: Final = bytes.maketrans(string.punctuation.encode(), b" " * len(string.punctuation))
 _EPOCH: Final = dt.date(1970, 1, 1).toordinal()
 _FIRST, _LAST = 1 - _EPOCH, dt.date.max.toordinal() - _EPOCH
+_EARLIEST: Final = dt.date(1000, 1, 1).toordinal() - _EPOCH
+
+
+class Bounded(NamedTuple):
+    """The ``Days`` of "since Monday" or "before June". Unlike a remembered date, its limit is meant exactly."""
+
+    first: int
+    last: int
 
 
 class Mention(NamedTuple):
@@ -116,13 +135,18 @@ def mentions(
         is_input: whether the text is a date without a sentence, such as ``since``. Each reading is then yielded.
     """
     lowered, words = _lowered(text)
-    matches = _matches(text, lowered, words)
+    matches = _matches(text, lowered, words, is_question=years is not None)
     readings = [_days(match, today, years, is_input) for match in matches]
     if years is None:
         _align_ranges(matches, readings, today)
+    elif len(matches) == 2 and all(readings) and (span := _between(matches, readings, today, years)):
+        yield span
+        return
     for match, found in zip(matches, readings, strict=True):
-        if len(found) == 1 or years or is_input:
-            is_relative = not (match["iso"] or match["month"] or match["weekday"])
+        is_relative = not (match["iso"] or match["month"] or match["weekday"])
+        if years and found and (bounded := _bounded(match, found, today, years)):
+            yield Mention(*bounded, is_relative)
+        elif len(found) == 1 or years or is_input:
             yield from (Mention(match[0], days, is_relative) for days in found if _FIRST <= days[0] <= days[1] <= _LAST)
     for phrase, english in translated(lowered, words):
         yield from (Mention(phrase, one.days, True) for one in mentions(english, today))
@@ -189,16 +213,21 @@ def _lowered(text: str) -> tuple[str, set[str]]:
     return lowered, set(lowered.encode(errors="replace").translate(_SPACES).decode().replace("¿", " ").split())
 
 
-def _matches(text: str, lowered: str, words: set[str]) -> list[re.Match[str]]:
+def _matches(text: str, lowered: str, words: set[str], *, is_question: bool = False) -> list[re.Match[str]]:
     if _SIGNS.isdisjoint(words) and not _ISO_SIGN.search(lowered):
         return []
-    found = _patterns()[0].finditer(lowered)
-    return [match for match in found if (_is_month(match, text) if match["month"] else not _ends_name(match, text))]
+    return [
+        match
+        for match in _patterns()[0].finditer(lowered)
+        if (_is_month(match, text, is_question) if match["month"] else not _ends_name(match, text))
+    ]
 
 
-def _is_month(match: re.Match[str], text: str) -> bool:
+def _is_month(match: re.Match[str], text: str, is_question: bool) -> bool:
     """Tell a month from a name such as June, and from the verbs "may" and "march"."""
     name, has_day = match["month"], match["before"] or match["after"]
+    if is_question and name in MONTHS and match.string.endswith(("before ", "after "), 0, match.start()):
+        return True
     if name in ("may", "march", "mar") and not match["year"] and match["lead"] not in ("in", "since", "until"):
         return bool(has_day or match["lead"]) and (name.title() in text or match[0] == match.string)
     return bool(has_day or match["year"] or (match["lead"] and name in MONTHS))
@@ -258,6 +287,84 @@ def _says_back(match: re.Match[str]) -> bool:
     """Return whether the words of a date put it into the past, as "since Friday" and "this past May" do."""
     start = match.start()
     return match["lead"] == "since" or _BACK_BEFORE.search(match.string, max(0, start - 12), start) is not None
+
+
+def _bounded(
+    match: re.Match[str], readings: list[Days], today: int, years: Callable[[], range]
+) -> tuple[str, Bounded] | None:
+    """Return the words and the days of a question's "since Monday", if a date is the limit of a range.
+
+    A range before a coming day begins today, and one after a past day ends today.
+    """
+    text, (start, end) = match.string, match.span()
+    limit = _LIMIT.search(text, max(0, start - 12), start + len("until "))
+    if not limit or limit.end() < start or _VERB_AFTER.match(text, end):  # "since Monday is a holiday"
+        return None
+    word = limit["word"]
+    if word != "since" and _COUNTED_FROM.search(text, max(0, limit.start() - 12), limit.start()):
+        return None  # "the week before 9 June" is near that day
+    tense = tense_at(text, limit.start(), limit.start())  # "until" itself would count as a sign of the future
+    if match["weekday"] and (word == "since" or tense is Tense.PAST):
+        readings = _weekday(match, today)[:1]
+    chosen = _last_begun(readings, today, years)
+    if word != "since" and not (chosen and tense is Tense.PAST):
+        chosen += [days for days in readings if days[0] > today][:1]
+    if not chosen:
+        return None
+    first, last = min(chosen, key=lambda days: _distance(days, today))
+    if _PART_OF_DAY.search(text, start, end + len(" afternoon")):  # "after Monday's meeting" includes Monday
+        word = {"after": "since", "before": "until"}.get(word, word)
+    if word in ("since", "after"):
+        first = first if word == "since" else last + 1
+        days = Bounded(first, today if first <= today else first + COMING_DAYS)
+    else:
+        last = last if word == "until" else first - 1
+        days = Bounded(_EARLIEST if last <= today else today, last)
+    return (text[limit.start() : end], days) if _FIRST <= days.first <= days.last <= _LAST else None
+
+
+def _between(
+    matches: list[re.Match[str]], readings: list[list[Days]], today: int, years: Callable[[], range]
+) -> Mention | None:
+    """Return the range of a question's "from Monday until Thursday". A question for its length is about its ends."""
+    (start, end), text = matches, matches[0].string
+    connector = text[start.end() : end.start()] + "until " * end[0].startswith("until")
+    opening = _RANGE_START.search(text, max(0, start.start() - 12), start.start())
+    if not opening or not _RANGE_END.fullmatch(connector) or _LENGTH.search(text, 0, start.start()):
+        return None
+    first = (_last_begun(readings[0], today, years) or readings[0])[0][0]
+    ends = _weekday(end, today) if end["weekday"] else readings[1]
+    last = min((days[1] for days in ends if days[1] >= first), default=None)
+    return None if last is None else Mention(text[opening.start() : end.end()], Bounded(first, last), True)
+
+
+def _last_begun(readings: list[Days], today: int, years: Callable[[], range]) -> list[Days]:
+    """Return the latest reading that has begun, if any. A store that has rested is asked about its own years."""
+    begun = [days for days in readings if days[0] <= today]
+    return ([days for days in begun if len(begun) > 1 and date_of(days[0]).year < years().stop] or begun)[-1:]
+
+
+def joined_limits(dates: list[Days]) -> list[Days]:
+    """Make one range of "after Monday and before Friday"."""
+    bounded = [days for days in dates if isinstance(days, Bounded)]
+    if len(bounded) == 2 and (both := Bounded(max(bounded)[0], min(last for _, last in bounded))).first <= both.last:
+        return [both, *(days for days in dates if days not in bounded)]
+    return dates
+
+
+def is_mere_today(text: str) -> bool:
+    """Return whether a text names no time but "today", and announces nothing for it.
+
+    >>> is_mere_today("How are you today?"), is_mere_today("Dentist today at 5"), is_mere_today("I will call today")
+    (True, False, False)
+    """
+    lowered, words = _lowered(text[:READ_MAX])
+    for match in _matches(text, lowered, words):
+        first, last = sentence_around(lowered, *match.span())
+        is_announced = _tense(match) is Tense.FUTURE or _CLOCK.search(lowered, first, last)
+        if match["near"] != "today" or (is_announced and "?" not in lowered[match.end() : last + 1]):
+            return False
+    return "today" in words
 
 
 def _distance(days: Days, today: int) -> int:

@@ -143,6 +143,8 @@ class Finder:
     def line_of(self, later: Later, *marks: str) -> Line:
         """Return the line of some later words, with their branch."""
         (prompt,), number = shown(self.turns.call, 1.0, [later.hit]), self.turns.of_slot(later.hit.slot)
+        if not self.turns.corpus.messages_in(np.array([later.hit.slot])).are().item():
+            return Line(prompt, safe_to_quote(later.words), marks, is_match=False)
         if number is None:  # its session has no reply yet
             place = Place(prompt.at, later.hit.slot, None, "user")
             return Line(prompt, safe_to_quote(later.words), marks, is_match=False, place=place)
@@ -268,6 +270,13 @@ def by_meaning(units: Units, text: str, match: Match, name: Hashable) -> FloatAr
         nearness = Nearness(units.call, units.corpus, meaning, scores, searched)
         np.fmax.at(fits, units.of_row.take(rows), nearness.fits(scores))
     return fits
+
+
+def are_given(match: Match, thresholds: Thresholds) -> BoolArray:
+    """Return a mask of the units whose words would make them a thread of either tier, if they were said today."""
+    is_weak = (match.scores > thresholds.weak) & (match.scores >= thresholds.weak_lead * match.baseline)
+    is_outstanding = match.scores >= max(OUTSTANDING_LEAD * match.baseline, thresholds.outstanding)
+    return are_clear(match, thresholds.clear) | is_weak | is_outstanding
 
 
 def are_clear(match: Match, score_min: float) -> BoolArray:

@@ -1,12 +1,13 @@
 """Find what the user said later on the subject of a quoted turn, for the hook, ``context`` and a model's recall.
 
 "I left Bramble" has no word of "Where do I work?", but it resembles "I work at Bramble". Nothing here decides whether
-a later turn is a change: the model that reads the dated lines does. Only the text index and stored vectors are read.
+a later turn is a change: the model that reads the dated lines does. A memory that was stored on purpose counts as a
+turn, so later words follow it, and it follows a message. Only the text index and stored vectors are read.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Sequence
+from collections.abc import Callable, Collection, Container, Iterable, Sequence
 from itertools import chain
 from typing import Final, NamedTuple
 
@@ -128,22 +129,31 @@ class LaterWords:
         replies = later.replies()
         likeness = self._of_messages(scores, later.slots) + REPLY_WEIGHT * self._of_messages(scores, replies)
         in_sitting = self._days.take(heads) < self._days.take(rows)[:, None] + PAUSE_NS / DAY_NS
-        in_sitting &= later.sessions == quoted.sessions[:, None]
-        likeness *= is_later[:, heads] & later.are_by(Author.USER) & (likeness >= LIKENESS_MIN)
+        in_sitting &= (later.sessions == quoted.sessions[:, None]) & (later.sessions >= 0)
+        # Between two stored memories, ``successors`` decides. An item of a note or a file needs its list.
+        is_stored = ~later.are() & (later.sessions < 0) & quoted.are()[:, None]
+        likeness *= (
+            is_later[:, heads] & ((later.are() & later.are_by(Author.USER)) | is_stored) & (likeness >= LIKENESS_MIN)
+        )
         # A coding session's own sitting is quoted as a thread, and an order without a reply was not carried out.
         likeness *= ~(later.are_in(Kind.CODING) & (in_sitting | (replies < 0)))
         likeness[in_sitting] *= SITTING_WEIGHT
         said = {self._question, *map(self._typed, quoted.slots.tolist())}
-        return [self._ranked(later, own, said) for own in (likeness[0], likeness[1:].max(axis=0, initial=0.0))]
+        is_event = _is_event(self._typed(quoted.slots.item(0)))
+        return [
+            self._ranked(later, own, said, is_event) for own in (likeness[0], likeness[1:].max(axis=0, initial=0.0))
+        ]
 
-    def _ranked(self, prompts: Messages, likeness: FloatArray, said: set[str]) -> list[Later]:
-        """Read the nearest prompts, except for thanks and for repetitions of what was ``said``."""
+    def _ranked(self, prompts: Messages, likeness: FloatArray, said: set[str], is_event: bool) -> list[Later]:
+        """Read the nearest prompts, except for thanks, repetitions of what was ``said``, and a further event."""
         ranked: list[tuple[float, Later]] = []
         for place in _best(likeness)[:READ_MAX].tolist():
             slot = prompts.slots.item(place)
             words = self._typed(slot)
             own = words.replace(PASTED, "")
-            if words not in said and any(is_informative(term) or term.isdigit() for term in self._terms(own)):
+            if words in said or (is_event and _is_event(words)):
+                continue
+            if any(is_informative(term) or term.isdigit() for term in self._terms(own)):
                 passage = Passage(self._text(slot, "id"), self._text(slot, "content"), [])
                 is_news = glance_at(own[:WORDS_CHARACTERS], "").is_news
                 later = Later(Hit(slot, prompts.sessions.item(place), passage), words, is_news)
@@ -177,9 +187,13 @@ class LaterWords:
         return self._places[place] & ((days > days[row]) | ((days == days[row]) & (slots > slots[row])))
 
     def _in_place(self, own: int, project: str) -> BoolArray:
-        """Return a mask of the passages of a group's speaker and of assistants, in its space and a project."""
+        """Return a mask of the passages of a group's speaker and of assistants, in its space and a project.
+
+        What was stored without a speaker goes with every speaker.
+        """
         corpus, values = self._corpus, self._corpus.version.groups.values
-        groups = corpus.groups(lambda speaker, _: speaker == corpus.voices[own][0])
+        name = corpus.voices[own][0]
+        groups = corpus.groups(lambda speaker, _: None in (speaker, name) or speaker == name)
         if corpus.assistants is not None:
             groups = groups | corpus.assistants
         in_space = [group for group in corpus.voices if (values[group][0] or "") == (values[own][0] or "")]
@@ -260,20 +274,37 @@ def _best(scores: FloatArray) -> IntArray:
     return np.array(best_first(scores, scores > 0, CANDIDATES_MAX), np.int64)
 
 
+def _is_event(words: str) -> bool:
+    """Return whether some words only give the amount of an event, as of a payment."""
+    if len(words) > WORDS_CHARACTERS or "?" in words:
+        return False
+    glance = glance_at(words, "")
+    return glance.has_number and not glance.is_change and glance.statement.counts_once
+
+
 @memoized
 def _typed(prompt: str) -> str:
     return typed(without_context(prompt))
 
 
 def with_later_words(
-    call: Call, corpus: Corpus, filters: Sequence[Filter], projects: Collection[str], question: str, hits: list[Hit]
+    call: Call,
+    corpus: Corpus,
+    filters: Sequence[Filter],
+    projects: Collection[str],
+    question: str,
+    hits: list[Hit],
+    repeated: Container[str],
 ) -> list[Hit]:
-    """Insert the later words on the leading hits of a recall after these. The place is the same for every page."""
+    """Insert the later words on the leading hits of a recall after these. The place is the same for every page.
+
+    A text that is ``repeated`` has a hit of its own, with its number.
+    """
     slots = np.array([hit.slot for hit in hits], np.int64)
     prompts, leading = prompts_of(corpus, slots).tolist(), hits[:LEADING_HITS]
     words = LaterWords(call, corpus, filters, projects, question, prompts[:LEADING_HITS])
     added: dict[int, Hit] = {}
-    for hit, _, _ in words.chosen(lambda hit: hit.slot in prompts[:LEADING_HITS]):
+    for hit, _, _ in words.chosen(lambda hit: hit.slot in prompts[:LEADING_HITS] or hit.passage.text in repeated):
         passage = corpus.passage(corpus.rows_of(np.array([hit.slot]))[1].item(0)) or hit.passage
         guess = replace(hit, passage=passage, why=PERHAPS_LATER)
         ranked = hits[prompts.index(hit.slot)] if hit.slot in prompts else guess
@@ -282,7 +313,8 @@ def with_later_words(
 
 
 def prompts_of(corpus: Corpus, slots: IntArray) -> IntArray:
-    """Return the prompt of each memory's turn, or -1 if it is in no conversation with an assistant."""
+    """Return the prompt of each memory's turn, or -1. What is no message is its own turn, unless it is a stranger's."""
     messages = corpus.messages_in(slots)
-    prompts = np.where(messages.are(Part.PROMPT), slots, messages.prompts())
+    is_own_turn = messages.are(Part.PROMPT) | ~(messages.are() | messages.are_by(Author.OTHER))
+    prompts = np.where(is_own_turn, slots, messages.prompts())
     return np.where(messages.are_in(Kind.GROUP), -1, prompts)

@@ -23,6 +23,7 @@ from memoradb.storage.text.tokens import tokens
 
 from ..call import Call
 from ..selecting.corpus import Corpus
+from ..selecting.filters import have_lapsed
 from ..text.everyday import COMMON_TERMS, FILLER_TERMS
 from ..text.memo import memoized
 
@@ -43,7 +44,7 @@ _PARTICLE: Final = re.compile(r"[\u3040-\u30ff]|[\u3040-\u309f]{2}")
 
 
 class Units(Protocol):
-    """What is scored: the ``Turns`` of conversations, or commits. See there for the arrays."""
+    """What is scored: the ``Turns`` of conversations, or ``Singles``. See there for the arrays."""
 
     call: Call
     corpus: Corpus
@@ -51,6 +52,21 @@ class Units(Protocol):
     sessions: IntArray
     of_row: IntArray
     in_reply: BoolArray
+
+
+class Singles:
+    """The memories among some passages, as ``Units``. Each is a session of its own."""
+
+    def __init__(self, call: Call, corpus: Corpus, rows: IntArray) -> None:
+        self.call, self.corpus = call, corpus
+        rows = rows.compress(~have_lapsed(corpus, call, rows))
+        self.slots, firsts, numbers = np.unique(corpus.version.slots.take(rows), True, True)
+        self.first_rows = rows.take(firsts)
+        self.count = len(self.slots)
+        self.sessions = np.arange(self.count)
+        self.of_row = np.full(corpus.version.count, -1)
+        self.of_row[rows] = numbers
+        self.in_reply = self.of_row >= 0
 
 
 class Match(NamedTuple):

@@ -14,8 +14,9 @@ from msgspec.structs import replace
 
 from memoradb.core.attributes import cached_property
 
-from ..model.typed import PASTED
+from ..model.typed import PASTED, statements
 from ..ranking.hits import Found
+from ..ranking.small_talk import content_terms
 from ..text.secrets import safe_to_quote
 from ..writing.excerpts import (
     PASSAGE_CHARACTERS,
@@ -25,7 +26,6 @@ from ..writing.excerpts import (
     last_statements,
     last_words,
     shortened,
-    statements,
     title,
 )
 from ..writing.lines import CUT, Line, Place
@@ -38,6 +38,8 @@ SHORT_CHARACTERS: Final = 80
 ENDING_CHARACTERS: Final = 800
 """The length up to which the last reply is quoted whole."""
 FILES_MAX: Final = 4
+STATEMENT_TERMS_MIN: Final = 3
+"""The terms from which short words are understood without a question: "I walked 6,200 steps", but not "The red one"."""
 
 
 class Quoter:
@@ -93,10 +95,18 @@ class Quoter:
         if not is_short or turn.number == self.reader.turns.session_of(turn.number).start:
             return [words]
         before = self.reader.turn(turn.number - 1)
-        if before.reply is None or not (turn.objects or asks(before.reply.content)):
+        if before.reply is None or not (turn.objects or asks(before.reply.content)) or self._stands_alone(turn, words):
             return [words]
         question = self.line(before, before.reply, last_words(before.reply.content), words.opened_by or words.memory.id)
         return [question, _after(question, words)]
+
+    def _stands_alone(self, turn: Turn, words: Line) -> bool:
+        """Return whether a chatbot's user has stated something that matches, and that needs no question."""
+        turns = self.reader.turns
+        terms = content_terms(statements(words.text), turns.corpus.reader.settings.analyze)
+        if turn.objects or len(terms) < STATEMENT_TERMS_MIN:
+            return False
+        return self.weight(words.text) > 0 and not turns.is_coding(turns.prompts.item(turn.number))
 
 
 class Thread:
@@ -109,19 +119,22 @@ class Thread:
         self._turns = [turn for turn in turns if self._matters(turn) or (turn.number == matched and turn.reply)]
         earlier = [turn for turn in self._turns if turn.number <= matched] or self._turns
         self._matched = earlier[-1] if earlier else turns[0]
-        self._ending = next((turn for turn in reversed(self._turns) if turn.reply), None)
+        replied = [turn for turn in reversed(self._turns) if turn.reply]
+        telling = (turn for turn in replied if turn.number <= matched or not self._reader.is_small_talk(turn))
+        self._ending = next(chain(telling, replied), None)
 
     def __bool__(self) -> bool:
         return bool(self._turns)
 
     def parts(self) -> Iterator[list[Line]]:
-        """Yield what matched, then how the thread ended and the user's later words, and then the earlier ones.
+        """Yield what matched, how the thread ended, the user's later words, the earlier ones, and last small talk.
 
         An earlier reply comes only with what may have overruled it, so a lack of room drops that reply first.
         """
         matched, ending = self._matched, self._ending
         later = [turn for turn in reversed(self._turns) if turn.number > matched.number and self._states(turn)]
-        parts = [self._words(turn) for turn in later]
+        idle = [turn for turn in later if self._reader.is_small_talk(turn)]
+        parts = [self._words(turn) for turn in later if turn not in idle]
         if ending:
             parts.insert(1, [*self._words(ending), *self._reply(ending, ENDING_CHARACTERS)])
         first = self._words(matched)
@@ -134,6 +147,7 @@ class Thread:
         earlier = [turn for turn in self._turns if turn.number < matched.number]
         yield from filter(None, (self._words(turn, START_CHARACTERS) for turn in earlier[:1]))
         yield from filter(None, (self._words(turn) for turn in reversed(earlier[1:]) if self._states(turn)))
+        yield from filter(None, map(self._words, idle))
 
     def sentence(self) -> list[Line]:
         """Return only the user's sentence that matched, with an objection that follows. For a question, the reply."""

@@ -23,6 +23,7 @@ from ..model.conversation import Part
 from ..model.restrictions import are_uncorrected, neighbours
 from ..model.typed import typed, without_context
 from ..ranking.hits import Found, shown
+from ..ranking.small_talk import SHORT_MAX, amounts_said
 from ..ranking.top import Hit
 from ..schema import CURRENT
 from ..selecting.corpus import Passage
@@ -51,6 +52,8 @@ USUAL_SHARE: Final = 0.05
 """The share of sessions from which a word of their short prompts is one of routine orders."""
 PAUSE_NS: Final = DAY_NS // 4
 """The time that ends a sitting. Within it, an erased message may have answered a session's last reply."""
+SMALL_TALK_MAX: Final = 0.7
+"""A turn is small talk if neither side says this much; see ``small_talk``. From 0.6 to 0.9, results hardly differ."""
 COMPARED_CHARACTERS: Final = 1_200
 """How much of a message shows its topic."""
 
@@ -123,6 +126,13 @@ class Reader:
         if number not in self._read:
             self._read[number] = self._turn(number)
         return self._read[number]
+
+    def is_small_talk(self, turn: Turn) -> bool:
+        """Return whether both sides of a chat's turn are short and say little, as farewells do."""
+        texts = [message.content for message in messages_of([turn])]
+        if max(map(len, texts), default=0) >= SHORT_MAX or self.turns.is_coding(self.turns.prompts.item(turn.number)):
+            return False
+        return max(amounts_said(self.turns.corpus, [(text, 1) for text in texts]), default=0.0) < SMALL_TALK_MAX
 
     def answer_to(self, turn: Turn) -> Turn | None:
         """Return the turn with the user's next words after a reply. A last order for another task answers nothing."""

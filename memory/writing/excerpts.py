@@ -6,7 +6,7 @@ import re
 from collections.abc import Callable
 from typing import Final
 
-from ..model.typed import LIST_ITEM, LIST_MAX, PASTED, READ_MAX, SENTENCE_END, typed
+from ..model.typed import LIST_ITEM, LIST_MAX, PASTED, QUESTION_MARKS, READ_MAX, SENTENCE_END, statements, typed
 from ..text.memo import memoized
 from .lines import CUT
 
@@ -22,7 +22,6 @@ _HEADING: Final = re.compile(r"^#{1,2} +(.{8,})", re.MULTILINE)
 _BOLD: Final = re.compile(r"(`[^`\n]{1,300}`)|(?<![\w/*])\*\*(?![\s/*])([^\n]{1,300}?)\*\*(?![\w/])")
 """Code, which keeps its stars, or else bold text."""
 _LAST_NUMBERING: Final = re.compile(r"(?<=[:.]) \d\d?[.)]$")
-_QUESTION_MARKS: Final = ("?", "\uff1f")
 _COLONS: Final = (":", "\uff1a")
 
 
@@ -120,7 +119,7 @@ def passages(reply: str) -> list[str]:
     """
     found, announced = [""], ""
     for line in _lines(reply):
-        if line.endswith(_QUESTION_MARKS):
+        if line.endswith(QUESTION_MARKS):
             line = statements(line).strip()
         if line.endswith(_COLONS) or line.startswith("#"):  # it goes with what it announces
             announced = f"{announced} {line.lstrip('# ')}".lstrip()
@@ -130,11 +129,6 @@ def passages(reply: str) -> list[str]:
                 found.append("")
             found[-1] = f"{found[-1]} {line}".lstrip()
     return [passage for passage in found if passage]
-
-
-def statements(text: str) -> str:
-    """Return the sentences of a text that are no questions."""
-    return "".join(part for part in SENTENCE_END.split(text) if not part.rstrip().endswith(_QUESTION_MARKS))
 
 
 def last_words(reply: str) -> str:
@@ -157,7 +151,7 @@ def last_words(reply: str) -> str:
 
 def asks(reply: str) -> bool:
     """Return whether a reply ends with a question."""
-    return any(mark in reply[-PASSAGE_MIN:] for mark in _QUESTION_MARKS)
+    return any(mark in reply[-PASSAGE_MIN:] for mark in QUESTION_MARKS)
 
 
 @memoized

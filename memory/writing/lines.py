@@ -50,9 +50,11 @@ CUT: Final = "..."
 """Stands for text, or for messages, that are left out."""
 PARTIAL: Final = "partial"
 LIST_LEFT_OUT: Final = "is too long to give whole; recall this id"
+RECALL_THEM: Final = "recall_memories lists all"
 COMPACT_BYTES: Final = 24
 """What a compact line adds to its text: the dash, the quotes and the id."""
 
+_INCOMPLETE: Final = "Incomplete: about"
 _TOPIC: Final = "about"
 _INDENT: Final = "  "
 _GAP: Final = f"{_INDENT}{CUT}"
@@ -71,7 +73,8 @@ _QUOTE: Final = rf"(?:(?:{_PLAIN_NAME.pattern}|{_STRING}): )?{_STRING}(?:, (?:al
 _ENTRY: Final = rf"(?:- |(?=[^\n]*: \")){_QUOTE}(?: \[.*\])?"
 _NOTICE: Final = rf"- \[\S+ (?:withdrawn|holds again|{LIST_LEFT_OUT}|replaced by \S+)(?:; quoted in \S+)?\]"
 _DENIAL: Final = rf"- (?:wrong in whole or in part|outdated): {_STRING}(?: \[.*?\])?(?:; the user said: {_STRING})?"
-_LINE: Final = rf"[> \t]*+(?:{_ENTRY}|{_DENIAL}|{_NOTICE}|{_STRING}:|\d{{4}}-\d\d-\d\d:|\.{{3}})"
+_MISSING: Final = rf"{_INCOMPLETE} \d+ more [^\n]{{1,100}}\."
+_LINE: Final = rf"[> \t]*+(?:{_MISSING}|{_ENTRY}|{_DENIAL}|{_NOTICE}|{_STRING}:|\d{{4}}-\d\d-\d\d:|\.{{3}})"
 _FURTHER: Final = rf"(?:[ \t]*+\r?\n{_LINE}(?=[ \t]*\r?$))*"
 _OWN_TEXT: Final = lazy_pattern(
     rf"(?:^[> ]*)?(?:{_HEADING}|{SHORT_HEADING}){_FURTHER}"
@@ -315,12 +318,16 @@ def _marks(memory: Found, form: Form, role: str | None = None) -> list[str]:
     marks: list[str] = []
     if memory.refers_to and memory.refers_to != [_day(memory.at)]:
         marks.append(f"refers_to={','.join(memory.refers_to)}")
+    if memory.times > 1:
+        marks.append(f"said {memory.times} times: {','.join(memory.days)}")
     if memory.valid_from:
         marks.append(f"valid_from={str(memory.valid_from)[:10]}")
     if memory.outdated_by:
         marks.append("perhaps outdated")
     elif memory.status not in CURRENT:
         marks.append(memory.status)
+    if memory.ended_on:
+        marks.append(f"ended_on={memory.ended_on}")
     if memory.project and form.here is not None and memory.project not in form.here:
         marks.append(f"project={memory.project}")
     is_reply = memory.source == "llm_inference" and "assistant" in (role, memory.speaker)
@@ -371,6 +378,11 @@ def _escaped(character: str) -> str:
 def remark_line(text: str) -> str:
     """Return a line that tells the model something other than a memory."""
     return f"{OPENING} {text}{CLOSING[:-1]}."
+
+
+def missing_line(count: int, advice: str = "") -> str:
+    """Return the line which says that a text is cut, and how to get the rest."""
+    return f"{_INCOMPLETE} {count} more {'match' if count == 1 else 'matches'}{advice and '; '}{advice}."
 
 
 def without_own_text(message: str) -> str:

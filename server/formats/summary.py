@@ -42,6 +42,7 @@ def summary_value(result: StatementResult) -> dict[str, object]:
 
 def note_of(result: StatementResult) -> dict[str, str]:
     """Return the field ``note`` of a memory operation's answer, if there is a reason why that may be incomplete."""
-    codes = (NotificationKind.EMBEDDER_LATE.value.code, NotificationKind.CHANGES_MAY_WAIT.value.code)
+    kinds = NotificationKind.EMBEDDER_LATE, NotificationKind.CHANGES_MAY_WAIT, NotificationKind.MORE_RESULTS
+    codes = [kind.value.code for kind in kinds]
     notes = [note.description for note in result.summary.notifications if note.code in codes]
     return {"note": " ".join(notes)} if notes else {}

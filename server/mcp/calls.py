@@ -19,7 +19,6 @@ from memoradb.memory.memory import OPERATIONS
 from memoradb.memory.operation import Operation
 from memoradb.memory.operations.recall import recall
 from memoradb.memory.operations.remind import REMINDER_MS, remind
-from memoradb.memory.ranking.why import LISTED
 from memoradb.memory.storing.withholding import needs_guard
 from memoradb.memql.notifications import NotificationKind
 from memoradb.memql.result import StatementResult
@@ -35,10 +34,14 @@ from .catalogue import LEARN, LEARNING_PROMPT, QUERY, REMIND, SKIP, Tool
 from .core_tools import brief, outside_sections
 from .replies import ROOM, first_part, model_value, shortened
 
-NOTHING_FOUND: Final = "Nothing was found. Try other words, or give no `question` to list what is remembered."
+NOTHING_FOUND: Final = (
+    "Nothing was found. Try other words, or give no `question` to list what is remembered, or all of some `types`."
+)
 NOTES_BYTES: Final = 2_000
 """The room for notifications in a reply of ``query``."""
 _LATE: Final = NotificationKind.EMBEDDER_LATE.value.code
+
+_MORE: Final = NotificationKind.MORE_RESULTS.value.code
 
 T = TypeVar("T")
 
@@ -164,6 +167,8 @@ def _operation(tool: Tool, arguments: Mapping[str, Any], place: Place, conversat
     if is_paged and all(parameter.name != SKIP for parameter in operation.parameters):
         given.pop(SKIP, None)
         skipped = start  # the operation has no ``skip``, so drop the rows from its result
+        if start and (limit := tool.input_schema["properties"].get("limit")):
+            given["limit"] = start + integer(arguments, "limit", limit["default"])
 
     def present(result: StatementResult) -> dict[str, Any]:
         rows = [dict(zip(result.columns, map(model_value, row), strict=True)) for row in result.rows()]
@@ -183,14 +188,15 @@ def _operation(tool: Tool, arguments: Mapping[str, Any], place: Place, conversat
         kept, cut = first_part([found[place] for place in places], operation.rows)
         has_more = len(kept) < len(places)
         end = start + (places[len(kept)] if has_more else len(found))
-        if operation is recall:
-            if rows and rows[0]["why"] == LISTED:  # a full page of a list is seldom its end
-                has_more |= len(rows) == integer(
-                    arguments, "limit", tool.input_schema["properties"]["limit"]["default"]
-                )
-            elif not rows and given.get("question") and not start:
-                if not any(note.code == _LATE for note in result.summary.notifications):  # that is the likelier cause
-                    remarks["note"] = " ".join([NOTHING_FOUND, *note_of(result).values()])
+        codes = {note.code for note in result.summary.notifications}
+        if has_more:
+            no_room = f"Incomplete: {len(places) - len(kept)} more results did not fit this reply; use `next_skip`."
+            remarks["note"] = " ".join([no_room, *note_of(result).values()])
+        elif operation is recall and not rows and given.get("question") and not start and _LATE not in codes:
+            remarks["note"] = " ".join(
+                [NOTHING_FOUND, *note_of(result).values()]
+            )  # else the model is the likelier cause
+        has_more |= _MORE in codes
         return {operation.rows: kept, **_parts(end if has_more else None, cut), **remarks}
 
     text, parameters = operation.statement, operation.statement_parameters(given)

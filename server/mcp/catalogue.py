@@ -267,8 +267,8 @@ def _tool(name: str, named: _Named) -> Tool:
     if operation.is_list and not operation.writes:
         inputs["properties"].setdefault(SKIP, {"type": "integer", "minimum": 0, "description": "Results to skip."})
     outputs["properties"].update(PARTS)
-    if operation.stages or name == "similar":
-        outputs["properties"]["note"] = {"type": "string", "description": "A remark on how the search went."}
+    if operation.stages or (operation.is_list and not operation.writes):
+        outputs["properties"]["note"] = {"type": "string", "description": "What the reply may lack, and why."}
     description = f"{named.when}\n\n{operation.description}".strip()
     return Tool(named.name, named.title, description, inputs, outputs, operation.name, operation.writes, named.destroys)
 

@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from memoradb.memory.memory import OPERATIONS
 from memoradb.memory.model.headings import own_text
-from memoradb.memory.ranking.why import LISTED
+from memoradb.memory.ranking.why import CHANGED, LISTED
 from memoradb.memory.schema import PERHAPS_LATER
 from memoradb.memory.search.opening import EARLIER, LATER
 
@@ -40,21 +40,22 @@ TOOLS: Final = (
         "Recall memories",
         "recall",
         "Search the memory, best first. Call this before you answer anything that earlier conversations may have "
-        "touched: the user, people, preferences, decisions, past fixes. A result with a `project` is from another "
-        "project than this one. `trust` is from 1 to 5. `match` is how much of the question a result covers, and `fit` "
+        "touched: the user, people, decisions, past fixes. A result with a `project` is from another project. "
+        "`trust` is from 1 to 5. `match` is how much of the question a result covers, and `fit` "
         "the best: below 0.3, probably nothing is known; from 0.55 it is clear. "
         "A message to or from an assistant has the prompt it is `in_reply_to` or the `reply` it got; that or a "
         "`follow_up` may refuse it. `outdated_by` names a later memory that may replace it. "
-        "To see all that is remembered, as for 'what do you know about me?', give no `question`.",
+        "To list all memories, those of some `types`, or changes `since` a day, give no `question`.",
         question="",
         other_words="With a question, always give about six words that the answer might contain: for a dinner, "
         "'allergy, vegetarian, diet, dislikes'.",
         id="Read this memory whole, with the messages around it: for `is_excerpt`, or any id you were shown.",
-        project="Only this project. Its short name is enough, such as ledger.",
+        types="Only these.",
+        project="Only this project. A short name is enough.",
         limit="",
-        skip="To get more, the `next_skip` of the last reply.",
-        since="Only memories from this date or later, such as 2026-03-01.",
-        until="Only memories from before this date.",
+        skip="For more, the last `next_skip`.",
+        since="Only from this date on, such as 2026-03-01.",
+        until="Only before this date.",
     ),
     _tool(
         "store_memory",
@@ -150,18 +151,24 @@ _SHOWN: Final = {
     "stale",
     "valid_from",
     "holds",
+    "times",
+    "days",
+    "ended_on",
 }
 
 
 def brief(found: dict[str, Any], projects: Collection[str], with_why: bool = False) -> dict[str, Any]:
     """Reduce a result to the fields that a model can use. ``projects`` are the names of the one it works in."""
-    usual = {"status": ("active",), "project": projects, "trust": (3,), "match": () if found.get("parts") else (0,)}
+    usual = {"status": ("active",), "project": projects, "trust": (3,), "times": (1,)}
+    usual["match"] = () if found.get("parts") else (0,)
     short = {name: value for name, value in found.items() if name in _SHOWN and value not in [*usual.get(name, ())]}
     for name in short.keys() & _LISTS:
         short[name] = [brief(one, projects, found.get("status") in ("rejected", "conflict")) for one in short[name]]
     for name in short.keys() & _QUOTES:
         short[name] = brief(short[name], projects)
-    if found.get("cues") and not found.get("parts") and found.get("why") != LISTED:  # it was read by its id
+    if (
+        found.get("cues") and not found.get("parts") and found.get("why") not in (LISTED, CHANGED)
+    ):  # it was read by its id
         short["cues"] = found["cues"]
     if "at" in short:
         short["at"] = short["at"][:16].removesuffix("T00:00")  # to the minute; midnight stands for a bare day

@@ -91,7 +91,7 @@ Sam drives a Golf | Sam is left-handed"""
 LIKELY = """\
 The marketing site is hosted on Netlify | Marketing site lives on Cloudflare these days | Where is the site hosted?
 Hannah is the lead of the payments squad | Tobias took over as lead of the payments squad | Who leads the squad?
-CI runs on Jenkins | All pipelines were ported from Jenkins to Buildkite | What does CI run on?
+CI runs on Jenkins | All pipelines were ported from Jenkins to Buildkite | What runs on Jenkins?
 The default branch is master | The default branch of all repositories is main | What is the default branch?
 Ella is a vegetarian | Ella eats meat again | Is Ella a vegetarian?"""
 UNRELATED = """\
@@ -189,7 +189,49 @@ def test_cues_find_a_change_that_the_question_does_not(memory):
     memory.store("The boiler is a Bosch", cues="heating, repair")
     old = memory.store("Jo eats chicken most nights", cues="diet, dinner, recipes, food").id
     new = memory.store("Jo has gone vegetarian", cues="diet, meals, recipes, food").id
-    assert [found.id for found in memory.recall("chicken")] == [new, old]
+    assert [found.id for found in memory.recall("chicken")] == [old, new]
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "question"),
+    [
+        ("CI runs on Jenkins", "All pipelines were ported from Jenkins to Buildkite", "What does CI run on?"),
+        ("Jo eats chicken most nights", "Jo has gone vegetarian", "chicken"),
+    ],
+)
+def test_a_guess_that_does_not_match_follows_with_its_own_score(memory, old, new, question):
+    ids = [memory.store(text, cues="diet, meals, recipes, food" if "Jo" in text else None).id for text in (old, new)]
+    match, guess = memory.recall(question)
+    assert [match.id, guess.id] == ids and match.followed_by == guess.id
+    assert guess.score < match.score and guess.match < match.match / 2
+    assert set(memory.context(question).ids) == set(ids)
+
+
+def test_another_decision_does_not_overtake_the_answer(memory):
+    orders = memory.store("We close same-day orders at 16:00.", type="decision", at="2025-01-01").id
+    memory.store("We decided to keep logs for 30 days.", type="decision")
+    best, *others = memory.recall("same-day orders")
+    assert best.id == orders and all(other.match < 1 for other in others)
+
+
+EVENTS = """\
+I spent $# on parking.|I paid $# for parking.|The user spent $# on parking.|Parking cost $#.|I swam # laps in the pool.
+Lunch cost me $# at the canteen.|I have spent $# on parking.|I've paid $# for parking today.|I drank # cups of tea.
+We sold # tickets for the show.|My expenses today: $# for lunch.|I withdrew # dollars of cash.|I walked # steps."""
+STATES = """\
+I take # micrograms of levothyroxine.|The user takes # mg of sertraline.|The rent is $#.|I pay $# for rent.
+Coffee costs $#.|Tickets cost $#.|The upload limit is # MB.|Uploads are limited to # MB.|I charge $# per hour."""
+
+
+@pytest.mark.parametrize("is_spoken", [False, True])
+@pytest.mark.parametrize("texts", [EVENTS, STATES], ids=["events", "states"])
+def test_another_amount_outdates_a_state_but_no_event(memory, texts, is_spoken):
+    for space, text in enumerate(texts.replace("\n", "|").split("|")):
+        for day, amount in enumerate(["12", "9", "15"], 1):
+            voice = {"speaker": "user", "session": f"chat {space} {day}"} if is_spoken else {}
+            memory.store(text.replace("#", amount), at=f"2025-01-0{day}", space=str(space), **voice)
+        found = marks(memory, text.replace("#", ""), space=str(space))
+        assert sorted(mark for _, mark in found) == [False, texts == STATES, texts == STATES], text
 
 
 def test_a_name_that_many_notes_have_links_no_change_to_another_subject(memory):
@@ -256,10 +298,11 @@ def test_another_space_a_trusted_tool_and_what_has_expired_outdate_nothing(memor
 
 
 @pytest.mark.parametrize("later", [{"proposed": True}, {"valid_from": "2999-01-01"}])
-def test_a_guess_and_an_announcement_come_first_but_mark_nothing(memory, later):
+def test_a_guess_and_an_announcement_are_given_but_mark_nothing(memory, later):
     memory.store(FIAT)
     memory.store(VOLVO, **later)
-    assert marks(memory) == [(VOLVO, False), (FIAT, False)]
+    assert marks(memory) == [(FIAT, False), (VOLVO, False)]
+    assert marks(memory, "Who has a Fiat?") == [(VOLVO, False), (FIAT, False)]
 
 
 def test_what_is_said_again_is_no_longer_outdated(memory):

@@ -11,6 +11,7 @@ from memoradb.memory.recipes.briefing import BRIEFING
 from memoradb.memory.recipes.context import CONTEXT
 from memoradb.memory.recipes.reminder import REMINDER
 from tests.assistants.installing import put
+from tests.memory.ranking.chats import MONDAY, chat
 from tests.memory.threads.conversations import REPORT, ROUNDING, captured
 
 HERE = {"current_project": "/shop", "branch": "rounding"}
@@ -56,6 +57,17 @@ def packing_list(db, folder):
     return lambda words: db.memory.context("red tent stove Lofoten", words=words).text
 
 
+def guest_list(db, _):
+    seats = [
+        f"Put {name} on the invitation too, near the window." for name in ("Odile", "Priya", "Yusuf", "Zora", "Anselm")
+    ]
+    turns = [text for seat in seats for text in (seat, "Whom else?")]
+    chat(db.memory, MONDAY, "Draft the invitation for the Harlow regatta dinner.", "Whom shall it name?", *turns)
+    for year in range(1950, 1970):
+        db.memory.store(f"The Harlow regatta dinner of {year} had an invitation.")
+    return lambda words: db.memory.context("invitation for the Harlow regatta dinner", words=words).text
+
+
 def solved_error(db, _):
     captured(db, [f"Have a look:\n{ERROR}", "The import skipped a column. I added it to the mapping."])
     prompt = f"Please redesign the checkout page with a calmer palette, larger buttons and fewer fields.\n{ERROR}"
@@ -78,7 +90,9 @@ def no_rules(db, _):
     ("recipe", "step", "case", "budget", "needed"),
     [
         (CONTEXT, "leading matches", long_answer, 48, "The invoice export"),
-        (CONTEXT, "threads", refund_thread, 100, "Changed to half down"),
+        (CONTEXT, "threads", refund_thread, 82, "Changed to half down"),
+        (CONTEXT, "short turns", guest_list, 180, "Yusuf"),
+        (CONTEXT, "notice", guest_list, 180, "Incomplete"),
         (CONTEXT, "other matches", refund_thread, 400, "shop 2"),
         (CONTEXT, "close matches", packing_list, 75, "The ferry"),
         (CONTEXT, "sections", packing_list, 180, "Pack the b"),

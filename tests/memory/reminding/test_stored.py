@@ -16,6 +16,7 @@ from memoradb.memory.selecting.corpus import Corpus
 from memoradb.memory.selecting.workspace import Workspace
 from memoradb.memql.options import Options
 from memoradb.memql.procedures.registry import make_procedure
+from tests.memory.ranking import chats
 
 FACTS = {
     "Ada likes green tea.": [
@@ -106,3 +107,28 @@ def test_an_earlier_memory_is_marked_unless_its_later_word_is_in_its_list(batche
             for batch in batches:
                 offer.add_memories(Reason("this", ""), [memories[place] for place in batch], 5, 4_000)
             assert ("perhaps outdated" in offer.hand_over()[0]) == is_marked
+
+
+SENTENCES = {
+    "My sister Marta lives in Porto.": "Plan a weekend in Porto.",
+    "I drive a blue Skoda Octavia.": "Which tyres fit an Octavia?",
+    "My daughter plays the cello.": "Find a cello teacher nearby.",
+    "The garden has clay soil.": "Which shrubs like clay?",
+    "My landlord is called Brandt.": "Draft a letter to my landlord.",
+    "I use Neovim with a dark theme.": "Set up a debugger in Neovim.",
+    "Our dog is afraid of fireworks.": "When do the fireworks start tonight?",
+    "I keep my savings at Triodos.": "Split my savings between funds and bonds.",
+}
+
+
+@pytest.mark.parametrize("others", [0, 40, 300])
+def test_a_sentence_that_is_given_as_a_remark_is_given_if_it_was_stored(others):
+    given = {}
+    for is_stored in False, True:
+        with chats.opened()[0] as db:
+            notes = [{"content": f"Crate c{n} holds w{n % 37} and w{n % 11}x."} for n in range(others)]
+            db.memory.store_all(notes, similar=False)
+            for text in SENTENCES:
+                db.memory.store(text) if is_stored else chats.chat(db.memory, chats.FRIDAY, text, "Got it.")
+            given[is_stored] = {text for text, prompt in SENTENCES.items() if text in chats.reminded(db, prompt)}
+    assert given[False] and given[False] <= given[True]

@@ -6,6 +6,7 @@ import memoradb
 from memoradb.core.origin import MODEL_TOOL
 from memoradb.memory.operations.remind import remind
 from tests.memory.operations.clients import client
+from tests.memory.ranking import chats
 
 OLD, CHANGE = "My dentist is Dr Halloran in Leith.", "Halloran retired, I am seeing Mbeki now."
 QUESTION = "Who is my dentist in Leith?"
@@ -64,3 +65,14 @@ def test_later_words_obey_the_budget_the_selection_and_the_pages(db):
     recall = client(db, "assistant", MODEL_TOOL).recall
     paged = [found.content for skip in (0, 2, 4, 6) for found in recall(QUESTION, limit=2, skip=skip)]
     assert CHANGE in paged and paged == [found.content for found in recall(QUESTION, limit=8)]
+
+
+@pytest.mark.parametrize("stored", ["old", "new"])
+def test_later_words_follow_a_stored_memory_and_may_be_one(stored):
+    with chats.opened()[0] as db:
+        texts = {"old": "I bank with Nordhaven.", "new": "I closed the Nordhaven account and went to Ostra."}
+        for (name, text), at in zip(texts.items(), (chats.MONDAY, chats.FRIDAY), strict=True):
+            db.memory.store(text, at=at) if name == stored else chats.chat(db.memory, at, text, "Noted.")
+        question = "Who do I bank with?"
+        for given in db.memory.context(question).text, chats.reminded(db, question), str(chats.recalled(db, question)):
+            assert all(text in given for text in texts.values())

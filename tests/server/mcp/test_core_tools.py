@@ -224,3 +224,29 @@ def test_a_text_that_a_section_shows_is_not_repeated(id, content, is_kept):
     result = {"id": id, "content": content}
     assert ("content" in brief(result | {"section": SECTION}, ())) is is_kept
     assert outside_sections([SECTION | {"id": "section"}, result]) == ([0, 1] if is_kept else [0])
+
+
+@pytest.mark.parametrize(
+    ("tools", "tool", "arguments"),
+    [
+        ("core", "recall_memories", {"question": "Which books have I read?"}),
+        ("core", "recall_memories", {"types": ["experience"]}),
+        ("all", "list_recent_memories", {}),
+        ("all", "search_memories_by_concept", {"names": ["books"]}),
+        ("all", "recall_similar", {"to": "The user finished reading volume 99."}),
+    ],
+)
+def test_a_cut_list_says_so_and_its_pages_have_every_match(tools, tool, arguments):
+    books = {f"The user finished reading volume {number}." for number in range(14)}
+
+    async def work(client):
+        for text in books:
+            await call(client, "store_memory", content=text, type="experience", about=["books"])
+        first = await call(client, tool, **arguments)
+        assert first["next_skip"] == 10 and "about 4 more" in first["note"]
+        last = await call(client, tool, **arguments, skip=10)
+        assert not {"next_skip", "note"} & last.keys()
+        assert {memory["content"] for memory in first["memories"] + last["memories"]} == books
+
+    with serve(mcp=True, mcp_tools=tools) as served:
+        talk(served.mcp_url, work)

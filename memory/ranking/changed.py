@@ -1,0 +1,74 @@
+"""Find the memories that were corrected, replaced or removed in a period. Their own time is when they were said."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+import numpy as np
+
+from ..call import Call
+from ..correcting.corrector import Corrector
+from ..model.changed import Change, changes
+from ..schema import Status
+from ..selecting.corpus import Corpus, Passage, sessions_of
+from ..selecting.filters import filters_of, passing
+from ..selection import selected_project
+from ..text.dates import day_of
+from .question import Question
+from .top import Hit
+from .why import CHANGED
+
+
+def changed_hits(
+    call: Call, spaces: list[str], selection: Mapping[str, Any], corrector: Corrector, asked: Question | None
+) -> list[Hit]:
+    """Return what has changed in the period of a selection and a question, the latest change first.
+
+    A program that gives no question gets only memories that hold, as always.
+    """
+    since, until = (selection.get(name) for name in ("since", "until"))
+    dates = asked.dates if asked else []
+    if not (since or dates) or selection.get("statuses") or not corrector.has_changes:
+        return []
+
+    def is_wanted(change: Change) -> bool:
+        if change.time_ns is None or change.space not in spaces or change.kind == "withheld":
+            return False
+        if (since and change.time_ns < since.utc_ns()) or (until and change.time_ns >= until.utc_ns()):
+            return False
+        if dates and not any(first <= day_of(corrector.day_of(change)) <= last for first, last in dates):
+            return False
+        return change.kind == "corrected" or asked is not None or call.is_by_model
+
+    corpus, hits = Corpus(call, spaces, Status.NAMES), list[Hit]()
+    filters = list(filters_of(corpus, {**selection, "since": None, "until": None}))
+    if (project := selection.get("project")) is not None:
+        projects = [selected_project(call, project, corpus.names)]
+        filters.append(lambda rows: corpus.in_projects(rows, projects))
+    for change in sorted(filter(is_wanted, changes(call)), key=lambda change: -(change.time_ns or 0)):
+        rows = passing(corpus.rows_of(np.array([change.slot]))[1][:1], filters)
+        if len(rows) and corrector.may_quote(change) and (asked is None or _concerns(corpus, change, asked)):
+            passage = corpus.passage(rows.item()) or Passage(change.id, change.content, [])
+            has_ended = change.kind != "corrected"
+            hits.append(
+                Hit(
+                    change.slot,
+                    sessions_of(corpus, rows).item(),
+                    passage,
+                    why=CHANGED,
+                    has_lapsed=change.kind in ("outdated", "replaced")
+                    and corpus.text(change.slot, "status") == "active",
+                    match=1.0 if asked else 0.0,
+                    ended_on=corrector.day_of(change) if has_ended else None,
+                )
+            )
+    return hits
+
+
+def _concerns(corpus: Corpus, change: Change, asked: Question) -> bool:
+    """Return whether a question names no topic, or one that a memory has or had."""
+    analyze = corpus.reader.settings.analyze
+    return not asked.changed_topic or not asked.changed_topic.isdisjoint(
+        analyze(" ".join((change.content, *change.texts)))
+    )
