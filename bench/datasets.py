@@ -51,6 +51,7 @@ SOURCES: Final = {
         "50795054b5ff5f418d2b768a331d71e480f93331",
         ("benchmark_dataset/explicit_preference", "benchmark_dataset/filtered_inter_turns.json"),
     ),
+    "memora": Source("geniesinc/Memora", "a6493188efc836d6511ed5e4163fe3ba87da30ff", ("data/weekly",)),
     "locomo-plus": Source("xjtuleeyf/Locomo-Plus", "059f4e3d38f7f1f96765e8e2cb7de3097551bffb"),
     "ldbc": Source("prrao87/graph-benchmark-ldbc", "86d3f86780c4d5bec1a5eeb20b05fdb3482c16f8"),
     "interactive": Source(

@@ -44,7 +44,7 @@ from bench.small.run import MEASURES, cell_name
 from bench.small.table import STATEMENTS, TIMED_CONDITIONS
 from bench.tabular import run as tabular
 
-from . import busy, changes, corrected, corrections, pages
+from . import busy, changes, corrected, corrections, pages, weeks
 from .contexts import coverage
 from .decisions import load_tasks, outcomes
 from .everyday import ENGLISH, load_users, percentages
@@ -302,6 +302,7 @@ def main() -> None:
         "corrections": corrections.table,
         "corrected": lambda: corrected.table(clone("entire"), options.stores),
         "contexts": contexts,
+        "weeks": lambda: weeks.table(clone("memora"), CachedModel(VECTORS, ENGLISH.model)),
         "everyday": everyday,
     }
     names = options.only.replace(",", " ").split() or list(measures)

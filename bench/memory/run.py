@@ -76,7 +76,7 @@ class PlainBM25:
         self._mean = statistics.fmean(bag.total() for bag in self._bags)
         self._holding = Counter(chain(*self._bags))
 
-    def find(self, question: str) -> list[tuple[str, int]]:
+    def find(self, question: str, count: int = FOUND) -> list[tuple[str, int]]:
         """Return the ids of the best messages, each with its length in words."""
         scores = [0.0] * len(self._bags)
         for word in dict.fromkeys(analyzer("conversation")(question)):
@@ -86,7 +86,7 @@ class PlainBM25:
                 if word in bag:
                     norm = 1.2 * (0.25 + 0.75 * bag.total() / self._mean)
                     scores[place] += idf * 2.2 * bag[word] / (bag[word] + norm)
-        best = sorted(range(len(scores)), key=lambda place: (-scores[place], place))[:FOUND]
+        best = sorted(range(len(scores)), key=lambda place: (-scores[place], place))[:count]
         return [(self._messages[place].id, len(self._messages[place].text.split())) for place in best]
 
 
