@@ -281,6 +281,9 @@ class _Read(Struct, dict=True):
             return 0
         return _NOTICE_WORDS if self.budget >= _HEADING_WORDS_MIN else 0
 
+    def room_at_end(self) -> int:
+        return self.room_for_later_words + self.room_for_notice
+
     def notice(self, until: float) -> None:
         """Say how many good matches are missing, and how to get them as far as there is room for that."""
         assert self.missing is not None
@@ -321,7 +324,7 @@ def _lines(chosen: Callable[[_Read], Iterable[Line]]) -> Callable[[_Read, float]
 
 
 _HAS_LINES, _IS_ITEM_BEST = attrgetter("lines"), attrgetter("is_item_best")
-_LEAVING_LATER_WORDS: Final = leaving(lambda read: read.room_for_later_words + read.room_for_notice)
+_LEAVING_LATER_WORDS: Final = leaving(_Read.room_at_end)
 _LEAVING_NOTICE: Final = leaving(attrgetter("room_for_notice"))
 
 CONTEXT: Final[Recipe[_Read]] = Recipe(
