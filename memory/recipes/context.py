@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
+from itertools import accumulate
 from math import ceil
 from operator import attrgetter
 from statistics import fmean
@@ -217,7 +218,7 @@ class _Read(Struct, dict=True):
         """Add the lines that fit. Each test costs less than the next, and reading a line's turn costs the most."""
         packer = self.packer
         for line in lines:
-            may_fit = packer.size + len(line.text) // _WORD_BYTES_MAX <= until or packer.has_given(line.memory)
+            may_fit = packer.size + _words(line.text) < until or packer.has_given(line.memory)
             if may_fit and packer.size_with(self.heading, [line]) <= until:
                 if part := self.lists.around(self.finder.part_for(line, self.task)):
                     packer.add(self.heading, part, until)
@@ -273,13 +274,13 @@ class _Read(Struct, dict=True):
 
     @cached_property
     def room_for_notice(self) -> int:
-        """The words that are kept for ``notice``. None are if the matches will fit, even with a day and a role each."""
-        if (
-            self.missing is None
-            or sum(_words(line.text) + _WORDS_USUAL // 2 for line in self.matches) < self.budget / 2
-        ):
-            return 0
-        return _NOTICE_WORDS if self.budget >= _HEADING_WORDS_MIN else 0
+        """The words that are kept for ``notice``. None are if the matches will fit, even with their days and turns."""
+        sizes = accumulate(_words(line.text) + _WORDS_USUAL // 2 for line in self.matches)
+        may_be_cut = self.missing is not None and any(size >= self.budget / 2 for size in sizes)
+        return _NOTICE_WORDS if may_be_cut and self.budget >= _HEADING_WORDS_MIN else 0
+
+    def last_matches(self, until: float) -> None:
+        self.add((line for line in self.singles if not self.packer.has_given(line.memory)), until)
 
     def room_at_end(self) -> int:
         return self.room_for_later_words + self.room_for_notice
@@ -352,11 +353,7 @@ CONTEXT: Final[Recipe[_Read]] = Recipe(
     # A model cannot know what it was not given, and would add up what it has.
     Step("notice", _Read.notice, when=attrgetter("missing")),
     # A complete text needs no room for that.
-    Step(
-        "last matches",
-        _lines(lambda read: read.singles),
-        when=lambda read: read.room_for_notice and not read.missing_count,
-    ),
+    Step("last matches", _Read.last_matches, when=lambda read: read.room_for_notice and not read.missing_count),
     # A chatbot that keeps no history of its own asks for these.
     Step("newest turns", _Read.newest_turns, when=attrgetter("wants_newest")),
 )
