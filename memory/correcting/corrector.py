@@ -345,7 +345,7 @@ class Corrector:
 
     def may_quote(self, change: Change) -> bool:
         """Return whether the reader may be given a changed memory itself. A removed message is not quoted again."""
-        if not self.is_shown(change.slot) or not self.is_shown(latest(self._call, change.slot)):
+        if not (change.content and self.is_shown(change.slot) and self.is_shown(latest(self._call, change.slot))):
             return False
         return change.kind == "corrected" or not self._is_message(change.slot)
 

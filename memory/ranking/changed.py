@@ -6,11 +6,12 @@ from collections.abc import Mapping
 from typing import Any
 
 import numpy as np
+from msgspec.structs import replace
 
 from ..call import Call
 from ..correcting.corrector import Corrector
 from ..model.changed import Change, changes
-from ..schema import Status
+from ..schema import CURRENT, FORGOTTEN
 from ..selecting.corpus import Corpus, Passage, sessions_of
 from ..selecting.filters import filters_of, passing
 from ..selection import selected_project
@@ -33,7 +34,7 @@ def changed_hits(
         return []
 
     def is_wanted(change: Change) -> bool:
-        if change.time_ns is None or change.space not in spaces or change.kind == "withheld":
+        if change.time_ns is None or change.space not in spaces:
             return False
         if (since and change.time_ns < since.utc_ns()) or (until and change.time_ns >= until.utc_ns()):
             return False
@@ -41,7 +42,7 @@ def changed_hits(
             return False
         return change.kind == "corrected" or asked is not None or call.is_by_model
 
-    corpus, hits = Corpus(call, spaces, Status.NAMES), list[Hit]()
+    corpus, hits = Corpus(call, spaces, (*CURRENT, "ended", *FORGOTTEN)), list[Hit]()
     filters = list(filters_of(corpus, {**selection, "since": None, "until": None}))
     if (project := selection.get("project")) is not None:
         projects = [selected_project(call, project, corpus.names)]
@@ -50,25 +51,15 @@ def changed_hits(
         rows = passing(corpus.rows_of(np.array([change.slot]))[1][:1], filters)
         if len(rows) and corrector.may_quote(change) and (asked is None or _concerns(corpus, change, asked)):
             passage = corpus.passage(rows.item()) or Passage(change.id, change.content, [])
-            has_ended = change.kind != "corrected"
-            hits.append(
-                Hit(
-                    change.slot,
-                    sessions_of(corpus, rows).item(),
-                    passage,
-                    why=CHANGED,
-                    has_lapsed=change.kind in ("outdated", "replaced")
-                    and corpus.text(change.slot, "status") == "active",
-                    match=1.0 if asked else 0.0,
-                    ended_on=corrector.day_of(change) if has_ended else None,
-                )
-            )
+            hit = Hit(change.slot, sessions_of(corpus, rows).item(), passage, why=CHANGED, match=float(bool(asked)))
+            if change.kind != "corrected":
+                has_lapsed = corpus.text(change.slot, "status") in CURRENT
+                hit = replace(hit, has_lapsed=has_lapsed, ended_on=corrector.day_of(change))
+            hits.append(hit)
     return hits
 
 
 def _concerns(corpus: Corpus, change: Change, asked: Question) -> bool:
     """Return whether a question names no topic, or one that a memory has or had."""
-    analyze = corpus.reader.settings.analyze
-    return not asked.changed_topic or not asked.changed_topic.isdisjoint(
-        analyze(" ".join((change.content, *change.texts)))
-    )
+    terms = corpus.reader.settings.analyze(" ".join((change.content, *change.texts)))
+    return not (asked.changed_topic and asked.changed_topic.isdisjoint(terms))

@@ -23,6 +23,8 @@ from ..call import Call
 from ..conflicts.outlines import glance_at
 from ..model.access import Audience
 from ..model.conversation import Author, Kind, Part
+from ..model.former import FORMER
+from ..model.restrictions import have
 from ..model.typed import PASTED, typed, without_context
 from ..ranking.meaning import meaning_of
 from ..ranking.top import Hit
@@ -128,13 +130,13 @@ class LaterWords:
         later = corpus.messages(heads)
         replies = later.replies()
         likeness = self._of_messages(scores, later.slots) + REPLY_WEIGHT * self._of_messages(scores, replies)
-        in_sitting = self._days.take(heads) < self._days.take(rows)[:, None] + PAUSE_NS / DAY_NS
-        in_sitting &= (later.sessions == quoted.sessions[:, None]) & (later.sessions >= 0)
-        # Between two stored memories, ``successors`` decides. An item of a note or a file needs its list.
-        is_stored = ~later.are() & (later.sessions < 0) & quoted.are()[:, None]
-        likeness *= (
-            is_later[:, heads] & ((later.are() & later.are_by(Author.USER)) | is_stored) & (likeness >= LIKENESS_MIN)
+        is_soon = self._days.take(heads) < self._days.take(rows)[:, None] + PAUSE_NS / DAY_NS
+        in_sitting = is_soon & (later.sessions == quoted.sessions[:, None]) & (later.sessions >= 0)
+        # Between two stored memories, ``successors`` decides.
+        may_follow = (later.are() & later.are_by(Author.USER)) | (
+            self._are_stored(later, is_soon) & quoted.are()[:, None]
         )
+        likeness *= is_later[:, heads] & may_follow & (likeness >= LIKENESS_MIN)
         # A coding session's own sitting is quoted as a thread, and an order without a reply was not carried out.
         likeness *= ~(later.are_in(Kind.CODING) & (in_sitting | (replies < 0)))
         likeness[in_sitting] *= SITTING_WEIGHT
@@ -143,6 +145,19 @@ class LaterWords:
         return [
             self._ranked(later, own, said, is_event) for own in (likeness[0], likeness[1:].max(axis=0, initial=0.0))
         ]
+
+    def _are_stored(self, later: Messages, is_soon: BoolArray) -> BoolArray:
+        """Return which stored memories may follow each quoted turn.
+
+        One that was stored soon after a turn mostly repeats it. An item of a note or a file would need its list, and a
+        corrected memory comes as a correction.
+        """
+        is_stored = ~later.are() & (later.sessions < 0)
+        if not is_stored.any():
+            return is_stored
+        texts = (self._text(slot, "content")[:WORDS_CHARACTERS] for slot in later.slots.tolist())
+        is_news = [glance_at(text, "").is_news for text in texts]
+        return is_stored & ~have(self._corpus.view, later.slots, FORMER) & (~is_soon | is_news)
 
     def _ranked(self, prompts: Messages, likeness: FloatArray, said: set[str], is_event: bool) -> list[Later]:
         """Read the nearest prompts, except for thanks, repetitions of what was ``said``, and a further event."""
@@ -315,6 +330,8 @@ def with_later_words(
 def prompts_of(corpus: Corpus, slots: IntArray) -> IntArray:
     """Return the prompt of each memory's turn, or -1. What is no message is its own turn, unless it is a stranger's."""
     messages = corpus.messages_in(slots)
-    is_own_turn = messages.are(Part.PROMPT) | ~(messages.are() | messages.are_by(Author.OTHER))
+    is_own_turn = messages.are(Part.PROMPT)
+    if (is_stored := ~messages.are()).any():
+        is_own_turn |= is_stored & ~messages.are_by(Author.OTHER)
     prompts = np.where(is_own_turn, slots, messages.prompts())
     return np.where(messages.are_in(Kind.GROUP), -1, prompts)
