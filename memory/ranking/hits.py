@@ -124,6 +124,8 @@ class Results(list[Found]):
 STANDARD_HITS: Final = 10
 """The best results, which tell on every page of a recall how good a missing match must be."""
 
+_COLUMNS_MIN: Final = 12
+"""The hits from which their properties are read faster as columns than one by one."""
 _SHOWN: Final = (*named(Use.RECALL), "status", "refers_to", "valid_from")
 HIT: Final = "id(m), [(m)-[:IN_SESSION]->(s) | id(s)][-1]"
 """The columns that ``places_of`` expects, for memories bound to ``m``."""
@@ -242,13 +244,20 @@ def shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
 
 def _stored(call: Call, hits: Sequence[Hit]) -> Iterator[tuple[tuple[int, int], Found]]:
     """Yield the slots of each memory and its session, and a result with the fields that no question affects."""
+    import numpy as np
+
     from ..model.statements import last_statements
+    from ..provenance.derivation import read
 
     view = call.context.view
     last_stated = last_statements(view)
-    keys = [key for key in _SHOWN if key in view.property_keys()]
-    for hit in checked(hits):
-        values: dict[str, Any] = dict.fromkeys(_SHOWN) | {key: view.item(Element.NODE, hit.slot, key) for key in keys}
+    keys = list(filter(view.property_keys().__contains__, _SHOWN))
+    if len(hits) < _COLUMNS_MIN:
+        rows = [[view.item(Element.NODE, hit.slot, key) for key in keys] for hit in hits]
+    else:
+        rows = [row for _, *row in read(call, np.array([hit.slot for hit in hits]), *keys)]
+    for hit, row in zip(checked(hits), rows, strict=True):
+        values: dict[str, Any] = dict.fromkeys(_SHOWN) | dict(zip(keys, row, strict=True))
         values["valid_from"] = local(values["valid_from"], call.zone) if is_announced(values, 0) else None
         values["at"] = local(last_stated(hit.slot, values["at"]), call.zone)
         values["status"] = values["status"] or "active"

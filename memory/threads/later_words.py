@@ -133,9 +133,8 @@ class LaterWords:
         is_soon = self._days.take(heads) < self._days.take(rows)[:, None] + PAUSE_NS / DAY_NS
         in_sitting = is_soon & (later.sessions == quoted.sessions[:, None]) & (later.sessions >= 0)
         # Between two stored memories, ``successors`` decides.
-        may_follow = (later.are() & later.are_by(Author.USER)) | (
-            self._are_stored(later, is_soon) & quoted.are()[:, None]
-        )
+        is_stored = self._are_stored(later, is_soon) & quoted.are()[:, None]
+        may_follow = (later.are() & later.are_by(Author.USER)) | is_stored
         likeness *= is_later[:, heads] & may_follow & (likeness >= LIKENESS_MIN)
         # A coding session's own sitting is quoted as a thread, and an order without a reply was not carried out.
         likeness *= ~(later.are_in(Kind.CODING) & (in_sitting | (replies < 0)))
