@@ -171,8 +171,12 @@ def _quoted_ids(hits: list[Hit]) -> set[str]:
 
 def pinned(call: Call, spaces: list[str], projects: list[str] | None) -> list[Found]:
     """Return the current pinned memories of some spaces: all, or those of some projects and of none."""
-    from ..selecting.gate import Gate  # loads NumPy
+    from memoradb.storage.store.snapshot import Snapshot  # these load NumPy
 
+    from ..selecting.gate import Gate
+
+    if isinstance(view := call.context.view, Snapshot) and "pinned" not in view.property_keys():
+        return []  # a transaction must record that it has found none
     gate = Gate(call, Audience.LOOKUP)
     rows = call.rows(_PINNED.format(current=has_status(call)), spaces=spaces, projects=projects)
     return whole(call, [place for place in places_of(call, rows) if gate.admits_one(place[0])], why="pinned")
