@@ -280,16 +280,23 @@ class _Read(Struct, dict=True):
         return _NOTICE_WORDS if may_be_cut and self.budget >= _HEADING_WORDS_MIN else 0
 
     def last_matches(self, until: float) -> None:
-        self.add((line for line in self.singles if not self.packer.has_given(line.memory)), until)
+        """Use the room of the notice, if no notice is needed or if that makes the text complete."""
+        rest = [line for line in self.singles if not self.packer.has_given(line.memory)]
+        may_fit = self.packer.size + _WORDS_MIN * len(rest) <= until
+        if (may_fit and self.packer.size_with(self.heading, rest) <= until) or not self._count_missing():
+            self.add(rest, until)
+
+    def _count_missing(self) -> int:
+        assert self.missing is not None
+        given = {memory.id for memory in self.packer.memories}
+        return self.missing.count(given, may_get=lambda hit: hit.passage.id not in self.refused)
 
     def room_at_end(self) -> int:
         return self.room_for_later_words + self.room_for_notice
 
     def notice(self, until: float) -> None:
         """Say how many good matches are missing, and how to get them as far as there is room for that."""
-        assert self.missing is not None
-        given = {memory.id for memory in self.packer.memories}
-        if not (count := self.missing.count(given, may_get=lambda hit: hit.passage.id not in self.refused)):
+        if not (count := self._count_missing()):
             return
         self.missing_count = count
         advice = RECALL_THEM if self.call.is_by_model else f"words={self._budget_for(count)} gives all"
@@ -350,10 +357,10 @@ CONTEXT: Final[Recipe[_Read]] = Recipe(
     Step("matches beside sections", _lines(lambda read: read.singles), _LEAVING_NOTICE, when=_Read.has_sections),
     # Where its section does not fit, a bare match is better than none.
     Step("bare items", _Read.bare_items, when=_Read.lacks_best_section),
+    # A complete text needs no room for a notice.
+    Step("last matches", _Read.last_matches, when=attrgetter("room_for_notice")),
     # A model cannot know what it was not given, and would add up what it has.
     Step("notice", _Read.notice, when=attrgetter("missing")),
-    # A complete text needs no room for that.
-    Step("last matches", _Read.last_matches, when=lambda read: read.room_for_notice and not read.missing_count),
     # A chatbot that keeps no history of its own asks for these.
     Step("newest turns", _Read.newest_turns, when=attrgetter("wants_newest")),
 )

@@ -68,6 +68,12 @@ def guest_list(db, _):
     return lambda words: db.memory.context("invitation for the Harlow regatta dinner", words=words).text
 
 
+def few_payments(db, _):
+    for amount in range(6):
+        db.memory.store(f"I spent ${amount}.25 on parking.")
+    return lambda words: db.memory.context("parking", words=words).text
+
+
 def solved_error(db, _):
     captured(db, [f"Have a look:\n{ERROR}", "The import skipped a column. I added it to the mapping."])
     prompt = f"Please redesign the checkout page with a calmer palette, larger buttons and fewer fields.\n{ERROR}"
@@ -79,6 +85,12 @@ def many_rules(db, _):
     rules = [{"content": f"Always name queue {n} after its consumer.", "type": "preference"} for n in range(150)]
     db.memory.store_all([rule | {"project": "/shop"} for rule in rules], similar=False)
     return lambda size: db.memory.briefing(budget=size, **HERE).text
+
+
+def many_pins(db, folder):
+    pins = [{"content": f"The user keeps key {n} in the top drawer.", "pinned": True} for n in range(40)]
+    db.memory.store_all(pins, similar=False)
+    return many_rules(db, folder)
 
 
 def no_rules(db, _):
@@ -94,12 +106,14 @@ def no_rules(db, _):
         (CONTEXT, "short turns", guest_list, 180, "Yusuf"),
         (CONTEXT, "notice", guest_list, 180, "Incomplete"),
         (CONTEXT, "other matches", refund_thread, 400, "shop 2"),
+        (CONTEXT, "last matches", few_payments, 48, "$0.25"),
         (CONTEXT, "close matches", packing_list, 75, "The ferry"),
         (CONTEXT, "sections", packing_list, 180, "Pack the b"),
         (CONTEXT, "matches beside sections", packing_list, 195, "The ferry"),
         (CONTEXT, "bare items", packing_list, 15, "[partial]"),
         (REMINDER, "solved errors", solved_error, None, "added it to the mapping"),
         (BRIEFING, "where work stopped", many_rules, 4_000, "half down"),
+        (BRIEFING, "pinned", many_pins, 2_000, "key 22"),
         (BRIEFING, "own rules", many_rules, 4_000, "queue 120"),
         (BRIEFING, "further stopped work", no_rules, 1_000, "half down"),
     ],
