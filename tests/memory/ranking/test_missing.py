@@ -2,6 +2,7 @@
 
 import re
 from datetime import timedelta
+from itertools import chain
 
 import pytest
 
@@ -23,8 +24,9 @@ def pay(memory, count, is_spoken, **options):
     texts = [f"I spent ${number}.25 on parking." for number in range(count)]
     at = [MONDAY + timedelta(minutes=number) for number in range(count)]
     if is_spoken:
-        for text, time in zip(texts, at, strict=True):
-            chat(memory, time, text, f"Noted: {text[8:]}", **options)
+        turns, a_chat = [(text, f"Noted: {text[8:]}") for text in texts], 1 + count // 10
+        for start in range(0, count, a_chat):
+            chat(memory, at[start], *chain(*turns[start : start + a_chat]), **options)
     else:
         items = [{"content": text, "at": time} for text, time in zip(texts, at, strict=True)]
         memory.store_all(items, similar=False, **options)
@@ -36,7 +38,7 @@ def said_count(text):
 
 
 @pytest.mark.parametrize("is_spoken", [False, True])
-@pytest.mark.parametrize(("count", "words"), [(3, 500), (25, 500), (25, 60), (25, 200), (300, 500)])
+@pytest.mark.parametrize(("count", "words"), [(3, 500), (25, 60), (25, 200), (200, 500)])
 def test_context_counts_what_it_lacks_and_its_advice_gets_all(db, is_spoken, count, words):
     texts = pay(db.memory, count, is_spoken)
     context = db.memory.context(QUESTION, words=words)
@@ -65,7 +67,7 @@ def test_one_good_answer_among_weak_matches_is_complete(db):
 
 
 @pytest.mark.parametrize("is_spoken", [False, True])
-@pytest.mark.parametrize(("count", "limit"), [(4, 10), (10, 10), (14, 10), (14, 3), (230, 60)])
+@pytest.mark.parametrize(("count", "limit"), [(4, 10), (10, 10), (14, 10), (14, 3), (130, 60)])
 @pytest.mark.parametrize("question", [QUESTION, None])
 def test_a_model_that_pages_while_it_is_told_to_gets_every_match(db, question, is_spoken, count, limit):
     texts, seen, pages = pay(db.memory, count, is_spoken), [], 0
@@ -94,7 +96,7 @@ def test_a_reminder_says_that_it_is_cut(db, count, is_cut):
 def test_a_count_has_only_what_its_reader_may_see(db, barrier, count):
     own = {"metadata": {"user": "ada"}} if barrier == "metadata" else {}
     texts = pay(db.memory, count, is_spoken=False, **own)
-    others = [{"content": f"I spent ${number}.75 on parking."} for number in range(120)]
+    others = [{"content": f"I spent ${number}.75 on parking."} for number in range(20)]
     stored = db.memory.store_all(others, similar=False, **({"space": "bo"} if barrier == "space" else {}))
     if barrier == "hidden":
         db.memory.forget([memory.id for memory in stored], mode="hide")

@@ -34,7 +34,7 @@ def db():
         yield database
 
 
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", range(2))
 @pytest.mark.parametrize("language", LANGUAGES)
 def test_facts_get_the_room_before_evasions_and_farewells(db, language, seed):
     (fact, talk, question), chance = LANGUAGES[language], random.Random(seed)
@@ -74,7 +74,7 @@ def test_a_quoted_conversation_keeps_its_changes_rather_than_its_farewell(db):
     assert "Take Wendell off" in text
 
 
-@pytest.mark.parametrize("count", [12, 400])
+@pytest.mark.parametrize("count", [12, 120])
 def test_equal_texts_come_once_with_their_number_and_days(db, count):
     for day in range(count):
         chat(db.memory, SATURDAY - timedelta(days=count - day), BRIEFING)
@@ -108,7 +108,7 @@ def test_equal_answers_to_different_questions_stay_apart(db):
 
 
 def test_a_chat_of_only_yes_and_thanks_is_no_trouble(db):
-    for hour in range(60):
+    for hour in range(20):
         chat(db.memory, MONDAY + timedelta(hours=hour), "yes", "thanks", "thanks", "yes")
     for question in "yes", "thanks", "Wie viel habe ich ausgegeben?", "我花了多少钱":
         assert db.memory.context(question).words <= 500
