@@ -235,17 +235,18 @@ class Ranking:
 
     def _count_like(self, filters: list[Filter], hit: Hit) -> int:
         """Count the memories that have the date, the speaker and the searched words of a hit."""
+        is_by_date = self.asked.is_about_date or hit.place < 0
+        rows = self.calendar.within(self.asked.dates) if is_by_date else self._rows_like(hit)
+        return len(distinct(self._corpus.version.slots.take(passing(rows, filters))))
+
+    def _rows_like(self, hit: Hit) -> IntArray:
         corpus, words = self._corpus, self._latest.words
         terms = (term for term in (*self._scored, *self._others) if term.name in words.holds)
-        if self.asked.is_about_date or hit.place < 0:
-            rows = self.calendar.within(self.asked.dates)
-        elif own := [term.rows for term in terms if words.holds[term.name][hit.shown] == 1]:
-            rows, row = reduce(intersection_of, own).astype(np.int64), words.rows[hit.shown : hit.shown + 1]
-            rows = corpus.index.among(rows.compress(corpus.group_of(rows) == corpus.group_of(row)))
-            rows = rows.compress(self.are_of_date(rows) == self.are_of_date(row))
-        else:
-            return 0  # it is only near in meaning
-        return len(distinct(corpus.version.slots.take(passing(rows, filters))))
+        if not (own := [term.rows for term in terms if words.holds[term.name][hit.shown] == 1]):
+            return np.zeros(0, np.int64)  # it is only near in meaning
+        rows, row = reduce(intersection_of, own).astype(np.int64), words.rows[hit.shown : hit.shown + 1]
+        rows = corpus.index.among(rows.compress(corpus.group_of(rows) == corpus.group_of(row)))
+        return rows.compress(self.are_of_date(rows) == self.are_of_date(row))
 
     def _most(self, k: int) -> int:
         """Return the most hits that ``k`` results can need, since the two sides of a turn make one."""

@@ -132,11 +132,8 @@ class _Search:
         found = self._best(ranking, count)
         fit, hits, counted = found.fit, self._gathered(found.hits, k + BEYOND, ranking.terms), found.hits
         if dated := self._by_date_alone(ranking, found.hits, count):
-            fit, hits, counted = (
-                max(fit, DATE_ONLY_FIT),
-                with_dated(asked, hits, dated),
-                with_dated(asked, counted, dated),
-            )
+            fit = max(fit, DATE_ONLY_FIT)
+            hits, counted = with_dated(asked, hits, dated), with_dated(asked, counted, dated)
         hits = later_first(call, corpus, self._admitted(hits), k, question, self._wanted)
         if self._as_turns:
             hits = corrected_first(self._corrector, corpus, hits, self._wanted)[:k]

@@ -146,9 +146,9 @@ class Calendar:
         days, nearest = days.take(starts), np.full(len(starts), -np.inf)
         for date in checked(self._begun(dates)):
             outside = np.minimum(0, np.minimum((date[1] - days) / 7, (days - date[0]) / 3))
-            nearest = np.fmax(
-                nearest, np.where(outside < 0, -np.inf, outside) if isinstance(date, Bounded) else outside
-            )
+            if isinstance(date, Bounded):
+                outside[outside < 0] = -np.inf
+            nearest = np.fmax(nearest, outside)
         said = np.exp(nearest).repeat(np.concatenate((starts[1:], [len(rows)])) - starts)
         referring, shares = self._references_of(distinct(rows)).referring(dates)
         if not len(referring):

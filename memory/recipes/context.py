@@ -162,9 +162,8 @@ class _Read(Struct, dict=True):
         if self.is_item_best:
             return []
         footer = Footer(self.packer.footer.corrector, self.packer.footer.form)
-        CONTEXT.run(
-            trial := replace(self, packer=Packer(footer, _words), sections=None, wants_newest=False, missing=None)
-        )
+        trial = replace(self, packer=Packer(footer, _words), sections=None, wants_newest=False, missing=None)
+        CONTEXT.run(trial)
         return [line for line in self.singles if trial.packer.has_line_of(line.memory.id)]
 
     def clear_threads(self, until: float) -> None:

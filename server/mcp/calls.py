@@ -192,10 +192,9 @@ def _operation(tool: Tool, arguments: Mapping[str, Any], place: Place, conversat
         if has_more:
             no_room = f"Incomplete: {len(places) - len(kept)} more results did not fit this reply; use `next_skip`."
             remarks["note"] = " ".join([no_room, *note_of(result).values()])
-        elif operation is recall and not rows and given.get("question") and not start and _LATE not in codes:
-            remarks["note"] = " ".join(
-                [NOTHING_FOUND, *note_of(result).values()]
-            )  # else the model is the likelier cause
+        elif operation is recall and not rows and given.get("question") and not start:
+            if _LATE not in codes:  # that is the likelier cause
+                remarks["note"] = " ".join([NOTHING_FOUND, *note_of(result).values()])
         has_more |= _MORE in codes
         return {operation.rows: kept, **_parts(end if has_more else None, cut), **remarks}
 

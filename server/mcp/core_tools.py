@@ -166,9 +166,8 @@ def brief(found: dict[str, Any], projects: Collection[str], with_why: bool = Fal
         short[name] = [brief(one, projects, found.get("status") in ("rejected", "conflict")) for one in short[name]]
     for name in short.keys() & _QUOTES:
         short[name] = brief(short[name], projects)
-    if (
-        found.get("cues") and not found.get("parts") and found.get("why") not in (LISTED, CHANGED)
-    ):  # it was read by its id
+    is_opened = not found.get("parts") and found.get("why") not in (LISTED, CHANGED)  # it was read by its id
+    if found.get("cues") and is_opened:
         short["cues"] = found["cues"]
     if "at" in short:
         short["at"] = short["at"][:16].removesuffix("T00:00")  # to the minute; midnight stands for a bare day

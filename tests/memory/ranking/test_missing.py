@@ -104,3 +104,9 @@ def test_a_count_has_only_what_its_reader_may_see(db, barrier, count):
     context = db.memory.context(QUESTION, **selection)
     assert context.missing <= 1.05 * sum(text not in context.text for text in texts)
     assert said_count(recalled(db, QUESTION, **selection)[1]) == max(0, count - 10)
+
+
+def test_a_day_with_many_memories_and_none_of_the_words_is_counted(db):
+    texts = pay(db.memory, 130, is_spoken=False)
+    context = db.memory.context("Write my standup for last Monday")
+    assert context.missing == pytest.approx(sum(text not in context.text for text in texts), rel=0.1)
