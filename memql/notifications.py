@@ -200,7 +200,7 @@ class NotificationKind(Enum):
     )
     MORE_RESULTS = _Kind(
         "Neo.ClientNotification.Statement.MoreResults",
-        "03N42",
+        "03M06",
         "INFORMATION",
         "GENERIC",
         "A list that goes on beyond its limit",

@@ -154,6 +154,7 @@ export interface Answers {
     words: number;
     left_out: number;
     fit: number;
+    missing: number;
   };
   decide: {
     transaction?: number;
@@ -588,6 +589,9 @@ export interface Answers {
       };
       corrected?: string;
       stale?: string;
+      times: number;
+      days?: string[];
+      ended_on?: string;
     }[];
   };
   recent: {
