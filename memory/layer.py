@@ -188,8 +188,8 @@ def _declaration(operation: Operation[Any, Any]) -> Procedure:
 
 def _tell_of_missing(call: Call, operation: Operation[Any, Any], inputs: dict[str, Any], count: int) -> None:
     """Tell a model that a list goes on beyond its limit. Unless the operation has counted the rest, it runs again."""
-    missing = call.missing
-    if missing is None and count and count >= inputs.get("limit", count + 1):
+    missing, limit = call.missing, inputs.get("limit")
+    if missing is None and limit and count >= limit:
         missing = len(operation.function(call.fresh(), **{**inputs, "limit": count + COUNTED_MAX})) - count
     if missing:
         about = "at least" if call.missing is None and missing >= COUNTED_MAX else "about"
