@@ -1,4 +1,4 @@
-"""The operators and planning steps that many statements do not need. Each is imported on first use."""
+"""The operators and planning steps that simple statements do not need. Each is imported on first use."""
 
 from typing import TYPE_CHECKING
 
@@ -6,7 +6,7 @@ from memoradb.core.lazy_modules import LazyModule
 
 if TYPE_CHECKING:
     from ..exec.paths import intersect
-    from ..exec.rows import aggregate, distinct, hash_join, procedure, sort, union, unwind, value_join
+    from ..exec.rows import distinct, hash_join, procedure, sort, union, unwind, value_join
     from ..exec.scans import load_csv
     from ..exec.subqueries import apply, by_names, in_transactions
     from ..exec.trees import factorised as factorised_tree
@@ -15,13 +15,11 @@ if TYPE_CHECKING:
     from ..exec.writes import merge, schema
     from . import (
         bounded_scores,
-        factorising,
         group_keys,
         index_ordering,
         list_lengths,
         merging,
         outer_join,
-        physical_match,
         physical_paths,
         physical_search,
         physical_subquery,
@@ -39,7 +37,6 @@ if TYPE_CHECKING:
     from .sets import planning as set_planning
 else:
     intersect = LazyModule("memoradb.memql.exec.paths.intersect")
-    aggregate = LazyModule("memoradb.memql.exec.rows.aggregate")
     distinct = LazyModule("memoradb.memql.exec.rows.distinct")
     hash_join = LazyModule("memoradb.memql.exec.rows.hash_join")
     procedure = LazyModule("memoradb.memql.exec.rows.procedure")
@@ -58,13 +55,11 @@ else:
     schema = LazyModule("memoradb.memql.exec.writes.schema")
     bounded_scores = LazyModule("memoradb.memql.optimize.bounded_scores")
     eager_aggregation = LazyModule("memoradb.memql.optimize.eager_aggregation.step")
-    factorising = LazyModule("memoradb.memql.optimize.factorising")
     group_keys = LazyModule("memoradb.memql.optimize.group_keys")
     index_ordering = LazyModule("memoradb.memql.optimize.index_ordering")
     list_lengths = LazyModule("memoradb.memql.optimize.list_lengths")
     merging = LazyModule("memoradb.memql.optimize.merging")
     outer_join = LazyModule("memoradb.memql.optimize.outer_join")
-    physical_match = LazyModule("memoradb.memql.optimize.physical_match")
     physical_paths = LazyModule("memoradb.memql.optimize.physical_paths")
     physical_search = LazyModule("memoradb.memql.optimize.physical_search")
     physical_subquery = LazyModule("memoradb.memql.optimize.physical_subquery")

@@ -22,7 +22,7 @@ from ..cost.corrections import part_of_list
 from ..cost.inner import pattern_rows
 from ..cost.scope import EMPTY, Scope, scope_of
 from ..cost.written import with_writes
-from ..exec.rows import eager, limit, project
+from ..exec.rows import aggregate, eager, limit, project
 from ..exec.rows.filter import Filter
 from ..exec.rows.results import ProduceResults
 from ..exec.rows.weights import ExpandWeights
@@ -63,14 +63,13 @@ from ..syntax.ast_expr import SubqueryKind
 from .catalog import PlanningCatalog
 from .distinct_rows import matches_as_sets
 from .eager import read_conflict, reads_what_it_writes, update_conflict
+from .factorising import bound_by_top, factorised
 from .on_demand import (
-    aggregate,
     apply,
     bounded_scores,
     by_names,
     distinct,
     eager_aggregation,
-    factorising,
     group_keys,
     in_transactions,
     index_ordering,
@@ -79,7 +78,6 @@ from .on_demand import (
     merge,
     merging,
     outer_join,
-    physical_match,
     physical_paths,
     physical_search,
     physical_subquery,
@@ -98,6 +96,7 @@ from .on_demand import (
     update_bodies,
     value_joins,
 )
+from .physical_match import plan_match
 from .sets import sites
 
 if TYPE_CHECKING:
@@ -296,9 +295,7 @@ class PhysicalPlanner:
         expression = partial(self._expression, context=inside)
         fold, as_set, joins = not context.existential, self._is_set(node), not context.limited
         is_stable = partial(self._is_stable, node)
-        return physical_match.plan_match(
-            graph, source, catalog, required, available, expression, fold, as_set, joins, is_stable
-        )
+        return plan_match(graph, source, catalog, required, available, expression, fold, as_set, joins, is_stable)
 
     def _match_by_names(
         self, node: nodes.Match, tests: list[NameTest], source: Operator, required: frozenset[str], context: PlanContext
@@ -431,7 +428,7 @@ class PhysicalPlanner:
             tuple(replace(a, arguments=self._expressions(a.arguments, inside)) for a in aggregates),
             estimate=Estimate(groups, _cost(source) + grouping_ns),
         )
-        chosen = factorising.factorised(node, aggregates, by_rows, self._catalog.scoped(context.outer))
+        chosen = factorised(node, aggregates, by_rows, self._catalog.scoped(context.outer))
         if chosen is not by_rows:
             return chosen
         if self._may_shrink(node, by_rows, CARRIED_NS_MIN, context):
@@ -516,7 +513,7 @@ class PhysicalPlanner:
         count = self._expression(node.limit, context)
         plan = partial(self._plan_for_order, required | _read(keys))
         source = index_ordering.for_top(node, source, self._catalog, plan)
-        source = factorising.bound_by_top(source, node.keys, count, skip, self._catalog)
+        source = bound_by_top(source, node.keys, count, skip, self._catalog)
         estimate = Estimate(_limited(count, _rows(source)), _cost(source) + _rows(source) * self._costs.top_row_ns)
         planned_keys = self._items(node.keys, self._over(node, source, inside))
         top = sort.Top(source, planned_keys, count, skip, writes(node.input), estimate=estimate)
