@@ -81,13 +81,15 @@ def later_first(
         guesses: dict[int, Hit] = {}
         for place, link in reversed(list(enumerate(chain, 1))):
             successors.find_sessions([slot := link.said.slot])
-            later = by_slot.get(slot) or Hit(slot, successors.sessions[slot], Passage(link.id, link.said.text, []))
+            unranked = Hit(slot, successors.sessions[slot], Passage(link.id, link.said.text, []))
+            later = by_slot.get(slot, unranked)
             # A question about the time of the earlier one still gets that first.
             if slot in ordered or hit.parts.get("date", 0) > later.parts.get("date", 0):
                 continue
             if trusts_guesses or all(step.is_sure for step in chain[:place]):
                 ordered[slot] = _marked(_lifted(later, hit), chain[place:])
             else:
+                later = later if slot in successors.leading else unranked  # a small limit has not ranked it
                 does_match = later.match >= max(KNOWN_FIT, GUESS_MATCH * hit.match)
                 guess = _marked(replace(later, notes=(*later.notes, LATER)), chain[place:])
                 (ordered if does_match else guesses)[slot] = guess
