@@ -8,8 +8,9 @@ from __future__ import annotations
 
 import re
 from enum import Enum
-from functools import cache
 from typing import Final
+
+from memoradb.core.lazy_patterns import lazy_pattern
 
 IRREGULAR_PAST: Final = (
     "was|were|did|had|ate|became|began|blew|bought|broke|brought|built|burnt|came|caught|chose|dealt|drank|drew|drove"
@@ -23,6 +24,13 @@ _REACH: Final = 200
 """Characters on each side of a date that are read."""
 _SENTENCE_END: Final = re.compile(r"[.!?;]\s|\n")
 _TARGET_BEFORE: Final = re.compile(r"\b(?:to|for|by) (?:the )?$")
+_PLANNED: Final = r"(?!(?:schedul|plann|book|mov|postpon|reschedul|expect|clos|invit)ed\b)"
+_PAST: Final = rf"\b(?:{IRREGULAR_PAST}|been|born|{_PLANNED}\w{{2,}}[^e\W]ed)\b"
+_FUTURE: Final = r"(?:\b(?:will|shall|going to|due|until)|'ll)\b"
+_PRESENT: Final = r"(?:\b(?:am|is|are|has|have)|'(?:m|re|ve))\b"
+_UNCLEAR: Final = rf"(?:{_PRESENT}(?: (?:a )?\w+)?|'s) {_PAST}(?: {_PAST})?|{_PAST} {_FUTURE}"
+_VERB: Final = lazy_pattern(f"(?P<unclear>{_UNCLEAR})|(?P<past>{_PAST})|(?P<future>{_FUTURE})|(?P<present>{_PRESENT})")
+"""Its groups are the values of ``Tense``."""
 
 
 class Tense(Enum):
@@ -33,17 +41,6 @@ class Tense(Enum):
     FUTURE = "future"
     UNCLEAR = "unclear"
     """A past form that need not look back, as in "I've got", "I'm worried", "was due" and "was moved to"."""
-
-
-@cache
-def _verbs() -> re.Pattern[str]:
-    """Compile the pattern of a verb. Its groups are the values of ``Tense``."""
-    planned = r"(?!(?:schedul|plann|book|mov|postpon|reschedul|expect|clos|invit)ed\b)"
-    past = rf"\b(?:{IRREGULAR_PAST}|been|born|{planned}\w{{2,}}[^e\W]ed)\b"
-    future = r"(?:\b(?:will|shall|going to|due|until)|'ll)\b"
-    present = r"(?:\b(?:am|is|are|has|have)|'(?:m|re|ve))\b"
-    unclear = rf"(?:{present}(?: (?:a )?\w+)?|'s) {past}(?: {past})?|{past} {future}"
-    return re.compile(f"(?P<unclear>{unclear})|(?P<past>{past})|(?P<future>{future})|(?P<present>{present})")
 
 
 def sentence_around(text: str, start: int, end: int) -> tuple[int, int]:
@@ -62,10 +59,10 @@ def tense_at(lowered: str, start: int, end: int) -> Tense:
     ('PAST', 'UNCLEAR')
     """
     first, last = sentence_around(lowered, start, end)
-    before = [Tense(verb.lastgroup) for verb in _verbs().finditer(lowered, first, end)]
+    before = [Tense(verb.lastgroup) for verb in _VERB.finditer(lowered, first, end)]
     if before:
         tense = before[-1]
-    elif verb := _verbs().search(lowered, end, last):
+    elif verb := _VERB.search(lowered, end, last):
         tense = Tense(verb.lastgroup)
     else:
         return Tense.PRESENT

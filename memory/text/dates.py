@@ -21,7 +21,6 @@ import re
 import string
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
-from functools import cache
 from itertools import pairwise
 from typing import Final, NamedTuple, TypeAlias
 
@@ -98,29 +97,28 @@ class Mention(NamedTuple):
     """Whether its words mean other days in a text of another day, as "tomorrow" does."""
 
 
-@cache
-def _patterns() -> tuple[re.Pattern[str], re.Pattern[str]]:
-    """Compile the patterns of a date, and of a year that stands apart from it."""
-    month, weekday, unit = ("|".join(names) for names in (_MONTH_NUMBERS, WEEKDAYS, _UNIT_DAYS))
-    count, nth = rf"\d{{1,3}}|{'|'.join(_COUNTS)}", "(?:st|nd|rd|th)?"
-    forms = (
-        r"(?<![-/.])(?P<iso>\d{4})-(?P<iso_month>\d\d?)(?:-(?P<iso_day>\d\d?)(?:t\d\d)?)?(?![-/]|\.\w)",
-        rf"(?:(?:{weekday}),? (?:the )?)?(?:(?P<lead>in|during|since|until|last|this|next|early|late|mid)[ -])?"
-        rf"(?:(?<![.:])(?P<before>\d\d?){nth}\.? (?:of )?)?(?P<month>{month})\b"
-        rf"(?(before)|(?:\.? (?:the )?(?P<after>\d\d?){nth}\b(?![.:]\d))?)"
-        rf"(?:(?: ?[-\u2013] ?\d\d?{nth})?,? (?:of )?(?P<year>[12]\d{{3}}))?",
-        rf"(?P<near>{'|'.join(_NEAR)})",
-        rf"(?P<ago>{count}) (?P<ago_unit>{unit})s? ago",
-        rf"in (?P<ahead>{count}) (?P<ahead_unit>{unit})s?",
-        rf"(?P<later>{count}) (?P<later_unit>{unit})s? from (?:now|today)",
-        rf"(?:(?P<week>last|this|next) week,? (?:on )?|(?P<which>last|this|next|every|each|on|by|until) )?"
-        rf"(?P<weekday>{weekday})(?: (?:of )?(?P<its_week>last|this|next) week)?"
-        rf"(?!,? (?:the )?(?:\d+{nth} )?(?:{month})\b)",
-        rf"(?P<the>the )?(?P<side>last|past|this|next|coming) (?:(?P<span>{count}|few) )?"
-        rf"(?P<unit>weekend|{unit})s?(?! of\b)",
-    )
-    year = rf"(?<!the )(?P<side>last|this|next) year(?!')|(?P<ago>{count}) years? ago|in (?P<year>[12]\d{{3}})"
-    return re.compile(rf"\b(?:{'|'.join(forms)})\b"), re.compile(rf"\b(?:{year})\b")
+_ANY_MONTH, _ANY_WEEKDAY, _ANY_UNIT = ("|".join(names) for names in (_MONTH_NUMBERS, WEEKDAYS, _UNIT_DAYS))
+_ANY_COUNT, _NTH = rf"\d{{1,3}}|{'|'.join(_COUNTS)}", "(?:st|nd|rd|th)?"
+_FORMS: Final = (
+    r"(?<![-/.])(?P<iso>\d{4})-(?P<iso_month>\d\d?)(?:-(?P<iso_day>\d\d?)(?:t\d\d)?)?(?![-/]|\.\w)",
+    rf"(?:(?:{_ANY_WEEKDAY}),? (?:the )?)?(?:(?P<lead>in|during|since|until|last|this|next|early|late|mid)[ -])?"
+    rf"(?:(?<![.:])(?P<before>\d\d?){_NTH}\.? (?:of )?)?(?P<month>{_ANY_MONTH})\b"
+    rf"(?(before)|(?:\.? (?:the )?(?P<after>\d\d?){_NTH}\b(?![.:]\d))?)"
+    rf"(?:(?: ?[-\u2013] ?\d\d?{_NTH})?,? (?:of )?(?P<year>[12]\d{{3}}))?",
+    rf"(?P<near>{'|'.join(_NEAR)})",
+    rf"(?P<ago>{_ANY_COUNT}) (?P<ago_unit>{_ANY_UNIT})s? ago",
+    rf"in (?P<ahead>{_ANY_COUNT}) (?P<ahead_unit>{_ANY_UNIT})s?",
+    rf"(?P<later>{_ANY_COUNT}) (?P<later_unit>{_ANY_UNIT})s? from (?:now|today)",
+    rf"(?:(?P<week>last|this|next) week,? (?:on )?|(?P<which>last|this|next|every|each|on|by|until) )?"
+    rf"(?P<weekday>{_ANY_WEEKDAY})(?: (?:of )?(?P<its_week>last|this|next) week)?"
+    rf"(?!,? (?:the )?(?:\d+{_NTH} )?(?:{_ANY_MONTH})\b)",
+    rf"(?P<the>the )?(?P<side>last|past|this|next|coming) (?:(?P<span>{_ANY_COUNT}|few) )?"
+    rf"(?P<unit>weekend|{_ANY_UNIT})s?(?! of\b)",
+)
+_DATE: Final = lazy_pattern(rf"\b(?:{'|'.join(_FORMS)})\b")
+_YEAR_APART: Final = lazy_pattern(
+    rf"\b(?:(?<!the )(?P<side>last|this|next) year(?!')|(?P<ago>{_ANY_COUNT}) years? ago|in (?P<year>[12]\d{{3}}))\b"
+)
 
 
 def mentions(
@@ -185,7 +183,7 @@ def conceivable(text: str, today: int) -> set[str]:
     """Return all that ``referred`` could make of a memory's words, whatever their tense and surroundings."""
     text = text[:READ_MAX]
     found = {mention.days for mention in mentions(text, today, is_input=True)}
-    for match in _patterns()[0].finditer(_lowered(text)[0]):
+    for match in _DATE.finditer(_lowered(text)[0]):
         if match["month"]:
             found.update(_in_years(match, _around(today)))
         elif match["weekday"]:
@@ -218,7 +216,7 @@ def _matches(text: str, lowered: str, words: set[str], *, is_question: bool = Fa
         return []
     return [
         match
-        for match in _patterns()[0].finditer(lowered)
+        for match in _DATE.finditer(lowered)
         if (_is_month(match, text, is_question) if match["month"] else not _ends_name(match, text))
     ]
 
@@ -481,7 +479,7 @@ def _year_nearby(match: re.Match[str], this_year: int) -> tuple[int | None, bool
     """Return a year that the sentence of a date names apart from it, and whether that stands right beside the date."""
     text, (start, end) = match.string, match.span()
     year = None
-    for other in _patterns()[1].finditer(text, *sentence_around(text, start, end)):
+    for other in _YEAR_APART.finditer(text, *sentence_around(text, start, end)):
         if other["side"]:
             year = this_year + _SIDES[other["side"]]
         else:
