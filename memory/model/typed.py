@@ -12,6 +12,8 @@ from typing import Final
 
 from memoradb.core.lazy_patterns import lazy_pattern
 
+from ..text.memo import memoized
+
 TYPED_MAX: Final = 1_000
 """Characters up to which a prompt without markup counts as typed."""
 LIST_MAX: Final = 300
@@ -41,6 +43,7 @@ LIST_ITEM: Final = lazy_pattern(r"\s*(?:[-*\u2022]|\d+[.)]) ")
 SENTENCE_END: Final = lazy_pattern(r"(?<=[.!?] )|(?<=[\u3002\uff01\uff1f])")
 
 
+@memoized
 def without_context(prompt: str) -> str:
     """Remove what a client has put around a prompt that an earlier release stored. Nothing may be left."""
     for remove in _context_removers() if "\n" in prompt or prompt.startswith(("[", "<")) else ():
@@ -56,6 +59,7 @@ def _context_removers() -> list[Callable[[str], str]]:
     return [remove for assistant in ASSISTANTS.values() if (remove := assistant.additions.without_context)]
 
 
+@memoized
 def typed(prompt: str) -> str:
     r"""Return what the user typed of a prompt, on one line. Pasted plans, logs and pages may hold others' orders.
 

@@ -121,7 +121,7 @@ class Offer(Packer):
         """
         count, earlier = 0, set(self._given)
         section_of = {item.id: section for section in sections for item in section.items.values()}
-        for line in lines_of(self.call, memories):
+        for line in lines_of(self.call, memories) if memories else ():
             memory = line.memory
             if count == count_max:
                 break

@@ -28,39 +28,51 @@ LINE_BYTES_MAX: Final = 1_150
 _Item = TypeVar("_Item")
 
 
-def lines_of(call: Call, memories: Sequence[Found], whole_bytes_max: int = LINE_BYTES_MAX) -> list[Line]:
-    """Return a line for each memory. A record comes whole up to ``whole_bytes_max``, though only a passage matched."""
-    if not memories:
-        return []
-    view = call.context.view
-    slots = slots_of(call, (memory.id for memory in memories))
-    messages = Messages(call, view, slots)
-    are_messages, are_prompts, before = messages.are(), messages.are(Part.PROMPT), messages.before()
-    rows = list(read(call, slots, "id", "content", "role"))
-    numbers = {id: number for number, (_, id, _, _) in enumerate(rows)}
-    lines: list[Line] = []
-    for memory in memories:
-        number = numbers[memory.id]
-        slot, _, whole, role = rows[number]
-        marks: list[str] = []
-        own = without_context(whole) if are_prompts[number] else whole
-        is_with_context = own not in ("", whole) and memory.content.strip() not in own
-        if are_prompts[number] and not is_typed(own if is_with_context else memory.content, whole):
+class Drafts:
+    """Makes the lines of some memories in two steps, since most matches are turned down by their length alone."""
+
+    def __init__(self, call: Call, memories: Iterable[Found]) -> None:
+        self._view, slots = call.context.view, slots_of(call, (memory.id for memory in memories))
+        self._rows = list(read(call, slots, "id", "content", "role"))
+        self._numbers = {id: number for number, (_, id, _, _) in enumerate(self._rows)}
+        messages = Messages(call, self._view, slots)
+        self._are_messages, self._are_prompts = messages.are(), messages.are(Part.PROMPT)
+        self._before = messages.before()
+
+    def draft(self, memory: Found, whole_bytes_max: int = LINE_BYTES_MAX) -> Line:
+        """Return a line with its text. A record comes whole up to ``whole_bytes_max``, though a passage matched."""
+        _, _, whole, _ = self._rows[number := self._numbers[memory.id]]
+        if self._are_prompts[number] and (own := _words_in_place_of(memory, whole)):
+            return Line(memory, shortened(own, len(memory.content)))
+        if self._are_messages[number] or not memory.passage:
+            return Line(memory, _marked_passage(memory, whole))
+        if len(whole.encode()) > whole_bytes_max:
+            return Line(memory, _marked_passage(memory, whole), (PARTIAL,))
+        return Line(memory, whole)
+
+    def completed(self, draft: Line) -> Line:
+        """Add the marks of a message, and its place in its conversation."""
+        memory, marks, number = draft.memory, list[str](), self._numbers[draft.memory.id]
+        (slot, _, whole, role), before = self._rows[number], self._before.item(number)
+        if self._are_prompts[number] and not is_typed(_words_in_place_of(memory, whole) or memory.content, whole):
             marks.append("perhaps pasted")
         if role and (memory.speaker or "").casefold() == ("user" if role == "assistant" else "assistant"):
             marks.append(f"role={role}")  # the name would pass for the other role
-        text, place = memory.content, None
-        if are_messages[number]:
-            follows = str(view.item(Element.NODE, before.item(number), "id")) if before[number] >= 0 else None
-            text = shortened(own, len(memory.content)) if is_with_context else _marked_passage(memory, whole)
-            place = Place(memory.at, slot, follows)
-        elif memory.passage and len(whole.encode()) <= whole_bytes_max:
-            text = whole
-        elif memory.passage:
-            text = _marked_passage(memory, whole)
-            marks.append(PARTIAL)
-        lines.append(Line(memory, text, tuple(marks), place=place))
-    return lines
+        follows = str(self._view.item(Element.NODE, before, "id")) if before >= 0 else None
+        place = Place(memory.at, slot, follows) if self._are_messages[number] else None
+        return replace(draft, marks=(*marks, *draft.marks), place=place)
+
+
+def _words_in_place_of(memory: Found, prompt: str) -> str:
+    """Return the user's own words if what matched is only a client's addition to them, and else an empty text."""
+    own = without_context(prompt)
+    return own if own != prompt and memory.content.strip() not in own else ""
+
+
+def lines_of(call: Call, memories: Sequence[Found], whole_bytes_max: int = LINE_BYTES_MAX) -> list[Line]:
+    """Return a complete line for each memory."""
+    drafts = Drafts(call, memories)
+    return [drafts.completed(drafts.draft(memory, whole_bytes_max)) for memory in memories]
 
 
 def _marked_passage(memory: Found, whole: str) -> str:

@@ -23,11 +23,9 @@ from ..model.headings import heading_of, is_note
 from ..model.status import has_status
 from ..operation import StaleMark
 from ..operation_result import OperationResult
-from ..selection import check_period
 
 if TYPE_CHECKING:
     from ..selecting.corpus import Passage
-    from .missing import Missing
     from .top import Hit
 
 
@@ -114,13 +112,6 @@ class Context(OperationResult, msgspec.Struct):
     missing: Annotated[int, "About how many of those match as well as the given ones. The text then says so."] = 0
 
 
-class Results(list[Found]):
-    """The results of a search."""
-
-    missing: Missing | None = None
-    """For a model, counts the good matches that some of them lack."""
-
-
 STANDARD_HITS: Final = 10
 """The best results, which tell on every page of a recall how good a missing match must be."""
 
@@ -144,20 +135,15 @@ def find(
     fit_min: float = 0.0,
     skip: int = 0,
     as_turns: bool = False,
-    only_current: bool = False,
     extend: Callable[..., list[Hit]] | None = None,
-) -> Results:
+) -> list[Found]:
     """Return the selected memories most relevant to a question, best first; none if the fit is below ``fit_min``."""
     # Imported lazily: this loads NumPy, which code that only reads the declarations does not need.
     from .searching import recall
 
-    check_period(selection)
     lap = call.context.profile and call.context.profile.stopwatch()
-    recalled = recall(
-        call, question, skip + count, selection, lap, as_turns=as_turns, only_current=only_current, extend=extend
-    )
-    found = Results(shown(call, recalled.fit, recalled.hits[skip:]) if recalled.fit >= fit_min else ())
-    found.missing = recalled.missing
+    recalled = recall(call, question, skip + count, selection, lap, as_turns=as_turns, extend=extend)
+    found = shown(call, recalled.fit, recalled.explained(recalled.hits[skip:])) if recalled.fit >= fit_min else []
     if as_turns and recalled.missing and len(found) == count:
         call.missing = recalled.missing.count(_quoted_ids(recalled.hits), STANDARD_HITS)
     if lap:
@@ -171,12 +157,8 @@ def _quoted_ids(hits: list[Hit]) -> set[str]:
 
 def pinned(call: Call, spaces: list[str], projects: list[str] | None) -> list[Found]:
     """Return the current pinned memories of some spaces: all, or those of some projects and of none."""
-    from memoradb.storage.store.snapshot import Snapshot  # these load NumPy
+    from ..selecting.gate import Gate  # loads NumPy
 
-    from ..selecting.gate import Gate
-
-    if isinstance(view := call.context.view, Snapshot) and "pinned" not in view.property_keys():
-        return []  # a transaction must record that it has found none
     gate = Gate(call, Audience.LOOKUP)
     rows = call.rows(_PINNED.format(current=has_status(call)), spaces=spaces, projects=projects)
     return whole(call, [place for place in places_of(call, rows) if gate.admits_one(place[0])], why="pinned")
@@ -241,7 +223,8 @@ def shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
         if result.valid_from and result.valid_from.utc_ns() <= call.context.now_ns:
             result.valid_from = None
         if is_note(result.session):
-            result.heading = _heading(call, hit.slot, result.session)
+            content, key, heading = (view.item(Element.NODE, hit.slot, name) for name in ("content", "key", "heading"))
+            result.heading = heading_of(content, result.session, key, heading)
         found.append(result)
     return found
 
@@ -273,12 +256,6 @@ def _stored(call: Call, hits: Sequence[Hit]) -> Iterator[tuple[tuple[int, int], 
             if not isinstance(values[name], str):
                 values[name] = None
         yield (hit.slot, hit.session), Found("", "", 0.0, 0.0, "", {}, "", **values)
-
-
-def _heading(call: Call, slot: int, session: str) -> str | None:
-
-    content, key, stored = (call.context.view.item(Element.NODE, slot, name) for name in ("content", "key", "heading"))
-    return heading_of(content, session, key, stored)
 
 
 def _quote(passage: Passage) -> Quote:

@@ -97,6 +97,8 @@ class Recalled(Struct, frozen=True):
     hits: list[Hit]
     missing: Missing | None = None
     """For a model, counts what its results lack."""
+    explained: Callable[[list[Hit]], list[Hit]] = list
+    """Completes the ``why`` of some of the hits."""
 
 
 class _Search(Struct):

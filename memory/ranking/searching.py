@@ -23,7 +23,7 @@ from ..selecting.corpus import Corpus, sessions_of
 from ..selecting.filters import Filter, filters_of, have_lapsed
 from ..selecting.gate import Gate
 from ..selecting.own_session import outside_own_session
-from ..selection import selected_project, spaces_of
+from ..selection import check_period, selected_project, spaces_of
 from .changed import changed_hits
 from .days import DATE_ONLY_FIT, only_date, with_dated
 from .equal_texts import EqualTexts
@@ -59,6 +59,7 @@ def recall(
     A model gets none that is excluded, and ``only_current`` leaves out those that only state what was replaced.
     ``extend`` adds to the ranked turns, as ``threads.later_words.with_later_words`` does.
     """
+    check_period(selection)
     search = _Search(call, question, selection, as_turns, only_current)
     if lap:
         lap("SearchPassages", 0)  # building a temporary index counts as searching
@@ -144,7 +145,7 @@ class _Search:
             fit, hits, counted = 1.0, _joined(changed, hits), _joined(changed, counted)
         hits = with_quotes(corpus, hits[:k], ranking.terms, self._quotable) if self._as_turns else hits[:k]
         missing = ranking.missing(self._admitted(counted), self._wanted, count) if self._is_for_model else None
-        return Recalled(fit, ranking.explained(hits), missing)
+        return Recalled(fit, hits, missing, ranking.explained)
 
     def _best(self, ranking: Ranking, count: int) -> Recalled:
         """Rank the memories. A model gets equal texts once, and small talk last."""

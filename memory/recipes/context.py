@@ -23,12 +23,14 @@ from ..model.typed import QUESTION_MARKS
 from ..packing.footer import Footer
 from ..packing.lists import Lists
 from ..packing.packer import Packer
-from ..packing.parts import LINE_BYTES_MAX, in_turns, lines_of
+from ..packing.parts import LINE_BYTES_MAX, Drafts, in_turns, lines_of
 from ..packing.recipe import Recipe, Step, at_most, leaving, share, share_of_rest
 from ..packing.sections import Budget, Sections
-from ..ranking.hits import Context, Found, Results, find, pinned
+from ..ranking.hits import Context, Found, pinned, shown
 from ..ranking.listing import listed_types
 from ..ranking.missing import Missing
+from ..ranking.ranking import Recalled
+from ..ranking.searching import recall
 from ..ranking.small_talk import SHORT_MAX
 from ..schema import CLEAR_FIT, CURRENT
 from ..search.branches import Branch
@@ -84,12 +86,13 @@ def context_of(
 ) -> Context:
     """Fill ``words_max`` words with what is known about a task."""
     count = max(1, min(_MATCHES, words_max // _WORDS_MIN), words_max // _WORDS_USUAL)
-    matches = _listed(call, task, count, selection) or find(
-        call, task, count, selection, fit_min=fit_min or 0.0, only_current=True
-    )
-    missing = matches.missing
-    lacking = Branch(call, selection.get("current_project"), selection.get("branch")).reasons(matches)
-    matches = [memory for memory in matches if memory.id not in lacking]
+    lap = call.context.profile and call.context.profile.stopwatch()
+    recalled = _listed(call, task, count, selection) or recall(call, task, count, selection, lap, only_current=True)
+    found = shown(call, recalled.fit, recalled.hits) if recalled.fit >= (fit_min or 0.0) else []
+    if lap:
+        lap("ReadMemories", len(found))
+    lacking = Branch(call, selection.get("current_project"), selection.get("branch")).reasons(found)
+    matches = [memory for memory in found if memory.id not in lacking]
     if fit_min is None and matches and not _is_fair(matches[0]):
         matches = []
     here = selection.get("current_project") or ([selection["project"]] if selection.get("project") else None)
@@ -110,25 +113,29 @@ def context_of(
         heading = SHORT_HEADING
     footer = Footer(Corrector(call, task, here, metadata=selection.get("metadata")), Form(call.is_by_model, here or ()))
     finder = Finder(_turns(call, selection, spaces, CURRENT if _takes_threads(selection) else ()), here or ())
-    lines = lines_of(call, matches[:1], max(LINE_BYTES_MAX, words_max * _WORD_BYTES_MAX // 3))
-    lines, pins = lines + lines_of(call, matches[1:]), lines_of(call, always)
+    drafts, best_bytes_max = Drafts(call, [*matches, *always]), max(LINE_BYTES_MAX, words_max * _WORD_BYTES_MAX // 3)
+    lines = [*(drafts.draft(best, best_bytes_max) for best in matches[:1]), *map(drafts.draft, matches[1:])]
+    pins, missing = list(map(drafts.draft, always)), recalled.missing if matches else None
     sections = Sections(call, task, selection) if any(memory.heading for memory in matches) else None
     packer = Packer(footer, _words)
     packer.want("matches", list({memory.id: memory for memory in (*matches, *always)}.values()))
-    sources = finder, Lists(call), lines, pins, sections, recent, missing if matches else None, set(lacking)
+    sources = finder, Lists(call), drafts, lines, pins, sections, recent, missing, set(lacking)
     read = _Read(call, task, selection, words_max, packer, heading, *sources)
     CONTEXT.run(read)
     given = {memory.id: memory for memory in packer.memories}
     call.giving(list(given.values()))
+    quoted = recalled.explained([hit for hit in recalled.hits if hit.passage.id in given])
+    call.why |= {hit.passage.id: hit.why for hit in quoted if hit.passage.id in matched}
     text = "\n".join(packer.lines())
     return Context(text, list(given), len(text.split()), packer.left_out("matches"), fit, read.missing_count)
 
 
-def _listed(call: Call, task: str, count: int, selection: Mapping[str, Any]) -> Results | None:
+def _listed(call: Call, task: str, count: int, selection: Mapping[str, Any]) -> Recalled | None:
     """List the memories for "What do you know about me?" and "List all decisions", but not for "I know"."""
     if (types := listed_types(task)) is None or not (types or task.rstrip().endswith(QUESTION_MARKS)):
         return None
-    return find(call, None, count, {**selection, "types": selection.get("types") or types}, only_current=True)
+    listed = recall(call, None, count, {**selection, "types": selection.get("types") or types}, only_current=True)
+    return listed if listed.hits else None
 
 
 class _Read(Struct, dict=True):
@@ -142,8 +149,10 @@ class _Read(Struct, dict=True):
     heading: str
     finder: Finder
     lists: Lists
+    drafts: Drafts
     matches: Sequence[Line]
     pins: Sequence[Line]
+    """These two have drafts, which are completed if they may fit."""
     sections: Sections | None
     """None if no match is an item of a note."""
     wants_newest: bool
@@ -205,7 +214,7 @@ class _Read(Struct, dict=True):
     def add_best(self, matches: Sequence[Line], until: float) -> None:
         """Add the best match that may be given, and cut it if it does not fit. Instructions are never cut."""
         packer, heading = self.packer, self.heading
-        parts = (self.finder.part_for(line, self.task, is_needed=True) for line in matches)
+        parts = (self.finder.part_for(line, self.task, is_needed=True) for line in map(self.drafts.completed, matches))
         if not (part := next(filter(None, parts), None)):
             return
         if self.lists.of(part[0].memory) is None:
@@ -216,9 +225,9 @@ class _Read(Struct, dict=True):
     def add(self, lines: Iterable[Line], until: float) -> None:
         """Add the lines that fit. Each test costs less than the next, and reading a line's turn costs the most."""
         packer = self.packer
-        for line in lines:
-            may_fit = packer.size + _words(line.text) < until or packer.has_given(line.memory)
-            if may_fit and packer.size_with(self.heading, [line]) <= until:
+        for draft in lines:
+            may_fit = packer.size + _words(draft.text) < until or packer.has_given(draft.memory)
+            if may_fit and packer.size_with(self.heading, [line := self.drafts.completed(draft)]) <= until:
                 if part := self.lists.around(self.finder.part_for(line, self.task)):
                     packer.add(self.heading, part, until)
                 else:
@@ -282,7 +291,8 @@ class _Read(Struct, dict=True):
         """Use the room of the notice, if no notice is needed or if that makes the text complete."""
         rest = [line for line in self.singles if not self.packer.has_given(line.memory)]
         may_fit = self.packer.size + _WORDS_MIN * len(rest) <= until
-        if (may_fit and self.packer.size_with(self.heading, rest) <= until) or not self._count_missing():
+        fits = may_fit and self.packer.size_with(self.heading, list(map(self.drafts.completed, rest))) <= until
+        if fits or not self._count_missing():
             self.add(rest, until)
 
     def _count_missing(self) -> int:

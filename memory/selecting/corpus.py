@@ -94,8 +94,8 @@ class Corpus:
         self.is_small = self.index.size <= SMALL_ROWS_MAX
         self._is_sparse = self.view.spaces is not None and SPARSE * self.index.size < self.version.count
         self._tables = self.caches.setdefault("tables", Cache(())).table(self.view, ref(self.index))
-        self.masks: dict[str, BoolArray] = {} if self._is_sparse else self.table("masks")
-        """A ``table`` of masks over all rows, which a user who has few of them does not keep."""
+        self.masks: dict[str, Any] = {} if self._is_sparse else self.table("masks")
+        """A ``table`` of masks and other arrays over all rows, which a user who has few of them does not keep."""
         self.assistants = self.index.group_mask(replying) if replying else None
         """A mask of the groups in which an assistant speaks, if there are any."""
         self._project_hashes: IntArray | None = None

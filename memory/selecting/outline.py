@@ -14,7 +14,7 @@ from memoradb.core.pieces import checked
 from memoradb.storage.view import Direction, Element, GraphView
 
 from ..call import Call
-from ..model.headings import SEPARATOR, heading_of, own_text
+from ..model.headings import SEPARATOR, heading_of, is_note, own_text
 from ..model.visibility import are_admitted
 from .corpus import Corpus
 from .filters import Filter, have_lapsed, passing
@@ -70,9 +70,9 @@ def outline(call: Call, corpus: Corpus, filters: list[Filter], session: int, sou
 def title_of(corpus: Corpus, slot: int, session: int) -> str:
     """Return the title of the note that a memory is an item of, or else an empty text."""
     item = partial(corpus.view.item, Element.NODE)
-    if session < 0 or not (key := item(slot, "key")):
+    if session < 0 or not (item(slot, "heading") or is_note(item(session, "id"))):  # this spares reading its text
         return ""
-    heading = heading_of(item(slot, "content"), item(session, "id"), key, item(slot, "heading"))
+    heading = heading_of(item(slot, "content"), item(session, "id"), item(slot, "key"), item(slot, "heading"))
     return (heading or "").partition(SEPARATOR)[0]
 
 

@@ -9,13 +9,13 @@ from typing import Any, Final
 import numpy as np
 from numpy.typing import NDArray
 
-from memoradb.core.columns import FloatArray, IntArray
+from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.core.pieces import paced
 from memoradb.core.temporal import DAY_NS, DateTime
 from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
 from memoradb.storage.view import Element, GraphView
 
-from ..cache import Cache
+from ..cache import Cache, stamp_of
 from ..call import Call
 from ..model.access import Audience
 from ..model.conversation import Kind, Part
@@ -31,7 +31,11 @@ _Places: Final = partial(Cache, ("message", "kind", "source"), ("IN_SESSION", "A
 
 
 class Turns:
-    """The turns whose messages pass some filters, by session and in order. Each array has an entry per turn."""
+    """The turns whose messages pass some filters, by session and in order. Do not modify the arrays.
+
+    For each turn, ``prompts`` and ``replies`` have the slots of its messages or -1, and ``days`` the time of the last
+    in days since 1970. For each passage of the index, ``of_row`` has its turn or -1.
+    """
 
     def __init__(self, call: Call, corpus: Corpus, filters: Sequence[Filter] = ()) -> None:
         self.call, self.corpus, self.filters = call, corpus, filters
@@ -39,35 +43,14 @@ class Turns:
         rows = passing(rows.compress(corpus.version.columns["part"].take(rows) == 0), list(filters))
         rows = rows.compress(~have_lapsed(corpus, call, rows))
         messages = corpus.taken(call.state.cache(_Places), rows, partial(_places, corpus))
-        slots = corpus.version.slots.take(rows)
-        self._spoken, self._are_coding = slots, messages["is_coding"]
-        order = in_order(call, corpus.view, slots, messages["session"])
-        order = order.compress((messages["is_in_turn"] & corpus.admits(Audience.SEARCH, rows)).take(order))
-        slots, messages = slots.take(order), messages.take(order)
-        sessions, is_reply = messages["session"], ~messages["is_prompt"]
-
-        # A reply shares a turn with the prompt before it. That may be one that was typed while the assistant worked.
-        follows_prompt = np.zeros(len(slots), np.bool_)
-        follows_prompt[1:] = ~is_reply[:-1] & (sessions[1:] == sessions[:-1])
-        is_first = ~(follows_prompt & messages["has_prompt"])
-        turn_of_message = is_first.cumsum() - 1
-
-        self.count = int(np.count_nonzero(is_first))
-        self.sessions = sessions.compress(is_first)
-        self.prompts, self.replies = np.full((2, self.count), -1)
-        """The slots of the messages, or -1."""
-        self.prompts[turn_of_message[~is_reply]] = slots[~is_reply]
-        self.replies[turn_of_message[is_reply]] = slots[is_reply]
-        self.days = np.zeros(self.count)
-        """The time of the last message, in days since 1970."""
-        np.maximum.at(self.days, turn_of_message, days_said(corpus).take(rows.take(order)))
-
-        self.of_row = np.full(corpus.version.count, -1)
-        """The turn of each passage in the index, or -1."""
-        places, passages = corpus.rows_of(slots)
-        self.of_row[passages] = turn_of_message.take(places)
-        self.in_reply = np.zeros(corpus.version.count, np.bool_)
-        self.in_reply[passages] = is_reply.take(places)
+        self._spoken, self._are_coding = corpus.version.slots.take(rows), messages["is_coding"]
+        is_wanted = messages["is_in_turn"] & corpus.admits(Audience.SEARCH, rows)
+        stamp = stamp_of(corpus.view, ("at", "follows"))
+        inputs, known = (stamp, rows.tobytes(), messages.tobytes(), is_wanted.tobytes()), corpus.masks.get("turns")
+        if stamp is None or known is None or known[0] != inputs:  # numbering them takes a tenth of a `context`
+            known = corpus.masks["turns"] = inputs, _numbered(call, corpus, rows, messages, is_wanted)
+        self.sessions, self.prompts, self.replies, self.days, self.of_row, self.in_reply = known[1]
+        self.count = len(self.sessions)
 
     def of_slot(self, slot: int) -> int | None:
         """Return the turn that has a message."""
@@ -89,6 +72,33 @@ class Turns:
         """Return the turns of a turn's session."""
         session = self.sessions[turn]
         return range(int(self.sessions.searchsorted(session)), int(self.sessions.searchsorted(session, "right")))
+
+
+def _numbered(
+    call: Call, corpus: Corpus, rows: IntArray, messages: NDArray[Any], is_wanted: BoolArray
+) -> tuple[NDArray[Any], ...]:
+    """Return the arrays of ``Turns``, given the first passages of the messages."""
+    order = in_order(call, corpus.view, corpus.version.slots.take(rows), messages["session"])
+    order = order.compress(is_wanted.take(order))
+    slots, messages = corpus.version.slots.take(rows.take(order)), messages.take(order)
+    sessions, is_reply = messages["session"], ~messages["is_prompt"]
+
+    # A reply shares a turn with the prompt before it. That may be one that was typed while the assistant worked.
+    follows_prompt = np.zeros(len(slots), np.bool_)
+    follows_prompt[1:] = ~is_reply[:-1] & (sessions[1:] == sessions[:-1])
+    is_first = ~(follows_prompt & messages["has_prompt"])
+    turn_of_message = is_first.cumsum() - 1
+
+    prompts, replies = np.full((2, np.count_nonzero(is_first)), -1)
+    prompts[turn_of_message[~is_reply]] = slots[~is_reply]
+    replies[turn_of_message[is_reply]] = slots[is_reply]
+    days = np.zeros(len(prompts))
+    np.maximum.at(days, turn_of_message, days_said(corpus).take(rows.take(order)))
+
+    places, passages = corpus.rows_of(slots)
+    of_row, in_reply = np.full(corpus.version.count, -1), np.zeros(corpus.version.count, np.bool_)
+    of_row[passages], in_reply[passages] = turn_of_message.take(places), is_reply.take(places)
+    return sessions.compress(is_first), prompts, replies, days, of_row, in_reply
 
 
 def _places(corpus: Corpus, rows: IntArray) -> NDArray[Any]:

@@ -174,13 +174,12 @@ class Conversations:
             self._kinds[session] = kind
 
     def _read(self, session: Node, key: str) -> object:
-
         view, node = self._call.context.view, self._writes.id_of(session)
         return None if node is None else view.item(Element.NODE, view.slot_of_id(Element.NODE, node), key)
 
     def _tail(self, session: Node) -> list[_Said]:
         """Return the stored messages of a session's last turn, in order."""
-        from memoradb.storage.view import Direction, Element  # loads NumPy
+        from memoradb.storage.view import Direction  # loads NumPy
 
         view, last = self._call.context.view, self._writes.details.get(session)
         node = self._writes.id_of(("Memory", last)) if isinstance(last, str) else None

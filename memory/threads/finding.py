@@ -105,7 +105,7 @@ class Finder:
         is_near = nearness >= thresholds.meaning
         nearness *= is_near
         recent = match.scores * (0.5 + 0.5 ** (1 + self.age_days / HALF_LIFE_DAYS))
-        is_weak = (recent > thresholds.weak) & (match.scores >= thresholds.weak_lead * match.baseline)
+        is_weak, is_outstanding = _weak_tiers(match, recent, thresholds)
         is_clear = are_clear(match, thresholds.clear) | (nearness >= CLEAR_MEANING) | (is_weak & is_near)
         clear = self._clear(match, is_clear, match.scores + nearness)
         taken = {number for thread in clear for number in thread.numbers}
@@ -115,7 +115,7 @@ class Finder:
             is_on_subject = (match.covered >= min(COVERED_MIN.values())) & is_ahead
             is_weak = (is_weak | is_on_subject) & (self.turns.days > last_day)
         else:
-            is_weak |= is_near | (is_ahead & (match.scores >= thresholds.outstanding))
+            is_weak |= is_near | is_outstanding
         ranks = recent + nearness
         weak = best_first(ranks, is_weak & (ranks >= NEAR_BEST * ranks.max(where=is_weak, initial=0.0)))
         telling = (
@@ -274,9 +274,12 @@ def by_meaning(units: Units, text: str, match: Match, name: Hashable) -> FloatAr
 
 def are_given(match: Match, thresholds: Thresholds) -> BoolArray:
     """Return a mask of the units whose words would make them a thread of either tier, if they were said today."""
-    is_weak = (match.scores > thresholds.weak) & (match.scores >= thresholds.weak_lead * match.baseline)
-    is_outstanding = match.scores >= max(OUTSTANDING_LEAD * match.baseline, thresholds.outstanding)
-    return are_clear(match, thresholds.clear) | is_weak | is_outstanding
+    return np.any([are_clear(match, thresholds.clear), *_weak_tiers(match, match.scores, thresholds)], axis=0)
+
+
+def _weak_tiers(match: Match, aged_scores: FloatArray, thresholds: Thresholds) -> tuple[BoolArray, BoolArray]:
+    is_weak = (aged_scores > thresholds.weak) & (match.scores >= thresholds.weak_lead * match.baseline)
+    return is_weak, match.scores >= max(OUTSTANDING_LEAD * match.baseline, thresholds.outstanding)
 
 
 def are_clear(match: Match, score_min: float) -> BoolArray:

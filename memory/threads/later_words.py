@@ -34,7 +34,6 @@ from ..selecting.filters import Filter, have_lapsed, passing
 from ..selecting.messages import Messages
 from ..selecting.turns import days_said
 from ..text.everyday import COMMON_TERMS
-from ..text.memo import memoized
 from ..writing.excerpts import around
 from .matching import COMMON_WEIGHT, PROMPT_PASSAGES, best_first, is_informative, terms_in
 from .reading import PAUSE_NS
@@ -278,7 +277,7 @@ class LaterWords:
         return self._corpus.text(slot, key) or ""
 
     def _typed(self, slot: int) -> str:
-        return _typed(self._text(slot, "content"))
+        return typed(without_context(self._text(slot, "content")))
 
     def _terms(self, text: str) -> list[str]:
         return terms_in(text[:COMPARED_CHARACTERS], self._corpus.reader.settings.analyze)
@@ -294,11 +293,6 @@ def _is_event(words: str) -> bool:
         return False
     glance = glance_at(words, "")
     return glance.has_number and not glance.is_change and glance.statement.counts_once
-
-
-@memoized
-def _typed(prompt: str) -> str:
-    return typed(without_context(prompt))
 
 
 def with_later_words(

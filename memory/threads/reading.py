@@ -59,8 +59,6 @@ COMPARED_CHARACTERS: Final = 1_200
 
 
 _NEXT_TASK: Final = re.compile(r"\W*(?:ok(?:ay)?\W+)?(?:now|next|jetzt)\b", re.IGNORECASE)
-_typed: Final = memoized(typed)
-_without_context: Final = memoized(without_context)
 
 
 class Turn(Struct, eq=False):
@@ -204,7 +202,7 @@ class Reader:
         asked, answered = turns.prompts.item(number), turns.replies.item(number)
         prompt = self._message(asked, number)
         reply = self._message(answered, number) if answered >= 0 and not self._is_beside_gap(number) else None
-        words = _typed(prompt.content) if prompt else ""
+        words = typed(prompt.content) if prompt else ""
         branch = turns.corpus.text(answered, "branch") or turns.corpus.text(asked, "branch")
         changed: Any = item(Element.NODE, answered, "changed") if reply else None
         is_order = prompt is not None and self.is_order(prompt.content)
@@ -237,7 +235,7 @@ class Reader:
         if id is None or content is None:
             return None
         if slot == self.turns.prompts.item(number):
-            content = _without_context(content) or content
+            content = without_context(content) or content
         hit = Hit(slot, self.turns.sessions.item(number), Passage(id, content, []), why="in the thread")
         return shown(self.turns.call, 1.0, [hit])[0]
 

@@ -57,5 +57,6 @@ def recall(state: Any, question: str, k: int = 10, selection: Any = None, now: A
     call.shares_nodes = call.is_by_model = call.is_by_window = False
     call.guarded = call.unguarded = call
     found = searching.recall(call, question, k, selection or {})
-    hits = [replace(hit, slot=view.item(Element.NODE, hit.slot, "key"), session=0) for hit in found.hits]
-    return replace(found, hits=hits)
+    hits = found.explained(found.hits)
+    hits = [replace(hit, slot=view.item(Element.NODE, hit.slot, "key"), session=0) for hit in hits]
+    return replace(found, hits=hits, explained=list)
