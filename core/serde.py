@@ -98,13 +98,13 @@ def _encode_temporals(out: bytearray, column: TemporalColumn) -> None:
 
 
 def _decode_temporals(reader: Reader) -> Column:
-    tag = reader.raw(1)[0]
+    tag = reader.byte()
     kind = next((k for k, t in _KIND_TAGS.items() if t == tag), None)
     if kind is None:
         raise CorruptionError(f"Unknown temporal tag {tag} in an encoded column.")
     count = reader.varint()
     mask = None
-    if reader.raw(1)[0]:
+    if reader.byte():
         mask = np.unpackbits(np.frombuffer(reader.raw((count + 7) // 8), np.uint8), count=count).astype(np.bool_)
     present = count if mask is None else count - int(mask.sum())
     zones = None
@@ -115,7 +115,7 @@ def _decode_temporals(reader: Reader) -> Column:
         zones = ZoneDictionary(entries)
     arrays: list[NDArray[Any]] = []
     for dtype in DTYPES[kind]:
-        width = reader.raw(1)[0]
+        width = reader.byte()
         if width not in _WIDTHS or width > np.dtype(dtype).itemsize:
             raise CorruptionError("An encoded column has integers of an unknown width.")
         data = np.frombuffer(reader.raw(present * width), f"<i{width}")
@@ -259,12 +259,12 @@ def _decode_strings(reader: Reader, count: int) -> Column:
 
 
 def _column(reader: Reader) -> Column:
-    form = reader.raw(1)[0]
+    form = reader.byte()
     if form in (_COLUMN_INTEGER, _COLUMN_FLOAT, _COLUMN_BOOLEAN):
         count = reader.varint()
         kind, dtype = next((k, d) for k, (f, d) in _TYPED.items() if f == form)
         mask = None
-        if reader.raw(1)[0]:
+        if reader.byte():
             bits = np.frombuffer(reader.raw((count + 7) // 8), np.uint8)
             mask = np.unpackbits(bits, count=count).astype(np.bool_)
         array = np.frombuffer(reader.raw(count * np.dtype(dtype).itemsize), dtype)
@@ -277,7 +277,7 @@ def _column(reader: Reader) -> Column:
         count, size = reader.varint(), reader.varint()
         if size < 1:
             raise CorruptionError("An encoded column of vectors has no dimension.")
-        dtype = "<f4" if reader.raw(1)[0] else "<f8"
+        dtype = "<f4" if reader.byte() else "<f8"
         width = np.dtype(dtype).itemsize
         matrix = np.frombuffer(reader.raw(count * size * width), dtype).reshape(count, size)
         return float_lists(matrix) or ListColumn(matrix.tolist())

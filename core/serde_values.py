@@ -145,6 +145,14 @@ class Reader:
         self._data = data
         self.position = position
 
+    def byte(self) -> int:
+        try:
+            found = self._data[self.position]
+        except IndexError:
+            raise CorruptionError("Encoded data is cut off.") from None
+        self.position += 1
+        return found
+
     def varint(self) -> int:
         value, self.position = read_varint(self._data, self.position)
         return value
@@ -177,7 +185,7 @@ class Reader:
         return count
 
     def value(self, depth: int = 0) -> Value:
-        tag = self.raw(1)[0]
+        tag = self.byte()
         if tag == _NULL:
             return None
         if tag in (_FALSE, _TRUE):

@@ -53,26 +53,34 @@ class Quotes:
 
     def __init__(self, memories: Iterable[Node]) -> None:
         # A quote is filed under its longest inner word, so that a large erasure need not try each one on each text.
-        self._by_space: dict[str, dict[str, set[str]]] = {}
+        self._by_word: dict[str, dict[str, set[str]]] = {}
+        """The spaces of each quote."""
+        self.spaces: set[str] = set()
         for node in memories:
             for text in (plain(text).rstrip(".!") for text in node.texts("content", FORMER)):
                 if len(text) >= QUOTE_MIN:
                     word = max(text.split()[1:-1], key=len, default="")
-                    self._by_space.setdefault(node.space, {}).setdefault(word, set()).add(text)
+                    self._by_word.setdefault(word, {}).setdefault(text, set()).add(node.space)
+                    self.spaces.add(node.space)
 
     def are_in(self, texts: Iterable[str], space: str) -> bool:
         """Return whether some texts repeat a whole memory of a space."""
-        if not (by_word := self._by_space.get(space)):
-            return False
-        said = _folded("\n".join(texts))
-        if len(by_word) <= _SOUGHT_MAX:
-            words = [word for word in by_word if word in said]
+        return space in self.spaces and any(space in self.spaces_quoted_by(text) for text in texts)
+
+    def spaces_quoted_by(self, text: str) -> set[str]:
+        """Return the spaces of the memories that a text repeats."""
+        said, spaces = _folded(text), set[str]()
+        if len(self._by_word) <= _SOUGHT_MAX:
+            words = [word for word in self._by_word if word in said]
         else:
-            words = by_word.keys() & {"", *said.split()}
-        if not words:
-            return False
-        said = " ".join(said.split())
-        return any(quote in said for word in words for quote in by_word[word])
+            words = self._by_word.keys() & {"", *said.split()}
+        if words:
+            said = " ".join(said.split())
+        for word in words:
+            for quote, its_spaces in self._by_word[word].items():
+                if quote in said:
+                    spaces |= its_spaces
+        return spaces
 
 
 class Choice:
@@ -98,25 +106,32 @@ class Choice:
 
     def matches(self, texts: Iterable[str]) -> bool:
         """Return whether one of some texts contains the selected one."""
-        if not self._text:
-            return False
-        texts = list(texts)
-        return self._longest_word in _folded("\n".join(texts)) and any(self._text in plain(one) for one in texts)
+        return any(map(self.is_in, texts))
 
-    def select(self, nodes: list[Node]) -> None:
+    def is_in(self, text: str) -> bool:
+        """Return whether a text contains the selected one."""
+        return bool(self._text) and self._longest_word in _folded(text) and self._text in plain(text)
+
+    def select(self, ids: set[int]) -> None:
         """Add those of some nodes that have had the text, if there is one, and what came of them."""
-        for node in checked(nodes):
+        for node in checked(self.past.in_order(self._with_text(ids) if self._text else ids)):
+            spare = RENEWABLE.get(node.kind, ())
             if not self._text:
                 self.going[node] = SELECTED
-            elif self.matches(node.texts()) or (len(self._text) >= KEY_MIN and self.matches(_hashed_keys(node))):
-                spare = RENEWABLE.get(node.kind, ())
-                if node.is_deleted or not spare or self.matches(node.texts("id", "name", "space")):
-                    is_by_space = self.matches(node.texts("space")) and not self.matches(node.texts("content"))
-                    self.going[node] = "the name of its space has the text" if is_by_space else SELECTED
-                else:
-                    self.stripped[node] = list(spare)
+            elif node.is_deleted or not spare or self.matches(node.texts("id", "name", "space")):
+                is_by_space = self.matches(node.texts("space")) and not self.matches(node.texts("content"))
+                self.going[node] = "the name of its space has the text" if is_by_space else SELECTED
+            else:
+                self.stripped[node] = list(spare)
         self.take(())
         self.take_unused()
+
+    def _with_text(self, ids: set[int]) -> set[int]:
+        found = self.past.search(ids, self.is_in)
+        if len(self._text or "") >= KEY_MIN:  # a program may have chosen a key that looks like a hash
+            memories = ids & self.past.ids("Memory")
+            found |= self.past.search(memories, lambda key: not key.startswith(KEY_PREFIX) and self.is_in(key), "key")
+        return found
 
     def take(self, nodes: Iterable[Node], why: str = SELECTED) -> None:
         """Add some nodes, and what came of all chosen ones."""
@@ -133,6 +148,10 @@ class Choice:
         """Return the memories that go."""
         return [node for node in self.going if node.kind == "Memory"]
 
+    def staying(self, *kinds: str, spaces: Container[str] | None = None) -> set[int]:
+        """Return the ids of the nodes of some kinds that are not chosen, also of deleted ones."""
+        return self.past.ids(*kinds, spaces=spaces).difference(node.id for node in self.going)
+
     def _add(self, nodes: Iterable[Node], why: str) -> list[Node]:
         new = [node for node in dict.fromkeys(nodes) if node not in self.going]
         self.going |= dict.fromkeys(new, why)
@@ -141,7 +160,7 @@ class Choice:
     def _follow(self, waiting: list[Node]) -> None:
         for node in waiting:
             if node.kind in _TRACE:
-                waiting += self._add((end for *_, end in node.links if end.kind in _TRACE), "its trace")
+                waiting += self._add((end for end in node.neighbours() if end.kind in _TRACE), "its trace")
             if node.kind != "Memory":
                 continue
             resting = node.ends(*RESTS_ON, outgoing=False)
@@ -163,7 +182,7 @@ class Choice:
                 (REPEATS_IT, node.ends(REPEATS, STATED, outgoing=False)),
                 ("a shared copy", node.ends("COPIED_FROM", outgoing=False)),
                 ("merged into it", merged),
-                ("its version from another machine", (end for *_, end in node.links if _are_versions(node, end))),
+                ("its version from another machine", (end for end in node.neighbours() if _are_versions(node, end))),
                 ("its wording", (one for one in node.ends("FROM", outgoing=True) if one.kind == "Episode")),
                 ("its trace", node.ends("DECIDED", outgoing=False)),
             ):
@@ -171,47 +190,52 @@ class Choice:
 
     def _quoting(self) -> Iterator[Node]:
         """Yield the summaries, findings, episodes and steps that repeat a whole text without a link to it."""
-        others = self.past.of("Episode", *_TRACE)
-        others += (node for node in self.past.of("Memory") if "Summary" in node.labels or _is_reply(node))
-        return self._repeating(others)
+        past = self.past
+        memories = past.labelled("Summary") | _replies(past)
+        return self._repeating(past.ids("Episode", *_TRACE) | (memories & past.ids("Memory")))
 
     def quotes(self) -> Quotes:
         """Return the texts of the memories that go."""
         return Quotes(self.memories())
 
-    def _repeating(self, nodes: list[Node]) -> Iterator[Node]:
-        quotes = self.quotes()
-        return (node for node in checked(nodes) if node not in self.going and quotes.are_in(node.texts(), node.space))
+    def _repeating(self, ids: set[int]) -> Iterator[Node]:
+        quotes, past = self.quotes(), self.past
+        found = past.search(ids & self.staying(spaces=quotes.spaces), quotes.spaces_quoted_by)
+        return (node for node in checked(past.in_order(found)) if quotes.are_in(node.texts(), node.space))
 
     def _same_wordings(self) -> Iterator[Node]:
         """Yield the raw texts that equal a chosen one. Each memory that was taken from a text has its own copy."""
-        raw = [node for node in self.past.of("Episode") if node.last("raw")]
-        chosen = {(plain(text), node.space) for node in raw if node in self.going for text in node.texts("text")}
-        for node in checked(raw) if chosen else ():
-            if any((plain(text), node.space) in chosen for text in node.texts("text")):
+        raw = [node for node in self.going if node.kind == "Episode" and node.last("raw")]
+        chosen = {(plain(text), node.space) for node in raw for text in node.texts("text")}
+        if not chosen:
+            return
+        texts = {text for text, _ in chosen}
+        found = self.past.search(self.past.ids("Episode"), lambda text: plain(text) in texts, "text")
+        for node in checked(self.past.in_order(found)):
+            if node.last("raw") and any((plain(text), node.space) in chosen for text in node.texts("text")):
                 yield node
 
     def _unused(self) -> Iterator[Node]:
         going, past = self.going, self.past
-        memories = self.memories()
-        left = [node for node in past.of("Memory") if node not in going]
-        ends = dict.fromkeys(end for node in memories for *_, end in node.links)
-        unused = [
-            end
-            for end in ends
-            if end.kind in ("Session", "Entity", "Concept") and not end.is_shared
-            if all(other in going for *_, other in end.links)
-        ]
+        memories, left = self.memories(), self.staying("Memory")
+        going_ids = {node.id for node in going}
+        unused: list[Node] = []
+        for end in dict.fromkeys(end for node in memories for end in node.neighbours()):
+            is_name = end.kind in ("Session", "Entity", "Concept")
+            if is_name and all(link.end in going_ids for link in end.links) and not end.is_shared:
+                unused.append(end)
         yield from unused
         names = [node for node in (*unused, *going) if node.kind == "Entity"]
         aliases = {(key_of(name), node.space) for node in names for name in node.texts("aliases")}
-        yield from (one for one in past.of("Entity") if not one.links and (one.last("key"), one.space) in aliases)
+        for entity in past.in_order(past.search(past.ids("Entity"), {key for key, _ in aliases}.__contains__, "key")):
+            if not entity.links and (entity.last("key"), entity.space) in aliases:
+                yield entity
         for kind, key, names in (("Predicate", "predicate", ("name",)), ("MemoryProject", "project", ("project",))):
             lost = {name for node in memories for name in node.texts(key)}
-            lost.difference_update(*(node.texts(key) for node in left))
-            yield from (node for node in past.of(kind) if not lost.isdisjoint(node.texts(*names)))
+            lost -= past.strings(left, key)
+            yield from past.in_order(past.search(past.ids(kind), lost.__contains__, *names))
         emptied = {source_in(entry) for node in memories for entry in node.texts("sources")}
-        emptied.difference_update(source_in(entry) for node in left for entry in node.texts("sources"))
+        emptied.difference_update(map(source_in, past.strings(left, "sources")))
         yield from (node for node in past.of("MemorySource") if node.last("id") in emptied)
         ids = {id for node in memories for id in node.texts("id")}
         sessions = {(node.last("id"), node.space) for node in unused if node.kind == "Session"}
@@ -222,12 +246,9 @@ class Choice:
     def related(self) -> dict[Node, str]:
         """Return the memories that stay although they rest on an erased one or may say the same, each with a reason."""
         memories = self.memories()
-        left = [node for node in self.past.of("Memory") if node not in self.going and not node.is_deleted]
-        details = {(one, node.space) for node in memories for text in node.texts("content") for one in details_in(text)}
+        left = self.staying("Memory") - self.past.deleted
         found = dict.fromkeys(self._repeating(left), "quotes it")
-        for node in checked(left) if details else ():
-            if any((one, node.space) in details for one in details_in(str(node.last("content")))):
-                found[node] = "has the same number or address"
+        found |= dict.fromkeys(self._with_same_details(left), "has the same number or address")
         for node in memories:
             replies = (after for after in node.ends("NEXT", outgoing=True) if after.last("role") == "assistant")
             found |= dict.fromkeys(replies, "the assistant's next message")
@@ -237,17 +258,24 @@ class Choice:
                 found |= dict.fromkeys(node.ends(*RESTS_ON, outgoing=True), "its source")
             merged = (kept for kept in node.ends("SUPERSEDES", outgoing=False) if _is_merged(node, kept))
             found |= dict.fromkeys(merged, "it was merged into this")
-        return {node: found[node] for node in left if node in found}
+        return {node: found[node] for node in self.past.in_order(left.intersection(node.id for node in found))}
+
+    def _with_same_details(self, ids: set[int]) -> Iterator[Node]:
+        by_space: dict[str, set[object]] = {}
+        for node in self.memories():
+            for text in node.texts("content"):
+                for detail in details_in(text):
+                    by_space.setdefault(node.space, set()).add(detail)
+        among = ids & self.past.ids("Memory", spaces=by_space)
+        for node in checked(self.past.in_order(self.past.search(among, details_in, "content"))):
+            if not by_space[node.space].isdisjoint(details_in(str(node.last("content")))):
+                yield node
 
 
-def _is_reply(node: Node) -> bool:
-    """Return whether an assistant answered with it. Before the upgrade, only a ``branch`` shows that."""
-    return node.last("message") in REPLIES or ("branch" in node.values and "message" not in node.values)
-
-
-def _hashed_keys(node: Node) -> Iterator[str]:
-    """Yield the keys that a program may have chosen, even if they look like hashes."""
-    return (key for key in node.texts("key") if node.kind == "Memory" and not key.startswith(KEY_PREFIX))
+def _replies(past: Past) -> set[int]:
+    """Return the ids of what an assistant answered with. Before the upgrade, only a ``branch`` shows that."""
+    replies = {id for id, message in past.latest("message").items() if message in REPLIES}
+    return replies | (past.having("branch") - past.having("message"))
 
 
 def _are_versions(one: Node, other: Node) -> bool:

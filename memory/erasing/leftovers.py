@@ -34,9 +34,11 @@ def mentioning(choice: Choice, names: set[str], space: str | None) -> dict[Node,
     whole_pattern, any_pattern = _as_words(whole), _as_words(whole | parts)
     certain: dict[Node, str] = {}
     possible: dict[Node, str] = {}
-    for node in checked(choice.past.of("Memory")):
-        if node in choice.going or space not in (None, node.space):
-            continue
+    past, left = choice.past, choice.staying("Memory", spaces=None if space is None else {space})
+    found = past.search(left, lambda text: any_pattern.search(plain(text)))
+    for named in past.nodes(past.search(past.ids(), lambda name: any_pattern.search(plain(name)), "name")):
+        found.update(left.intersection(named.end_ids("ABOUT", outgoing=False)))
+    for node in checked(past.in_order(found)):
         linked = (str(end.last("name")) for end in node.ends("ABOUT", outgoing=True))
         said = plain(" | ".join((*node.texts(), *linked)))
         if whole_pattern.search(said):
@@ -49,11 +51,21 @@ def mentioning(choice: Choice, names: set[str], space: str | None) -> dict[Node,
 def in_other_spaces(choice: Choice, names: set[str], space: str | None) -> list[str]:
     """Return a note that counts the memories with one of the names in the caller's other spaces, if there are any."""
     pattern = _as_words(map(plain, names))
-    others = [node for node in choice.past.of("Memory") if node.space != space and node not in choice.going]
-    count = sum(bool(pattern.search(plain(" | ".join(node.texts())))) for node in checked(others))
+    others = choice.staying("Memory") - choice.past.ids("Memory", spaces={space} if space is not None else ())
+    count = len(choice.past.search(others, lambda text: pattern.search(plain(text))))
     if not count:
         return []
     return [f"Memories in other spaces have the name too, and stay ({count:,}). Give their `space`, or erase by text."]
+
+
+def spaces_left_out(choice: Choice, searched: str) -> list[str]:
+    """Return a note that counts the caller's other spaces with memories, if there are any."""
+    latest = choice.past.latest("space")
+    others = {str(latest.get(id) or "") for id in choice.past.ids("Memory")} - {searched}
+    if not others:
+        return []
+    name = f"the space `{searched}`" if searched else "the default space"
+    return [f"Only {name} was searched. To search one of the others ({len(others):,}), give its `space`."]
 
 
 def _as_words(names: Iterable[str]) -> re.Pattern[str]:

@@ -73,7 +73,8 @@ def remove(call: Call, choice: Choice, reason: str | None, erased: Erased | None
         end = following[start]
         while end in going:
             end = following.pop(end, None)
-        links += [["NEXT", start, end, {}]] * (end is not None)
+        if end is not None:
+            links.append(["NEXT", start, end, {}])
     call.rows(_LINK, rows=[[type, new.get(a, a), new.get(b, b), values] for type, a, b, values in links])
 
     ids = [node.last("id") for node in memories]
@@ -152,7 +153,7 @@ def _marks_of_item(node: Node, source_names: Mapping[str, str]) -> Iterator[Mark
 def _aliases(choice: Choice) -> Iterator[tuple[Node, dict[str, Any]]]:
     """Yield the entities that have had an erased name among their aliases, with the aliases that they keep."""
     names = {(node.last("key"), node.space) for node in choice.going if node.kind == "Entity"}
-    for node in choice.past.of("Entity"):
+    for node in choice.past.in_order(choice.past.ids("Entity") & choice.past.having("aliases")):
         lost = {one for one in node.texts("aliases") if (key_of(one), node.space) in names or choice.matches([one])}
         if lost:
             yield node, {"aliases": [one for one in node.last("aliases") or () if one not in lost] or None}
@@ -174,7 +175,7 @@ def _by_key(choice: Choice) -> dict[tuple[str, str], Node]:
 def _documents(choice: Choice, marks: list[Mark]) -> Iterator[tuple[Node, dict[str, Any]]]:
     """Yield the imported documents that have listed an erased key, which is a hash of its text. Add their marks."""
     erased = _by_key(choice)
-    for node in choice.past.of("ImportedDocument"):
+    for node in choice.past.of("ImportedDocument", spaces={space for _, space in erased}):
         keys = {key for text in node.texts("keys", "left_out") for key in text.split() if (key, node.space) in erased}
         if keys:
             for key in sorted(keys):
@@ -189,7 +190,8 @@ def _documents(choice: Choice, marks: list[Mark]) -> Iterator[tuple[Node, dict[s
 def _logs(choice: Choice, marks: list[Mark]) -> Iterator[tuple[Node, dict[str, Any]]]:
     """Yield the pages of message logs with placeholders for the digests of erased messages. Add marks for those."""
     erased = _by_key(choice)
-    for node in sorted(choice.past.of("MessageLog"), key=lambda node: node.last("page")):
+    spaces = {space for _, space in erased} | {node.space for node in choice.going}
+    for node in sorted(choice.past.of("MessageLog", spaces=spaces), key=lambda node: node.last("page")):
         digests = str(node.last("digests")).split()
         for place, digest in enumerate(digests):
             number = node.last("page") * PAGE + place

@@ -1,4 +1,4 @@
-"""The conditions of an erasure other than its text and source. Each narrows a list of nodes."""
+"""The conditions of an erasure other than its text and source. Each narrows a set of node ids."""
 
 from __future__ import annotations
 
@@ -26,63 +26,67 @@ class Conditions(NamedTuple):
     until: DateTime | None
 
 
-def selected(call: Call, past: Past, conditions: Conditions) -> list[Node]:
-    """Return the nodes that satisfy all conditions."""
+def selected(call: Call, past: Past, conditions: Conditions) -> set[int]:
+    """Return the ids of the nodes that satisfy all conditions."""
     space = conditions.space
-    nodes = [node for node in past.of() if space in (None, node.space)]
+    nodes = past.ids(spaces=None if space is None else {space})
+    memories = nodes & past.ids("Memory")
     if conditions.ids:
-        memories = [node for node in nodes if node.kind == "Memory"]
         wanted = set(conditions.ids)
-        if unknown := wanted.difference(*(node.texts("id") for node in memories)):
+        nodes = past.search(memories, wanted.__contains__, "id")
+        if unknown := wanted - past.strings(nodes, "id"):
             raise no_memory(call, min(unknown))
-        nodes = [node for node in memories if not wanted.isdisjoint(node.texts("id"))]
     else:  # other programs give their `Memory` no key
-        nodes = [node for node in nodes if node.kind != "Memory" or "key" in node.values]
+        nodes -= memories - past.having("key")
     if conditions.about:
-        nodes = _about(nodes, names_of(past, conditions.about, space), past)
+        nodes &= _about(past, names_of(past, conditions.about, space))
     if conditions.session:
-        nodes = _in_session(nodes, conditions.session, space or "")
+        nodes &= _in_session(past, conditions.session, space or "")
     if conditions.project:
-        project = present_name(call, conditions.project, [space or ""])
-        nodes = [node for node in nodes if node.kind == "Memory" and node.last("project") == project]
+        project, projects = present_name(call, conditions.project, [space or ""]), past.latest("project")
+        nodes = {id for id in nodes & memories if projects.get(id) == project}
     if conditions.until:
-        memories = [node for node in nodes if node.kind == "Memory"]
-        times = [node.last("at") for node in memories]
-        rows = call.rows("UNWIND $times AS at RETURN at < $until", times=times, until=conditions.until)
-        nodes = [node for node, (is_older,) in zip(memories, rows, strict=True) if is_older]
+        ids, times = list(nodes & memories), past.latest("at")
+        query = "UNWIND $times AS at RETURN at < $until"
+        rows = call.rows(query, times=[times.get(id) for id in ids], until=conditions.until)
+        nodes = {id for id, (is_older,) in zip(ids, rows, strict=True) if is_older}
     return nodes
 
 
 def names_of(past: Past, name: str, space: str | None) -> set[str]:
     """Return a name with its aliases."""
-    names, key = {name}, key_of(name)
-    for node in past.of("Entity", "Concept"):
-        if node.last("key") == key and space in (None, node.space):
+    names = {name}
+    for node in _named(past, {key_of(name)}):
+        if space in (None, node.space):
             names.update(node.last("aliases") or ())
     return names
 
 
-def _about(nodes: list[Node], names: set[str], past: Past) -> list[Node]:
+def _named(past: Past, keys: set[str]) -> list[Node]:
+    """Return the entities and concepts that have one of some keys."""
+    found = past.in_order(past.search(past.ids("Entity", "Concept"), keys.__contains__, "key"))
+    return [node for node in found if node.last("key") in keys]
+
+
+def _about(past: Past, names: set[str]) -> set[int]:
     """Return the entities and concepts with one of these whole names, the memories about them, and what they said."""
-    keys = set(map(key_of, names))
-    named = {node for node in past.of("Entity", "Concept") if node.last("key") in keys}
-    return [
-        node
-        for node in nodes
-        if not named.isdisjoint(node.ends("ABOUT", outgoing=True))
-        or (node.last("speaker") and key_of(str(node.last("speaker"))) in keys)
-        or (node in named and all(end.space == node.space for *_, end in node.links))
-    ]
+    keys, speakers = set(map(key_of, names)), past.latest("speaker")
+    meant = {speaker for speaker in set(map(str, filter(None, speakers.values()))) if key_of(speaker) in keys}
+    found = {id for id, speaker in speakers.items() if speaker and str(speaker) in meant}
+    spaces = past.latest("space")
+    for node in _named(past, keys):
+        found.update(node.end_ids("ABOUT", outgoing=False))
+        if all(str(spaces.get(link.end) or "") == node.space for link in node.links):
+            found.add(node.id)
+    return found
 
 
-def _in_session(nodes: list[Node], session: str, space: str) -> list[Node]:
+def _in_session(past: Past, session: str, space: str) -> set[int]:
     """Return the memories of a session, its repetitions of other memories, and its log of messages."""
     names = {session, session_in(session, space)}
     logs = {log_id(name.removesuffix(session_in("", space)), space or None) for name in names}
-    return [
-        node
-        for node in nodes
-        if any(one.last("id") in names for one in node.ends("IN_SESSION", outgoing=True))
-        or not names.isdisjoint(node.texts("session"))
-        or (node.kind == "MessageLog" and node.last("id") in logs)
-    ]
+    found = past.search(past.ids(), names.__contains__, "session")
+    found |= past.search(past.ids("MessageLog"), logs.__contains__, "id")
+    for node in past.nodes(past.search(past.ids(), names.__contains__, "id")):
+        found.update(node.end_ids("IN_SESSION", outgoing=False))
+    return found

@@ -47,9 +47,11 @@ def marks_of_turns(
 ) -> Iterator[Mark]:
     """Yield the marks for the turns that only their transcripts have so far."""
     now_ns, rights, space = call.context.now_ns, call.context.caller.spaces, conditions.space
-    sessions = [node for node in choice.past.of("Session") if str(node.last("id")).startswith(f"{CAPTURED}:")]
+    sessions = choice.past.search(choice.past.ids("Session"), lambda id: id.startswith(f"{CAPTURED}:"), "id")
     if not (text or conditions.ids or conditions.about or conditions.until):
-        yield from ((session_times(one.last("id"), one.space), str(now_ns)) for one in sessions if one in choice.going)
+        for node in choice.going:
+            if node.id in sessions:
+                yield session_times(node.last("id"), node.space), str(now_ns)
         return
     is_by_person = call.is_by_window or str(call.client).startswith("memoradb ")
     if not (sessions or is_by_person or call.state.question_log.turn_starts()):

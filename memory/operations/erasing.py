@@ -98,7 +98,7 @@ def erase(
     from memoradb.storage.erasure.receipts import files_note
 
     from ..erasing.choosing import RESTS_ON_IT, SELECTED, Choice  # loads NumPy
-    from ..erasing.leftovers import in_other_spaces, mentioning, of_other_programs
+    from ..erasing.leftovers import in_other_spaces, mentioning, of_other_programs, spaces_left_out
     from ..erasing.past import Past
     from ..erasing.removing import remove, remove_questions
     from ..erasing.selecting import Conditions, names_of, selected
@@ -116,7 +116,8 @@ def erase(
     choice = Choice(Past(call), text)
     if choice.matches([reason or ""]):
         raise ArgumentError("The `reason` contains the text to erase, and the receipt would keep it.")
-    if space is None and (about or session or project or (until and not (ids or words))):
+    is_space_assumed = space is None and bool(about or session or project or (until and not (ids or words)))
+    if is_space_assumed:
         space = rights.home if (rights := call.context.caller.spaces) else ""  # another space may be another person's
     conditions = Conditions(list(ids) if ids else None, about, session, space, project, cast("Any", until))
     nodes = selected(call, choice.past, conditions)
@@ -149,6 +150,8 @@ def erase(
         )
     if names:
         notes += in_other_spaces(choice, names, space)
+    if is_space_assumed:
+        notes += spaces_left_out(choice, space or "")
     has_record = bool(memories) and call.state.question_log.oldest() is not None
     if has_record or others["recorded questions"] or len({node.space for node in memories}) > 1:
         notes.append(_LOSES_RECORD)
@@ -187,17 +190,17 @@ def erase(
     return Erasure(erasure, len(memories), going, +others, related, notes)
 
 
-def _take_repetitions(call: Call, choice: Choice, selected: list[Node]) -> None:
+def _take_repetitions(call: Call, choice: Choice, selected: set[int]) -> None:
     """Add the messages that repeat a selected memory, unless they are locked or on hold."""
     from ..correcting.repeats import repetitions
     from ..erasing.choosing import REPEATS_IT  # these load NumPy
 
     found: set[int] = set()
-    for node in selected:
-        if node in choice.going and node.last("message") is None:  # a message takes its reply, and no other turn
+    for node in choice.going:
+        if node.id in selected and node.last("message") is None:  # a message takes its reply, and no other turn
             found.update(repetitions(call, node.last("id")))
     if found:
-        messages = (node for node in choice.past.of("Memory") if node.id in found)
+        messages = choice.past.in_order(found & choice.past.ids("Memory"))
         choice.take([node for node in messages if not node.is_protected], REPEATS_IT)
         choice.take_unused()
 
@@ -208,8 +211,8 @@ def _alike(call: Call, choice: Choice) -> dict[Node, str]:
     for node in choice.memories():
         (similar,) = similar_to_each(call, [(str(node.last("content")), _COMPARED_MAX)], node.space, explains=False)
         ids.update(other.id for other in similar if other.score >= SAME_SCORE_MIN)
-    staying = (node for node in choice.past.of("Memory") if node not in choice.going and not node.is_deleted)
-    return {node: "may say the same" for node in staying if str(node.last("id")) in ids}
+    found = choice.past.search(choice.staying("Memory") - choice.past.deleted, ids.__contains__, "id")
+    return dict.fromkeys(choice.past.in_order(found), "may say the same")
 
 
 def _of_other_machines(call: Call, is_by_text: bool) -> list[str]:
@@ -227,7 +230,7 @@ def _of_other_machines(call: Call, is_by_text: bool) -> list[str]:
     return notes
 
 
-def _of_source(call: Call, past: Past, nodes: list[Node], name: str, space: str | None) -> list[Node]:
+def _of_source(call: Call, past: Past, nodes: set[int], name: str, space: str | None) -> set[int]:
     """Return the memories of the source with this id or name. Its node goes with the last of them."""
     from ..transfer.sources import items_of, list_sources
 
@@ -242,8 +245,9 @@ def _of_source(call: Call, past: Past, nodes: list[Node], name: str, space: str 
     (id,) = meant
     # Captured sessions and the imports of earlier releases have no entries in `sources`.
     items = {item.id for item in items_of(call, id, 0, 2**31)} if id in listed else set[str]()
-    memories = (node for node in nodes if node.kind == "Memory")
-    return [node for node in memories if node.last("id") in items or id in map(source_in, node.texts("sources"))]
+    memories = nodes & past.ids("Memory")
+    found = past.search(memories, items.__contains__, "id")
+    return found | past.search(memories, lambda entry: source_in(entry) == id, "sources")
 
 
 def _choose_questions(call: Call, choice: Choice, space: str | None) -> Counter[str]:

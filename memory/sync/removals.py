@@ -39,8 +39,10 @@ class Removal:
     def choose_marked(self, marks: Container[Mark]) -> None:
         """Choose what has the marks of an erasure, and all that came of it."""
         choice = self._choice = Choice(Past(self._call), None, is_unseen=True)
-        nodes = choice.past.of(*(kind for kind in KINDS if kind not in NAMED))
-        choice.take(node for node in nodes if by_id(node.last("id")) in marks and self._state.has(node.space))
+        past = choice.past
+        unnamed = past.ids(*(kind for kind in KINDS if kind not in NAMED))
+        marked = past.in_order(past.search(unnamed, lambda id: by_id(id) in marks, "id"))
+        choice.take(node for node in marked if self._state.has(node.space))
         self.erased = {node.id for node in choice.going}
 
     def choose_unmarked(self, purged: Mapping[int, bool], needed: Container[int]) -> None:
@@ -48,8 +50,8 @@ class Removal:
         choice = self._choice
         assert choice is not None, "the marked nodes come first"
         choice.take_unused(needed)
-        for node in choice.past.of(*KINDS):
-            if node.id in purged and node not in choice.going:
+        for node in choice.past.in_order(choice.past.ids(*KINDS) & purged.keys()):
+            if node not in choice.going:
                 if purged[node.id]:
                     choice.stripped[node] = list(RENEWABLE.get(node.kind, ()))
                 else:

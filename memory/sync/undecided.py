@@ -173,8 +173,8 @@ def follow(call: Call) -> None:
     if erased := {node.node for node in nodes if node.before.is_erased}:
         marks = Erased(call)
         choice = Choice(Past(call), None, is_unseen=True)
-        deleted = {node.id for node in choice.past.of() if node.is_deleted and by_id(node.last("id")) in marks}
-        choice.take(node for node in choice.past.of() if node.id in erased or node.id in deleted)
+        deleted = choice.past.search(choice.past.deleted, lambda id: by_id(id) in marks, "id")
+        choice.take(choice.past.in_order(erased | deleted))
         choice.take_unused()
         remove(call, choice, REASON, marks)
     delete(call, (node.node for node in nodes if node.node not in erased))
