@@ -10,6 +10,7 @@ members use defaults when they are absent. This allows rolling upgrades.
     format 5   no new messages; checkpoints of format 4
     format 6   no new messages; checkpoints of format 5
     format 7   no new messages; checkpoints of format 6
+    format 8   no new messages; the marks of erasures in pieces, and rules of retention
 
 A feature that all members must understand stays off until they do: a leader quiesces only if all report format 2.
 """

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import ChainMap
 from collections.abc import Collection, Mapping
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final, Protocol, TypeVar, cast
@@ -161,6 +162,12 @@ class Call:
     def notes(self) -> Mapping[str, Value]:
         """The latest graph notes, whatever the caller may see."""
         return self.state.engine.storage.store.notes
+
+    @property
+    def written_notes(self) -> Mapping[str, Value]:
+        """``notes`` with those that this transaction has written. A deleted one has the value None."""
+        overlay: Any = self.context.overlay
+        return ChainMap(overlay.changes.notes, cast("Any", self.notes)) if overlay else self.notes
 
     @property
     def _origin(self) -> Origin:

@@ -4,7 +4,8 @@ An item of a source is known by its ``Identity``, which erasure writes and which
 has nothing that is computed from the words of a text, so it cannot confirm a guess; but see ``checksums``.
 
 Identities and ids are stored as *marks*: a graph note for each source, named by a hash, lists positions in it. Sync
-sends these notes as they are, and machines of earlier releases look items up in them, so their spelling must stay.
+sends these lists whole, and machines of earlier releases look items up in them, so their spelling must stay.
+A long list is stored in several notes; see ``model.pieces``.
 """
 
 from __future__ import annotations
@@ -17,6 +18,7 @@ from memoradb.core.calendar import SECOND_NS
 from memoradb.core.temporal import DateTime
 
 from ..call import Call
+from ..model.pieces import appended, list_of, words_in
 from ..text.secrets import stored_forms
 
 Mark: TypeAlias = tuple[str, str]
@@ -139,7 +141,7 @@ class Erased:
     def positions(self, source: str) -> dict[str, None]:
         """Return the erased positions of a source, in the order in which they were added."""
         if source not in self._positions:
-            self._positions[source] = dict.fromkeys(str(self._notes.get(source, "")).split())
+            self._positions[source] = dict.fromkeys(words_in(self._notes, source))
         return self._positions[source]
 
     def has(self, identity: Identity) -> bool:
@@ -176,7 +178,7 @@ class Erased:
 
     def of_spaces(self, spaces: Iterable[str] | None) -> dict[str, list[str]]:
         """Return the marks that a sync sends, by source: the ids of some spaces, or else all."""
-        every = (name for name in sorted({*self._notes, *self._positions}) if name.startswith(_PREFIX))
+        every = (name for name in sorted({*map(list_of, self._notes), *self._positions}) if name.startswith(_PREFIX))
         sources = every if spaces is None else map(ids_in, spaces)
         return {source: list(found) for source in sources if (found := self.positions(source))}
 
@@ -191,9 +193,16 @@ class Erased:
 
     def add(self, marks: Iterable[Mark]) -> None:
         """Store marks in the caller's transaction."""
-        sources: set[str] = set()
+        new: dict[str, list[str]] = {}
         for source, position in marks:
-            self.positions(source)[position] = None
-            sources.add(source)
-        for source in sources:
-            self._call.context.writer.put_note(source, " ".join(self._positions[source]))
+            if position not in (positions := self.positions(source)):
+                positions[position] = None
+                new.setdefault(source, []).append(position)
+        call = self._call
+        for source, positions in new.items():
+            if call.state.engine.storage.may_upgrade():
+                written = appended(call.written_notes, source, positions)
+            else:  # a member of an earlier release may still read them
+                written = {source: " ".join([*str(call.written_notes.get(source) or "").split(), *positions])}
+            for name, text in written.items():
+                call.context.writer.put_note(name, text)

@@ -165,7 +165,7 @@ def test_a_member_with_users_keeps_their_passwords_tokens_and_spaces(tmp_path):
     check_member_with_users("bb0beb5-member", tmp_path)
 
 
-@pytest.mark.parametrize(("cluster_format", "checkpoint_format"), [(4, 3), (5, 4), (6, 5), (7, 6)])
+@pytest.mark.parametrize(("cluster_format", "checkpoint_format"), [(4, 3), (5, 4), (6, 5), (7, 6), (8, 6)])
 def test_a_member_of_a_later_format_keeps_them_and_its_kind_of_checkpoint(cluster_format, checkpoint_format, tmp_path):
     check_member_with_users(f"format{cluster_format}-member", tmp_path)
     newest = max((tmp_path / "db/metadata").glob("snapshot-*.json"))

@@ -2,8 +2,10 @@
 
 import pytest
 
+import memoradb
 from memoradb.core.temporal import at_instant
 from memoradb.memory.graph.erased import Identity, by_id, ids_in, source_of
+from memoradb.memory.model import pieces
 from tests.memory.graph.marks import marks_in
 
 WHOLE, EXACT = 1_700_000_000 * 10**9, 1_700_000_000 * 10**9 + 1
@@ -100,3 +102,15 @@ def test_a_team_learns_only_the_ids_of_its_spaces_and_no_other_note_travels():
     assert sorted(empty.new(everything | {"other": ["x"]}, None)) == sorted(own) and "other" not in everything
     assert empty.new(everything, ["team"]) == [(ids_in("team"), "a"), by_id("a")]
     assert sender.new(everything, None) == []
+
+
+def test_an_erasure_rewrites_only_the_last_piece_of_the_marks(monkeypatch):
+    monkeypatch.setattr(pieces, "PIECE_CHARACTERS", 60)
+    with memoradb.open() as db:
+        ids = [stored.id for stored in db.memory.store_all([{"content": f"Fact {n}"} for n in range(30)])]
+        db.memory.erase(ids[:-1])
+        position = db.storage.position
+        db.memory.erase(ids[-1])
+        (commit,) = db.storage.history.changes(position)
+        assert max(len(note) for name, note in commit.changeset.notes if name.startswith("memory.erased")) < 100
+        assert set(pieces.words_in(db.storage.store.notes, "memory.erased.ids")) >= set(ids)
