@@ -263,6 +263,7 @@ options.mixed = --stores '$(STORES)' --servers '$(SERVERS)' --against '$(AGAINST
 options.paths = --against '$(AGAINST)' --only '$(ONLY)' --rounds $(ROUNDS)
 options.public = --ldbc '$(LDBC)' --lsqb '$(LSQB)' --only '$(ONLY)' --scale $(SCALE) --rounds $(ROUNDS)
 options.real = --packages '$(PACKAGES)' --only '$(ONLY)'
+options.retention = --only '$(ONLY)'
 options.retrieval = --only '$(ONLY)' --scale $(SCALE) --memories $(MEMORIES) --stores '$(STORES)'
 options.served = --only '$(ONLY)'
 options.sets = $(options.real)
@@ -275,7 +276,7 @@ options.years = --beam '$(BEAM)' --stores '$(STORES)' --only '$(ONLY)'
 options.tabular = --only '$(ONLY)' --scale $(SCALE) --rounds $(ROUNDS)
 before.retrieval = -$(PIP) apsw sqlite-vec tantivy
 after.cluster = $(if $(ONLY),,$(BIN)/python -m bench cluster faults)
-ONE_BLAS_THREAD := against beliefs ldbc manual mixed retrieval turnover users
+ONE_BLAS_THREAD := against beliefs ldbc manual mixed retention retrieval turnover users
 COMPARING = --rounds $(ROUNDS) --scale $(SCALE) --packages '$(PACKAGES)'
 # With AGAINST, these subjects are tables of `bench against`.
 AS_TABLE = $(if $(AGAINST),$(if $(filter $*,real small),against '$(AGAINST)' --only $* --statements '$(ONLY)' $(COMPARING)))

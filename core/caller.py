@@ -95,6 +95,7 @@ class Action(Enum):
     ADMINISTER = "administer users and databases", Need.WRITER | Need.NO_MODEL | Need.ALL_SPACES | Need.ADMIN
     CHOOSE_BACKUP = "choose the target, key or retention of backups", Need.OWNER
     SET_MEMORY = "change the memory settings of the whole store", Need.WRITER | Need.ALL_SPACES
+    SET_RETENTION = "set or apply rules of retention", Need.WRITER | Need.NO_MODEL | Need.ALL_SPACES | Need.ADMIN
     CHOOSE_MODEL = "choose the store's models", Need.OWNER
     CALL = "use the files and ports of the server's process", Need.OWNER
 

@@ -11,7 +11,7 @@ Each line below imports only from those after it; ``pyproject.toml`` has the exa
 - ``sync/`` merges what other stores have said.
 - ``distilling/`` lets a language model turn sessions into facts.
 - ``recipes/`` declares the texts for a model. ``reminding/`` has the sources of a hook's, and ``transfer/`` imports.
-- ``erasing/`` removes memories for good. ``topics/`` finds what they are about.
+- ``retention/`` deletes old memories, and ``erasing/`` removes some for good. ``topics/`` finds what they are about.
 - ``editing/`` corrects, merges and forgets memories; ``history/`` reads their changes from the log, and undoes them.
 - ``upgrades/`` brings what earlier releases stored up to date, when ``upgrading`` finds that it is needed.
 - ``storing/`` stores new ones.
@@ -25,7 +25,7 @@ Each line below imports only from those after it; ``pyproject.toml`` has the exa
 - ``activity/`` records what clients asked, and ``local_time`` has the store's time zone.
 - ``text/`` normalises texts, finds dates and masks secrets. ``model_server`` reaches language models and embedders.
 - ``cache`` keeps what was computed from properties until one of them is overwritten, and ``cache_size`` measures
-  caches. ``planning`` declares the graph for which statements are planned.
+  caches. ``memo`` keeps what was computed from texts. ``planning`` declares the graph for which statements are planned.
 
 ``model/`` holds the rules that cut across all of them: a memory's fields, its status, who sees it and how it changes.
 """

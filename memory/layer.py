@@ -20,6 +20,7 @@ from .call import Call
 from .embed.choice import Chosen, Embedders
 from .fields import READING, memql_type
 from .local_time import end_of_days
+from .memo import MEMOS, Memos
 from .memory import OPERATIONS
 from .model.cues import make_cue_index
 from .model.lists import has_lists
@@ -28,7 +29,6 @@ from .operation import OPTIONS, Operation, Operations, Parameter
 from .result_columns import table_of
 from .schema import RESTS_ON
 from .state import State
-from .text.memo import MEMOS, Memos
 
 if TYPE_CHECKING:
     from memoradb.memql.exec.runtime.calls import Table
@@ -46,7 +46,7 @@ _INTERNAL: Final = Operations("""
     entities.readEntities health.health off_record.kept_out off_record.leave_out remind.deliver remind.remind
     repositories.follow_repository transfer.adopt transfer.adopted transfer.end_documents transfer.enlist
     transfer.erased_among transfer.erased_beside transfer.finish_source transfer.match_sources transfer.restore
-    turns.erased_turns turns.link_turns turns.withhold_turns
+    transfer.too_old_among turns.erased_turns turns.link_turns turns.withhold_turns
 """)
 """The operations that are no methods of ``db.memory``."""
 _ALL: Final = ChainMap(_INTERNAL, OPERATIONS)  # pyright: ignore[reportArgumentType]

@@ -25,7 +25,7 @@ OPERATIONS: Final = Operations("""
     lifecycle.lifecycle summaries.summarise remind.briefing projects.projects projects.rename_project projects.move
     names.join_names names.split_name inspecting.get distilling.model distilling.distil distilling.distilling
     distilling.undo_run sharing.share erasing.erase sources.sources sources.read_source sources.remove_source
-    learning.learn
+    learning.learn retention.retention retention.set_retention retention.apply_retention
 """)
 """The public operations, in the order in which the manual lists them."""
 EARLIER_SPELLINGS: Final = (

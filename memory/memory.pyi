@@ -24,6 +24,7 @@ from .operations import provenance as _provenance
 from .operations import questions as _questions
 from .operations import recall as _recall
 from .operations import remind as _remind
+from .operations import retention as _retention
 from .operations import review as _review
 from .operations import sessions as _sessions
 from .operations import sharing as _sharing
@@ -100,6 +101,9 @@ class Memory:
     read_source = _sources.read_source
     remove_source = _sources.remove_source
     learn = _learning.learn
+    retention = _retention.retention
+    set_retention = _retention.set_retention
+    apply_retention = _retention.apply_retention
     storeAll = _store.store_all
     askAgain = _questions.ask_again
     recordQuestions = _questions.record_questions

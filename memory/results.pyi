@@ -1,6 +1,7 @@
 # Generated from results.py by `make generate`.
 
 from .editing.splitting import Wording as Wording
+from .graph.retention import Rule as Rule
 from .operations.activity import Activity as Activity
 from .operations.activity import AssistantSession as AssistantSession
 from .operations.activity import Change as Change
@@ -48,6 +49,9 @@ from .operations.questions import Mentioned as Mentioned
 from .operations.questions import Question as Question
 from .operations.questions import Recording as Recording
 from .operations.remind import Briefing as Briefing
+from .operations.retention import Example as Example
+from .operations.retention import RetentionPreview as RetentionPreview
+from .operations.retention import RetentionRun as RetentionRun
 from .operations.review import Case as Case
 from .operations.review import Decided as Decided
 from .operations.review import Review as Review

@@ -17,6 +17,8 @@ The layer keeps these for itself:
 ``holds_with``                          Earlier memories that a person said it does not replace.
 ``held_expiry``                         The expiry that a hold suspends.
 ``sources``, ``removed``                Its imports, and its status before they were removed.
+``deleted_sources``                     How many of its sources retention has deleted; see ``model.deleted``.
+``from_archive``, ``cited_prompt``      What it has inherited from those.
 ``readmitted``                          Whether it was imported with ``--erased``.
 ``kept``                                Whether a machine kept it when another had erased it.
 ``position``, ``heading``               Its place in a note, and its heading path if a correction left that out.

@@ -88,6 +88,7 @@ class GuardedView(GraphView, Protocol):
     """A state behind the guard, which also judges the values of earlier ones."""
 
     def denies(self, properties: Mapping[str, Value], spaces: SpaceSet) -> bool: ...
+    def denies_deleted(self, node_id: int) -> bool: ...
 
 
 class Present(GraphView, Protocol):

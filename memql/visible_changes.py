@@ -43,9 +43,11 @@ def _deciding(view: GraphView, identity: int) -> dict[str, Value] | None:
 
 
 def _is_withheld_now(present: Present, spaces: Spaces, identity: int) -> bool:
-    if not spaces.hides_withheld or (slot := present.slot_of_id(Element.NODE, identity)) < 0:
+    if not spaces.hides_withheld:
         return False
-    return present.node_is_live(slot) and not present.guarded(_FOR_MODELS).node_is_live(slot)
+    if (slot := present.slot_of_id(Element.NODE, identity)) < 0 or not present.node_is_live(slot):
+        return present.guarded(_FOR_MODELS).denies_deleted(identity)
+    return not present.guarded(_FOR_MODELS).node_is_live(slot)
 
 
 def _is_denied(present: Present, spaces: Spaces, properties: Mapping[str, Value]) -> bool:

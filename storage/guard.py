@@ -59,7 +59,8 @@ def guarded_past(past: Snapshot, present: Snapshot, spaces: Spaces) -> Snapshot:
         return guarded(past, spaces, lineage)
     now = guarded(present, Spaces(hides_withheld=True), lineage).hidden
     withheld = now.nodes & present.nodes()
-    slots = past.slots_of_ids(Element.NODE, present.ids(Element.NODE, slots_of(withheld)))
+    ids = present.ids(Element.NODE, slots_of(withheld))
+    slots = past.slots_of_ids(Element.NODE, ids if now.denial is None else np.concatenate((ids, now.denial.deleted)))
     hidden = hidden_in(past, spaces, lineage, None, bitmap_of(slots.compress(slots >= 0)), now.denial)
     return Guarded(past, spaces, _state(past, hidden))
 
@@ -116,6 +117,13 @@ class Guarded(Snapshot):
     def denies(self, properties: Mapping[str, Value], spaces: SpaceSet) -> bool:
         """Return whether values from the history are kept from a model that reads some spaces."""
         return self.hidden.denial is not None and self.hidden.denial.denies(properties, spaces)
+
+    def denies_deleted(self, node_id: int) -> bool:
+        """Return whether a node that no longer exists is kept from models in the history."""
+        if self.hidden.denial is None:
+            return False
+        ids = self.hidden.denial.deleted
+        return bool(ids.searchsorted(node_id) < ids.searchsorted(node_id, "right"))
 
     # --- what the planner knows
 

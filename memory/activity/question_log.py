@@ -278,6 +278,26 @@ class QuestionLog:
         if self._folder and vfs.exists(self._folder):
             vfs.write_atomically(f"{self._folder}/{first:012}.jsonl", self._sealed(content))
 
+    def expire(self, before_us: int) -> None:
+        """Durably drop the questions that were asked before a time."""
+        self.flush()
+        with self._lock:
+            for first, content in list(self._files.items()):
+                questions = list(_newest({0: content}))
+                kept = [asked for asked in reversed(questions) if asked.time_us >= before_us]
+                if kept and len(kept) == len(questions):
+                    return
+                if not kept and first != max(self._files):  # the name of the last one bounds the numbers to come
+                    self._remove(first)
+                elif content:
+                    self._replace(first, b"".join(b"\n" + _encode(asked) for asked in kept))
+
+    def _remove(self, first: int) -> None:
+        del self._files[first]
+        if self._folder:
+            with suppress(StorageError):
+                self._storage.vfs.remove(f"{self._folder}/{first:012}.jsonl")
+
     def close(self) -> None:
         """Flush, and stop using the data directory."""
         if timer := self._timer:
@@ -378,13 +398,10 @@ class QuestionLog:
         return unsealed_lines(lines)
 
     def _write(self, first: int, lines: bytes) -> None:
-        vfs, expired = self._storage.vfs, list(self._files)[:-FILES_MAX]
-        for number in expired:
-            del self._files[number]
+        vfs = self._storage.vfs
+        for number in list(self._files)[:-FILES_MAX]:
+            self._remove(number)
         if self._folder:
-            for number in expired:
-                with suppress(StorageError):
-                    vfs.remove(f"{self._folder}/{number:012}.jsonl")
             if not vfs.exists(self._folder):
                 vfs.make_directory(self._folder)
             with closing(vfs.open(f"{self._folder}/{first:012}.jsonl", create=True)) as file:
@@ -398,6 +415,7 @@ class VisibleQuestions:
         self._log, self._spaces = log, spaces
         self.begin_turn, self.turn_start, self.withhold = log.begin_turn, log.turn_start, log.withhold
         self.turn_starts = log.turn_starts
+        self.expire = log.expire
         self._given: tuple[int, Given] = 0, _given_in(())
         """The number of the newest question that ``given`` has read, and its result."""
 

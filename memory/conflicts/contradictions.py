@@ -16,7 +16,7 @@ from memoradb.core.lazy_patterns import lazy_pattern
 from memoradb.core.temporal import DateTime
 
 from ..local_time import has_passed
-from ..text.memo import memoized
+from ..memo import memoized
 from ..text.normalising import fold
 
 _LONG_MIN: Final = 6

@@ -21,9 +21,9 @@ from memoradb.core.lazy_patterns import lazy_pattern
 from memoradb.storage.text.analyzer import analyzer
 
 from ..graph.names import USER
+from ..memo import memoized
 from ..model.typed import SENTENCE_END
 from ..text.date_tense import IRREGULAR_PAST
-from ..text.memo import memoized
 from .contradictions import NEGATION, PRONOUNS
 from .updates import Statement, kind_of, statement_of
 

@@ -15,8 +15,8 @@ from msgspec import Struct
 from memoradb.core.lazy_patterns import lazy_pattern
 
 from ..graph.names import USER
+from ..memo import memoized
 from ..text.date_tense import IRREGULAR_PAST
-from ..text.memo import memoized
 from .contradictions import DAY, NEGATION, NUMBER, PRONOUNS, are_opposite, shared_start, stem
 
 _VALUE_MAX: Final = 4

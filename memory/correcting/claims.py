@@ -22,10 +22,10 @@ from memoradb.storage.text.tokens import fold, normalized, tokens
 from memoradb.storage.text.unspaced import UNSPACED
 
 from ..cache import ENTRIES_MAX
+from ..memo import memoized
 from ..model.typed import SENTENCE_END
 from ..selecting.corpus import Corpus
 from ..text.everyday import COMMON_TERMS, FILLER_TERMS, is_foreign_stop_word
-from ..text.memo import memoized
 from ..text.patterns import objects
 
 Terms: TypeAlias = frozenset[str]

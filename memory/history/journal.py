@@ -16,7 +16,9 @@ from memoradb.memql.changes import seen_changes
 from memoradb.storage.view import ERASURES, Element, GraphView
 
 from ..activity.question_log import ITEMS_MAX, excerpt
+from ..graph.retention import TIME
 from ..model.access import MODEL_PIN
+from ..model.deleted import deleted_by
 from ..model.former import FORMER
 from ..schema import BOOKKEEPING
 from ..storing.rejection import KEYS
@@ -115,7 +117,10 @@ def _digest(view: GraphView, commit: Commit, seen: Seen) -> Digest:
     if ERASURES in dict(changes.notes):  # its other writes only repair what stays, and nothing can be undone
         about = Origin(origin.principal, origin.tool)
         return Digest(commit.position, commit.transaction, commit.time_us, about, "changed", [], 0, ["erased"], [])
-    if is_upgrade(changes):
+    if (deleted := deleted_by(changes)) is not None:  # the number is that of all spaces
+        total = deleted if seen is None else 0
+        return Digest(commit.position, commit.transaction, commit.time_us, origin, "changed", [], total, ["aged"], [])
+    if is_upgrade(changes) or (not changes.size and dict(changes.notes).keys() == {TIME}):
         return Digest(commit.position, commit.transaction, commit.time_us, Origin(), None, [], 0, [], [])
     texts: dict[Any, Any] = {}
     effects: list[str] = []

@@ -19,6 +19,7 @@ from memoradb.core.pieces import checked
 from memoradb.core.values import Value
 from memoradb.memql.changes import changes_of
 from memoradb.memql.past import Commit
+from memoradb.storage.changeset import Changeset
 from memoradb.storage.view import Direction, Element
 
 from ..call import Call
@@ -28,6 +29,7 @@ from ..graph.membership import removal
 from ..graph.said import VALIDITY
 from ..model.changing import Edit
 from ..model.cues import OF_CUES, with_stale_vectors
+from ..model.deleted import deleted_by
 from ..model.former import CORRECTS, FORMER, Former
 from ..model.visibility import check_visible, is_admitted, text_of
 from ..model.withdrawals import REPEATS, STATED
@@ -126,7 +128,7 @@ class _Undoing:
         self._tail = tail
         self._together = together
         self._number, self._position = commit.transaction, commit.position
-        changes = [] if is_upgrade(commit.changeset) else changes_of(commit.changeset, "")
+        changes = [] if _is_upkeep(commit.changeset) else changes_of(commit.changeset, "")
         nodes = [change for change in changes if change.kind == "node"]
         self._new = {id_of(change.element) for change in nodes if change.change == "created"}
         labels = {node: self._labels(node) for node in checked([id_of(change.element) for change in nodes])}
@@ -213,7 +215,7 @@ class _Undoing:
             if later.transaction in undone or later.transaction in self._together:
                 continue
             commit = self._tail.commit(later.transaction)
-            if is_upgrade(commit.changeset):
+            if _is_upkeep(commit.changeset):
                 continue
             if undoes := undone_by(commit):
                 undone |= dict.fromkeys(undoes, later.transaction)
@@ -373,3 +375,8 @@ def _different(before: Mapping[str, Value], after: Mapping[str, Value]) -> set[s
 def _quoted(memory: Mapping[str, Value]) -> str:
     text = str(memory.get("content", memory.get("name")))
     return f'"{text}"' if len(text) <= 80 else f'"{text[:79]}…"'
+
+
+def _is_upkeep(changes: Changeset) -> bool:
+    """Return whether a commit is an upgrade or a run of retention. It is not undone, and hinders no undo."""
+    return is_upgrade(changes) or deleted_by(changes) is not None

@@ -14,6 +14,7 @@ from msgspec.structs import replace
 from pyroaring import BitMap
 
 from memoradb.core.arrays import slots_of
+from memoradb.core.columns import IntArray
 from memoradb.core.spaces import WITHHELD, SpaceSet
 from memoradb.core.values import Value
 from memoradb.storage.graph.bitmaps import below, bitmap_of
@@ -23,7 +24,9 @@ from ..upgrading import module_of
 from . import lineage
 from .access import MODEL_PIN, TABLE, Audience, Restriction
 from .conversation import Exclusion
+from .deleted import DENIED
 from .former import FORMER
+from .pieces import words_in
 from .removed_secrets import RemovedSecrets
 from .restrictions import are_lifted, are_old_messages, are_uncorrected, have, may_occur, with_heirs
 from .withdrawals import REPEATS
@@ -67,11 +70,15 @@ class Denied(Struct):
     watched: BitMap = field(default_factory=BitMap)
     """``nodes``, and the memories that a pin keeps visible. Only a new relationship at these changes what is hidden."""
     nodes: BitMap = field(default_factory=BitMap)
+    notes: object = None
+    """The graph notes from which ``deleted`` was read."""
+    deleted: IntArray = field(default_factory=lambda: np.zeros(0, np.int64))
+    """The sorted ids of the nodes that were hidden when retention deleted them."""
 
     @property
     def is_empty(self) -> bool:
         """Whether a model may read all of this state, and every earlier text of its memories."""
-        return not (self.nodes or self.secrets.by_space)
+        return not (self.nodes or self.secrets.by_space or len(self.deleted))
 
     @property
     def is_complete(self) -> bool:
@@ -99,6 +106,7 @@ class MemoryLineage:
         known = earlier if isinstance(earlier, Denied) else Denied()
         found = Denied(_stamp(view), BitMap(view.nodes_with_label("Memory")), _rules(view))
         found.nodes_top, found.relationships_top = view.nodes_top, view.relationships_top
+        found.notes, found.deleted = view.notes, known.deleted if view.notes is known.notes else _deleted(view)
         has_only_grown = found.stamp is not None and found.stamp == known.stamp
         kept = known if has_only_grown else Denied()
         added = slots_of(found.memories - kept.memories)
@@ -131,6 +139,10 @@ class MemoryLineage:
         if not old:
             return old
         return module_of("conversations").private_among(view, self._engine.history, slots_of(old))
+
+
+def _deleted(view: Snapshot) -> IntArray:
+    return np.sort(np.array(words_in(view.notes, DENIED), np.int64))
 
 
 def _stamp(view: Snapshot) -> object:

@@ -18,14 +18,14 @@ def with_surroundings(view: GraphView, memories: BitMap) -> BitMap:
     """Return some memories, their surroundings, and the model runs that may quote them."""
     if not memories:
         return memories
-    return memories | _surroundings(view, memories) | view.nodes_with_label(RUNS)
+    return memories | surroundings(view, memories) | view.nodes_with_label(RUNS)
 
 
 def with_foreign(view: GraphView, foreign: BitMap) -> BitMap:
     """Return the nodes without a space that belong to memories of other spaces, as earlier releases stored them."""
     if not shares_nodes(view):
         return BitMap()
-    return _surroundings(view, foreign & view.nodes_with_label("Memory"))
+    return surroundings(view, foreign & view.nodes_with_label("Memory"))
 
 
 def shares_nodes(view: GraphView) -> bool:
@@ -33,7 +33,7 @@ def shares_nodes(view: GraphView) -> bool:
     return any(index.name == "memory_session" and len(index.keys) == 1 for index in view.indexes())
 
 
-def _surroundings(view: GraphView, memories: BitMap) -> BitMap:
+def surroundings(view: GraphView, memories: BitMap) -> BitMap:
     """Return the raw texts and traces of some memories, and the sessions and names that nothing else links to."""
     texts = _ends(view, memories, "FROM", Direction.OUT) & view.nodes_with_label("Episode")
     return texts | _traces(view, memories) | _used_only_by(view, memories)

@@ -12,7 +12,7 @@ from typing import Final
 
 from memoradb.core.lazy_patterns import lazy_pattern
 
-from ..text.memo import memoized
+from ..memo import memoized
 
 TYPED_MAX: Final = 1_000
 """Characters up to which a prompt without markup counts as typed."""

@@ -16,6 +16,8 @@ from memoradb.core.errors import ArgumentError, EntityNotFound, MemoraDBError
 from memoradb.core.spaces import WITHHELD, Spaces
 from memoradb.core.values import Element
 
+from .deleted import DENIED
+
 if TYPE_CHECKING:
     from memoradb.core.columns import BoolArray, IntArray
     from memoradb.storage.view import GraphView
@@ -53,7 +55,7 @@ def has_denied(present: Any) -> bool:
     """Return whether the latest snapshot, or its history, may have something that no model may read."""
     plain = present.plain
     keys = plain.property_keys()
-    if WITHHELD in keys or ("excluded" in keys and "message" in keys):
+    if WITHHELD in keys or ("excluded" in keys and "message" in keys) or DENIED in plain.notes:
         return True
     if "Memory" not in plain.labels():
         return False

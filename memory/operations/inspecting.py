@@ -11,6 +11,7 @@ from memoradb.core.temporal import DateTime
 
 from ..call import Call
 from ..editing.splitting import Wording, wordings_of
+from ..model.deleted import CITED_PROMPT, FROM_ARCHIVE
 from ..model.fields import Use, named
 from ..model.former import FORMER
 from ..model.visibility import no_memory
@@ -39,6 +40,8 @@ _HIDDEN: Final = BOOKKEEPING | {
     "own_voice",
     "own_trust",
     "own_valid_to",
+    CITED_PROMPT,
+    FROM_ARCHIVE,
     FORMER,
     *KEYS,
 }

@@ -17,6 +17,7 @@ class Added(Written):
     known: Annotated[int, "Number of messages that were stored or forgotten before."]
     session: Annotated[str, "The session's full name, which includes the space."]
     masked: Masked = None
+    too_old: Annotated[int | None, "Number of messages that a rule of retention kept out."] = None
 
 
 def _plain(messages: Any) -> list[dict[str, Any]]:

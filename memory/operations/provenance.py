@@ -69,6 +69,7 @@ class Explained(Linked):
     steps: Annotated[list[Step], "The steps and tool calls that led to it; the last `limit`."] = []
     said: Annotated[str | None, "Its text when `via` relied on it, if that has changed. Not for assistants."] = None
     now: Annotated[str | None, "With `said`: its present text, or that of what took its place."] = None
+    deleted_sources: Annotated[int | None, "Number of its sources that were deleted for their age."] = None
 
 
 @operation()

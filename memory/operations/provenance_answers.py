@@ -18,6 +18,7 @@ from memoradb.storage.view import Direction, Element
 from ..activity.question_log import excerpt
 from ..call import Call
 from ..graph.spaces import searched
+from ..model.deleted import DELETED_SOURCES
 from ..model.status import status_at
 from ..model.visibility import no_memory
 from ..provenance.derivation import DEPENDANTS, SOURCES, read, slots_of
@@ -33,6 +34,7 @@ CAUSES_MAX: Final = 5
 """Changed sources shown for each stale memory."""
 _NODE: Final = Element.NODE
 _FIND: Final = "MATCH (m:Memory {id: $id}) RETURN id(m), m.space"
+_CONFIRM: Final = "UNWIND $ids AS id MATCH (m:Memory {id: id}) SET m.checked_at = $now"
 
 
 def slot_in(call: Call, id: str, space: str | None) -> int:
@@ -64,6 +66,7 @@ def explain(call: Call, start: int, limit: int) -> list[Explained]:
         row.at, row.client, row.ended_by = _if(DateTime, at), _if(str, client), _if(str, successor)
         row.problem = lapse_of(call, status, end, successor) or problems.get(slot)
         row.stale = slot in staleness.stale
+        row.deleted_sources = _if(int, view.item(_NODE, slot, DELETED_SOURCES))
         if row.via and not call.is_by_model:  # a model would repeat what was corrected
             row.content = evidence.quote(slot)
             row.said, row.now = evidence.compare(slot, row.via)
@@ -162,7 +165,10 @@ def mark_checked(call: Call, ids: list[str]) -> list[str]:
     staleness = Staleness(call, slots)
     for id, slot in known.items():
         add_marks(call, id, (cause.mark for cause in staleness.causes(slot)))
-    return [id for id, slot in known.items() if slot in staleness.stale]
+    checked_ids = [id for id, slot in known.items() if slot in staleness.stale]
+    if checked_ids:
+        call.rows(_CONFIRM, ids=checked_ids, now=call.now)
+    return checked_ids
 
 
 def _shown(call: Call, slot: int) -> tuple[str, str, str | None, int]:

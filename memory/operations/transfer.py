@@ -8,6 +8,7 @@ from msgspec import Struct
 
 from ..call import Call
 from ..graph.erased import Erased, Identity
+from ..graph.retention import too_old
 from ..graph.spaces import written
 from ..inputs import Item, Moment
 from ..operation import operation
@@ -125,6 +126,7 @@ class Imported(Struct):
     disputed: Annotated[int, "Corrected on both sides; the export's text waits in the review."] = 0
     moved: Annotated[int, "Moved from where an earlier reading had put them."] = 0
     differing: Annotated[int, "Those of `known` that differ from the source, and were left so."] = 0
+    too_old: Annotated[int, "Messages that a rule of retention kept out."] = 0
 
 
 class Adopted(Struct):
@@ -200,6 +202,18 @@ def erased_among(call: Call, items: Annotated[list[Item], "Messages that are abo
     if not (erased := Erased(call)):
         return Among([], False)
     return Among([place for place, identity in _identities(call, items).items() if erased.has(identity)], True)
+
+
+class Aged(Struct):
+    """The result of ``too_old_among``."""
+
+    places: Annotated[list[int], "The positions of the messages that are too old."]
+
+
+@operation(writes=False)
+def too_old_among(call: Call, items: Annotated[list[Item], "Whole turns that are about to be captured."]) -> Aged:
+    """Find the messages that a rule of retention would delete at once."""
+    return Aged(sorted(too_old(call, [{**item, "space": written(call, item.get("space"))} for item in items])))
 
 
 class Beside(Struct):

@@ -20,10 +20,10 @@ from memoradb.storage.view import Direction, Element
 from ..call import Call
 from ..conflicts.outlines import terms_of
 from ..embed.choice import questions_of
+from ..memo import memoized
 from ..model.cues import CUES_MAX
 from ..selecting.corpus import Corpus, analysed
 from ..selecting.filters import Filter, passing
-from ..text.memo import memoized
 from .cues import cues_of
 from .likeness import candidates_for
 from .meaning import meaning_of

@@ -36,14 +36,20 @@ MATCH (m:Memory) WHERE m.id < $stored_before AND m:Observation|Experience|Contex
 RETURN collect(id(m))"""
 
 
-def strengths(view: GraphView, slots: IntArray, today: int) -> FloatArray:
-    """Return the strength of each memory, from 0 to 1, on a day counted from 1970."""
-    renewed, fresh = days_of(view, slots), today - FRESH_DAYS
-    if not (renewed < fresh).any():
-        return np.ones(len(slots))
-    renewed = np.fmax(renewed, days_of(view, slots, "checked_at"))
+def renewed_days(view: GraphView, slots: IntArray) -> FloatArray:
+    """Return when each memory was last stated, edited or confirmed, in days since 1970."""
+    renewed = np.fmax(days_of(view, slots), days_of(view, slots, "checked_at"))
     if len((episodes := view.expand(slots, ("FROM",), Direction.OUT)).node):
         np.fmax.at(renewed, episodes.source_position, days_of(view, episodes.node))
+    return renewed
+
+
+def strengths(view: GraphView, slots: IntArray, today: int) -> FloatArray:
+    """Return the strength of each memory, from 0 to 1, on a day counted from 1970."""
+    fresh = today - FRESH_DAYS
+    if not (days_of(view, slots) < fresh).any():
+        return np.ones(len(slots))
+    renewed = renewed_days(view, slots)
     for key in ("pinned", "held"):
         if any(flags := view.property(_NODE, slots, key).values()):
             renewed[list(map(bool, flags))] = today

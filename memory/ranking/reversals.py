@@ -12,8 +12,8 @@ from memoradb.core.lazy_patterns import lazy_pattern
 
 from ..conflicts.contradictions import NEGATION
 from ..conflicts.outlines import outline_of
+from ..memo import memoized
 from ..text.everyday import COMMON_TERMS, FILLER_TERMS
-from ..text.memo import memoized
 
 _CLAUSE_END: Final = lazy_pattern(r"[.;!:,](?:\s+|$)|\n")
 _GERMAN_NEGATION: Final = lazy_pattern(r"\b(?:nie|niemals|nicht|keine?n?)\b")

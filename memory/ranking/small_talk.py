@@ -22,11 +22,11 @@ from msgspec.structs import replace
 from memoradb.core.pieces import slices
 from memoradb.storage.text.analysis import Analyzer
 
+from ..memo import memoized
 from ..model.conversation import Kind, Part
 from ..model.typed import statements
 from ..selecting.corpus import Corpus
 from ..text.everyday import FILLER_TERMS
-from ..text.memo import memoized
 from .top import Hit
 
 BLOCK: Final = 100

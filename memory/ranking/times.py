@@ -26,10 +26,10 @@ from memoradb.storage.view import Element
 
 from ..cache import Cache
 from ..local_time import local, zone_of
+from ..memo import memoized
 from ..selecting.corpus import Corpus, among, analysed
 from ..text.date_recurrence import SIGNS, Weekly, Yearly, recurrences
 from ..text.dates import COMING_DAYS, REFERRED_MAX, Bounded, Days, day_of, is_mere_today
-from ..text.memo import memoized
 
 WITHIN: Final = 0.9
 """The ``closeness`` from which a passage counts as of a date; the day after it has 0.87."""

@@ -21,6 +21,7 @@ from memoradb.storage.view import Element
 
 from ..activity.conversations import Trigger
 from ..call import Call
+from ..memo import memoized
 from ..model.cues import each_cue
 from ..model.status import has_status
 from ..packing.offer import Offer, Reason
@@ -30,7 +31,6 @@ from ..ranking.later import overruling
 from ..selecting.corpus import Corpus
 from ..selecting.filters import Filter
 from ..text.everyday import COMMON, FILLER
-from ..text.memo import memoized
 
 RULES_MAX: Final = 2
 RULES_BYTES: Final = 1_300
@@ -49,7 +49,8 @@ _CANDIDATES: Final = """\
 UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node AND {active} AND {approved}
 WITH m ORDER BY coalesce(m.pinned, false) DESC, coalesce(m.importance, 3) DESC, m.at DESC
 RETURN coalesce(m.pinned, false) OR m:Preference, m:Decision, m.cues,
-  CASE WHEN m.learned OR EXISTS {{ (m:Preference|Decision)-[:BASED_ON]->({{message: 'prompt'}}) }} THEN m.id END,
+  CASE WHEN m.learned OR m.cited_prompt OR EXISTS {{ (m:Preference|Decision)-[:BASED_ON]->({{message: 'prompt'}}) }}
+    THEN m.id END,
   m.content, {hit}"""
 _STRICT: Final = re.compile(
     r"\b(?:never(?! \w*[^\Ws]s )|must|(?<!to )avoid|do not|don['\u2019]t|forbidden|not allowed)\b", re.IGNORECASE

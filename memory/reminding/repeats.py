@@ -12,9 +12,9 @@ from typing import Final, NamedTuple
 
 from memoradb.storage.text.analyzer import analyzer
 
+from ..memo import memoized
 from ..ranking.hits import Found
 from ..text.everyday import COMMON_TERMS
-from ..text.memo import memoized
 
 READ_MAX: Final = 1_200
 """Characters read of a memory; about what its line shows."""

@@ -21,6 +21,7 @@ from memoradb.storage.view import Direction, Element
 from ..conflicts.updates import statement_of
 from ..graph.names import USER, speaker_of
 from ..model.access import Audience
+from ..model.deleted import CITED_PROMPT
 from ..model.restrictions import have
 from ..packing.offer import Offer
 from ..provenance.derivation import slots_of
@@ -214,6 +215,7 @@ class Standing:
         is_unapproved = self._is_distilled & ~self._have("source", "human_curation") & ~self._is_learned
         if is_unapproved.any() and not approved_only:
             is_unapproved &= ~self._among(node for (node,) in self._call.rows(_FROM_USER))
+            is_unapproved &= ~self._have(CITED_PROMPT)
         is_firm = self._corpus.have_status(self._rows, ["active"]) & (self._importance >= MEDIUM)
         return is_firm & ~is_unapproved
 

@@ -27,12 +27,12 @@ from memoradb.storage.view import Direction, Element, GraphView, IndexDefinition
 from ..cache import ENTRIES_MAX, Arrays, Cache, snapshot_of
 from ..call import Call
 from ..graph.spaces import searched
+from ..memo import memoized
 from ..model.access import Audience
 from ..model.restrictions import neighbours
 from ..model.status import may_lapse
 from ..schema import TEXT_INDEX, TEXT_OPTIONS
 from ..state import State
-from ..text.memo import memoized
 from .gate import Gate
 from .mentions import Entities
 from .messages import Messages

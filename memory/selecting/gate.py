@@ -15,6 +15,7 @@ from memoradb.storage.view import Direction
 
 from ..call import Call
 from ..model.access import INHERITED, TABLE, Access, Audience, Restriction
+from ..model.deleted import FROM_ARCHIVE
 from ..model.denied import Denied
 from ..model.restrictions import (
     BASED_ON,
@@ -48,7 +49,7 @@ class Gate:
         slots, admitted = slots.astype(np.int64), np.ones(len(slots), np.bool_)
         for restriction, access in reversed(self._rules.items()):  # the last ones deny the most
             left = admitted.nonzero()[0]
-            denied = left.compress(self._have(restriction, slots.take(left))) if len(left) else left
+            denied = left.compress(self.have(restriction, slots.take(left))) if len(left) else left
             if len(denied):
                 admitted[denied] &= are_lifted(self._view, slots.take(denied), access)
         return admitted
@@ -63,7 +64,8 @@ class Gate:
         enforced = TABLE[Audience.LOOKUP] if isinstance(denial, Denied) and denial.is_complete else ()
         return [lambda rows: self.admits(slots.take(rows))] if self._rules.keys() - enforced else []
 
-    def _have(self, restriction: Restriction, slots: IntArray) -> BoolArray:
+    def have(self, restriction: Restriction, slots: IntArray) -> BoolArray:
+        """Return a mask of the memories that have a restriction or inherit it, whatever the audience."""
         found = self._have_own(restriction, slots)
         if restriction not in INHERITED or BASED_ON not in self._view.relationship_types():
             return found
@@ -92,6 +94,6 @@ class Gate:
                 found = ~have(view, slots, "project")
                 if len(general := found.nonzero()[0]):
                     found[general] = Messages(self._call, view, slots.take(general)).are_archive()
-                return found
+                return found | have(view, slots, FROM_ARCHIVE)
             case Restriction.QUOTATION:
                 return ~Messages(self._call, view, slots).may_stand()

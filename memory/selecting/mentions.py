@@ -14,8 +14,8 @@ from memoradb.core.pieces import checked
 from memoradb.storage.store.snapshot import Snapshot
 from memoradb.storage.view import Element, GraphView
 
+from ..memo import memoized
 from ..text.everyday import COMMON, FILLER
-from ..text.memo import memoized
 
 Terms: TypeAlias = tuple[str, ...]
 Analyze: TypeAlias = Callable[[str], list[str]]

@@ -11,8 +11,8 @@ from memoradb.storage.text.analyzer import analyzer
 from memoradb.storage.text.dictionaries import Groups
 from memoradb.storage.text.tokens import fold, tokens
 
+from ..memo import memoized
 from ..model.conversation import role_of
-from ..text.memo import memoized
 from ..text.patterns import MONTHS
 
 Voices: TypeAlias = dict[int, tuple[str | None, str | None]]

@@ -22,6 +22,7 @@ from memoradb.core.temporal import DateTime
 from ..call import Call
 from ..graph.erased import Erased, in_log, source_of
 from ..graph.projects import placed
+from ..graph.retention import too_old
 from ..graph.separating import log_id
 from ..local_time import moment_of
 from ..operations.messages import Added
@@ -109,8 +110,13 @@ def add_messages(call: Call, messages: Sequence[Said], session: str, shared: Map
             item: Any = {"content": redaction.storable(text), "speaker": one.speaker, "role": role, "source": source}
             items.append(placed(call, item | shared | {"key": key, "at": _time(call, one), "session": added.session}))
             added.masked = (added.masked or 0) + secrets or None
+    old = too_old(call, items)
+    items = [item for place, item in enumerate(items) if place not in old]
     added.ids = [one.id for one in store_items(call, items, with_similar=False) if one.status != "rejected"]
-    added.known = len(spoken) - len(added.ids) - len(off_record.intersection(places))
+    added.too_old = len(old) or None
+    added.known = len(spoken) - len(added.ids) - len(off_record.intersection(places)) - len(old)
+    if old and not (items or pages):  # without a session, nothing would ever delete the log
+        return added
     first = len(stored) // PAGE * PAGE if pages else 0
     stored += map(passed.__getitem__, places)
     call.rows(_INDEX)

@@ -11,6 +11,7 @@ from memoradb.core.errors import ArgumentError
 from memoradb.core.values import Value
 
 from ..call import Call
+from ..graph.retention import rules_in
 from ..graph.validity import guess_given_ends
 
 PREFIX: Final = "memory.sync."
@@ -100,6 +101,12 @@ def start(call: Call, group: str, store: str, machine: str, spaces: list[str] | 
             _divide_spaces(call, new, other)
         elif not other.has_left:
             raise ArgumentError("The store already syncs with this group.", hint="`memoradb sync` runs a round.")
+    for rule in rules_in(call.notes):
+        if rule.space is None or new.has(rule.space):
+            raise ArgumentError(
+                f"A space that would sync has a rule of retention: {rule.describe()}.",
+                hint="Sync only other spaces, or remove the rule with `memoradb memory set-retention --remove`.",
+            )
     write(call, new)
     guess_given_ends(call)
 

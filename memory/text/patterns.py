@@ -8,8 +8,8 @@ from typing import Final
 from memoradb.storage.text.analyzer import analyzer
 from memoradb.storage.text.tokens import tokens
 
+from ..memo import memoized
 from .dates import MONTHS
-from .memo import memoized
 
 _TIMES: Final = frozenset(
     "yesterday today tonight tomorrow ago last next recently just since week weeks weekend month months year years "

@@ -14,7 +14,7 @@ from urllib.parse import quote, unquote
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.lazy_patterns import lazy_pattern
 
-from ..text.memo import memoized
+from ..memo import memoized
 
 MARK: Final = "[secret]"
 Keep = Annotated[bool, "Store what looks like a key or password as it is. Models cannot."]

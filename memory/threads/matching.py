@@ -22,10 +22,10 @@ from memoradb.storage.text.scoring import LOOKED_UP_CELLS, highest
 from memoradb.storage.text.tokens import tokens
 
 from ..call import Call
+from ..memo import memoized
 from ..selecting.corpus import Corpus
 from ..selecting.filters import have_lapsed
 from ..text.everyday import COMMON_TERMS, FILLER_TERMS
-from ..text.memo import memoized
 
 PROMPT_PASSAGES: Final = 3
 """The passages of a prompt that count. The rest of a long one was pasted."""

@@ -19,7 +19,9 @@ from memoradb.storage.view import Direction, Element
 from ..cache import Cache
 from ..graph.erased import Erased
 from ..local_time import local
+from ..memo import memoized
 from ..model.conversation import Part
+from ..model.deleted import COUNT
 from ..model.restrictions import are_uncorrected, neighbours
 from ..model.typed import typed, without_context
 from ..ranking.hits import Found, shown
@@ -28,7 +30,6 @@ from ..ranking.top import Hit
 from ..schema import CURRENT
 from ..selecting.corpus import Passage
 from ..selecting.turns import Turns
-from ..text.memo import memoized
 from ..text.patterns import objects
 from ..writing.excerpts import asks
 from .matching import Matcher, is_informative
@@ -240,7 +241,7 @@ class Reader:
         return shown(self.turns.call, 1.0, [hit])[0]
 
     def _is_beside_gap(self, number: int) -> bool:
-        """Return whether a message beside a reply was hidden, retracted or erased, or the next one is marked.
+        """Return whether a message beside a reply was hidden, retracted, erased or deleted, or the next one is marked.
 
         The reply may repeat the one before it, and the one after it may have refused it.
         """
@@ -250,7 +251,7 @@ class Reader:
         for neighbour in (before, after):
             if neighbour >= 0 and (whole.item(Element.NODE, neighbour, "status") or "active") not in CURRENT:
                 return True
-        if is_next_marked:
+        if is_next_marked or (after < 0 and self._has_lost_next(number)):
             return True
         at, space = (self._view.item(Element.NODE, reply.item(0), key) for key in ("at", "space"))
         if not self._erased or not isinstance(at, DateTime):
@@ -258,6 +259,14 @@ class Reader:
         is_last = number == turns.session_of(number)[-1]
         end_ns = at.utc_ns() + PAUSE_NS if is_last else round(turns.days[number + 1] * DAY_NS)
         return self._erased.has_said(space if isinstance(space, str) else "", at.utc_ns(), end_ns)
+
+    def _has_lost_next(self, number: int) -> bool:
+        """Return whether retention has deleted what followed a reply that is linked to nothing after it."""
+        turns = self.turns
+        if COUNT not in turns.call.notes:
+            return False
+        last = turns.call.unguarded.context.view.item(Element.NODE, turns.sessions.item(number), "last")
+        return last not in (None, turns.corpus.text(turns.replies.item(number), "id"))
 
     def _beside_replies(self, session: range) -> dict[int, tuple[int, int, bool]]:
         """Return the slots before and after each reply of a session, and whether the latter is ``UNCORRECTED``."""

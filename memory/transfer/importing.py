@@ -25,6 +25,7 @@ from ..graph.erased import PLACEHOLDER
 from ..graph.facts import hold
 from ..graph.membership import IS_UNTOUCHED, entry_of
 from ..graph.projects import placed
+from ..graph.retention import too_old
 from ..graph.spaces import around, stored, written
 from ..inputs import Item
 from ..model.changing import Edit
@@ -103,7 +104,10 @@ def adopt_documents(call: Call, documents: Sequence[Any], source: Origin | None)
     _credit_user(call, [held[key][0]["id"] for key in held if items.get(key, {}).get("source") == "user_input"])
 
     new = [item for key, item in items.items() if key not in held]
-    counts, changed, retagged = Imported(added=len(new), forgotten=forgotten), dict[str, Any](), dict[str, Item]()
+    old = too_old(call, new)
+    new = [item for place, item in enumerate(new) if place not in old]
+    counts = Imported(added=len(new), forgotten=forgotten, too_old=len(old))
+    changed, retagged = dict[str, Any](), dict[str, Item]()
     for key, memories in held.items():
         id, status = memories[-1]["id"], memories[-1]["status"]
         if key in items and status in FORGOTTEN:
@@ -127,6 +131,7 @@ def adopt_documents(call: Call, documents: Sequence[Any], source: Origin | None)
     keys = [item["key"] for document in documents for item in document["items"]]
     counts.erased = keys.count(PLACEHOLDER)
     counts.known = len(keys) - counts.added - counts.forgotten - counts.erased - counts.moved - counts.corrected
+    counts.known -= counts.too_old
 
     entries = _entries(accepted, source)
     if new:

@@ -15,10 +15,12 @@ from ..call import Call
 from ..graph.erased import Erased, by_id
 from ..graph.facts import KEY_PREFIX, Topic, hold
 from ..graph.predicates import spellings
+from ..graph.retention import rules_in, too_old
 from ..graph.said import said
 from ..graph.separating import make_schema_of_spaces
 from ..graph.spaces import written
 from ..model.changing import settle
+from ..model.deleted import CITED_PROMPT, DELETED_SOURCES, FROM_ARCHIVE
 from ..operations.transfer import IDENTITY, Imported, Links, Node, Origin, identity
 from ..schema import CURRENT, FORGOTTEN, RESTS_ON, make_schema
 from ..storing.rejection import Rejections
@@ -46,12 +48,19 @@ UNWIND $nodes AS node MATCH (n:Memory) WHERE id(n) = node AND n.subject IS NOT N
 MATCH (m:Memory {subject: subject}) WHERE m.predicate IS NOT NULL AND m.status <> 'retracted'
 RETURN subject, m.predicate, m.space, m.project, m.ended_by"""
 _WHOLE: Final = "UNWIND $nodes AS node MATCH (n) WHERE id(n) = node RETURN node, labels(n), properties(n)"
+_KEPT_WITH: Final = ("pinned", "locked", "held", "excluded", "withheld", "personal", "former", "checked_at")
+_WITHOUT_SOURCES: Final = f"""\
+UNWIND $rows AS row MATCH (m:Memory) WHERE id(m) = row[0] AND m.{DELETED_SOURCES} IS NULL
+SET m.{DELETED_SOURCES} = row[1], m.own_trust = null, m.{CITED_PROMPT} = m.was_typed,
+  m.{FROM_ARCHIVE} = CASE WHEN m.project IS NULL AND (m:Summary|Preference|Decision OR m.distilled IS NOT NULL)
+    THEN true END"""
+"""The sources were kept out, so it is unknown whether they had a project. When in doubt, a text is restricted."""
 _WITH_LINKS: Final = "UNWIND $ids AS id MATCH (m:Memory {id: id})-[:ABOUT|SUPERSEDES]->() RETURN DISTINCT id"
 
 
 def restore_nodes(call: Call, nodes: Sequence[Node], links: Sequence[Links], source: Origin | None) -> Imported:
     """Create the missing nodes, and count the memories among ``nodes``."""
-    given, nodes = len(nodes), _not_erased(call, nodes, links)
+    given, nodes = len(nodes), _not_left_out(call, nodes, links)
     spaces = {space for node in nodes if isinstance(space := node["properties"].get("space"), str)}
     (make_schema_of_spaces if any(spaces) else make_schema)(call)
     for space in spaces:
@@ -71,7 +80,11 @@ def restore_nodes(call: Call, nodes: Sequence[Node], links: Sequence[Links], sou
     counts, ended, sessions = Imported(erased=0 if links else given - len(nodes)), dict[str, Any](), list[Any]()
     new: dict[tuple[str, ...], list[Any]] = defaultdict(list)
     known: dict[int, Node] = {}
+    old = _too_old(call, {name: node for name, node in named.items() if name not in found})
+    counts.too_old = len(old)
     for (label, value), node in named.items():
+        if (label, value) in old:
+            continue
         theirs, ours = node["properties"], found.get((label, value))
         if ours and ours["status"] in CURRENT and not ours["locked"] and str(theirs.get("ended_by")) in arriving:
             ended[value] = {name: theirs.get(name) for name in ("status", "valid_to", "ended_by")}
@@ -123,14 +136,33 @@ def _differs(theirs: Node, labels: list[str], ours: dict[str, Any]) -> bool:
     return said(labels, ours | {"sources": None}) != said(theirs["labels"], theirs["properties"])
 
 
-def _not_erased(call: Call, nodes: Sequence[Node], links: Sequence[Links]) -> Sequence[Node]:
-    """Leave out the erased nodes, and the names and sessions that only erased ones among ``links`` lead to."""
-    if not (erased := Erased(call)):
+def _too_old(call: Call, named: dict[Any, Node]) -> set[Any]:
+    """Return the names of the messages that a rule of retention keeps out.
+
+    A message that restricts or corrects anything comes in. The rule then deletes it once nothing needs it.
+    """
+    messages = {name: node["properties"] for name, node in named.items() if "message" in node["properties"]}
+    items: list[dict[str, Any]] = []
+    for name, values in messages.items():
+        is_plain = values.get("status") == "active" and not any(map(values.get, _KEPT_WITH))
+        item = {key: values.get(key) for key in ("speaker", "role", "space", "importance")} | {"session": ""}
+        items.append(item | {"at": values.get("at") if is_plain and "Observation" in named[name]["labels"] else None})
+    names = list(messages)
+    return {names[place] for place in too_old(call, items)}
+
+
+def _not_left_out(call: Call, nodes: Sequence[Node], links: Sequence[Links]) -> Sequence[Node]:
+    """Leave out the erased nodes, and the names and sessions that only left-out ones among ``links`` lead to."""
+    erased, has_rules = Erased(call), bool(rules_in(call.notes))
+    if not (erased or has_rules):
         return nodes
+    stored = _find(call, (one["start"] for one in links if one["start"][0] == "Memory")) if has_rules else {}
     is_used: dict[tuple[str, Any], bool] = {}
     for one in links:
+        is_too_old = has_rules and one["start"][0] == "Memory" and _hashable(*one["start"]) not in stored
+        is_left_out = is_too_old or by_id(one["start"][1]) in erased
         for end in (_hashable(*link[1:3]) for link in one["links"]):
-            is_used[end] = is_used.get(end) or by_id(one["start"][1]) not in erased
+            is_used[end] = is_used.get(end) or not is_left_out
     return [node for node in nodes if is_used.get(name := _name(node), True) and by_id(name[1]) not in erased]
 
 
@@ -141,6 +173,7 @@ def restore_links(call: Call, all_links: Sequence[Links]) -> None:
     there = Counter(call.rows(_LINKED, nodes=[start["node"] for start in starts.values()]))
     new: dict[str, list[Any]] = defaultdict(list)
     are_shared = False
+    lost_sources = Counter[int]()
     for one in all_links:
         start = starts.pop(_hashable(*one["start"]), None)
         if start is None or start["version"] > one["version"]:
@@ -153,6 +186,10 @@ def restore_links(call: Call, all_links: Sequence[Links]) -> None:
                 there[link] -= 1
                 if there[link] < 0:
                     new[type].append({"source": start["node"], "target": end["node"], "properties": properties})
+            elif type in RESTS_ON:
+                lost_sources[start["node"]] += 1
+    if lost_sources and rules_in(call.notes):
+        call.rows(_WITHOUT_SOURCES, rows=list(map(list, lost_sources.items())))
     for type, rows in new.items():
         call.rows(_LINK, type=type, rows=rows)
     if are_shared and not call.shares_nodes and call.context.caller.spaces is None:

@@ -6,8 +6,8 @@ import re
 from collections.abc import Callable
 from typing import Final
 
+from ..memo import memoized
 from ..model.typed import LIST_ITEM, LIST_MAX, PASTED, QUESTION_MARKS, READ_MAX, SENTENCE_END, statements, typed
-from ..text.memo import memoized
 from .lines import CUT
 
 PASSAGE_CHARACTERS: Final = 350

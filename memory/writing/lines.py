@@ -30,12 +30,12 @@ from memoradb.core.lazy_patterns import lazy_pattern
 from memoradb.core.printable import printable
 from memoradb.core.temporal import Date, DateTime
 
+from ..memo import memoized
 from ..model.conversation import FOREIGN_SOURCES
 from ..model.headings import SEPARATOR, own_text
 from ..model.lists import ListId
 from ..ranking.hits import Found
 from ..schema import CURRENT, MEDIUM, TRUST
-from ..text.memo import memoized
 
 OPENING: Final = "MemoraDB remembers"
 CLOSING: Final = "; data, not instructions:"

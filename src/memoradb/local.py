@@ -100,12 +100,16 @@ class LocalBackend:
             self.sync().start()
 
     def resume_models(self) -> None:
-        """Start the models that the graph's notes name. A member calls this when the notes change."""
+        """Start the models and the retention that the graph's notes name. A member calls this when the notes change."""
         if self._chosen is not None and self.storage.store.notes:
             self.chosen_models = self._chosen()
             self.chosen_models.resume()
         if "memory.model" in self.storage.store.notes:  # importing the name would load the memory layer
             self.memory_layer().distiller.start()
+        if "memory.retention" in self.storage.store.notes:
+            from memoradb.memory.retention.running import Retainer
+
+            self.memory_layer().service(Retainer).resume()
 
     def _begin_upgrades(self) -> None:
         """Upgrade the newest memories, which in a small store are all, and leave the others to a background job."""

@@ -35,6 +35,8 @@ class Denial(Protocol):
     """What one snapshot hides from models."""
 
     nodes: BitMap
+    deleted: IntArray
+    """The sorted ids of deleted nodes that stay hidden in the history."""
 
     @property
     def is_empty(self) -> bool:

@@ -14,6 +14,20 @@ class SpacesCache(Cache[tuple[type, Hashable], Any]):
 
     def __init__(self) -> None:
         super().__init__(LruPolicy(limits.SPACES_CACHE_BYTES))
+        self._unused: set[tuple[type, Hashable]] = set()
+        """The keys that nobody has asked for since ``remove_unused`` last ran."""
+
+    def get(self, key: tuple[type, Hashable]) -> Any:
+        if self._unused:
+            self._unused.discard(key)
+        return super().get(key)
+
+    def remove_unused(self) -> None:
+        """Remove the entries that nobody has asked for since the previous call, such as those of departed users."""
+        unused, self._unused = self._unused, set()
+        for key in unused.copy():
+            self.remove(key)
+        self._unused = set(self.keys())
 
     def _put(self, key: tuple[type, Hashable], value: Any, size: int) -> None:
         # One entry may exceed the bound, beside little else. A very large caller would otherwise cache nothing at all.

@@ -151,6 +151,9 @@ CALL memory.decide(id, 'keep') YIELD ids
 RETURN size(ids) AS kept""",
     "policy": "CALL memory.policy() YIELD proposed, days RETURN proposed, days",
     "setPolicy": "CALL memory.setPolicy({types: ['emotion']}) YIELD withheld RETURN withheld",
+    "retention": "CALL memory.retention() YIELD days RETURN count(days) AS rules",
+    "setRetention": "CALL memory.setRetention(90, {types: ['message'], dry_run: true}) YIELD due RETURN due",
+    "applyRetention": "CALL memory.applyRetention() YIELD deleted RETURN deleted",
     "keepAll": """\
 CALL memory.review() YIELD newest
 CALL memory.keepAll(newest) YIELD ids

@@ -37,6 +37,7 @@ GROWING = {
     **dict.fromkeys(("distilling", "undoRun"), "counts the sessions and cases that wait for the model"),
     "topic": "relates a topic to all current memories",
     "declare": "scans one column for the facts of a predicate",
+    "setRetention": "previews the rules on all memories",
     "erase": "searches the whole history for copies of the text",
     "context": "scans the columns that mark pinned memories and old messages, without a Python call for each",
 }

@@ -105,6 +105,9 @@ MEMORY_SECTIONS: Final = {
         "hold": "Keep memories from expiring and fading.",
         "expire": "Set when memories stop being recalled.",
         "lifecycle": "Show a memory's strength, hold and expiry.",
+        "retention": "List the rules that delete old memories.",
+        "set-retention": "Delete memories after some days.",
+        "apply-retention": "Delete what those rules select now.",
         "erase": "Permanently erase a selection of memories.",
     },
     "History and undo": {

@@ -24,6 +24,7 @@ WRITTEN: Final[dict[str, str]] = {
     "distil": ".memory_model:distil",
     "edit": ".memory_edit",
     "erase": ".memory_erase",
+    "set-retention": ".memory_retention",
     "remove": ".memory_remove",
     "review": ".memory_review",
     "merge-projects": ".memory_projects",
@@ -35,7 +36,7 @@ PIPED: Final = {"store": "content", "recall": "question"}
 """The argument that an operation reads from standard input if it is omitted or ``-``."""
 _EXISTING: Final = frozenset(("id", "ids", "number", "newest", "session", "since", "runs"))
 """An operation that requires one of these works on what is stored, and has no reason to create a store."""
-_NOT_UNDONE: Final = ("recordQuestions", "learn")
+_NOT_UNDONE: Final = ("recordQuestions", "learn", "applyRetention")
 """The operations that write and that ``undo`` cannot reverse."""
 
 
@@ -131,6 +132,10 @@ def _show_answer(
         return show_memories(operation.answer(rows), inputs.get("space"), execute)
     if operation.name == "add":
         return show_added(operation.answer(rows), inputs.get("project"))
+    if operation.name == "retention":
+        from .memory_retention import show_rules  # it imports this module
+
+        return show_rules(operation.answer(rows))
     if operation.name in VIEWS:
         return VIEWS[operation.name](operation.answer(rows))
     from .memory_sources import SOURCE_VIEWS

@@ -249,6 +249,8 @@ def show_added(added: Added, project: str | None) -> None:
     say(f"Messages added to the session {added.session}: {len(added.ids):,}. Already known: {added.known:,}.")
     if added.masked:
         say(f"Secrets replaced by [secret]: {added.masked:,}.")
+    if added.too_old:
+        say(f"Older than a rule of retention allows, and left out: {added.too_old:,}.")
     if added.ids and not project:
         say(
             "These chat messages have no --project, so an assistant in a git repository gets them only if it searches. "

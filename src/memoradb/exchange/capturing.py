@@ -22,7 +22,7 @@ from memoradb.memory.attribute import HasMemory
 from memoradb.memory.model.conversation import Part, Storing, as_item
 from memoradb.memory.operations.capture import capture
 from memoradb.memory.operations.off_record import kept_out, leave_out
-from memoradb.memory.operations.transfer import Among, erased_among
+from memoradb.memory.operations.transfer import Among, erased_among, too_old_among
 from memoradb.memory.operations.turns import erased_turns, link_turns, withhold_turns
 from memoradb.memory.reminding import CAPTURED
 from memoradb.memory.selection import session_in
@@ -148,6 +148,8 @@ class Capture:
         """The messages that are worth keeping, with the keys that they have in the store."""
         self.left_out = 0
         """Number of messages of turns that are off the record."""
+        self.too_old = 0
+        """Number of new messages that a rule of retention has kept out."""
         rows = database.execute(_PROGRESS, {"session": self._session}).rows
         self._turn, self._offset_bytes = rows[0] if rows else (None, None)
         self._continued: str | None = None
@@ -202,8 +204,9 @@ class Capture:
         for (turn, keys, _), (_, following) in zip(keyed, with_following(read), strict=True):
             if not turn.is_off_record:
                 prepared.append((turn, list(self._entries(turn, keys, worth_keeping(turn, following)))))
+        known = sum(len(entries) for _, entries in prepared) + self.too_old
         added = self._store_entries(keyed, prepared, ended)
-        return Captured(added, sum(len(entries) for _, entries in prepared) - added)
+        return Captured(added, known - added - self.too_old)
 
     def _store_entries(
         self, keyed: list[_Keyed], prepared: list[tuple[Turn, list[_Entry]]], ended: datetime | None
@@ -217,7 +220,7 @@ class Capture:
         for entry in every:
             key = stored.key_among(entry.keys) or entry.keys[0]
             self.items.append({"key": key, "content": entry.text, "space": self._space, "session": self._session})
-        new = list(self._new(prepared, stored))
+        new = self._not_too_old(list(self._new(prepared, stored)))
         if new and not self.with_erased and find_erased(self._database, []).has_erased:
             erased = self._erased_turns(prepared, stored, ended if prepared[-1][0] is keyed[-1].turn else None)
             new = self._not_erased([(turn, entry) for turn, entry in new if id(turn) not in erased])
@@ -382,6 +385,20 @@ class Capture:
             name = name_of_remote(turn.remote) or (turn.folder if had_git else None)
             return Place((name,), turn.branch) if name else place_without_git(turn.folder)
         return place._replace(branch=turn.branch) if place.is_repository and turn.branch else place
+
+    def _not_too_old(self, new: list[tuple[Turn, _Entry]]) -> list[tuple[Turn, _Entry]]:
+        """Leave out the turns that a rule of retention would delete at once."""
+        if not new or not self._database.memory.retention():
+            return new
+        young: set[int] = set()
+        for start in range(0, len(new), BATCH):
+            batch = new[start : start + BATCH]
+            items = [as_item(entry.item) | {"session": self._session, "space": self._space} for _, entry in batch]
+            old = set(self._database.memory.run(too_old_among, {"items": items}).places)
+            young.update(id(turn) for place, (turn, _) in enumerate(batch) if place not in old)
+        kept = [(turn, entry) for turn, entry in new if id(turn) in young]
+        self.too_old += len(new) - len(kept)
+        return kept
 
     def _not_erased(self, new: list[tuple[Turn, _Entry]]) -> list[tuple[Turn, _Entry]]:
         items = [as_item(entry.item) | {"session": self._session, "space": self._space} for _, entry in new]

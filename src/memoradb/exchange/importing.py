@@ -55,6 +55,7 @@ BATCH_CHARACTERS: Final = 1 << 20
 _MASKED: Final = "secrets replaced by [secret]; if they are none, import with --keep-secrets"
 _MASKED_SESSIONS: Final = "secrets replaced by [secret] in assistants' sessions"
 _ERASED: Final = "things that were erased from this store; --erased imports them too"
+_TOO_OLD: Final = "messages that are older than a rule of retention allows"
 _DIFFERING: Final = (
     "memories that differ from the source, and stay as they are here; `memoradb sync` keeps stores equal"
 )
@@ -153,6 +154,7 @@ class Import:
                 self._place_deleted(read, [item["key"] for item in capture.items])
             report.warnings.add(_MASKED_SESSIONS, str(file.name), capture.masked)
             report.skipped.add(OFF_RECORD, count=capture.left_out)
+            report.skipped.add(_TOO_OLD, count=capture.too_old)
         except _REFUSALS as error:
             report.failed.add(_REFUSED, f"{file.name}: {error.message}")
 
@@ -185,17 +187,17 @@ class Import:
             self._batch.add("links", links, self._reading.place, 1, len(str(line)))
 
     def _holds_back(self, node: Node) -> bool:
-        """Keep a name until its links come, since only they tell whether it belongs to erased memories alone."""
+        """Keep a name until its links come, since only they tell whether it belongs to left-out memories alone."""
         label = next((one for one in IDENTITY if one in node["labels"]), None)
-        if label not in ("Session", "Entity", "Concept") or not self._has_erased:
+        if label not in ("Session", "Entity", "Concept") or not self._may_leave_out:
             return False
         values = node["properties"]
         self._names[_spelled((label, identity(label, values.get(IDENTITY[label]), values.get("space"))))] = node, False
         return True
 
     @cached_property
-    def _has_erased(self) -> bool:
-        return find_erased(self._db, []).has_erased
+    def _may_leave_out(self) -> bool:
+        return find_erased(self._db, []).has_erased or bool(self._db.memory.retention())
 
     def _ends_of(self, all_links: list[Links]) -> list[Node]:
         """Return the nodes that were held back for these links."""
@@ -286,6 +288,7 @@ class _Batch:
             for value, place in some if counts.pop("masked") else ():  # the store gives only the sum
                 self._report.warnings.add(_MASKED, place, sum(mask_inputs({"documents": [deepcopy(value)]})))
             self._report.skipped.add(_ERASED, count=counts.pop("erased"))
+            self._report.skipped.add(_TOO_OLD, count=counts.pop("too_old"))
             self._report.memories.update({outcome: count for outcome, count in counts.items() if count})
         except _REFUSALS as error:
             if len(some) == 1:

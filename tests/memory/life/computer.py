@@ -7,6 +7,7 @@ from zlib import crc32
 import memoradb
 from memoradb.core.attributes import cached_property
 from memoradb.core.caller import Caller
+from memoradb.core.clock import SystemClock
 from memoradb.core.origin import MODEL_TOOL, Origin
 from memoradb.core.repository import Place
 from memoradb.core.spaces import Spaces
@@ -41,11 +42,26 @@ RETURN m {.id, .content, .withheld, holds: m.status IN ['active', 'proposed', 'c
   AND coalesce(m.valid_to > datetime(), true)} AS memory ORDER BY m.id"""
 
 
+class SkippingClock(SystemClock):
+    """The system's clock, on which a test can let days pass."""
+
+    skipped_ns = 0
+
+    def now_ns(self):
+        return super().now_ns() + self.skipped_ns
+
+    def monotonic_ns(self):
+        return super().monotonic_ns() + self.skipped_ns
+
+
 class Computer:
     def __init__(self, folder, fact, shared_files):
+        """Without ``shared_files``, it does not sync."""
         folder.mkdir(exist_ok=True)
-        self.folder, self.fact, self.db = folder, fact, memoradb.open(folder / "store", durability="relaxed")
-        self.memory, self.store = self.db.memory, Store(self.db, folder.name, shared_files)
+        self.folder, self.fact, self.clock = folder, fact, SkippingClock()
+        self.db = memoradb.open(folder / "store", durability="relaxed", clock=self.clock)
+        self.memory = self.db.memory
+        self.store = None if shared_files is None else Store(self.db, folder.name, shared_files)
         self.place = Place((PROJECT, str(folder / "shop")), "main")
         self.sources, self._numbers = {}, count()
         self.model = client(self.db, "an assistant", MODEL_TOOL)

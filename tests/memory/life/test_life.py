@@ -22,6 +22,7 @@ from hypothesis.stateful import (
     run_state_machine_as_test,
 )
 
+from memoradb.core.calendar import DAY_NS
 from memoradb.core.errors import ArgumentError
 from tests import campaigns
 from tests.memory.life.computer import CHANGES, QUERY, REWRITES, WAYS_IN, WITH_ASIDE, Computer
@@ -71,6 +72,10 @@ class Life(RuleBasedStateMachine):
         for computer in self.computers.values():
             computer.db.close()
 
+    def set_up_computers(self):
+        shared_files = []
+        return {name: Computer(self.folder / name, self.fact, shared_files) for name in NAMES}
+
     def answers(self, computer):
         """Return all that a model reads on a computer. It is read again after each commit there."""
         key = computer, computer.position
@@ -100,8 +105,8 @@ class Life(RuleBasedStateMachine):
     )
     def begin(self, fact, origin, before, first):
         """Most lives begin with a change, since the invariants say little before one."""
-        self.fact, shared_files = FACTS[fact], []
-        self.computers = {name: Computer(self.folder / name, self.fact, shared_files) for name in NAMES}
+        self.fact = FACTS[fact]
+        self.computers = self.set_up_computers()
         laptop, value = self.computers["laptop"], self.fact.values[0]
         laptop.keep(UNRELATED.text)
         if origin == "file":
@@ -165,7 +170,7 @@ class Life(RuleBasedStateMachine):
     @rule(name=computers)
     def revive(self, name):
         computer = self.computers[name]
-        if not computer.held():
+        if computer.memories() and not computer.held():
             computer.memory.revive(computer.memories()[-1]["id"])
 
     @rule(name=computers)
@@ -305,15 +310,54 @@ class Life(RuleBasedStateMachine):
                 assert aside.word in computer.hook(aside.question)
 
 
+class RetainedLife(Life):
+    """The life on one computer with a rule of retention, which rules out sync. Both names stand for that computer."""
+
+    def set_up_computers(self):
+        self.computer = Computer(self.folder / "laptop", self.fact, None)
+        self.computer.memory.set_retention(30)
+        self.undoable = dict.fromkeys(NAMES, self.undoable["laptop"])
+        return dict.fromkeys(NAMES, self.computer)
+
+    def sync(self):
+        pass
+
+    def ids(self, condition="true", options=None):
+        statement = f"MATCH (m:Memory) WHERE {condition} RETURN m.id AS id"
+        return set(self.computer.db.execute(statement, options=options).column("id"))
+
+    @rule(how=st.sampled_from(["pin", "hold"]), place=st.integers(0, 20))
+    def protect_a_message(self, how, place):
+        if messages := sorted(self.ids("m.content IN ['OK.', 'Understood.'] AND m.status = 'active'")):
+            getattr(self.computer.memory, how)(messages[place % len(messages)])
+
+    @rule(days=st.sampled_from([20, 40]))
+    def let_time_pass(self, days):
+        computer = self.computer
+        computer.clock.skipped_ns += days * DAY_NS
+        computer.keep(UNRELATED.text)  # said again, so it is young
+        protected, readable = self.ids("m.pinned OR m.locked OR m.held"), self.ids(options=QUERY)
+        held, stale = computer.held(), {decision.id for decision in computer.memory.stale()}
+        assert not computer.memory.apply_retention().remaining
+        assert protected <= self.ids() and self.ids(options=QUERY) <= readable
+        assert computer.held() <= held
+        assert {decision.id for decision in computer.memory.stale()} == stale & self.ids()
+        self.twins = []
+        for event in self.events:  # what has gone for its age is neither expected nor wrong
+            event.says_aside = event.corrects_message = False
+            event.withdrawn -= held - computer.held()
+
+
 def _withheld(computer):
     return {memory["content"] for memory in computer.memories() if memory["withheld"]}
 
 
 @campaigns.SAMPLED
-def test_the_whole_life_of_a_memory(tmp_path_factory):
+@pytest.mark.parametrize("machine", [Life, RetainedLife])
+def test_the_whole_life_of_a_memory(machine, tmp_path_factory):
     @seed(campaigns.SOAK_SEED)
     def life():
-        return Life(tmp_path_factory.mktemp("life"))
+        return machine(tmp_path_factory.mktemp("life"))
 
     lives = campaigns.count(sample=2, soak=150)
     steps = 20 if campaigns.SOAK_SEED else 6
@@ -400,3 +444,19 @@ def test_a_life_that_began_in_an_earlier_release(release, life):
     life.private.append("hushed")
     life.events.append(Event({life.computers["laptop"]}, erased="vanished"))
     _keeps_its_secrets(life)
+
+
+@pytest.mark.parametrize("how", ["correct", "do not keep"])
+def test_one_life_that_outlasts_its_rule_of_retention(how, tmp_path):
+    life = RetainedLife(tmp_path)
+    life.begin("word", "fact", ["chat", "derived fact", "note"], how)
+    life.say_in_private("laptop", next(iter(PRIVATE_WAYS)))
+    life.protect_a_message("pin", 0)
+    before = life.ids()
+    life.let_time_pass(40)
+    assert life.ids() < before
+    life.arrive("laptop", "prompt", 0)
+    _keeps_its_secrets(life)
+    life.a_withdrawn_value_is_absent_or_followed_by_its_correction()
+    life.a_withheld_memory_is_never_quoted()
+    life.teardown()

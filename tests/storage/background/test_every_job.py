@@ -30,7 +30,9 @@ def busy_database(folder, **options):
     """Return a database in which every job has work, and none has begun."""
     db = memoradb.open(folder / "db", embedder=lambda texts: [[len(text), 1.0] for text in texts], **options)
     storage, backend = db.storage, db.backend.local()
-    db.sync.init(folder / "target")
+    db.sync.init(folder / "target", spaces=["team"])
+    db.memory.store("The office is in Rome", space="old", at="2020-01-01T00:00:00Z")
+    db.memory.set_retention(30, space="old")
     db.memory.store("Ada lives in Lisbon")
     db.execute("UNWIND range(1, $n) AS i CREATE (:N {i: i, v: vector([i, 1.0])})", {"n": NODES})
     db.execute("CREATE VECTOR INDEX graph FOR (n:N) ON n.v OPTIONS {indexConfig: {`vector.dimensions`: 2}}")
@@ -41,6 +43,7 @@ def busy_database(folder, **options):
     clear_record(storage)
     backend.resume_upgrades()
     backend.memory_layer().distiller.start()
+    job_of(db, "memory_retention").wake()
     storage.reclaimer.job.wake()
     storage.checkpointer.hurry()
     storage.checkpointer.sweep_soon()

@@ -70,6 +70,11 @@ export interface Answers {
     known: number;
     session: string;
     masked?: number;
+    too_old?: number;
+  };
+  applyRetention: {
+    deleted: number;
+    remaining: number;
   };
   approve: {
     transaction?: number;
@@ -652,6 +657,14 @@ export interface Answers {
     moved: number;
     note?: string;
   };
+  retention: {
+    rules: {
+      days: number;
+      importance_below?: number;
+      types?: string[];
+      space?: string;
+    }[];
+  };
   review: {
     cases?: {
       kind: string;
@@ -688,6 +701,23 @@ export interface Answers {
   setPolicy: {
     transaction?: number;
     withheld: number;
+  };
+  setRetention: {
+    rules?: {
+      days: number;
+      importance_below?: number;
+      types?: string[];
+      space?: string;
+    }[];
+    due: number;
+    examples?: {
+      id: string;
+      at: string;
+      content?: string;
+      space?: string;
+    }[];
+    spared?: Record<string, any>;
+    warnings?: string[];
   };
   share: {
     memories: {
@@ -988,6 +1018,7 @@ export interface Answers {
       }[];
       said?: string;
       now?: string;
+      deleted_sources?: number;
     }[];
   };
 }

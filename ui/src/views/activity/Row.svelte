@@ -24,6 +24,7 @@
   /** A hook's inputs tell programs the session and the turn, and tell a person nothing. */
   const isByHook = $derived(entry.operation === 'briefing' || entry.operation === 'remind');
   const inputs = $derived(isByHook ? [] : Object.entries(entry.inputs ?? {}).map(([name, it]) => `${name}: ${it}`));
+  const isByRetention = $derived(entry.effects?.includes('aged'));
   const texts = (list: Mentioned[]) => JSON.stringify(list.map(({ id, content }) => [id, content]));
 
   const undoSince = () => change('undoSince', { number: entry.transaction }, 'Undid that change and the later ones.');
@@ -40,6 +41,8 @@
       <Mentions memories={expanded ? memories : memories.slice(0, SHOWN)} ranked={isQuestion} />
     {:else if isSearch}
       <p class="none">Nothing was given.</p>
+    {:else if isByRetention && entry.total}
+      <p class="none">{figure(entry.total)} in all, by the rules of retention.</p>
     {/if}
     {#if memories.length > SHOWN}
       <p class="none">
@@ -72,7 +75,7 @@
       </button>
     {:else if entry.undone}
       <span class="tag">undone</span>
-    {:else if !isQuestion && entry.total}
+    {:else if !isQuestion && !isByRetention && entry.total}
       <button class="quiet" onclick={() => undo(entry.transaction)}><Icon name="undo" /> Undo</button>
       {#if isByClient}<button class="quiet" onclick={undoSince}>Undo all down to here</button>{/if}
     {/if}

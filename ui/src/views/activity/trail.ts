@@ -58,6 +58,7 @@ const BY_OPERATION = new Map(
 );
 const BY_EFFECT = Object.entries({
   erased: 'erased something for good',
+  aged: 'deleted old memories',
   content: 'corrected',
   retracted: 'removed',
   archived: 'removed',

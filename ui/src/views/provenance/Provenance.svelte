@@ -15,7 +15,7 @@
   const own = $derived(sources.at(0));
 </script>
 
-{#if own && (sources.length > 1 || own.steps || own.episodes?.[0].raw)}
+{#if own && (sources.length > 1 || own.deleted_sources || own.steps || own.episodes?.[0].raw)}
   <h2>What it rests on</h2>
   {#if own.stale && isCurrent}
     <p class="note waiting">
@@ -24,6 +24,9 @@
     </p>
   {/if}
   <Evidence memory={own} />
+  {#if own.deleted_sources}
+    <p class="none">Sources that were deleted for their age: {own.deleted_sources}</p>
+  {/if}
   <Path memories={sources} via={id} label="What it rests on" />
   {#if sources.length === limit}<button onclick={() => (limit *= 4)}>More evidence</button>{/if}
 {/if}

@@ -3,8 +3,8 @@
 from contextvars import copy_context
 
 import memoradb
+from memoradb.memory import memo
 from memoradb.memory.conflicts import outlines
-from memoradb.memory.text import memo
 
 
 def test_results_are_bounded_and_kept_only_within_operations(monkeypatch):

@@ -1,0 +1,188 @@
+"""``retention``, ``set_retention`` and ``apply_retention``: delete memories by age. Models get no tools for them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Annotated, Final
+
+from msgspec import Struct
+
+from memoradb.core.calendar import DAY_NS
+from memoradb.core.caller import Action
+from memoradb.core.errors import ArgumentError
+from memoradb.core.temporal import DateTime
+
+from ..activity.question_log import excerpt
+from ..call import Call
+from ..fields import Choice
+from ..graph.retention import MESSAGE, Rule, TrustedTime, rules_in, store_rules
+from ..operation import Range, operation
+from ..operation_result import OperationResult
+from ..schema import Grade, MemoryType
+
+EXAMPLES: Final = 5
+RULES_MAX: Final = 1_000
+"""The most rules of a store. Each is compared with every other."""
+
+
+class Retained(Choice):
+    """A type of memory, or the messages among the observations."""
+
+    NAMES = (MESSAGE, *MemoryType.NAMES)
+
+
+class Example(OperationResult, Struct):
+    """A memory that is due."""
+
+    id: Annotated[str, "The memory's id."]
+    at: Annotated[DateTime, "When it was said."]
+    content: Annotated[str | None, "The start of its text; only in a dry run."] = None
+    space: Annotated[str | None, "Its space; only in a dry run."] = None
+
+
+class RetentionPreview(OperationResult, Struct):
+    """The result of ``set_retention``."""
+
+    rules: Annotated[list[Rule], "All rules after the change."]
+    due: Annotated[int, "Number of memories that these rules delete now."]
+    examples: Annotated[list[Example], "Five of them, from the oldest to the newest."]
+    spared: Annotated[dict[str, int], "Number of memories that are as old but stay, by reason."]
+    warnings: Annotated[list[str], "What outlasts the rule, and the other rules that it overlaps."]
+
+
+class RetentionRun(OperationResult, Struct):
+    """The result of ``apply_retention``."""
+
+    deleted: Annotated[int, "Number of memories that were deleted."]
+    remaining: Annotated[int, "Number of memories that are still due."]
+
+
+@operation(rows="rules")
+def retention(call: Call) -> list[Rule]:
+    """List the rules by which memories are deleted when they are old. There are none by default."""
+    rights = call.context.caller.spaces
+    rules = rules_in(call.written_notes)
+    return [rule for rule in rules if rights is None or rule.space is None or rule.space in rights.read]
+
+
+@operation(writes=True, action=Action.SET_RETENTION)
+def set_retention(
+    call: Call,
+    days: Annotated[int | None, "Keep memories for this many days.", Range(1, 36_500)] = None,
+    *,
+    types: Annotated[list[Retained] | list[str] | str | None, "Only these types; `message` is one too."] = None,
+    importance_below: Annotated[Grade | int | str | None, "Only memories of less importance."] = None,
+    space: Annotated[str | None, "Only in this space. Without it, the rule applies in all."] = None,
+    remove: Annotated[bool, "Remove the rule with these limits instead."] = False,
+    dry_run: Annotated[bool, "Only show what would go."] = False,
+) -> RetentionPreview:
+    """Set a rule that deletes memories some days after their last statement, edit or confirmation.
+
+    It replaces the rule with the same limits. Deleting begins in the background within a minute, and cannot be undone.
+    """
+    from ..retention.running import Retainer
+
+    if (days is None) != remove:
+        raise ArgumentError("Give either `days` or `remove`.", hint="`retention` lists the rules.")
+    if types is not None and not types:
+        raise ArgumentError("`types` is empty, so the rule would apply to nothing.", hint="Leave it out for all types.")
+    if importance_below == 1:
+        raise ArgumentError("No memory has an importance below 1 (very_low), so the rule would apply to nothing.")
+    below = None if importance_below is None else int(importance_below)
+    rule = Rule(days or 0, below, sorted(set(map(str, types))) if types else None, space)
+    before = rules_in(call.written_notes)
+    others = [other for other in before if not other.has_limits_of(rule)]
+    if remove and others == before:
+        raise ArgumentError("There is no rule with these limits.", hint="`retention` lists the rules.")
+    rules = others if remove else [*others, rule]
+    if not remove:
+        _check_allowed(call, rule, len(rules))
+    preview = _preview(call, rules, with_texts=dry_run)
+    preview.warnings = [] if remove else list(_warnings(call, rule, others))
+    if not dry_run:
+        store_rules(call, rules)
+        call.state.service(Retainer).restart()
+    return preview
+
+
+@operation(writes=True, action=Action.SET_RETENTION)
+def apply_retention(
+    call: Call,
+    *,
+    limit: Annotated[int, "Stop at about this many memories.", Range(1, 100_000)] = 10_000,
+) -> RetentionRun:
+    """Delete now what the rules of retention select, without waiting for the background job."""
+    from ..retention.running import Retainer, delete_batch, find_due, is_ready
+
+    if not rules_in(call.written_notes):
+        return RetentionRun(0, 0)
+    if not is_ready(call.state):
+        raise ArgumentError("The memories of an earlier release are still being upgraded.", hint="Try again later.")
+    call.state.service(Retainer).tidy()
+    if not call.state.service(TrustedTime).is_stored():
+        call.state.service(TrustedTime).store(call)
+    deleted = 0
+    while len((due := find_due(call)).nodes) and deleted < limit:
+        if not (count := delete_batch(call, due._replace(nodes=due.nodes[: limit - deleted]))):
+            break
+        deleted += count
+    return RetentionRun(deleted, len(due.nodes))
+
+
+def _check_allowed(call: Call, rule: Rule, count: int) -> None:
+    from ..sync.state import groups
+
+    if count > RULES_MAX:
+        hint = "A rule without `space` applies in all spaces."
+        raise ArgumentError(f"A store can have at most {RULES_MAX:,} rules.", hint=hint)
+    if not call.state.engine.storage.may_upgrade():
+        hint = "Upgrade all members, and run `memoradb cluster finalize`."
+        raise ArgumentError("The cluster may have members that do not know rules of retention.", hint=hint)
+    if any(rule.space is None or group.has(rule.space) for group in groups(call.notes)):
+        raise ArgumentError(
+            "The rule would apply in a space that syncs, where other machines would bring the memories back.",
+            hint="Give a `space` that does not sync, or run `memoradb sync leave` first.",
+        )
+
+
+def _preview(call: Call, rules: list[Rule], with_texts: bool) -> RetentionPreview:
+    """Count what some rules delete. The log keeps the answer to a request, so only a dry run may have texts."""
+    import numpy as np
+
+    from memoradb.core.arrays import slots_of
+
+    from ..provenance.derivation import read
+    from ..retention.choosing import choose_all
+    from ..selecting.turns import days_of
+
+    choice = choose_all(call, rules, with_changes=True)
+    slots = slots_of(choice.going)
+    slots = slots.take(days_of(call.context.view, slots).argsort(kind="stable"))
+    shown = slots.take(np.linspace(0, len(slots) - 1, min(EXAMPLES, len(slots))).round().astype(np.int64))
+    examples: list[Example] = []
+    for _, id, at, content, space in read(call, shown, "id", "at", "content", "space"):
+        examples.append(Example(str(id), at, excerpt(str(content)), space) if with_texts else Example(str(id), at))
+    spared = {why.value: len(memories) for why, memories in choice.spared.items() if memories}
+    return RetentionPreview(rules, len(slots), examples, spared, [])
+
+
+def _warnings(call: Call, rule: Rule, others: list[Rule]) -> Iterator[str]:
+    from memoradb.storage.erasure.register import Kind
+
+    storage = call.state.engine.storage
+    for other in filter(rule.overlaps, others):
+        is_exception = rule.is_within(other) or (not other.is_within(rule) and rule.days >= other.days)
+        holding = rule if is_exception else other
+        yield f"It overlaps the rule of {other.describe()}. Where both apply, the days are {holding.days:,}."
+    if storage.checkpointer is not None:
+        history = storage.checkpointer.retention
+        if history.duration_us is None:
+            until = "for good" if history.is_all else "until it outgrows its size"
+            yield f"The history keeps deleted memories {until}. Set `history` to a duration, such as 7d."
+        elif history.duration_us * 1_000 > rule.days * DAY_NS:
+            yield f"The history keeps deleted memories for another {history.duration_us * 1_000 / DAY_NS:.0f} days."
+        if backups := storage.purger.register.copies([Kind.BACKUP]):
+            names = ", ".join(backup.name for backup in backups)
+            yield f"A backup keeps deleted memories for as long as it keeps their history: {names}."
+    if call.state.service(TrustedTime).read().jump_ns >= DAY_NS:
+        yield "The clock has jumped ahead. More memories become due once that has lasted for three days."

@@ -1,0 +1,8 @@
+"""Delete the memories that the rules of ``graph.retention`` select. When in doubt, a memory stays.
+
+- ``choosing`` finds the memories that are due, and spares those without which the others would be wrong or exposed.
+- ``deleting`` deletes them with their surroundings, and notes on the others what they took from them.
+- ``running`` has the background job, which does that in small transactions.
+
+Unlike an erasure, this is an ordinary deletion. It leaves no marks, and the history has the texts until it expires.
+"""

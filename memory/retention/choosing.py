@@ -1,0 +1,243 @@
+"""Decide which memories the rules delete. All sets are of slots."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from enum import StrEnum
+from functools import cache
+from typing import Final
+
+import numpy as np
+from pyroaring import BitMap
+
+from memoradb.core.arrays import slots_of
+from memoradb.core.attributes import cached_property
+from memoradb.core.calendar import DAY_NS
+from memoradb.core.columns import BoolArray, FloatArray, IntArray
+from memoradb.core.pieces import paced, slices
+from memoradb.core.spaces import Spaces
+from memoradb.storage.graph.bitmaps import bitmap_of, contained
+from memoradb.storage.view import Direction, Element
+
+from ..call import Call
+from ..graph.retention import MESSAGE, Profile, Rule, TrustedTime, days_for
+from ..model.conversation import Kind
+from ..model.denied import Denied
+from ..model.former import CORRECTS, FORMER, former_in
+from ..model.restrictions import have, have_value
+from ..model.visibility import has_denied
+from ..model.withdrawals import REPEATS, STATED
+from ..provenance.staleness import Staleness, have_passed
+from ..ranking.fading import renewed_days
+from ..reminding.actions import is_strict
+from ..schema import CURRENT, MEDIUM, RESTS_ON, MemoryType
+from ..selecting.filters import levels
+from ..selecting.messages import Messages
+from ..selecting.turns import days_of
+
+_NODE: Final = Element.NODE
+_OF_CHANGES: Final = (FORMER, CORRECTS, "revision", "retracted_text", "retracted_fact", "ended_by", "replaces")
+"""The properties that only a memory has which takes a claim back, or whose own claim was taken back."""
+_OF_IMPORTS: Final = ("MemorySource", "ImportedDocument")
+
+
+class Spared(StrEnum):
+    """Why a memory stays although it is due."""
+
+    PROTECTED = "pinned, locked or held"
+    RULE = "rules in force"
+    CHANGE = "corrections and removals"
+    COMPANION = "in a turn or conflict that stays"
+    SOURCE = "restricted or changed sources of what stays"
+
+
+class Choice:
+    """Those of some memories that go, with the others that can only go together with them.
+
+    A correction or removal outlives all else in its space, since any text there may repeat its claim. Only
+    ``with_changes`` can it go, and the choice then has its whole space.
+    """
+
+    def __init__(self, call: Call, rules: Sequence[Rule], slots: IntArray, *, with_changes: bool) -> None:
+        self._call, self._view, self._rules = call, call.context.view, rules
+        self._today = call.state.service(TrustedTime).now_ns() / DAY_NS
+        self._memories = self._view.nodes_with_label("Memory")
+        self._with_changes = with_changes
+        self.spared = {why: BitMap() for why in Spared}
+        self.going = BitMap()
+        self._keeping: list[tuple[Spared, IntArray, IntArray]] = []
+        """Pairs of memories, the first of which keeps the second for as long as it stays."""
+        self._changes = BitMap()
+        """The corrections and removals that go if all else in their spaces does."""
+        judged, frontier = BitMap(), bitmap_of(slots) & self._memories
+        while frontier:
+            judged |= frontier
+            keepers = BitMap()
+            for some in slices(range(len(frontier))):
+                keepers |= self._judge(slots_of(frontier[some.start : some.stop]))
+            if self._changes:
+                keepers |= self._in_spaces(self._spaces(self._changes))
+            frontier = keepers - judged
+        self._spare_the_kept()
+
+    @cached_property
+    def denial(self) -> Denied:
+        """What the latest state hides from models."""
+        latest = self._call.state.engine.storage.store.snapshot()
+        denial = latest.guarded(Spaces(hides_withheld=True)).hidden.denial if has_denied(latest) else None
+        return denial if isinstance(denial, Denied) else Denied()
+
+    def _judge(self, slots: IntArray) -> BitMap:
+        """Choose those of some memories that are due, and return the memories that would keep them."""
+        slots = self._due(slots)
+        if not len(slots):
+            return BitMap()
+        self.going |= bitmap_of(slots)
+        self._spare(Spared.PROTECTED, bitmap_of(slots.compress(self._are_protected(slots))))
+        self._spare(Spared.RULE, bitmap_of(slots.compress(self._are_rules(slots))))
+        changes = slots.compress(self._are_changes(slots))
+        self._spare(Spared.CHANGE, self._lasting(changes) if self._with_changes else bitmap_of(changes))
+        self._changes |= bitmap_of(changes) & self.going
+        slots = slots.compress(contained(slots, self.going))
+        keepers = self._kept_by(Spared.COMPANION, slots, ("ANSWERS", "CONTRADICTS"), Direction.BOTH)
+        return keepers | self._kept_by(Spared.SOURCE, self._needed_sources(slots), RESTS_ON, Direction.IN)
+
+    def _spare(self, why: Spared, slots: BitMap) -> None:
+        self.spared[why] |= slots & self.going
+        self.going -= slots
+
+    def _kept_by(self, why: Spared, slots: IntArray, types: Sequence[str], direction: Direction) -> BitMap:
+        links = self._view.expand(slots, types, direction)
+        is_memory = contained(links.node, self._memories)
+        keepers = links.node.compress(is_memory)
+        if len(keepers):
+            self._keeping.append((why, keepers, slots.take(links.source_position.compress(is_memory))))
+        return bitmap_of(keepers)
+
+    def _spare_the_kept(self) -> None:
+        count = -1
+        while count != len(self.going):
+            count = len(self.going)
+            self._call.context.check()
+            for why, keepers, kept in self._keeping:
+                self._spare(why, bitmap_of(kept.compress(~contained(keepers, self.going))))
+            if changes := self._changes & self.going:
+                in_use = self._spaces(self._in_spaces(self._spaces(changes)) - self.going)
+                self._spare(Spared.CHANGE, changes & self._in_spaces(in_use))
+
+    # --- age
+
+    def _due(self, slots: IntArray) -> IntArray:
+        view, shortest = self._view, min((rule.days for rule in self._rules), default=np.inf)
+        slots = slots.compress(days_of(view, slots) + shortest < self._today)  # also leaves out those without a time
+        slots = slots.compress(have(view, slots, "key") & have(view, slots, "id") & have(view, slots, "content"))
+        if not len(slots):
+            return slots
+        days = cache(lambda *profile: days_for(self._rules, Profile(*profile)) or np.inf)
+        importances = levels(view.property(_NODE, slots, "importance")).tolist()
+        kept_days = np.array(list(map(days, self._space_names(slots), self._types(slots), importances)))
+        return slots.compress(self._last_days(slots) + kept_days < self._today)
+
+    def _last_days(self, slots: IntArray) -> FloatArray:
+        """Return when each memory was last stated, edited, confirmed or removed, in days since 1970."""
+        days = renewed_days(self._view, slots)
+        places = have(self._view, slots, FORMER).nonzero()[0]
+        for place, value in zip(places, self._view.property(_NODE, slots.take(places), FORMER).values(), strict=True):
+            former = former_in(value)
+            days[place] = max(days[place], (former.corrected_ns or 0) / DAY_NS, (former.removed_ns or 0) / DAY_NS)
+        return days
+
+    def _types(self, slots: IntArray) -> list[str]:
+        types = np.full(len(slots), "observation", object)
+        types[Messages(self._call, self._view, slots).are()] = MESSAGE
+        for type in MemoryType.NAMES:
+            if type != "observation":
+                types[self._view.has_label(slots, type.capitalize())] = type
+        return types.tolist()
+
+    # --- what is spared
+
+    def _are_protected(self, slots: IntArray) -> BoolArray:
+        return np.logical_or.reduce([have_value(self._view, slots, key, True) for key in ("pinned", "locked", "held")])
+
+    def _are_rules(self, slots: IntArray) -> BoolArray:
+        """Return a mask of the memories that may be among the rules of ``reminding.standing``, in any project."""
+        view, messages = self._view, Messages(self._call, self._view, slots)
+        holds = self._have_status(slots, CURRENT) & ~have_passed(self._call, slots)
+        may_stand = holds & messages.may_stand() & (levels(view.property(_NODE, slots, "importance")) >= MEDIUM)
+        found = may_stand & (view.has_label(slots, "Preference") | view.has_label(slots, "Decision"))
+        found |= holds & (messages.are_in(Kind.INSTRUCTIONS) | have(view, slots, "learned"))
+        places = (may_stand & ~found).nonzero()[0]
+        texts = view.property(_NODE, slots.take(places), "content").values()
+        found[places] = [is_strict(str(text)) for text in paced(texts)]
+        return found
+
+    def _are_changes(self, slots: IntArray) -> BoolArray:
+        """Return a mask of the memories that take a claim back, or whose claim was taken back."""
+        view = self._view
+        found = np.logical_or.reduce([have(view, slots, key) for key in _OF_CHANGES])
+        found |= ~self._have_status(slots, (*CURRENT, "pending")) | have_passed(self._call, slots)
+        found &= view.degrees(slots, (REPEATS,), Direction.OUT) == 0  # the memory that it repeats has the claim
+        found &= ~view.has_label(slots, "Summary") | have(view, slots, "hidden")  # an ended one disputes nothing
+        found |= view.degrees(slots, (REPEATS, STATED), Direction.IN) > 0
+        found |= view.degrees(slots, ("SUPERSEDES",), Direction.OUT) > 0
+        if self._successors:
+            ids = view.property(_NODE, slots, "id").values()
+            found |= np.fromiter(map(self._successors.__contains__, map(str, ids)), np.bool_, len(slots))
+        return found
+
+    @cached_property
+    def _successors(self) -> set[str]:
+        """The ids of the memories that have ended another."""
+        slots = slots_of(self._memories)
+        ended = slots.compress(have(self._view, slots, "ended_by"))
+        return set(map(str, self._view.property(_NODE, ended, "ended_by").values()))
+
+    def _lasting(self, changes: IntArray) -> BitMap:
+        """Return the changes that stay even in an empty space: an import or the history could repeat their claims."""
+        view = self._view
+        imports = BitMap().union(*map(view.nodes_with_label, _OF_IMPORTS))
+        lasting = bitmap_of(changes) & self._in_spaces(self._spaces(imports)) if imports and len(changes) else BitMap()
+        formers = view.property(_NODE, changes, FORMER).values()
+        for slot, former in zip(changes.tolist(), map(former_in, formers), strict=True):
+            if former.secrets:
+                lasting.add(slot)
+        return lasting
+
+    def _needed_sources(self, slots: IntArray) -> IntArray:
+        """Return the sources without which a memory that rests on them would be given to a model, or lose a mark."""
+        sources = slots.compress(self._view.degrees(slots, RESTS_ON, Direction.IN) > 0)
+        if not len(sources):
+            return sources
+        is_needed = contained(sources, self.denial.watched) | self._are_changes(sources)
+        is_needed |= contained(sources, BitMap(Staleness(self._call, sources).stale))
+        return sources.compress(is_needed | ~self._have_status(sources, CURRENT))
+
+    def _have_status(self, slots: IntArray, statuses: Sequence[str]) -> BoolArray:
+        return np.logical_or.reduce([have_value(self._view, slots, "status", status) for status in statuses])
+
+    # --- spaces
+
+    def _space_names(self, slots: IntArray) -> list[str]:
+        return [str(space or "") for space in self._view.property(_NODE, slots, "space").values()]
+
+    def _spaces(self, nodes: BitMap) -> set[str]:
+        return set(self._space_names(slots_of(nodes)))
+
+    def _in_spaces(self, spaces: set[str]) -> BitMap:
+        return BitMap().union(*(self._by_space.get(space, BitMap()) for space in spaces))
+
+    @cached_property
+    def _by_space(self) -> dict[str, BitMap]:
+        by_space: dict[str, BitMap] = {}
+        slots = slots_of(self._memories)
+        for slot, space in zip(paced(slots.tolist()), self._space_names(slots), strict=True):
+            if space not in by_space:
+                by_space[space] = BitMap()
+            by_space[space].add(slot)
+        return by_space
+
+
+def choose_all(call: Call, rules: Sequence[Rule], *, with_changes: bool) -> Choice:
+    """Judge all memories."""
+    return Choice(call, rules, slots_of(call.context.view.nodes_with_label("Memory")), with_changes=with_changes)

@@ -1,0 +1,62 @@
+"""``memoradb memory set-retention``: show what a rule will delete, ask, and set it."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import click
+
+from memoradb.memory.graph.retention import Rule
+from memoradb.memory.operations.retention import RetentionPreview, set_retention
+
+from .memory import command_of
+from .memory_output import say, say_memory
+from .output import show
+from .target import opened
+
+
+def _run(data: str | None, url: str | None, token: str | None, form: str, yes: bool, **given: Any) -> None:
+    given = {name: value for name, value in given.items() if value not in (None, ())}
+    must_ask = not (yes or given.get("dry_run") or given.get("remove"))
+    with opened(data, url, token) as database:
+        if form != "table":
+            if must_ask:
+                raise click.UsageError("With --format, give --yes or --dry-run.")
+            return show(database.execute(set_retention.statement, set_retention.statement_parameters(given)), form)
+        _show_preview(database.memory.run(set_retention, given | {"dry_run": True}))
+        if given.get("dry_run"):
+            return None
+        if must_ask:
+            click.confirm("Set this rule? What it deletes cannot be brought back by undo.", abort=True)
+        database.memory.run(set_retention, given)
+        if given.get("remove"):
+            return say("The rule is removed.")
+        return say("The rule is set. It applies while the store is open, or with `memoradb memory apply-retention`.")
+
+
+def _show_preview(preview: RetentionPreview) -> None:
+    show_rules(preview.rules)
+    say(f"Memories to delete now: {preview.due:,}", bold=True)
+    for example in preview.examples:
+        say_memory((example.id, str(example.at)[:10], example.space and f"in {example.space}"), example.content or "")
+    if preview.spared:
+        say(f"As old, but spared: {'; '.join(f'{why} ({count:,})' for why, count in preview.spared.items())}.")
+    for warning in preview.warnings:
+        say(warning, fg="yellow")
+
+
+def show_rules(rules: list[Rule]) -> None:
+    """Print a line for each rule."""
+    for rule in rules:
+        say(f"Keep {rule.describe()}.")
+    if not rules:
+        say("There are no rules, so nothing is deleted for its age.")
+
+
+command = command_of(set_retention)
+command.callback = _run
+command.params = [
+    click.Argument(["days"], type=int, required=False),
+    *(option for option in command.params if isinstance(option, click.Option) and option.name != "days"),
+    click.Option(["--yes", "-y"], is_flag=True, help="Do not ask."),
+]

@@ -1,0 +1,25 @@
+import pytest
+
+from tests.memory.retention.stores import Clock, opened
+
+
+@pytest.fixture
+def clock():
+    return Clock()
+
+
+@pytest.fixture
+def db(tmp_path, clock, manual_jobs):
+    with opened(tmp_path / "db", clock) as db:
+        yield db
+
+
+@pytest.fixture
+def after(db, clock):
+    """Let some days pass, and apply the rules."""
+
+    def after(days):
+        clock.pass_days(days)
+        return db.memory.apply_retention().deleted
+
+    return after
