@@ -128,6 +128,8 @@ class _Undoing:
         self._tail = tail
         self._together = together
         self._number, self._position = commit.transaction, commit.position
+        if deleted_by(commit.changeset) and len(together) == 1:
+            raise ArgumentError(f"Transaction {commit.transaction} deleted old memories, which cannot be undone.")
         changes = [] if _is_upkeep(commit.changeset) else changes_of(commit.changeset, "")
         nodes = [change for change in changes if change.kind == "node"]
         self._new = {id_of(change.element) for change in nodes if change.change == "created"}

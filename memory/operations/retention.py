@@ -23,6 +23,7 @@ from ..schema import Grade, MemoryType
 EXAMPLES: Final = 5
 RULES_MAX: Final = 1_000
 """The most rules of a store. Each is compared with every other."""
+_IN_SPACE: Final = "MATCH (m:Memory {space: $space}) RETURN 1 LIMIT 1"
 
 
 class Retained(Choice):
@@ -174,11 +175,13 @@ def _warnings(call: Call, rule: Rule, others: list[Rule]) -> Iterator[str]:
         is_exception = rule.is_within(other) or (not other.is_within(rule) and rule.days >= other.days)
         holding = rule if is_exception else other
         yield f"It overlaps the rule of {other.describe()}. Where both apply, the days are {holding.days:,}."
+    if rule.space and not call.rows(_IN_SPACE, space=rule.space):
+        yield f"The space `{rule.space}` has no memory. Check its spelling."
     if storage.checkpointer is not None:
         history = storage.checkpointer.retention
         if history.duration_us is None:
             until = "for good" if history.is_all else "until it outgrows its size"
-            yield f"The history keeps deleted memories {until}. Set `history` to a duration, such as 7d."
+            yield f"As the store is open now, its history keeps deleted memories {until}. Set `history`, such as to 7d."
         elif history.duration_us * 1_000 > rule.days * DAY_NS:
             yield f"The history keeps deleted memories for another {history.duration_us * 1_000 / DAY_NS:.0f} days."
         if backups := storage.purger.register.copies([Kind.BACKUP]):

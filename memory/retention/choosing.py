@@ -30,7 +30,7 @@ from ..model.withdrawals import REPEATS, STATED
 from ..provenance.staleness import Staleness, have_passed
 from ..ranking.fading import renewed_days
 from ..reminding.actions import is_strict
-from ..schema import CURRENT, MEDIUM, RESTS_ON, MemoryType
+from ..schema import CURRENT, FORGOTTEN, MEDIUM, RESTS_ON, MemoryType
 from ..selecting.filters import levels
 from ..selecting.messages import Messages
 from ..selecting.turns import days_of
@@ -109,6 +109,8 @@ class Choice:
     def _kept_by(self, why: Spared, slots: IntArray, types: Sequence[str], direction: Direction) -> BitMap:
         links = self._view.expand(slots, types, direction)
         is_memory = contained(links.node, self._memories)
+        if why is Spared.COMPANION:  # a message that was removed is given to no model, so it needs no turn
+            is_memory &= ~self._have_status(links.node, FORGOTTEN)
         keepers = links.node.compress(is_memory)
         if len(keepers):
             self._keeping.append((why, keepers, slots.take(links.source_position.compress(is_memory))))
@@ -194,10 +196,14 @@ class Choice:
         return set(map(str, self._view.property(_NODE, ended, "ended_by").values()))
 
     def _lasting(self, changes: IntArray) -> BitMap:
-        """Return the changes that stay even in an empty space: an import or the history could repeat their claims."""
+        """Return the changes that stay even in an empty space, where an import or the history could repeat a claim.
+
+        So does what a person has hidden, since a chatbot may pass its old history again.
+        """
         view = self._view
-        imports = BitMap().union(*map(view.nodes_with_label, _OF_IMPORTS))
-        lasting = bitmap_of(changes) & self._in_spaces(self._spaces(imports)) if imports and len(changes) else BitMap()
+        lasting = bitmap_of(changes.compress(have(view, changes, "hidden")))
+        if len(changes) and (imports := BitMap().union(*map(view.nodes_with_label, _OF_IMPORTS))):
+            lasting |= bitmap_of(changes) & self._in_spaces(self._spaces(imports))
         formers = view.property(_NODE, changes, FORMER).values()
         for slot, former in zip(changes.tolist(), map(former_in, formers), strict=True):
             if former.secrets:

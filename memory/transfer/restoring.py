@@ -48,7 +48,7 @@ UNWIND $nodes AS node MATCH (n:Memory) WHERE id(n) = node AND n.subject IS NOT N
 MATCH (m:Memory {subject: subject}) WHERE m.predicate IS NOT NULL AND m.status <> 'retracted'
 RETURN subject, m.predicate, m.space, m.project, m.ended_by"""
 _WHOLE: Final = "UNWIND $nodes AS node MATCH (n) WHERE id(n) = node RETURN node, labels(n), properties(n)"
-_KEPT_WITH: Final = ("pinned", "locked", "held", "excluded", "withheld", "personal", "former", "checked_at")
+_KEPT_WITH: Final = ("pinned", "locked", "held", "excluded", "personal", "former", "checked_at")
 _WITHOUT_SOURCES: Final = f"""\
 UNWIND $rows AS row MATCH (m:Memory) WHERE id(m) = row[0] AND m.{DELETED_SOURCES} IS NULL
 SET m.{DELETED_SOURCES} = row[1], m.own_trust = null, m.{CITED_PROMPT} = m.was_typed,

@@ -11,6 +11,7 @@ undo {last} | recent | concepts tea | explore tea | statistics | facts | merge {
 revive {gone} | browse | inspect {a} | history {a} | questions | ask-again {asked} | record-questions false | activity
 timeline | undo-session talk | undo-since {last} | undo-span 2000-01-01 | split {twice} | declare likes | approve {a}
 decide {a} keep | keep-all {c} | policy | set-policy --proposed | topics | why {a} | impact {a} | stale
+retention | apply-retention
 mark-checked {a} | recipients {a} | expire {a} --days 3 | hold {a} | lifecycle {a} | summarise --session talk
 briefing | learn | projects | rename-project books novels | move {a} --everywhere
 join-names Flo Florence | split-name Flo | get {a} | add tea | distilling | undo-run earlier | share {a} team

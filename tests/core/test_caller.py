@@ -30,6 +30,7 @@ REFUSED = {
     Action.OPERATE_CLUSTER: "reader model tenant no-admin",
     Action.BACK_UP: "reader model tenant no-admin",
     Action.ADMINISTER: "reader model tenant no-admin",
+    Action.SET_RETENTION: "reader model tenant no-admin",
     Action.CHOOSE_BACKUP: "reader model remote tenant",
     Action.SET_MEMORY: "reader tenant",
     Action.CHOOSE_MODEL: "reader model remote tenant",

@@ -153,6 +153,7 @@ def test_methods_are_in_snake_case_and_keep_their_earlier_names():
         assert declared.method.islower()
         assert getattr(Memory, declared.method) is declared
         newer = ("renameProject", "joinNames", "splitName", "undoRun", "readSource", "removeSource")
+        newer += ("setRetention", "applyRetention")
         assert name in newer or getattr(Memory, name) is declared
 
 

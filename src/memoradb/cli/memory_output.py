@@ -231,7 +231,9 @@ def _show_activity(activity: Activity) -> None:
             say(f'"{shortened(words)}"', "  ")
         for one in call.memories[:MENTIONED_MAX]:
             say_parts([one.id, " ".join(shortened(one.content or "").split())], "  ")
-        if call.total > MENTIONED_MAX:
+        if entry.change and "aged" in entry.change.effects:
+            say(f"Memories deleted by the rules of retention: {call.total:,}", "  ")
+        elif call.total > MENTIONED_MAX:
             say(f"... and {call.total - MENTIONED_MAX:,} more", "  ")
     for session in activity.sessions:
         say_parts([minute(session.last), session.client, session.project or ""], bold=True)

@@ -105,7 +105,15 @@ def test_a_change_outlives_what_could_repeat_its_claim(how, db, after):
     assert after(20) == 0
     assert model.context("Where does Bo live? Miso?", space="bo").text == before
     after(11)
-    assert not texts(db)
+    assert ("Bo lives in Lisbon" in texts(db)) if how == "hide" else not texts(db)
+
+
+def test_a_hidden_message_stays_without_its_reply_so_that_an_undated_history_does_not_bring_it_back(db, after):
+    db.memory.set_retention(30)
+    history = turn("I take lithium daily", "Ask for kidney tests.")
+    db.memory.forget(db.memory.add(history).ids[0], "hide")
+    assert after(31) == 1 and texts(db) == {"I take lithium daily"}
+    assert db.memory.add(history).known == 2
 
 
 def test_deleted_evidence_shows_as_deleted_and_changes_neither_trust_nor_staleness(db, after):
@@ -167,7 +175,7 @@ def test_the_history_gives_a_model_nothing_that_was_kept_from_it_when_it_was_del
         db.execute("MATCH (m:Memory {id: $id}) SET m.excluded = 'rewound'", {"id": added.ids[0]})
     assert "Hushword" not in read()
     after(31)
-    assert not texts(db) and "Hushword" not in read() and "Openword" in read()
+    assert len(texts(db)) == (how == "hide") and "Hushword" not in read() and "Openword" in read()
 
 
 def test_a_reply_is_not_quoted_as_accepted_once_the_answer_to_it_is_deleted(db, after):
