@@ -212,7 +212,7 @@ def test_a_file_alone_is_enough_and_messages_name_arguments(db):
     Path("order_lines.csv").write_text(CLEAN, "utf-8")
     notes = "\n".join(db.import_csv("order_lines.csv").notes)
     assert db.execute("MATCH (n:OrderLines) RETURN count(n)").value() == 2
-    assert 'nodes={"LABEL": "FILE"}' in notes and "--" not in notes
+    assert "(:OrderLines)" in notes and "guess_types=False" in notes and "--" not in notes
     with pytest.raises(ArgumentError, match=r"There is no file missing\.csv"):
         db.import_csv("missing.csv")
 

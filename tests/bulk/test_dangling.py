@@ -41,4 +41,4 @@ def test_a_table_with_many_unknown_ends_stays_nodes(load):
 def test_dangling_rows_do_not_hide_the_key_that_would_link_a_table(load):
     routes = edges("source,target", [f"Z{i}Z" for i in range(10)]).replace(f"{CODES[0]},Z", "Y,Z")
     done = load({"airports": NODES["by another column"], "routes": routes})
-    assert any(note.endswith('key="Airports=code"') for note in done.notes)
+    assert any("by `source` = `code`" in note for note in done.notes)

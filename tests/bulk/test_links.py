@@ -52,7 +52,7 @@ def test_the_ends_of_plain_relationships(db, load, text, options):
 
 def test_unknown_or_ambiguous_ends_are_refused_before_anything_is_loaded(db, load):
     nodes, lives = {"Person": PEOPLE, "City": CITIES}, {"IN": "a,b\n1,2\n"}
-    with pytest.raises(ArgumentError, match=r'found `a`, `b`.\n.*source="a:LABEL" and target="b:LABEL"'):
+    with pytest.raises(ArgumentError, match=r"found `a`, `b`.\n.*with `source` and `target`"):
         load(nodes, lives)
     with pytest.raises(ArgumentError, match="Person or City"):
         load(nodes, lives, source="a", target="b")
@@ -101,10 +101,9 @@ def test_the_headers_of_other_databases(db, put, reader, nodes, relationships):
     assert found == [({"name": "Ana"}, {"w": 5}, "Bo")]
 
 
-def test_a_suggested_foreign_key_reads_forwards_and_needs_a_new_directory(load):
+def test_a_suggested_foreign_key_reads_forwards_and_is_not_made(load):
     done = load({"Customers": "id,name\n1,Ana\n", "Orders": "id,customer_id\n7,1\n"})
-    advice = 'import into a new directory with foreign_keys="HAS_CUSTOMER=Orders.customer_id:Customers"'
-    assert any(advice in note for note in done.notes)
+    assert any("?  (:Orders)-[:HAS_CUSTOMER]->(:Customers)" in note for note in done.notes) and not done.relationships
 
 
 def test_a_colon_without_a_known_type_is_part_of_a_plain_name(db, load):

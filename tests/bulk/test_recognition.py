@@ -41,20 +41,20 @@ def test_a_table_whose_ends_are_recognised_is_relationships(db, load, tables, ed
 @pytest.mark.parametrize(
     ("tables", "note"),
     [
-        ({"shifts": "start,end\n1,2\n"}, 'source="SHIFTS=start:People" target="SHIFTS=end:People"'),
-        ({"knows": "a,b\n1,2\n"}, 'source="KNOWS=a:People" target="KNOWS=b:People"'),
-        ({"trips": "id,origin,destination\n9,1,2\n"}, 'source="TRIPS=origin:People"'),
-        ({"trips": "origin,destination,ticket_id\n1,2,9\n"}, 'source="TRIPS=origin:People"'),
-        ({"games": "score1,score2\n1,2\n"}, 'source="GAMES=score1:People"'),
-        ({"cities": CITIES, "edges": "id_1,id_2\n1,2\n"}, 'source="EDGES=id_1:LABEL"'),
-        ({"mails": "from,to\nx@a.se,y@a.se\n"}, "the text 'x@a.se', unlike `id`"),
-        ({"knows": "source,target\nAna,Bo\n"}, 'key="People=name"'),
-        ({"cities": CITIES, "shops": "name,person_id,city_id\nIca,1,2\n"}, '"HAS_CITY=Shops.city_id:Cities"'),
-        ({"calls": "id,from,to\n7,1,2\n", "bills": "id,call_id\n1,7\n"}, '"HAS_CALL=Bills.call_id:Calls"'),
-        ({"ratings": "user_id,person_id\n1,2\n1,3\n"}, "`user_id` may hold keys of `People`"),
-        ({"staff": "id,manager\n8,\n9,8\n"}, '"HAS_MANAGER=Staff.manager:Staff"'),
-        ({"lands": "code\nSE\nAT\n", "shops": "id,origin\n1,SE\n2,AT\n"}, '"HAS_ORIGIN=Shops.origin:Lands"'),
-        ({"orders": "id,person_id\n1,P1\n"}, "it has the text 'P1', unlike `id`"),
+        ({"shifts": "start,end\n1,2\n"}, "(:People)-[:SHIFTS]->(:People)"),
+        ({"knows": "a,b\n1,2\n"}, "(:People)-[:KNOWS]->(:People)"),
+        ({"trips": "id,origin,destination\n9,1,2\n"}, "(:People)-[:TRIPS]->(:People)"),
+        ({"trips": "origin,destination,ticket_id\n1,2,9\n"}, "by `origin` = `id` and `destination` = `id`"),
+        ({"games": "score1,score2\n1,2\n"}, "(:People)-[:GAMES]->(:People)"),
+        ({"cities": CITIES, "edges": "id_1,id_2\n1,2\n"}, "(:People)-[:EDGES]->(:Cities)"),
+        ({"mails": "from,to\nx@a.se,y@a.se\n"}, "(:Mails)"),
+        ({"knows": "source,target\nAna,Bo\n"}, "by `source` = `name`"),
+        ({"cities": CITIES, "shops": "name,person_id,city_id\nIca,1,2\n"}, "(:Shops)-[:HAS_CITY]->(:Cities)"),
+        ({"calls": "id,from,to\n7,1,2\n", "bills": "id,call_id\n1,7\n"}, "(:Bills)-[:HAS_CALL]->(:Calls)"),
+        ({"ratings": "user_id,person_id\n1,2\n1,3\n"}, "(:Ratings)-[:HAS_USER]->(:People)"),
+        ({"staff": "id,manager\n8,\n9,8\n"}, "(:Staff)-[:HAS_MANAGER]->(:Staff)"),
+        ({"lands": "code\nSE\nAT\n", "shops": "id,origin\n1,SE\n2,AT\n"}, "(:Shops)-[:HAS_ORIGIN]->(:Lands)"),
+        ({"orders": "id,person_id\n1,P1\n"}, "would be bad, such as one with 'P1'"),
         ({"orders": "id,person_id\n1,001\n"}, "'001' is not '1'"),
     ],
 )
@@ -65,7 +65,7 @@ def test_any_other_table_stays_nodes_and_a_note_says_what_would_link_it(db, load
 
 
 def test_tables_of_one_kind_get_no_advice(load):
-    assert "link" not in said(load({"january": "sku,sold\nA,1\nB,2\n", "february": "sku,sold\nA,2\nB,1\n"}))
+    assert "?" not in said(load({"january": "sku,sold\nA,1\nB,2\n", "february": "sku,sold\nA,2\nB,1\n"}))
 
 
 def test_the_options_for_ends_choose_the_table_that_has_them(db, load):
@@ -92,7 +92,7 @@ def test_keys_that_lost_their_zeros_in_one_table_are_named_as_the_cause(db, load
 
 def test_a_table_without_a_unique_column_is_linked_by_its_rows(db, load):
     tables = {"people": PEOPLE, "tips": "person_id,name\n1,x\n1,y\n,z\n2,x\n"}
-    assert 'foreign_keys="HAS_PERSON=Tips.person_id:People" key="Tips=:ROW"' in said(load(tables))
+    assert "(:Tips)-[:HAS_PERSON]->(:People)" in said(load(tables))
     assert load(tables, foreign_keys="TO=Tips.person_id:People", key="Tips=:ROW").nodes == 7
     assert edges(db) == [("x", "TO", "Ana"), ("x", "TO", "Bo"), ("y", "TO", "Ana")]
     with pytest.raises(ConfigurationError, match="Nothing can refer to `People`"):
@@ -124,9 +124,9 @@ def test_a_first_column_that_repeats_costs_no_rows_unless_it_is_chosen_or_referr
 @pytest.mark.parametrize(
     ("years", "hint"),
     [
-        (YEARS, 'add key="Regions=name"'),
-        (YEARS + "Mars,w\n", "`key` sets this, but even then `country` has a value that names no node in 1 row"),
-        ("id,country\n1,PE\n1,PE\n1,TD\n", 'add key="Years=:ROW"'),
+        (YEARS, 'with key="Regions=name"'),
+        (YEARS + "Mars,w\n", 'with key="Regions=name"'),
+        ("id,country\n1,PE\n1,PE\n1,TD\n", 'with key="Years=:ROW"'),
     ],
 )
 def test_a_default_key_that_causes_bad_rows_is_named_instead_of_the_tolerance(load, years, hint):

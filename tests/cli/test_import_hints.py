@@ -46,22 +46,35 @@ class Hint:
 
 
 COMMAND = r"\n  (memoradb .*)"
+GUESS = r"with (--guess-links) makes"
+VECTORS = r"vectors, add (.*)"
 HINTS = {
-    "a foreign key": Hint(PEOPLE | {"pets.csv": "name,person_id\nRex,2\n"}, COMMAND, ["Rex HAS_PERSON Bo"], EDGES),
+    "a foreign key": Hint(PEOPLE | {"pets.csv": "name,person_id\nRex,2\n"}, GUESS, ["Rex HAS_PERSON Bo"], EDGES),
     "a foreign key with NULL in JSON": Hint(
         {
             "people.json": '[{"id": 1, "name": "Ana"}]',
             "pets.json": '[{"name": "Rex", "person_id": 1}, {"name": "Tom", "person_id": "NULL"}]',
         },
-        COMMAND,
-        ["Tom"],
-        "MATCH (p:Pets) WHERE p.person_id IS NULL AND EXISTS { (:Pets)-->(:People) } RETURN p.name",
+        GUESS,
+        ["Rex"],
+        "MATCH (p:Pets)-->(:People) RETURN p.name",
     ),
-    "a possible foreign key": Hint(
-        PEOPLE | {"pets.csv": "name,owner_id\nRex,2\n"}, r"if so, add (.*)", ["Rex HAS_OWNER Bo"], EDGES
+    "another key": Hint(
+        PEOPLE | {"knows.csv": "from,to\nAna,Bo\nBo,Cy\n"}, GUESS, ["Ana KNOWS Bo", "Bo KNOWS Cy"], EDGES
     ),
-    "another key": Hint(PEOPLE | {"knows.csv": "from,to\nAna,Bo\n"}, COMMAND, ["Ana KNOWS Bo"], EDGES),
-    "ends with other names": Hint(PEOPLE | {"knows.csv": "a,b\n1,2\n"}, r"as such with (.*)", ["Ana KNOWS Bo"], EDGES),
+    "an index": Hint(
+        PEOPLE | {"knows.csv": "from,to\n1,2\n"},
+        r"with (--index)",
+        [["id"]],
+        "SHOW INDEXES YIELD type, properties WHERE type = 'RANGE' RETURN properties",
+    ),
+    "a key that repeats": Hint(
+        PEOPLE | {"pets.csv": "id,person_id\n1,2\n1,3\n"},
+        r"start over with (.*)",
+        [2],
+        "MATCH (:Pets)-->() RETURN count(*)",
+        "people.csv pets.csv --foreign-key OF=Pets.person_id:People",
+    ),
     "unclear ends in two files": Hint(
         PLACES | {"lives_in.csv": "from,to\n1,2\n", "mayor.csv": "source,target\n3,2\n"},
         r'each LABEL, add (.*")',
@@ -86,25 +99,14 @@ HINTS = {
         [("LABEL", "People"), ("LABEL", "City")],
         existing="CREATE (:City {id: 2, name: 'Lund'})",
     ),
-    "ends without names": Hint(
-        PEOPLE | {"r.csv": "a,b\n1,2\n"},
-        r'as in (--from "a") and (--to "b")',
-        ["Ana R Bo"],
-        EDGES,
-        "people.csv --relationships R=r.csv",
-    ),
-    "an end without a table": Hint(
-        PEOPLE | {"r.csv": "club_id,person_id\n1,2\n"},
-        r'as in (--from "\S+") and (--to "\S+")',
-        ["Bo"],
-        "MATCH (:Club {id: 1})-[:R]->(p:People) RETURN p.name",
-        "people.csv --relationships R=r.csv",
-    ),
-    "relationships that are nodes": Hint(
-        PEOPLE | {"knows.csv": "from,to\n1,2\n"}, r'for nodes, add (.*")', ["People"] * 3 + ["Knows"], LABELS
-    ),
     "nodes that are an edge list": Hint(
         {"knows.csv": "source,target\nAna,Bo\n"}, r"for relationships, add (.*)", ["Ana KNOWS Bo"], EDGES
+    ),
+    "ends whose zeros differ": Hint(
+        {"people.csv": "id,name\n001,Ana\n002,Bo\n", "knows.csv": "source,target\n1,2\n"},
+        r"as nodes, add (.*)",
+        ["Knows", "People", "People"],
+        "MATCH (n) RETURN labels(n)[0] AS label ORDER BY label",
     ),
     "an edge list without a header": Hint(
         {"knows.csv": "1,2\n2,3\n"}, r"without one, add (.*)", [2], "MATCH ()-[:KNOWS]->() RETURN count(*)"
@@ -131,7 +133,6 @@ HINTS = {
         [{"id": "1"}],
         arguments="knows.json --no-guess-types",
     ),
-    "a label": Hint(PEOPLE, r"\((--nodes LABEL=FILE)", ["P"] * 3, LABELS, filled=[("LABEL=FILE", "P=people.csv")]),
     "a label in D3's JSON": Hint(
         {"g.json": '{"nodes": [{"id": 1}], "links": []}'}, r"\((--label) sets", ["P"], LABELS, filled=[("$", " P")]
     ),
@@ -171,12 +172,12 @@ HINTS = {
     "money in JSON": Hint({"t.json": '[{"sum": "$1,200.50"}]'}, r"pass (--guess-types)", [{"sum": 1200.5}]),
     "ids of GraphML": Hint({"g.graphml": GRAPHML}, r"(--id-property NAME)", [{"a": "Åsa", "NAME": "n0"}]),
     "ids of APOC": Hint({"g.csv": "_id,_labels\n7,:P\n"}, r"(--id-property NAME)", [{"NAME": "7"}]),
-    "lists of pandas": Hint({"t.csv": 'a,embedding\nx,"[0.9, 0.0]"\ny,"[0.0, 0.1]"\n'}, COMMAND, [1.0, 0.5], SIMILAR),
+    "lists of pandas": Hint({"t.csv": 'a,embedding\nx,"[0.9, 0.0]"\ny,"[0.0, 0.1]"\n'}, VECTORS, [1.0, 0.5], SIMILAR),
     "arrays of NumPy": Hint(
-        {"t.csv": 'a,embedding\nx,[0.9 0. ]\ny,"[0.e+00\n 1.e-01]"\n'}, COMMAND, [1.0, 0.5], SIMILAR
+        {"t.csv": 'a,embedding\nx,[0.9 0. ]\ny,"[0.e+00\n 1.e-01]"\n'}, VECTORS, [1.0, 0.5], SIMILAR
     ),
-    "lists below a header with types": Hint({"t.csv": ':ID,embedding\n1,"[0.9,0]"\n'}, COMMAND, [1.0], SIMILAR),
-    "lists of whole numbers": Hint({"t.csv": 'a,embedding\nx,"[9, 0]"\n'}, r"vectors, add (.*)", [1.0], SIMILAR),
+    "lists below a header with types": Hint({"t.csv": ':ID,embedding\n1,"[0.9,0]"\n'}, VECTORS, [1.0], SIMILAR),
+    "lists of whole numbers": Hint({"t.csv": 'a,embedding\nx,"[9, 0]"\n'}, VECTORS, [1.0], SIMILAR),
     "an unknown ending": Hint({"t.data": "a\nx\n"}, r"as in (--format csv)", [{"a": "x"}]),
     "a script": Hint({"my graph.cypher": "CREATE ({a: 1});\n"}, COMMAND, [{"a": 1}]),
     "a script in a folder": Hint({"in/1.cql": "CREATE ({a: 1});\n"}, COMMAND, [{"a": 1}], arguments="in"),
@@ -194,8 +195,8 @@ HINTS = {
         filled=[("$", " 2")],
     ),
 }
-NOT_ADVICE = {"--array-delimiter", "--quote", "--resume"}
-"""Options that messages name only as having no effect, or whose hints need an interrupted import (test_resume)."""
+NOT_ADVICE = {"--array-delimiter", "--quote", "--foreign-key", "--resume", "--dry-run", "--save-plan"}
+"""Options that messages name only as having no effect, or that test_resume and test_import_plan follow."""
 
 
 @pytest.fixture(autouse=True)

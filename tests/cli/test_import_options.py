@@ -24,11 +24,11 @@ from memoradb.sharing import bulk
 from tests.bulk.graph_content import content
 from tests.cli.command import memoradb
 
-COLUMNS = ("id", "code", "name", "note", "born", "age", "embedding", "boss", "tags:string[]")
+COLUMNS = ("id", "code", "name", "note", "born", "age", "embedding", "manager_id", "tags:string[]")
 PEOPLE = [
     dict(zip(COLUMNS, ("1", "3", " Åsa ", "NULL", "3/4/2025", "30", "[0.5, 1.5]", "2", "a|b"), strict=True)),
     dict(zip(COLUMNS, ("2", "1", "Bo", "a\nb", "5/6/2025", "40", "[1.5, 0.5]", "3", "c"), strict=True)),
-    dict(zip(COLUMNS, ("3", "2", "Cy", "c", "7/8/2025", "50", "[1.5, 2.5]", "1", "d"), strict=True)),
+    dict(zip(COLUMNS, ("3", "2", "Cy", "c", "7/8/2025", "50", "[1.5, 2.5]", "2", "d"), strict=True)),
 ]
 KNOWS = [
     {"source": "1", "target": "2", "other": "3"},
@@ -120,7 +120,11 @@ TRIALS = {
     "--key": ("", "--key People=code"),
     "--from": ("", "--from other"),
     "--to": ("", "--to other"),
-    "--foreign-key": ("", "--foreign-key UNDER=People.boss:People"),
+    "--foreign-key": ("", "--foreign-key UNDER=People.manager_id:People"),
+    "--guess-links": ("", "--guess-links"),
+    "--index": ("", "--index"),
+    "--dry-run": ("", "--dry-run"),
+    "--save-plan": ("", "--save-plan plan.toml"),
     "--format": ("", "--format {other_format}"),
     "--label": ("", "--label Other"),
     "--delimiter": ("", "--delimiter ';'"),
@@ -145,7 +149,8 @@ TRIALS = {
 
 TEXT = {"--delimiter", "--quote", "--multiline-fields", "--skip-lines"}
 LINKS = {"--key", "--from", "--to", "--foreign-key"}
-KUZU = {*TEXT, *LINKS, "--encoding", "--array-delimiter"}
+PLANNING = {"--guess-links", "--index"}
+KUZU = {*TEXT, *LINKS, *PLANNING, "--encoding", "--array-delimiter"}
 WARNED = {
     "CSV": set(),
     "workbook": {"--delimiter", "--quote", "--multiline-fields", "--encoding"},
@@ -154,15 +159,15 @@ WARNED = {
     "Parquet": {*TEXT, "--encoding"},
     "Arrow": {*TEXT, "--encoding"},
     "JSON tables": {*TEXT, "--array-delimiter"},
-    "APOC's JSON": {*TEXT, "--array-delimiter", "--match"},
-    "D3's JSON": {*TEXT, "--array-delimiter", "--match"},
-    "GraphML": {*TEXT, "--array-delimiter", "--match"},
+    "APOC's JSON": {*TEXT, *PLANNING, "--array-delimiter", "--match"},
+    "D3's JSON": {*TEXT, *PLANNING, "--array-delimiter", "--match"},
+    "GraphML": {*TEXT, *PLANNING, "--array-delimiter", "--match"},
 }
 """The options that cannot apply, and get a warning."""
-OF_TABLES = {*LINKS, "--nodes", "--relationships"}
+OF_TABLES = {*LINKS, "--nodes", "--relationships", "--save-plan"}
 MAY_FAIL = {
-    "Kuzu's CSV": {"--nodes", "--relationships", "--label"},
-    "Kuzu's Parquet": {"--nodes", "--relationships", "--label"},
+    "Kuzu's CSV": {"--nodes", "--relationships", "--label", "--save-plan"},
+    "Kuzu's Parquet": {"--nodes", "--relationships", "--label", "--save-plan"},
     "APOC's JSON": OF_TABLES,
     "D3's JSON": OF_TABLES,
     "GraphML": {*OF_TABLES, "--label"},
@@ -205,7 +210,8 @@ def test_every_option_is_obeyed_or_gets_a_warning(kind, monkeypatch):
             for _ in range(2 if "resume" in options else 1):
                 result = memoradb("import", "--data", "data", *sources.split(), *words)
             has_report = Path("bad.csv").exists()
-            return Outcome(content(db), result.exit_code not in (0, 3), has_report), result.stderr
+            graph = content(db), db.execute("SHOW INDEXES YIELD name").rows
+            return Outcome(graph, result.exit_code not in (0, 3), has_report), result.stderr
 
     assert not run("")[0].has_failed and "no effect" not in run("")[1]
     found, expected = {}, {}

@@ -15,8 +15,10 @@ Imports work in *parts*: columnar batches of rows, each committed as one transac
 - Detection: ``charsets`` finds the encoding, ``csv_layout`` the dialect and header, ``guessing`` the types and their
   ``spellings``. ``guessing_arrow`` speeds that up, ``csv_options`` override it, and ``archives`` opens zip files.
 - Options for all formats: ``value_options`` declares them, and ``conversion`` applies them to the parts of a source.
-- Sets of tables: ``table_sets`` lists them, ``recognition`` (over ``references``) finds those of relationships,
-  ``links`` applies keys and ends to their headers, and ``linked_source`` reads them.
+- Sets of tables: ``table_sets`` lists them, and ``linked_source`` reads them as a ``plan`` says. ``running`` runs that.
+- Plans: ``planning`` makes one from the options (``links``, ``key_hints``) and from what is guessed: ``recognition``
+  finds tables of relationships, and ``proposals`` foreign keys by their ``evidence``, both over ``references``,
+  ``names`` and ``prefixes``. ``applying`` completes headers by it, ``plan_file`` saves it and ``plan_report`` shows it.
 - Endpoints: ``endpoint_names`` pairs columns by name and ``endpoint_values`` checks their values. ``edge_lists``
   handles relationships that come without nodes, and ``csv_headerless`` those without a header.
 - Export: ``graph_export`` reads a snapshot in batches for the other ``*_export`` modules. ``open_tables``

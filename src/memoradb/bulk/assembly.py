@@ -41,7 +41,8 @@ class Assembly:
         self._place = {one.role: i for i, one in enumerate(fields) if one.role is not Role.PROPERTY}
         self._key = next((i for i, one in enumerate(fields) if one.key_of is not None), None)
         self._declared = frozenset(one.name or id_property or "" for one in fields if _declares_type(one))
-        self._owners = IdMap()
+        self._other_keys = {one.other_key_of: one.name for one in fields if one.other_key_of is not None}
+        self._entry, self._owners = header.entry, IdMap()
         self._row_key, self._row_space = header.first_row_key, f"the rows of {header.at}"
 
     def rows(
@@ -75,6 +76,7 @@ class Assembly:
             rows = RelationshipRows(count, self._types(choices), properties, starts, ends, describe, bytes, bad)
         else:
             rows = NodeRows(count, self._labels(choices), properties, "", None, describe, bytes, bad)
+            rows.other_keys = self._other_keys
             if numbered is not None:
                 rows.space, rows.keys = numbered
             elif self._key is not None:
@@ -82,7 +84,7 @@ class Assembly:
                 rows.id_properties = (self._fields[self._key].name,)
             elif (place := self._place.get(Role.ID)) is not None:
                 rows.space, rows.keys = self._fields[place].space, keys[place]
-        rows.declared = self._declared
+        rows.declared, rows.entry = self._declared, self._entry
         if any(one.selects for one in self._fields):
             rows = rows.take(self._selected(keys))
         if isinstance(rows, NodeRows) and rows.keys is not None and numbered is None:
@@ -100,7 +102,8 @@ class Assembly:
 
     def _selected(self, keys: Mapping[int, Keys]) -> IntArray:
         """Return the rows that have a selecting id. A foreign key counts only in the first row of each node."""
-        given = [[key is not None for key in keys[i].listed()] for i in keys if self._fields[i].selects]
+        absent = {i: {None, *self._fields[i].nulls} for i in keys if self._fields[i].selects}
+        given = [[key not in nulls for key in keys[i].listed()] for i, nulls in absent.items()]
         rows = np.flatnonzero(np.any(given, axis=0))
         if self._key is not None:
             owners = keys[self._key]

@@ -19,7 +19,7 @@ from .header import PREVIEW_ROWS, Field, reader_of
 from .rows import NodeRows, R, RelationshipRows, Source, without
 from .text_values import Parser, dimensions_of, parse_vector
 from .value_options import ValueOptions
-from .wording import ADVICE, counted_rows, no_effect, option
+from .wording import counted_rows, no_effect, option
 
 _Table: TypeAlias = tuple[bool, tuple[str, ...]]
 """Whether the rows are nodes, and their labels or type if all rows of a part have the same."""
@@ -141,8 +141,8 @@ class Converted:
         dimensions = dimensions_of(texts[0])
         if dimensions < 2 or any(dimensions_of(text) != dimensions for text in texts):
             return
-        # Lists of whole numbers are more often ids or counts, so they stay out of the command that the report prints.
-        way = f"to store vectors, {ADVICE}" if any("." in text for text in texts) else "if they are vectors, add "
+        # Lists of whole numbers are more often ids or counts.
+        way = "to store vectors, add " if any("." in text for text in texts) else "if they are vectors, add "
         holds = f"`{name}` holds lists of {dimensions:,} numbers, which stay text"
         self._notes[f"{rows.describe(0, '').file}: {holds}; {way}{option('vector', name)}"] = None
 

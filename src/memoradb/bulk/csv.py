@@ -50,6 +50,8 @@ class CsvGroup:
     names: tuple[str, ...]
     relationships: bool
     options: CsvOptions
+    has_header_line: bool | None = None
+    """None unless a plan says it."""
 
     def headers(self, links: Links, note: Callable[[str], None]) -> Iterator[Header]:
         """Examine each file and yield its headers."""
@@ -59,6 +61,7 @@ class CsvGroup:
             for header in parse_headers(
                 file, first.path, columns, self.names, self.relationships, note, file.header_at
             ):
+                header.files, header.has_header_line = self.files, not first.is_headerless
                 for i, name in enumerate(file.columns):
                     if not name and not i and first.has_row_numbers:
                         header.fields[0] = IGNORED
@@ -69,6 +72,8 @@ class CsvGroup:
 
     def _is_edge_list(self, links: Links, note: Callable[[str], None], edges: Headerless) -> bool:
         """Decide whether a first row that seems to be an edge is one, or name the option that says so."""
+        if self.has_header_line is not None:
+            return not self.has_header_line
         path = self.files[0]
         named = {end.rpartition("=")[2].partition(":")[0] for end in (*links.sources, *links.targets)}
         positions = {str(number) for number, name in enumerate(edges.columns, 1) if name}
@@ -108,14 +113,14 @@ def _guess_types(headers: Sequence[Header]) -> None:
         guessed = _guessed_columns(header)
         for i in columns:
             one = header.fields[i]
-            if i not in guessed and not (guesses[one.name].has_ordered_dates and one.key_of is None):
+            if i not in guessed and not (guesses[one.name].has_ordered_dates and not one.is_key):
                 continue
-            spelling = None if one.key_of is not None else guesses[one.name].spelling
+            spelling = None if one.is_key else guesses[one.name].spelling
             type = spelling.type if spelling else guesses[one.name].type or "string"
             if one.type not in (None, type):
                 continue
             # Ids are compared as text, and only these types keep their spelling.
-            types[one.name] = type if one.key_of is None or type in ("long", "date") else "string"
+            types[one.name] = type if not one.is_key or type in ("long", "date") else "string"
             header.fields[i] = replace(one, type=types[one.name], spelling=spelling, is_guessed=one.type is None)
     note = headers[0].origin.note
     if types:

@@ -62,6 +62,8 @@ class CsvFile:
         if sheet := sheet_at(path):
             options = replace(options, delimiter=",", quote='"', encoding="utf-8", multiline=True)
         self.path, self.options = path, options
+        self.is_headerless = False
+        """Whether its first row is read as an edge."""
         self.note: Callable[[str], None] = lambda text: note(f"{path}: {text}")
         self._encoding = options.encoding or detect_encoding(path, self.note)
         lines = self._sample()
@@ -88,6 +90,7 @@ class CsvFile:
             return
         edges = headerless_edges(lines, options.delimiter) if is_edge_list and options.skip_lines is None else None
         if edges and is_edge_list and is_edge_list(edges):
+            self.is_headerless = True
             self.columns, self._skipped = edges.columns, edges.comments
             self.dialect = replace(self.dialect, delimiter=edges.delimiter)
             *names, last = (f"`{name}`" for name in edges.columns if name)

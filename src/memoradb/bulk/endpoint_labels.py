@@ -1,4 +1,4 @@
-"""What a column's name says about the label of its nodes. This shapes advice and warnings, never the graph."""
+"""What a column's name says about the label of its nodes. This shapes warnings, and the links that are guessed."""
 
 from __future__ import annotations
 
@@ -8,8 +8,9 @@ from typing import Final
 from .endpoint_names import is_endpoint_word, named_pairs
 from .header import Field, Header
 from .ids import ANY_SPACE
-from .links import ENDS, end_option
-from .references import Naming, Table, is_key_name, singulars, stem_of, words_of
+from .links import ENDS, PLACEHOLDER, end_option
+from .names import is_key_name, singulars, stem_of, words_of
+from .references import Naming, Table
 
 _ROLE_WORDS: Final = frozenset(
     "owner author creator buyer seller friend partner spouse mother father mentor manager boss supervisor "
@@ -78,3 +79,19 @@ def _names_another_kind(end: Field, names: Sequence[str], tables: Sequence[Table
         if end.space in (table.space, ANY_SPACE) and table.naming(end.name, False) >= least:
             return False
     return True
+
+
+def edge_list_labels(table: Table, places: Sequence[int]) -> Sequence[str]:
+    """Return the labels for two columns of an edge list, or nothing if they seem to be no endpoints.
+
+    They share the default label, which is the empty string here, unless their names speak of two kinds.
+    """
+    names = [table.names[place] for place in places]
+    kinds = [kind_of(name) for name in names]
+    if "id" in map(str.lower, names) and any(kinds):  # the row's own id beside `film_id`
+        return ()
+    if suggested_label(names[0]) == suggested_label(names[1]) or any(map(names_role, names)):
+        return "", ""
+    if not any(kinds):  # under one label, user 1 and film 1 would be the same node
+        return [PLACEHOLDER if all(map(table.has_numbers, places)) else ""] * 2
+    return kinds if all(kinds) else ()  # not the stars beside `film_id`

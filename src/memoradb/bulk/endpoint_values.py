@@ -12,15 +12,13 @@ from .endpoint_names import Pair, named_pairs, names_edges
 from .guessing import NULLS
 from .header import Role
 from .ids import Key
+from .names import is_key_name, singulars, words_of
 from .references import (
     Sample,
     Table,
     fill_nearly_all_rows,
     holders_of,
     holds_nearly_all,
-    is_key_name,
-    singulars,
-    words_of,
 )
 from .spellings import MONTH_NAME
 

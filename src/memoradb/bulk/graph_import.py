@@ -9,11 +9,12 @@ leaves a small note, so resuming it does nothing.
 from __future__ import annotations
 
 import os
+from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 from functools import reduce
 from itertools import chain
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 import numpy as np
 
@@ -29,7 +30,7 @@ from memoradb.storage.view import Element
 from .bad_rows import BadRow, BadRows
 from .identity import file_identity
 from .ids import ANY_SPACE, IdMap, Keys, zeros_differ
-from .rows import NodeRows, RelationshipRows, Source, without
+from .rows import Choice, NodeRows, RelationshipRows, Source, without
 from .storable import storable
 from .unindexed import UnindexedValues
 from .wording import no_effect
@@ -56,6 +57,16 @@ class Imported:
     """What was detected, guessed or ignored, and which files had been imported before."""
     reasons: tuple[str, ...] = field(default=(), compare=False)
     """Why rows were left out: the file, line and reason of the first row of each kind."""
+
+
+class Counted(NamedTuple):
+    """What some elements have in common."""
+
+    entry: object
+    """Their entry of the plan, if they have one."""
+    is_node: bool
+    names: tuple[str, ...]
+    """Their labels or type."""
 
 
 @dataclass(slots=True)
@@ -116,6 +127,7 @@ class GraphImport:
         resume: bool | None = None,
         match: Mapping[str, tuple[str, str] | str] | None = None,
         report: Report = None,
+        is_dry_run: bool = False,
     ) -> None:
         """Prepare an import, and look up the progress of any earlier attempt.
 
@@ -126,6 +138,7 @@ class GraphImport:
             resume: after an interrupted attempt, True continues, False starts over and None raises an error.
             match: for each id space, the (label, property) that identifies existing nodes.
             report: the progress callback.
+            is_dry_run: whether to read and count all rows without storing any.
         """
         self._engine = engine
         self._source = source
@@ -133,12 +146,16 @@ class GraphImport:
         self._report = report
         self._match = {space: _label_and_key(place) for space, place in (match or {}).items()}
         self._spaces: dict[str, IdMap] = {}
+        self._other_keys: dict[str, IdMap] = {}
+        self._is_dry_run = is_dry_run
+        self.counts = Counter[Counted]()
+        """The elements that this attempt has loaded."""
         self._name = NOTE + digest(encode(_plain([source.identity(), sorted(self._match.items())]))).hex()[:32]
         self._done = _Done()
         self._bytes = 0
         self._notes: list[str] = []
         self._unindexed = UnindexedValues(engine.snapshot().indexes())
-        self._begin(resume)
+        self._begin(False if is_dry_run else resume)
 
     def _begin(self, resume: bool | None) -> None:
         note = self._engine.snapshot().notes.get(self._name)
@@ -171,7 +188,7 @@ class GraphImport:
         repeated = imported_before(self._engine, dict.fromkeys(self._source.files))
         again = [
             f"{file}: already imported before; its rows were added again (to start over, import into a new directory)"
-            for file in repeated
+            for file in (() if self._is_dry_run else repeated)
         ]
         self._bad.begin(done.bad, done.bad_size)
         try:
@@ -183,13 +200,8 @@ class GraphImport:
                 if number >= skipped:
                     self._relationships(part)
                 self._tell("relationships", part.bytes)
-            done.finished = True
-            with signals.held(), self._engine.begin(exclusive=True) as transaction:
-                transaction.view.put_note(self._name, done.note())
-                if done.nodes or done.relationships:
-                    for mark in marks:
-                        transaction.view.put_note(mark, True)
-                transaction.commit()
+            if not self._is_dry_run:
+                self._finish(marks)
         finally:
             self._bad.close()
         self._engine.settle()
@@ -198,6 +210,20 @@ class GraphImport:
                 self._notes.append(no_effect("--match", f"no relationship refers to the id space `{space}`"))
         notes = tuple(dict.fromkeys((*self._source.notes, *self._notes, *self._unindexed.notes(), *again)))
         return Imported(done.nodes, done.relationships, done.bad, resumed, notes, self._bad.reasons())
+
+    def _finish(self, marks: list[str]) -> None:
+        done = self._done
+        done.finished = True
+        with signals.held(), self._engine.begin(exclusive=True) as transaction:
+            transaction.view.put_note(self._name, done.note())
+            if done.nodes or done.relationships:
+                for mark in marks:
+                    transaction.view.put_note(mark, True)
+            transaction.commit()
+
+    def _count(self, rows: NodeRows | RelationshipRows, choice: Choice) -> None:
+        for names, at in choice.groups(rows.count):
+            self.counts[Counted(rows.entry, isinstance(rows, NodeRows), names)] += rows.count if at is None else len(at)
 
     def _tell(self, what: str, bytes: int) -> None:
         self._bytes += bytes
@@ -223,12 +249,31 @@ class GraphImport:
             self._take_bad(rows.bad)
             ids = self._create_nodes(rows, groups)
             self._unindexed.see(rows)
-        if space is not None and rows.keys is not None:
+            self._count(rows, rows.labels)
+
+        def in_order_of_ids(keys: Keys) -> Keys:
             order = [np.arange(rows.count) if at is None else at for _, at in groups]
-            space.add(rows.keys if len(order) < 2 else rows.keys.take(np.concatenate(order)), ids)
+            return keys if len(order) < 2 else keys.take(np.concatenate(order))
+
+        if space is not None and rows.keys is not None:
+            space.add(in_order_of_ids(rows.keys), ids)
+        for name, key in rows.other_keys.items():
+            if key in rows.columns:
+                self._add_other_keys(name, in_order_of_ids(Keys.of_column(rows.columns[key])), ids)
+
+    def _add_other_keys(self, space: str, keys: Keys, ids: IntArray) -> None:
+        """Map the values of a column that is not the key. A row that lacks one or repeats one is still a node."""
+        known, present = self._other_keys.setdefault(space, IdMap()), np.flatnonzero(~keys.blanks())
+        if len(repeated := known.repeated(keys.take(present))):
+            self._notes.append(f"warning: values of `{space}` repeat, so links lead to the first node that has one")
+            present = np.delete(present, repeated)
+        known.add(keys.take(present), ids.take(present))
 
     def _create_nodes(self, rows: NodeRows, groups: list[tuple[tuple[str, ...], IntArray | None]]) -> IntArray:
         done = self._done
+        if self._is_dry_run:
+            done.nodes += rows.count
+            return np.zeros(rows.count, np.int64)
         found: list[IntArray] = [np.zeros(0, np.int64)]
         runs: list[list[int]] = []
         with _Located(rows), signals.held(), self._engine.begin(exclusive=True) as transaction:
@@ -265,7 +310,11 @@ class GraphImport:
             rows = without(rows, {row: self._why(rows, row, sources, targets) for row in left_out})
             sources, targets = sources.take(good), targets.take(good)
         self._take_bad(rows.bad)
+        self._count(rows, rows.types)
         done = self._done
+        if self._is_dry_run:
+            done.relationships += rows.count
+            return
         with _Located(rows), signals.held(), self._engine.begin(exclusive=True) as transaction:
             view = transaction.view
             ends = view.slots_of_ids(Element.NODE, sources), view.slots_of_ids(Element.NODE, targets)
@@ -310,6 +359,8 @@ class GraphImport:
     # --- id spaces and bad rows
 
     def _maps(self, space: str) -> list[IdMap]:
+        if space in self._other_keys:
+            return [self._other_keys[space]]
         return [IdMap(), *self._spaces.values()] if space == ANY_SPACE else [self._space(space)]
 
     def _space(self, name: str) -> IdMap:

@@ -81,12 +81,21 @@ class Field:
     """How the values are written, if not in the standard way."""
     key_of: str | None = None
     """The id space in which this column, besides its role, identifies the row's node."""
+    other_key_of: str | None = None
+    """A further id space in which it does. Unlike a key, it may be missing."""
     selects: bool = False
     """Whether rows without this id belong to something else, rather than being bad."""
+    nulls: frozenset[str] = frozenset()
+    """With ``selects``, the texts that count as no id."""
     creates_nodes: bool = False
     """Whether this endpoint's id space has no table, so that its distinct values become the nodes."""
     is_fallback: bool = False
     """Whether this endpoint got its id space without an option or a header that names it."""
+
+    @property
+    def is_key(self) -> bool:
+        """Whether this property identifies the row's node in some id space."""
+        return self.key_of is not None or self.other_key_of is not None
 
 
 IGNORED: Final = Field("", Role.IGNORE)
@@ -113,6 +122,18 @@ class Header:
     """If the rows are identified by their positions rather than by a column, the id of the first."""
     is_preview: bool = False
     """Whether the caller needs only the first rows, so that the first part may be short."""
+    files: Sequence[Any] = ()
+    """All files of its group. The headers of one group have the same object."""
+    has_header_line: bool = True
+    other_label: str = ""
+    """The label with or without the prefix that all tables share, whichever ``names`` does not have."""
+    entry: Any = None
+    """The entry of the plan that has completed it."""
+
+    @property
+    def declared_labels(self) -> list[str]:
+        """The labels in the options of its id column."""
+        return [one.options["label"] for one in self.fields if one.options.get("label")]
 
     def place(self, role: Role) -> int | None:
         """Return the position of the column with a role."""
@@ -276,7 +297,7 @@ def parse_headers(
     return [edges] if relationships else [header, replace(edges, names=(), is_reread=True)]
 
 
-def check_header(header: Header, ends_hint: Callable[[], str]) -> None:
+def check_header(header: Header, ends_hint: str) -> None:
     """Raise ``ArgumentError`` if a column is missing, duplicated or not allowed in this kind of file."""
     fields, where, relationships = header.fields, header.at, header.relationships
     wrong = _OF_NODES if relationships else _OF_RELATIONSHIPS
@@ -297,7 +318,7 @@ def check_header(header: Header, ends_hint: Callable[[], str]) -> None:
         if not count and role in (Role.START_ID, Role.END_ID) and relationships:
             raise ArgumentError(
                 f"{where}: a file of relationships needs a column :{role.value}; found {header.shown}.",
-                hint=ends_hint(),
+                hint=ends_hint,
             )
     if relationships and not header.names and header.place(Role.TYPE) is None:
         raise ArgumentError(

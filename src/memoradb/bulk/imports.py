@@ -18,7 +18,9 @@ if TYPE_CHECKING:
     from .graph_import import Imported
     from .links import Links
     from .loader import BulkLoader
+    from .plan import Settings
     from .rows import Source
+    from .running import Run
     from .tables import TableParts
     from .value_options import ValueOptions
 
@@ -280,6 +282,10 @@ class Imports:
         source: Texts = (),
         target: Texts = (),
         foreign_keys: Texts = (),
+        guess_links: bool = False,
+        index: bool = False,
+        dry_run: bool = False,
+        save_plan: PathLike | None = None,
         delimiter: str | None = None,
         quote: str | None = "auto",
         array_delimiter: str = ";",
@@ -319,6 +325,11 @@ class Imports:
                 If no table or ``match`` has the label, each distinct value becomes a node.
             target: the column with each relationship's end, in the same form.
             foreign_keys: ``TYPE=LABEL.COLUMN:LABEL``, a column of a node table that makes relationships; one or a list.
+            guess_links: also make the links that the data shows clearly, and leave a prefix that all files share out of
+                the labels.
+            index: create an index for each key.
+            dry_run: read and count everything, but load nothing. The last ``notes`` are the plan.
+            save_plan: a new file in which to save the plan for ``import_plan``, instead of loading it.
             delimiter: the field separator.
             quote: the quote character, or None to disable quoting.
             array_delimiter: the separator of list items and labels.
@@ -356,7 +367,8 @@ class Imports:
         from .file_groups import file_groups
         from .frames import is_frame
         from .kuzu_schema import is_export
-        from .links import Links
+        from .plan import Settings
+        from .running import Run
         from .table_sets import groups_in
         from .workbooks import split_workbook
 
@@ -386,6 +398,10 @@ class Imports:
                 source=source,
                 target=target,
                 foreign_keys=foreign_keys,
+                guess_links=guess_links,
+                index=index,
+                dry_run=dry_run,
+                save_plan=save_plan,
                 array_delimiter=array_delimiter,
                 guess_types=guess_types,
                 trim=trim,
@@ -402,13 +418,22 @@ class Imports:
             )
             unused = options.notes_without_text("a data frame is no CSV text")
             return replace(done, notes=(*unused, *done.notes))
-        links = Links(*map(_texts, (key, source, target, foreign_keys, list(match or ()))))
-        notes: list[str] = []
+        run = Run(
+            bad_rows=bad_rows,
+            bad_tolerance=bad_tolerance,
+            resume=resume,
+            progress=progress,
+            dry_run=dry_run,
+            save_plan=save_plan,
+            match=match,
+        )
+        notes, settings = run.notes, Settings.of("csv", options, match, encoding)
+        links = _links(run, settings, (key, source, target, foreign_keys), guess_links, index)
         if directory is not None:
             if isinstance(directory, (str, os.PathLike)) and is_export(directory) and nodes is relationships is None:
                 notes += options.notes_without_text(_KUZU)
                 export = _kuzu_export(os.fspath(directory), options, links, notes)
-                return self._import(export, options, bad_rows, bad_tolerance, resume, progress, match, notes)
+                return self._import(export, options, run, has_plan=False)
             nodes, relationships, undecided = groups_in(directory, ("csv",), nodes, relationships, notes)
             links = replace(links, undecided=tuple(undecided))
         options.check()
@@ -423,7 +448,7 @@ class Imports:
             [CsvGroup(files, names, True, options) for names, files in relationship_groups],
             links,
         )
-        return self._import(tables, options.after_parsing(), bad_rows, bad_tolerance, resume, progress, match, notes)
+        return self._import(tables, options.after_parsing(), run)
 
     @_for_python
     @_committing
@@ -438,6 +463,10 @@ class Imports:
         source: Texts = (),
         target: Texts = (),
         foreign_keys: Texts = (),
+        guess_links: bool = False,
+        index: bool = False,
+        dry_run: bool = False,
+        save_plan: PathLike | None = None,
         array_delimiter: str = ";",
         guess_types: bool | None = None,
         trim: bool | None = None,
@@ -468,13 +497,23 @@ class Imports:
 
         from .file_groups import file_groups
         from .kuzu_schema import is_export
-        from .links import Links
+        from .plan import Settings
+        from .running import Run
         from .table_sets import groups_in
         from .table_source import TableGroup, TableSource
         from .value_options import ValueOptions
         from .wording import no_effect
 
-        notes: list[str] = []
+        run = Run(
+            bad_rows=bad_rows,
+            bad_tolerance=bad_tolerance,
+            resume=resume,
+            progress=progress,
+            dry_run=dry_run,
+            save_plan=save_plan,
+            match=match,
+        )
+        notes = run.notes
         if not array_delimiter:
             notes.append(no_effect("--array-delimiter", "it is empty"))
         options = ValueOptions(
@@ -487,11 +526,12 @@ class Imports:
             dates=dates,
             vectors=_texts(vectors),
         )
-        links = Links(*map(_texts, (key, source, target, foreign_keys, list(match or ()))))
+        settings = Settings.of("parquet", options, match)
+        links = _links(run, settings, (key, source, target, foreign_keys), guess_links, index)
         if directory is not None:
             if isinstance(directory, (str, os.PathLike)) and is_export(directory) and nodes is relationships is None:
                 export = _kuzu_export(os.fspath(directory), options, links, notes)
-                return self._import(export, options, bad_rows, bad_tolerance, resume, progress, match, notes)
+                return self._import(export, options, run, has_plan=False)
             nodes, relationships, undecided = groups_in(directory, ("parquet", "arrow"), nodes, relationships, notes)
             links = replace(links, undecided=tuple(undecided))
         tables = TableSource(
@@ -500,7 +540,7 @@ class Imports:
             links,
             options,
         )
-        return self._import(tables, options, bad_rows, bad_tolerance, resume, progress, match, notes)
+        return self._import(tables, options, run)
 
     @_for_python
     @_committing
@@ -516,6 +556,10 @@ class Imports:
         source: Texts = (),
         target: Texts = (),
         foreign_keys: Texts = (),
+        guess_links: bool = False,
+        index: bool = False,
+        dry_run: bool = False,
+        save_plan: PathLike | None = None,
         match: Match = None,
         encoding: str | None = None,
         guess_types: bool | None = None,
@@ -543,7 +587,8 @@ class Imports:
         self._check_import()
         from .file_groups import file_groups, paths_of
         from .jsonl import JsonLines
-        from .links import Links
+        from .plan import Settings
+        from .running import Run
         from .value_options import ValueOptions
 
         options = ValueOptions(
@@ -556,10 +601,20 @@ class Imports:
             vectors=_texts(vectors),
         )
         labels = () if label is None else _texts(label)
-        links = Links(*map(_texts, (key, source, target, foreign_keys, list(match or ()))))
+        run = Run(
+            bad_rows=bad_rows,
+            bad_tolerance=bad_tolerance,
+            resume=resume,
+            progress=progress,
+            dry_run=dry_run,
+            save_plan=save_plan,
+            match=match,
+        )
+        settings = Settings.of("jsonl", options, match, encoding)
+        links = _links(run, settings, (key, source, target, foreign_keys), guess_links, index)
         paths = [] if path is None and (nodes or relationships) else paths_of(path)
         files = JsonLines(paths, labels, options, encoding, file_groups(nodes), file_groups(relationships), links)
-        return self._import(files, options, bad_rows, bad_tolerance, resume, progress, match)
+        return self._import(files, options, run)
 
     @_for_python
     @_committing
@@ -568,6 +623,7 @@ class Imports:
         self,
         path: PathLike | Sequence[PathLike],
         *,
+        dry_run: bool = False,
         encoding: str | None = None,
         guess_types: bool | None = None,
         trim: bool | None = None,
@@ -591,6 +647,7 @@ class Imports:
         self._check_import()
         from .file_groups import paths_of
         from .graphml import GraphmlFiles
+        from .running import Run
         from .value_options import ValueOptions
 
         options = ValueOptions(
@@ -603,47 +660,76 @@ class Imports:
             vectors=_texts(vectors),
         )
         source = GraphmlFiles(paths_of(path), options, encoding)
-        return self._import(source, options, bad_rows, bad_tolerance, resume, progress)
+        run = Run(bad_rows=bad_rows, bad_tolerance=bad_tolerance, resume=resume, progress=progress, dry_run=dry_run)
+        return self._import(source, options, run)
 
-    def _import(
+    @_for_python
+    @_committing
+    @forwarded
+    def import_plan(
         self,
-        source: Source,
-        options: ValueOptions,
-        bad_rows: PathLike | None,
-        bad_tolerance: int,
-        resume: bool | None,
-        progress: Report,
-        match: Match = None,
-        notes: Sequence[str] = (),
+        path: PathLike,
+        *,
+        dry_run: bool = False,
+        bad_rows: PathLike | None = None,
+        bad_tolerance: int = 0,
+        resume: bool | None = None,
+        progress: Report = None,
     ) -> Imported:
-        from dataclasses import replace
+        """Load the graph that a plan describes, such as one that ``save_plan`` wrote and a person has edited.
 
+        Nothing is guessed but the types of columns. The other arguments are those of ``import_csv``.
+
+        Raises:
+            ArgumentError: a line of the plan is wrong, or does not fit the files. Nothing is then loaded.
+            TooManyBadRows, ConstraintError: see ``import_csv``.
+        """
+        self._check_import()
+        from .plan_file import load
+        from .running import Run, source_of
+
+        plan = load(os.fspath(path))
+        run = Run(
+            bad_rows=bad_rows,
+            bad_tolerance=bad_tolerance,
+            resume=resume,
+            progress=progress,
+            dry_run=dry_run,
+            match=plan.settings.match,
+        )
+        return self._import(*source_of(plan), run)
+
+    def _import(self, source: Source, options: ValueOptions, run: Run, has_plan: bool = True) -> Imported:
         from memoradb.storage.opening.directory import refuse_inside
 
-        from .bad_rows import BadRows
-        from .conversion import Converted
-        from .graph_import import GraphImport
-        from .linked_source import LinkedSource
-        from .wording import ADVICE
+        from .running import run_import
 
-        if bad_rows is not None and self._storage.path is not None:
-            refuse_inside(self._storage.path, os.fspath(bad_rows), named=self.path)
+        for path in (run.bad_rows, run.save_plan):
+            if path is not None and self._storage.path is not None:
+                refuse_inside(self._storage.path, os.fspath(path), named=self.path)
         memories = len(self._storage.snapshot().nodes_with_label("Memory"))
-        hints = source.key_hints if isinstance(source, LinkedSource) else ()
-        done = GraphImport(
-            self._storage,
-            Converted(source, options),
-            bad_rows=BadRows(bad_rows, bad_tolerance, source.files, hints),
-            resume=resume,
-            match=match,
-            report=progress,
-        ).run()
+        done = run_import(self._storage, source, options, run, has_plan)
         if len(self._storage.snapshot().nodes_with_label("Memory")) > memories:
             self._upgrade_memories()
-        notes = (*notes, *done.notes)
-        if done.bad_rows:  # another import would leave them out too
-            notes = tuple(note.replace(ADVICE, f"correct the bad rows and {ADVICE}") for note in notes)
-        return replace(done, notes=notes)
+        return done
+
+
+def _links(run: Run, settings: Settings, given: Sequence[Texts], guesses: bool, index: bool) -> Links:
+    """Return the arguments that decide the plan. ``given`` are ``key``, ``source``, ``target`` and ``foreign_keys``."""
+    from .links import Links
+
+    keys, sources, targets, foreign_keys = map(_texts, given)
+    return Links(
+        keys,
+        sources,
+        targets,
+        foreign_keys,
+        _texts(list(settings.match)),
+        guesses=guesses,
+        index=index,
+        is_reviewed=run.is_dry,
+        settings=settings,
+    )
 
 
 def _kuzu_export(directory: str, options: ValueOptions, links: Links, notes: list[str]) -> Source:
@@ -656,6 +742,8 @@ def _kuzu_export(directory: str, options: ValueOptions, links: Links, notes: lis
         "--from": links.sources,
         "--to": links.targets,
         "--foreign-key": links.foreign_keys,
+        "--guess-links": links.guesses,
+        "--index": links.index,
         "--array-delimiter": options.array_delimiter != ";",
     }
     notes += (no_effect(name, _KUZU) for name, given in overruled.items() if given)

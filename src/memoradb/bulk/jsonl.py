@@ -41,6 +41,7 @@ from .linked_source import LinkedSource
 from .links import NO_LINKS, Links
 from .rows import NodeRows, RelationshipRows, choice_of
 from .value_options import NO_OPTIONS, ValueOptions
+from .wording import no_effect
 
 Groups = Sequence[tuple[tuple[str, ...], Sequence[str]]]
 """The labels or the type, and the files, of each table."""
@@ -106,11 +107,20 @@ class JsonLines(LinkedSource):
         self.files += dict.fromkeys(table.file for table, _, _ in given if table.file not in self.files)
         if links.identity() and not (tables or given):
             raise ConfigurationError(f"{paths[0]} holds a graph; --key, --from and the like are for tables.")
+        for name, is_given in (("--guess-links", links.guesses), ("--index", links.index)):
+            if is_given and not (tables or given):
+                self.notes.append(no_effect(name, "the files hold a graph"))
         links = replace(links, undecided=[] if labels else [table.where for table, _, _ in tables])
         tables += given
         is_linked = bool(given or links.identity() or links.matched or (links.undecided and len(tables) > 1))
+        is_linked |= links.guesses or links.index or links.is_reviewed
         headers = [table.header(names, is_relationships, is_linked) for table, names, is_relationships in tables]
+        groups: list[Sequence[str]] = [[table.where] for table, _, _ in tables[: len(tables) - len(given)]]
+        groups += (files for _, files in (*nodes, *relationships) for _ in files)
+        for header, files in zip(headers, groups, strict=True):
+            header.files = files
         super().__init__(headers, links, self.notes.append, options)
+        self.has_graphs = bool(self._graphs)
         # These are read in another order than the files. Other imports keep the identity that databases have stored.
         if given or self._members or (tables and self._graphs):
             self._linking.append([[os.path.basename(h.where), h.names, h.relationships] for h in headers])

@@ -1,22 +1,22 @@
-"""The part of an import ``Source`` that all formats of tables share: it links their headers, then reads them."""
+"""The part of an import ``Source`` that all formats of tables share: it applies a plan, then reads them."""
 
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import replace
 from functools import partial
 from itertools import chain
 from typing import Any
 
 import numpy as np
 
-from .advice import Advice
+from .applying import Tables, apply, indexed_keys
 from .edge_lists import endpoint_nodes
 from .header import ARRAY_DELIMITER, Header, Role
 from .ids import ANY_SPACE, IdMap
-from .links import Links, link, unclear_ends
-from .recognition import Recognition
+from .links import Links, unclear_ends
+from .plan import TableEntry
+from .planning import Planning
 from .rows import NodeRows, RelationshipRows
 from .value_options import ValueOptions
 from .wording import no_effect
@@ -24,6 +24,9 @@ from .wording import no_effect
 
 class LinkedSource(ABC):
     """A set of tables, each of nodes or of relationships."""
+
+    has_graphs = False
+    """Whether it also reads files that hold a graph, which no plan describes."""
 
     def __init__(
         self,
@@ -37,18 +40,29 @@ class LinkedSource(ABC):
 
         ``guesses_types`` says whether the nodes of edge lists may store their ids as integers.
         """
-        recognition = Recognition(headers, links, self._parts, note)
-        types = recognition.choose_relationships()
-        advice = Advice(recognition, self._parts, note)
-        self._headers = link(
-            headers,
-            replace(links, creates_nodes=True),
-            note,
-            ends_hint=advice.ends_hint,
-            lacks_key=lambda header: not options.id_property and recognition.lacks_key(header),  # it stores the key
-        )
-        if recognition.unclear_spaces:
-            raise unclear_ends(self._headers, recognition.unclear_spaces)
+        self.key_hints: list[str] = []
+        """The notes on default keys that cause bad rows. An import that stops shows them in its error."""
+        self.has_guessed = bool(links.undecided)
+        """Whether some table was given neither as nodes nor as relationships."""
+        self._linking: list[object]
+        """What the links add to the identity of the import."""
+        tables: Tables
+        if links.plan is None:
+            planning = Planning(headers, links, options, self._parts, note)
+            self.plan, tables, self.key_hints = planning.plan, planning.tables, planning.key_hints
+            self._linking = [*links.identity(), *planning.recognised_types]
+        else:
+            groups: dict[int, list[Header]] = {}
+            for header in headers:
+                groups.setdefault(id(header.files), []).append(header)
+            entries: Sequence[TableEntry] = links.plan.tables
+            self.plan, tables = links.plan, dict(zip(entries, groups.values(), strict=True))
+            self._linking = []
+        self._headers = apply(self.plan, tables)
+        if links.plan or links.guesses:
+            self._linking.append(self.plan.identity())
+        self.keys = indexed_keys(self._headers, options.id_property)
+        """The label and property of each key."""
         id_property = options.id_property or "id"
         creating = [header for header in self._headers if any(field.creates_nodes for field in header.fields)]
         self._endpoint_nodes = partial(endpoint_nodes, creating, self._parts, id_property, guesses_types, note)
@@ -56,13 +70,8 @@ class LinkedSource(ABC):
             note("--no-guess-types does not apply to the ids of this edge list; --id-type string stores them as text")
         if options.array_delimiter != ARRAY_DELIMITER and not any(map(_splits_cells, headers)):
             note(no_effect("--array-delimiter", "no header has :LABEL or a list such as `tags:string[]`"))
-        advice.give()
-        self.key_hints: list[str] = list(dict.fromkeys(advice.key_hints(self._headers)))
-        """The notes on default keys that cause bad rows. An import that stops shows them in its error."""
         for hint in self.key_hints:
             note(hint)
-        self._linking: list[object] = [*links.identity(), *types]
-        """What the links add to the identity of the import."""
 
     @abstractmethod
     def _parts(self, header: Header) -> Iterator[Any]:

@@ -17,6 +17,8 @@ from .endpoint_names import named_pairs
 from .file_groups import label_of
 from .header import IGNORED, Field, Header, Role, check_header, is_annotated
 from .ids import ANY_SPACE
+from .names import plain_name, singulars
+from .plan import ColumnName, Plan, Settings
 from .wording import no_effect, option
 
 ROW: Final = ":ROW"
@@ -35,7 +37,7 @@ _MISSPELT: Final = 0.75
 
 @dataclass(frozen=True, slots=True)
 class Links:
-    """The ``key``, ``source``, ``target`` and ``foreign_keys`` of ``import_csv``, and the id spaces of ``match``."""
+    """The arguments of ``import_csv`` that decide the plan, or else a plan that was given."""
 
     keys: Sequence[str] = ()
     sources: Sequence[str] = ()
@@ -46,6 +48,13 @@ class Links:
     """The tables that were given neither as nodes nor as relationships, each by its first file."""
     creates_nodes: bool = field(default=False, kw_only=True)
     """Whether an endpoint whose label has no table gets its nodes. Tables that are queried in place cannot add any."""
+    guesses: bool = field(default=False, kw_only=True)
+    """Whether to make the links that the data shows clearly."""
+    index: bool = field(default=False, kw_only=True)
+    is_reviewed: bool = field(default=False, kw_only=True)
+    """Whether the plan is only shown or saved, so that a longer search for doubtful links is worth its time."""
+    settings: Settings = field(default_factory=Settings, kw_only=True)
+    plan: Plan | None = field(default=None, kw_only=True)
 
     def identity(self) -> list[object]:
         """Return what these options add to the identity of an import."""
@@ -61,20 +70,19 @@ def link(
     links: Links,
     note: Callable[[str], None],
     all_keyed: bool = False,
-    ends_hint: Callable[[Sequence[Header]], str] = lambda _: NAME_THE_ENDS,
+    tell: Callable[[str], None] = lambda _: None,
     lacks_key: Callable[[Header], bool] = lambda _: False,
 ) -> list[Header]:
     """Complete the headers in place, and return them with one more for each foreign key.
 
-    With ``all_keyed``, even a table of nodes that nothing refers to gets a key. ``ends_hint`` gives the error's hint
-    for the tables whose endpoints are unknown. ``lacks_key`` says whether a table's default key is unfit for its rows.
+    With ``all_keyed``, even a table of nodes that nothing refers to gets a key. ``tell`` hears of each choice, and
+    ``note`` of what else the user should know. ``lacks_key`` says whether a table's default key is unfit for its rows.
 
     Raises:
         ArgumentError, ConfigurationError: a header is invalid, or the options do not fit the files.
     """
-    given_twice = {h.where for h in headers if h.relationships and not h.is_reread}
-    headers = [h for h in headers if not (h.is_reread and h.where in given_twice)]
-    linker = _Linker(headers, links, note)
+    headers = without_rereads(headers)
+    linker = _Linker(headers, links, note, tell)
     relationships = [h for h in headers if h.relationships]
     plain = [h for h in relationships if any(h.place(role) is None for role in ENDS)]
     if (links.sources or links.targets) and not plain:
@@ -94,15 +102,14 @@ def link(
         if header in plain and not header.names and header.place(Role.TYPE) is None:
             if name := next((name for name in USUAL_TYPES if name in header.columns), None):
                 header.fields[header.columns.index(name)] = Field(name, Role.TYPE)
-                note(f"{header.where}: `{name}` is the type of the relationships")
+                tell(f"{header.where}: `{name}` is the type of the relationships")
             elif linker.has_edge_lists:
                 header.names = (type_for(label_of(header.where)),)
-                note(f"{header.where}: the type is `{header.names[0]}` (--relationships TYPE=FILE sets this)")
+                tell(f"{header.where}: the type is `{header.names[0]}` (--relationships TYPE=FILE sets this)")
     if linker.unclear_spaces:
         raise unclear_ends(relationships, linker.unclear_spaces)
-    without_ends = [header for header in plain if None in map(header.place, ENDS)]
     for header in headers:
-        check_header(header, lambda: ends_hint(without_ends))
+        check_header(header, f"{NAME_THE_ENDS} If the first line is data, put a header line before it.")
     for side, (name, given) in enumerate((("from", links.sources), ("to", links.targets))):
         for end in given:
             if (side, end) not in linker.used_ends:
@@ -116,10 +123,19 @@ def link(
     return [*headers, *(header for given in links.foreign_keys for header in linker.foreign_key(given))]
 
 
+def without_rereads(headers: Sequence[Header]) -> list[Header]:
+    """Leave out the relationships of a file of APOC if it is given as relationships too."""
+    given_twice = {h.where for h in headers if h.relationships and not h.is_reread}
+    return [h for h in headers if not (h.is_reread and h.where in given_twice)]
+
+
 class _Linker:
     """Resolves columns to id spaces. A plain table gets a key only when one is given or something refers to it."""
 
-    def __init__(self, headers: Sequence[Header], links: Links, note: Callable[[str], None]) -> None:
+    def __init__(
+        self, headers: Sequence[Header], links: Links, note: Callable[[str], None], tell: Callable[[str], None]
+    ) -> None:
+        self._tell = tell
         nodes = [header for header in headers if not header.relationships]
         self._nodes, self._matched, self._note = nodes, links.matched, note
         self._creates_nodes = links.creates_nodes
@@ -136,24 +152,27 @@ class _Linker:
             tables = (
                 self._labelled(label) if label else [h for h in nodes if find_column(h, column) is not None] or nodes
             )
-            without_key = [h for h in tables if _key(h) is None and h.first_row_key is None]
+            without_key = [h for h in tables if key_place(h) is None and h.first_row_key is None]
             if not without_key:
                 note(no_effect(option("key", given), "the nodes have a key already, or there is no table of nodes"))
             for header in without_key:
                 if column == ROW:
                     self.number_rows(header)
                 else:
-                    set_key(header, _require(header, column), note)
+                    self._set_key(header, _require(header, column))
 
     def number_rows(self, header: Header) -> None:
         """Identify the nodes of a table by their row."""
-        # Far from real ids and from those of other files, since an end of any label is sought in all.
-        header.first_row_key = -(1 << 62) + (self._nodes.index(header) << 46)
+        number_rows(header, self._nodes.index(header))
+
+    def _set_key(self, header: Header, place: int) -> None:
+        self._tell(f"{header.where}: `{header.fields[place].name or place + 1}` identifies the nodes (--key sets this)")
+        set_key(header, place)
 
     def only_referring(self, foreign_keys: Sequence[str]) -> list[Header]:
         """Return the tables that need a key only as the start of their own foreign keys."""
         starts: set[str] = set()
-        settled = {id_space(h) for h in self._nodes if _key(h) is not None or h.first_row_key is not None}
+        settled = {id_space(h) for h in self._nodes if key_place(h) is not None or h.first_row_key is not None}
         settled.update(self._matched)
         for _, label, _, target in map(split_foreign_key, foreign_keys):
             starts.update(map(id_space, self._labelled(label)))
@@ -174,8 +193,8 @@ class _Linker:
             if header.first_row_key is not None:
                 if space == id_space(header):
                     raise ConfigurationError(f"Nothing can refer to `{space}`, since its key is {ROW}.")
-            elif space in (ANY_SPACE, id_space(header)) and _key(header) is None:
-                set_key(header, likely_key(header), self._note)
+            elif space in (ANY_SPACE, id_space(header)) and key_place(header) is None:
+                self._set_key(header, likely_key(header))
         return space
 
     def _with_label(self, end: Field, label: str) -> Field:
@@ -197,7 +216,7 @@ class _Linker:
     def _named_by(self, column: str) -> set[str]:
         """Return the spaces whose label or key a column name such as ``customer_id`` contains."""
         name, stem = plain_name(column), re.sub(r"\d?(id|key|name)?\d?$", "", plain_name(column))
-        labelled = {id_space(h) for h in self._nodes if {stem, stem + "s"} & set(map(plain_name, h.names))}
+        labelled = {id_space(h) for h in self._nodes if {stem, stem + "s"} & set(map(plain_name, _labels(h)))}
         keyed = {id_space(h) for h in self._nodes if name != "id" and name == plain_name(h.fields[likely_key(h)].name)}
         return (labelled | {space for space in self._matched if plain_name(space) == stem} or keyed) if name else set()
 
@@ -246,7 +265,7 @@ class _Linker:
             end = replace(end, space=self._infer(header, end))
         header.fields[place] = end
         among = "" if end.space in ("", ANY_SPACE) else f", a node of `{end.space}`"
-        self._note(f"{header.where}: `{end.name}` is the {('start', 'end')[side]}{among}")
+        self._tell(f"{header.where}: `{end.name}` is the {('start', 'end')[side]}{among}")
 
     def _usual_ends(self, header: Header) -> Sequence[int]:
         referring = [i for i, one in enumerate(header.fields) if len(self._named_by(one.name)) == 1]
@@ -256,14 +275,31 @@ class _Linker:
         """Yield the headers that read a foreign key's tables again, as relationships."""
         type, label, column, target = split_foreign_key(given)
         for header in self._labelled(label):
-            is_keyed = header.first_row_key is None
-            space, place = self.use(id_space(header)) if is_keyed else "", _require(header, column)
-            fields, key = [IGNORED] * len(header.fields), likely_key(header)
-            fields[place] = self._with_label(Field(column, Role.END_ID, selects=True), target)
-            if is_keyed:
-                start = fields[key] if key == place else Field("", Role.START_ID, space=space)
-                fields[key] = replace(start, key_of=space)
-            yield replace(header, names=(type,), relationships=True, fields=fields, is_reread=True)
+            if header.first_row_key is None:
+                self.use(id_space(header))
+            end = self._with_label(Field(column, Role.END_ID, selects=True), target)
+            yield foreign_key_header(header, type, _require(header, column), end)
+
+
+def foreign_key_header(header: Header, type: str, place: int, end: Field) -> Header:
+    """Return the header that reads a table of nodes again, as relationships from each row to the ``end`` at a place."""
+    fields = [IGNORED] * len(header.fields)
+    fields[place] = end
+    if (key := key_place(header)) is not None:
+        space = id_space(header)
+        start = end if key == place else Field("", Role.START_ID, space=space)
+        fields[key] = replace(start, key_of=space)
+    return replace(header, names=(type,), relationships=True, fields=fields, is_reread=True)
+
+
+def number_rows(header: Header, number: int) -> None:
+    """Identify the nodes of a table by their row. ``number`` tells it from the other tables."""
+    # Far from real ids and from those of other files, since an end of any label is sought in all.
+    header.first_row_key = -(1 << 62) + (number << 46)
+
+
+def _labels(header: Header) -> list[str]:
+    return list(filter(None, (*header.names, header.other_label)))
 
 
 def _declares_start(header: Header) -> bool:
@@ -271,12 +307,11 @@ def _declares_start(header: Header) -> bool:
     return place is not None and not header.fields[place].is_fallback
 
 
-def set_key(header: Header, place: int, note: Callable[[str], None]) -> None:
+def set_key(header: Header, place: int) -> None:
     """Make a column identify the nodes of a plain table."""
     one, space = header.fields[place], id_space(header)
     is_stored = one.role is Role.PROPERTY
     header.fields[place] = replace(one, key_of=space) if is_stored else Field("", Role.ID, space=space)
-    note(f"{header.where}: `{one.name or place + 1}` identifies the nodes (--key sets this)")
 
 
 def split_end(header: Header, given: str) -> tuple[str, str]:
@@ -311,26 +346,26 @@ def type_for(label: str) -> str:
     return re.sub(r"(?<=[a-z\d])(?=[A-Z])", "_", label).upper()
 
 
-def plain_name(name: str) -> str:
-    """Return a name in lower case, with only its letters and digits."""
-    return re.sub(r"[\W_]", "", name).lower()
-
-
 def id_space(header: Header) -> str:
     """Return the id space of a table of nodes."""
     place = header.place(Role.ID)
     return ":".join(header.names) if place is None else header.fields[place].space
 
 
-def _key(header: Header) -> int | None:
+def key_place(header: Header) -> int | None:
+    """Return the position of the column that identifies the nodes, if there is one."""
     return next((i for i, one in enumerate(header.fields) if one.role is Role.ID or one.key_of is not None), None)
 
 
 def likely_key(header: Header) -> int:
     """Return the key, or else the column with a key's usual name, or else the first that is stored."""
-    stems = ("", *header.names, *(label.removesuffix("s") for label in header.names), "node", "uu")
+    if (key := key_place(header)) is not None:
+        return key
+    labels = _labels(header)
+    stems = ["", *labels, *(label.removesuffix("s") for label in labels), "node", "uu"]
+    stems += (word for label in labels for word in sorted(singulars(label)))
     stored = (i for i, one in enumerate(header.fields) if one.role is Role.PROPERTY)
-    return next(i for i in (_key(header), *(find_column(header, f"{s}id") for s in stems), *stored, 0) if i is not None)
+    return next(i for i in (*(find_column(header, f"{stem}id") for stem in stems), *stored, 0) if i is not None)
 
 
 def find_column(header: Header, column: str) -> int | None:
@@ -347,6 +382,12 @@ def _require(header: Header, column: str) -> int:
     if place is None:
         raise ArgumentError(f"{header.at}: there is no column `{column}`; found {header.shown}.")
     return place
+
+
+def column_name(header: Header, place: int) -> ColumnName:
+    """Return how a plan names a column."""
+    name = header.columns[place]
+    return name if name and header.columns.count(name) == 1 else place + 1
 
 
 def column_in_option(header: Header, place: int) -> str:

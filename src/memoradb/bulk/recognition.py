@@ -1,7 +1,7 @@
 """Recognise which tables of a set are relationships.
 
 A table becomes relationships only if the names and the values of two columns agree that they are its ends. Anything
-less stays nodes, with a note from ``advice``: a wrong guess costs more than a second import.
+less stays nodes, and ``proposals`` tells of it: a wrong guess costs more than a second import.
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ from typing import Final
 from memoradb.core.errors import ArgumentError
 
 from .edge_lists import judge
+from .endpoint_labels import is_id_name
 from .endpoint_names import Pair, names_edges
 from .endpoint_values import candidates, endpoint_tables, may_link
 from .header import Field, Header, Role
@@ -26,12 +27,12 @@ from .links import (
     default_ends,
     id_space,
     named_ends,
-    plain_name,
     set_key,
     split_end,
     split_foreign_key,
     type_for,
 )
+from .names import is_key_name, plain_name, stem_of, words_of
 from .references import (
     Reader,
     Reference,
@@ -39,11 +40,9 @@ from .references import (
     Table,
     holders_of,
     holds_nearly_all,
-    is_key_name,
     other_keys,
     reference_of,
     share_keys,
-    words_of,
 )
 from .wording import option
 
@@ -80,14 +79,11 @@ class Recognition:
         """
         before = list(self.tables)
         self._choose_edge_lists()
+        for table in self.tables:
+            self._pass_over_row_numbers(table)
         for choose in (self._by_options, self._by_references, self._by_usual_names, self._by_values):
             for table in [table for table in self.tables if self.is_undecided(table)]:
                 choose(table)
-        for where, header in {h.where: h for h in self.headers if h.where in self.links.undecided}.items():
-            if not header.relationships:
-                self._note(
-                    f"{where}: each row is a node with the label `{header.names[0]}` (--nodes LABEL=FILE sets this)"
-                )
         return [table.header.names[0] for table in before if table not in self.tables]
 
     def is_undecided(self, table: Table) -> bool:
@@ -106,6 +102,24 @@ class Recognition:
         if table is None or table.has_named_key:
             return False
         return len(table.values(table.key).ids) > 0 and not table.is_unique
+
+    def _pass_over_row_numbers(self, table: Table) -> None:
+        """Make ``team_id`` the key of the teams if that is what others hold, and their ``id`` only counts the rows."""
+        if table.has_given_key or table.is_keyed or len(self.tables) < 2:
+            return
+        for place, name in enumerate(table.names):
+            is_in_all = all(header.columns == table.header.columns for header in table.headers)
+            if place == table.key or not (is_in_all and stem_of(name) and is_id_name(name) and table.is_own_name(name)):
+                continue
+            others = (other for other in self.tables if other is not table)
+            referring = [(other, own) for other in others if (own := other.place_of(name)) is not None]
+            if not (referring and table.counts_rows(table.key) and table.values(place).share == 1):
+                continue
+            if all(holds_nearly_all(table, other.sample(own), place) for other, own in referring):
+                table.key = place
+                for header in table.headers:
+                    set_key(header, place)
+                return
 
     def _choose_edge_lists(self) -> None:
         """Choose all tables if each is an edge list, so that none holds the nodes of the others."""
@@ -144,11 +158,13 @@ class Recognition:
         named = [i for i, name in enumerate(table.names) if any(other.naming(name, False) for other in others)]
         if table.key not in named or len(named) < 2 or table.has_named_key:
             return
+        if self.links.guesses and len({tuple(stem_of(table.names[place])) for place in named}) > 2:
+            return  # a third link needs a node
         for place in named:
             self._check_zeros(table, place, [other for other in others if other.naming(table.names[place], False)])
-        found = {i: one for i, one in self.references(table).items() if one.naming and table not in one.tables}
+        found = {i: one for i, one in self.references(table).items() if table not in one.tables}
         if len(found) == 2 and table.key in found:
-            places = sorted(found, key=lambda i: _STARTS.isdisjoint(words_of(table.names[i])[:1]))
+            places = in_direction(table, list(found))
             self._convert(table, self._ends(table, {place: found[place].tables for place in places}))
 
     def _by_usual_names(self, table: Table) -> None:
@@ -191,14 +207,14 @@ class Recognition:
         if len(places) != 1 or nodes.values(places[0]).share < 1:
             return {}
         nodes.key = places[0]
-        set_key(nodes.header, nodes.key, self._note)
+        set_key(nodes.header, nodes.key)
         return {place: [nodes] for place in pair.places}
 
     def _is_referred_to(self, table: Table) -> bool:
         """Return whether another table has a column that is named after this one and holds its keys."""
         others = [other for other in self.tables if other is not table]
         naming = [other for other in others if any(table.naming(name, False) for name in other.names)]
-        return any(table in one.tables and one.naming for other in naming for one in self.references(other).values())
+        return any(table in one.tables for other in naming for one in self.references(other).values())
 
     def _may_hold_ends(self, table: Table) -> bool:
         """Return whether the relationships that are known so far may refer to a table's rows."""
@@ -237,15 +253,10 @@ class Recognition:
         """Make relationships of a table. Without ``ends``, ``link`` chooses them."""
         if any(table.place_in(header, place) is None for header in table.headers for place in ends):
             return
+        if self.links.guesses and self.unclear_spaces:  # the plan gets each possibility as a doubt
+            self.unclear_spaces.clear()
+            return
         where, type, column = table.header.where, type_for(table.label), _type_column(table)
-        what = f"the type `{type}`" if column is None else f"the type in `{table.names[column]}`"
-        self._note(
-            f"{where}: each row is a relationship with {what} (--relationships TYPE=FILE sets this; "
-            f"for nodes, add {as_nodes(table)})"
-        )
-        for (place, end), side in zip(ends.items(), ("start", "end"), strict=False):
-            among = "" if end.space in ("", ANY_SPACE) else f", a node of `{end.space}`"
-            self._note(f"{where}: `{table.names[place]}` is the {side}{among}")
         if ends and names_edges(table.label) and not default_ends(table.header):
             self._note(f"{where}: if {table.header.shown} is an edge and no header, put a header line before it")
         fields = ends if column is None else ends | {column: Field(table.names[column], Role.TYPE)}
@@ -256,6 +267,11 @@ class Recognition:
                     header.fields[own] = field
         self.tables.remove(table)
         self.references.cache_clear()
+
+
+def in_direction(table: Table, places: Sequence[int]) -> list[int]:
+    """Return two columns with the start first: the one with a name such as ``from_city``, or else the first."""
+    return sorted(places, key=lambda place: _STARTS.isdisjoint(words_of(table.names[place])[:1]))
 
 
 def usual_ends(table: Table) -> Sequence[int]:

@@ -11,6 +11,7 @@ from collections import Counter
 from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 from enum import IntEnum
+from functools import cache
 from typing import Any, Final
 
 import numpy as np
@@ -21,7 +22,8 @@ from memoradb.core.columns import Column
 from .guessing import NULL_MARKERS, NULLS
 from .header import IGNORED, PREVIEW_ROWS, Field, Header, Role
 from .ids import IdMap, Key, Keys
-from .links import ROW, find_column, id_space, likely_key, plain_name
+from .links import ROW, find_column, id_space, likely_key
+from .names import is_key_name, plain_name, singulars, stem_of
 
 Reader = Callable[[Header], Iterator[Any]]
 """Yields the parts of a file."""
@@ -33,7 +35,6 @@ _MOST: Final = 0.5
 """The share of a column's values that must be keys, if its name points to the table. The rest are bad rows."""
 _NEARLY_ALL: Final = 0.9
 """That share if the name says nothing, and the share of rows that a key must tell apart."""
-_KEY_WORDS: Final = frozenset(("id", "key", "code", "no", "nr", "number", "fk", "uuid"))
 _SUPERIORS: Final = frozenset(("parent", "manager", "boss", "supervisor", "reportsto"))
 """Names of columns that refer to another row of their own table."""
 
@@ -75,6 +76,10 @@ class Table:
         self.has_given_key = bool(given) or self.is_numbered
         self.key = given[0] if given and self.header.place(Role.ID) is None else likely_key(self.header)
         self._values: dict[int, Values] = {}
+        self.sample = cache(self._sample)
+        self.has_numbers = cache(self._has_numbers)
+        self.seems_unique = cache(self._seems_unique)
+        self.counts_rows = cache(self._counts_rows)
         self._unknown: dict[tuple[int, IdMap | None], Counter[Key | None]] = {}
 
     @property
@@ -132,7 +137,7 @@ class Table:
         values = column.take(np.arange(min(len(column), PREVIEW_ROWS))).values()
         return Keys.of_texts([None if isinstance(value, list | None) else _as_id(value) for value in values]).listed()
 
-    def seems_unique(self, place: int) -> bool:
+    def _seems_unique(self, place: int) -> bool:
         """Return whether a column tells nearly all of the first rows apart."""
         keys = self.preview(place)
         return len({*keys} - {None}) >= _NEARLY_ALL * len(keys) > 0
@@ -148,11 +153,11 @@ class Table:
             for part in self._read(replace(header, fields=fields, relationships=True, is_reread=True)):
                 yield part.starts[1], part.ends[1]
 
-    def sample(self, place: int) -> Sample:
+    def _sample(self, place: int) -> Sample:
         """Return the sample of a column, without what stands for a missing value."""
         return Counter({key: rows for key, rows in self.samples.get(place, {}).items() if key not in NULLS})
 
-    def has_numbers(self, place: int) -> bool:
+    def _has_numbers(self, place: int) -> bool:
         """Return whether the sample of a column has only integers."""
         return all(isinstance(key, int) for key in self.sample(place))
 
@@ -212,23 +217,60 @@ class Table:
         ids, held = self.values(self.key).ids, self.held(keys)
         return [(key, alike) for key in keys if key not in held and (alike := ids.lookalike(key)) not in (None, key)]
 
+    @cached_property
+    def kinds(self) -> set[str]:
+        """The words by which a column may name this table."""
+        return {word for label in (*self.header.names, self.header.other_label) for word in singulars(label)}
+
+    @cached_property
+    def _plain_names(self) -> list[str]:
+        return list(map(plain_name, self.names))
+
+    def place_of(self, name: str) -> int | None:
+        """Return the position of the column with a name, in any spelling."""
+        return self._plain_names.index(plain_name(name)) if plain_name(name) in self._plain_names else None
+
+    def is_own_name(self, name: str) -> bool:
+        """Return whether a column has a name such as ``id`` or the table's name with ``id``."""
+        return is_key_name(name) and "".join(stem_of(name)) in ("", "node", *self.kinds)
+
     @property
     def has_named_key(self) -> bool:
-        """Whether the key is declared, or has a name such as ``id`` or the table's name with ``id``."""
-        name = self.names[self.key]
-        is_own = is_key_name(name) and "".join(stem_of(name)) in ("", "node", *singulars(self.label))
-        return is_own or self.header.place(Role.ID) is not None
+        """Whether the key is declared, or has its table's own name."""
+        return self.is_own_name(self.names[self.key]) or self.header.place(Role.ID) is not None
+
+    def _counts_rows(self, place: int) -> bool:
+        """Return whether a column's first values rise by one from row to row."""
+        first, *rest = self.preview(place) or [None]
+        if not isinstance(first, int):
+            return False
+        return rest == list(range(first + 1, first + 1 + len(rest))) if rest else first in (0, 1)
+
+    def numbers_rows(self, place: int) -> bool:
+        """Return whether a column counts the rows, or has the numbers from 0 or 1 up to their count in any order."""
+        if self.counts_rows(place):
+            return True
+        if not (self.sample(place) and self.has_numbers(place) and self.seems_unique(place)):
+            return False
+        values = self.values(place)
+        return values.share == 1 and all(0 <= int(key) <= len(values.ids) for key in self.sample(place))
+
+    def may_identify(self, place: int, keys: Sample) -> bool:
+        """Return whether the first rows allow that a column identifies the rows by such keys."""
+        if not (self.sample(place) and self.seems_unique(place)):
+            return False
+        return not (self.has_numbers(place) and are_texts(keys))
 
     def naming(self, column: str, is_own: bool) -> Naming:
         """Return how clearly the name of a column, of this or of another table, points to this table."""
-        stem, labels = stem_of(column), {one for label in self.header.names for one in singulars(label)}
+        stem, labels = stem_of(column), self.kinds
         if is_own and "".join(stem) in _SUPERIORS:
             return Naming.ENDING
         if "".join(stem) in labels:
             return Naming.NONE if is_own else Naming.LABEL
         if is_key_name(column) and any("".join(stem[i:]) in labels for i in range(1, len(stem))):
             return Naming.ENDING
-        is_same = stem and is_key_name(column) and plain_name(column) == plain_name(self.names[self.key])
+        is_same = stem and is_key_name(column) and plain_name(column) == self._plain_names[self.key]
         return Naming.KEY if is_same and not is_own else Naming.NONE
 
 
@@ -238,15 +280,13 @@ class Reference:
 
     tables: Sequence[Table]
     naming: Naming
-    is_sure: bool
-    """Whether the name or the values leave only one table."""
 
 
 def reference_of(table: Table, place: int, tables: Sequence[Table]) -> Reference | None:
-    """Return the tables that a column refers to, or None if nothing suggests that it does."""
+    """Return the tables that a column refers to, or None if its name points to none that has its values."""
     name = table.names[place]
     namings = {other: other.naming(name, other is table) for other in tables}
-    if all(other is table for other in tables) and not any(namings.values()):
+    if not any(namings.values()):
         return None
     if place == table.key and table.has_named_key and Naming.LABEL not in namings.values():
         return None
@@ -257,19 +297,17 @@ def reference_of(table: Table, place: int, tables: Sequence[Table]) -> Reference
     least = Naming.KEY if not is_own_key else Naming.LABEL if table.has_named_key else Naming.ENDING
     for naming in (naming for naming in reversed(Naming) if naming >= least):
         named = [other for other in tables if namings[other] is naming and (other is not table or place != table.key)]
+        if naming is Naming.KEY and named and table.counts_rows(place):
+            named = [other for other in named if not other.counts_rows(other.key)]
         if found := [other for other in named if holds_most(other, keys)]:
             found = [other for other in found if other.is_unique] or found
-            return Reference(found, naming, len(found) == 1)
-    is_text = fill_nearly_all_rows([key for key in keys if isinstance(key, str) and re.search(r"[^\W\d]", key)], keys)
-    if is_own_key or max(namings.values()) >= Naming.ENDING or not (is_text or is_key_name(name)):
-        return None
-    others = [other for other in tables if other is not table and not (is_text and other.has_numbers(other.key))]
-    if is_text:
-        found = [other for other in others if holds_nearly_all(other, keys)]
-    else:
-        found = [other for other in others if len(other.held(keys)) == len(keys)]
-    is_sure = is_text and len(found) == 1 and len(found[0].held(keys)) > 1
-    return Reference(found, Naming.NONE, is_sure) if found else None
+            return Reference(found, naming)
+    return None
+
+
+def are_texts(keys: Sample) -> bool:
+    """Return whether nearly all rows of a sample have letters, so that they do not match by chance."""
+    return fill_nearly_all_rows([key for key in keys if isinstance(key, str) and re.search(r"[^\W\d]", key)], keys)
 
 
 def fill_nearly_all_rows(values: Collection[Key], sample: Sample) -> bool:
@@ -324,42 +362,9 @@ def share_keys(tables: Sequence[Table], keys: Sample) -> bool:
 
 def other_keys(table: Table, keys: Sample) -> Iterator[int]:
     """Yield the columns besides a table's key to which such keys could refer."""
-    are_texts = fill_nearly_all_rows([key for key in keys if isinstance(key, str)], keys)
+    has_texts = fill_nearly_all_rows([key for key in keys if isinstance(key, str)], keys)
     for place, name in enumerate(table.names):
         # Any column of small numbers would hold them, so its name must suggest a key.
-        is_likely = is_key_name(name) or (are_texts and not any(isinstance(key, int) for key in table.sample(place)))
+        is_likely = is_key_name(name) or (has_texts and not any(isinstance(key, int) for key in table.sample(place)))
         if place != table.key and place in table.samples and is_likely:
             yield place
-
-
-def words_of(name: str) -> list[str]:
-    """Split a name into its words, in lower case and without numbers.
-
-    >>> words_of("SupportRep2ID"), words_of("order-details")
-    (['support', 'rep', 'id'], ['order', 'details'])
-    """
-    return re.findall(r"[^\W\d_]+", re.sub(r"(?<=[a-z])(?=[A-Z])", " ", name).lower())
-
-
-def is_key_name(name: str) -> bool:
-    """Return whether a column's name ends like that of a key."""
-    return not _KEY_WORDS.isdisjoint(words_of(name)[-1:]) or bool(re.fullmatch(r"[a-z]{4,}id|[A-Z]{4,}ID", name))
-
-
-def stem_of(name: str) -> list[str]:
-    """Return the words of a column's name that say what it refers to.
-
-    >>> stem_of("customer_id"), stem_of("CUSTOMERID"), stem_of("team name"), stem_of("paid")
-    (['customer'], ['customer'], ['team'], ['paid'])
-    """
-    *first, last = words_of(name) or [""]
-    if last in _KEY_WORDS or last == "name":
-        return first
-    return [*first, last.removesuffix("id") if is_key_name(name) else last]
-
-
-def singulars(label: str) -> set[str]:
-    """Return a label in lower case, and what its singular may be."""
-    name = "".join(words_of(label))
-    endings = (("s", ""), ("es", ""), ("ies", "y"), ("people", "person"))
-    return {name, *(name.removesuffix(plural) + one for plural, one in endings if name.endswith(plural))} - {""}

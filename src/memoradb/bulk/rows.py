@@ -67,6 +67,10 @@ class NodeRows:
     """The properties whose type a header declares."""
     id_properties: tuple[str, ...] = ()
     """The properties that hold ``keys``."""
+    other_keys: Mapping[str, str] = field(default_factory=dict)
+    """The further id spaces of these nodes, each with the property that has their ids."""
+    entry: object = None
+    """The entry of the plan that they come from."""
 
     def take(self, rows: IntArray) -> NodeRows:
         """Return the part restricted to the given rows."""
@@ -89,6 +93,7 @@ class RelationshipRows:
     bytes: int = 0
     bad: list[BadRow] = field(default_factory=list)
     declared: frozenset[str] = frozenset()
+    entry: object = None
 
     def take(self, rows: IntArray) -> RelationshipRows:
         """Return the part restricted to the given rows."""

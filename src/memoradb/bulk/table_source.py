@@ -105,9 +105,10 @@ class TableGroup:
         """Yield the headers of each file."""
         where, note = self._tables[0].where, self.notes.append
         for table in self._tables:
-            yield from parse_headers(
-                (self, table), where, table.names, self.names, self.relationships, note, table.where
-            )
+            origin = self, table
+            for header in parse_headers(origin, where, table.names, self.names, self.relationships, note, table.where):
+                header.files = self.files
+                yield header
 
     def parts(self, table: TableParts, header: Header) -> Iterator[NodeRows | RelationshipRows]:
         """Yield the parts of one file."""

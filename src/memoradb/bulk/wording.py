@@ -5,13 +5,10 @@ from __future__ import annotations
 import json
 import re
 import shlex
-from collections.abc import Iterable
 from typing import Final
 
-ADVICE: Final = "import into a new directory with "
-"""Precedes the options with which a note ends, if the graph is incomplete without them."""
 _RENAMED: Final = {"from": "source", "to": "target", "foreign-key": "foreign_keys", "vector": "vectors"}
-_SWITCHES: Final = "guess-types|trim|multiline-fields|resume"
+_SWITCHES: Final = "guess-types|guess-links|index|dry-run|trim|multiline-fields|resume"
 _QUOTED: Final = r""""[^"]*"|'[^']*'(?:"'"'[^']*')*"""
 _OPTION: Final = re.compile(
     rf"(?<![\w'`-])--(?:(no-)?({_SWITCHES})|(nodes|relationships|match|key|from|to|foreign-key|label|delimiter|encoding"
@@ -47,13 +44,6 @@ def counted_rows(count: int) -> str:
 def no_effect(given: str, reason: str) -> str:
     """Return the note for an option that the import cannot obey."""
     return f"{given} has no effect: {reason}"
-
-
-def advised(notes: Iterable[str]) -> list[tuple[str, str]]:
-    """Return each option that the notes advise, with its value."""
-    found = (re.search(rf"{ADVICE}((?:--[a-z-]+ (?:{_QUOTED}) ?)+)$", note) for note in notes)
-    words = [word for advice in found if advice for word in shlex.split(advice[1])]
-    return list(dict.fromkeys(zip(words[::2], words[1::2], strict=True)))
 
 
 def in_python(text: str) -> str:

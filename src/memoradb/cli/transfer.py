@@ -7,18 +7,25 @@ import os
 import re
 import sys
 from collections.abc import Sequence
+from contextlib import nullcontext
 from pathlib import Path
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import click
 from click.core import ParameterSource
 
 from memoradb.core.printable import printable
 
+if TYPE_CHECKING:
+    from memoradb.database import Database
+
 FORMATS = ("csv", "parquet", "arrow", "jsonl", "graphml")
 _TABLES = ("parquet", "arrow")
 _DATA = "graph.memoradb"
 """Where an import goes without ``--data``. MEMORADB_DATA is ignored, since it usually names a person's memories."""
+_PLAN_ENDING: Final = ".toml"
+_WITH_PLAN: Final = ("sources", "data", "dry_run", "bad_rows", "bad_tolerance", "resume")
+"""The parameters that a plan does not replace."""
 _LINKS: Final = ("key", "source", "target", "foreign_keys")
 _FORMAT_NAMES: Final = {"csv": "CSV", "parquet": "Parquet", "arrow": "Arrow", "jsonl": "JSON", "graphml": "GraphML"}
 _BAD_TOLERANCE: Final = 1_000
@@ -93,6 +100,15 @@ class _ImportCommand(click.Command):
     metavar="TYPE=LABEL.COLUMN:LABEL",
     help="Make relationships from a column of a node table. May be repeated, like --key, --from and --to.",
 )
+@click.option("--guess-links", is_flag=True, help="Also link the columns that clearly hold the keys of other tables.")
+@click.option("--index", is_flag=True, help="Create an index for each key.")
+@click.option("--dry-run", is_flag=True, help="Show each label and relationship with its count, and load nothing.")
+@click.option(
+    "--save-plan",
+    type=click.Path(dir_okay=False, path_type=Path),
+    metavar="FILE.toml",
+    help="Save what a dry run shows, to edit it and then import that file.",
+)
 @click.option("--format", "form", type=click.Choice(FORMATS), help="File format; inferred from the names by default.")
 @click.option("--label", multiple=True, help="The label of the nodes, instead of the file's name. May be repeated.")
 @click.option("--delimiter", help="CSV: field separator, detected by default; TAB means a tab.")
@@ -152,6 +168,8 @@ def import_command(
     and --relationships overrule that. An endpoint whose label has no table gets new nodes. An option that does
     not apply to the files gets a warning. To run a Cypher script, use memoradb shell --data d < script.cypher.
 
+    For many tables, save a plan, review and edit it, and give it as the only source.
+
     An interrupted import keeps what it loaded, and --resume continues without losing or duplicating rows.
 
     The exit status is 1 if the import failed or every row was left out. It is 3 if some rows were left out, unless
@@ -160,22 +178,69 @@ def import_command(
     \b
     Examples:
       memoradb import nodes.csv edges.csv
+      memoradb import shop --guess-links --save-plan shop.toml
+      memoradb import --data d shop.toml
       memoradb import shop.xlsx --foreign-key PLACED_BY=Orders.customer_id:Customers
       memoradb import --data d --nodes Person=people.csv --relationships KNOWS=knows.csv --from a --to b
       memoradb import --data d --nodes Person=people.csv --foreign-key REPORTS_TO=Person.manager:Person
       memoradb import --data d --nodes "Person=header.csv,part-1.csv.gz,part-2.csv.gz" --bad-rows bad.csv
       memoradb import --data d graph.jsonl
     """  # noqa: D301
-    from memoradb.bulk.file_groups import files_at, is_folder, split_object
-    from memoradb.bulk.table_sets import tables_at
-    from memoradb.bulk.wording import advised
-    from memoradb.bulk.workbooks import split_workbook
-    from memoradb.sharing import bulk
-
-    from .progress import finished, progress
-
     if not (sources or nodes or relationships):
         raise click.UsageError("Give files or a directory, or else --nodes and --relationships.")
+    if options["save_plan"] and options["save_plan"].suffix.lower() != _PLAN_ENDING:
+        raise click.UsageError(f"The name of a plan ends with {_PLAN_ENDING}, by which an import knows it.")
+    place = data or _default_place()
+    if form is None and any(source.lower().endswith(_PLAN_ENDING) for source in sources):
+        call = _call_for_plan(sources)
+    else:
+        call = _call_for_files(sources, nodes, relationships, form, label, place, options)
+    call.arguments.update(bad_rows=bad_rows and Path(bad_rows), bad_tolerance=bad_tolerance, resume=resume)
+    if call.arguments.get("dry_run") or call.arguments.get("save_plan"):
+        return _preview(call, place)
+    if resume is None and os.path.isdir(place):
+        _warn_of_doubling(place, call.files, data is None)
+    _load(call, place, is_default=data is None)
+
+
+class _Call(NamedTuple):
+    """An import method of ``Database`` with its arguments, and the files that it reads."""
+
+    operation: str
+    arguments: dict[str, Any]
+    files: list[str]
+    needs_nodes: bool
+    """Whether it refers to nodes that the database has."""
+
+
+def _call_for_plan(sources: Sequence[str]) -> _Call:
+    from memoradb.bulk.plan_file import load
+
+    context = click.get_current_context()
+    for option in context.command.params:
+        is_given = context.get_parameter_source(option.name or "") is not ParameterSource.DEFAULT
+        if is_given and option.name not in _WITH_PLAN:
+            raise click.UsageError(f"A plan says how to import its files, so leave out {option.opts[0]}, and edit it.")
+    if len(sources) > 1:
+        raise click.UsageError("A plan names its files, so give nothing beside it.")
+    plan = load(sources[0])
+    files = [file for entry in plan.tables for file in entry.files]
+    arguments = {"path": Path(sources[0]), "dry_run": context.params["dry_run"]}
+    return _Call("import_plan", arguments, files, bool(plan.settings.match))
+
+
+def _call_for_files(
+    sources: tuple[str, ...],
+    nodes: tuple[str, ...],
+    relationships: tuple[str, ...],
+    form: str | None,
+    label: tuple[str, ...],
+    place: str,
+    options: dict[str, Any],
+) -> _Call:
+    from memoradb.bulk.file_groups import files_at, is_folder
+    from memoradb.bulk.table_sets import tables_at
+
     forms = FORMATS if form is None else _TABLES if form in _TABLES else (form,)
     files = [file for path in sources for _, table in tables_at(path, forms, []) for file in table]
     if missing := [file for file in files if not _exists(file)]:
@@ -183,16 +248,19 @@ def import_command(
         way = " If it is the name of a database, leave it out: --data names the directory." if may_be_database else ""
         raise click.UsageError(f"{missing[0]} does not exist.{way}")
     files += [file for group in (*nodes, *relationships) for path in split_group(group)[1] for file in files_at(path)]
-    place = data or _default_place()
     _mention_scripts(files, place, refuses=form is None)
-    found = form or _format_of(files, None if any(map(is_folder, sources)) else "csv")
+    in_folder = any(map(is_folder, sources))
+    if in_folder and form is None:
+        files = _without_descriptions(files)
+    found = form or _format_of(files, None if in_folder else "csv")
     operation = "import_tables" if found in _TABLES else f"import_{found}"
     if found == "graphml" and (nodes or relationships or any(options[name] for name in _LINKS)):
         raise click.UsageError("Pass GraphML files as arguments; --nodes, --from and the like are for tables.")
     if label and (found == "graphml" or not sources):
         raise click.UsageError("--label is for tables and JSON given as arguments; or write --nodes LABEL=FILE.")
-    common: dict[str, Any] = {"bad_rows": bad_rows and Path(bad_rows), "bad_tolerance": bad_tolerance, "resume": resume}
-    common |= _arguments(operation, found, options)
+    if found == "graphml" and options["save_plan"]:
+        raise click.UsageError("GraphML holds a graph, so there is no plan to save. Plans are for tables.")
+    common = _arguments(operation, found, options)
     common |= {name: _groups(given) for name, given in (("nodes", nodes), ("relationships", relationships)) if given}
     if found in ("jsonl", "graphml"):
         common |= {"path": list(map(Path, sources)) or None} | ({"label": label} if label else {})
@@ -200,34 +268,75 @@ def import_command(
         common["nodes"] = [{":".join(label): Path(source)} for source in sources] + _groups(nodes)
     elif sources:
         common["directory"] = list(map(Path, sources)) if sources[1:] else Path(sources[0])
-    if resume is None and os.path.isdir(place):
-        read = dict.fromkeys((split_object(file) or (file,))[0] for file in files)
-        _warn_of_doubling(place, [file for file in read if os.path.isfile(file) or split_workbook(file)], data is None)
+    return _Call(operation, common, files, bool(options["match"]))
+
+
+def _without_descriptions(files: list[str]) -> list[str]:
+    """Leave out the JSON and XML files beside CSV or Parquet that describe these, such as ``datapackage.json``."""
+    from memoradb.bulk.charsets import detect_encoding
+    from memoradb.bulk.file_groups import ending_of
+    from memoradb.bulk.json_files import head_of
+
+    def is_description(file: str) -> bool:
+        if ending_of(file) not in (".json", ".xml"):
+            return False
+        head = head_of(file, detect_encoding(file, lambda _: None)).lstrip()
+        has_rows = head.startswith(b"[") or re.match(rb"{.*}\s*\n\s*{", head)
+        return not (has_rows or b"<graphml" in head)
+
+    if all(ending_of(file) in (".json", ".jsonl", ".ndjson", ".xml", ".graphml") for file in files):
+        return files
+    return [file for file in files if not is_description(file)]
+
+
+def _run(call: _Call, place: str | Database, doing: str, is_result: bool) -> dict[str, Any]:
+    """Run an import, and print its notes, to standard output if they are all that it gives."""
+    from memoradb.sharing import bulk
+
+    from .progress import progress
+
+    with progress(doing) as report:
+        loaded = bulk.run(place, call.operation, call.arguments, report)
+    for line in (*loaded.get("notes", ()), *(f"Left out {reason}" for reason in loaded.get("reasons", ()))):
+        click.echo(printable(line, keep=""), err=not is_result)
+    return loaded
+
+
+def _preview(call: _Call, place: str) -> None:
+    """Show what an import would load. It creates no database."""
+    import memoradb
+    from memoradb.bulk.wording import shell_word
+
+    with nullcontext(place) if call.needs_nodes and os.path.isdir(place) else memoradb.open(None) as database:
+        counted = _run(call, database, "Reading", is_result=True)
+    left_out = f", and leave out {_counted(counted['bad_rows'], 'bad row')}" if counted["bad_rows"] else ""
+    click.echo(f"This would import {elements(counted)}{left_out}. Nothing was loaded.")
+    if path := call.arguments.get("save_plan"):
+        click.echo(printable(f"Review and edit the plan, and then run: memoradb import {shell_word(str(path))}"))
+
+
+def _load(call: _Call, place: str, is_default: bool) -> None:
+    from .progress import finished
+
+    context = click.get_current_context()
+    bad_rows = context.params["bad_rows"]
     with finished() as done:
-        with progress("Importing") as report:
-            loaded = bulk.run(place, operation, common, report)
-        for line in (*loaded.get("notes", ()), *(f"Left out {reason}" for reason in loaded.get("reasons", ()))):
-            click.echo(printable(line, keep=""), err=True)
+        loaded = _run(call, place, "Importing", is_result=False)
         left_out = f"; {_counted(loaded['bad_rows'], 'bad row')} left out" if loaded["bad_rows"] else ""
         where = f" (see {bad_rows})" if left_out and bad_rows else ""
         done(f"Imported {elements(loaded)}{left_out}{where}")
-    if data is None and (loaded["nodes"] or loaded["relationships"]):
+    if is_default and (loaded["nodes"] or loaded["relationships"]):
         click.echo(
             f"The data is in ./{place}. To look at it:\n  memoradb window --data {place}\n"
             f'  memoradb query --data {place} "MATCH (n) RETURN n LIMIT 5"',
             err=True,
         )
-    context = click.get_current_context()
-    if left_out and context.params["foreign_keys"]:
+    if left_out and (context.params["foreign_keys"] or call.operation == "import_plan"):
         click.echo("A row whose foreign key names no node keeps its own node, and lacks only that link.", err=True)
     if left_out and not (loaded["nodes"] or loaded["relationships"]):
         context.exit(1)
     if left_out and not bad_rows and context.get_parameter_source("bad_tolerance") is ParameterSource.DEFAULT:
-        context.exit(3)  # without a command to start over with, which would leave out the same rows
-    if advice := advised(loaded.get("notes", ())):
-        aims = dict.fromkeys("store the vectors" if name == "--vector" else "link the tables" for name, _ in advice)
-        command = _advised_command(context, place, advice)
-        click.echo(f"To {' and '.join(aims)} as noted above, start over in a new directory:\n  {command}", err=True)
+        context.exit(3)
 
 
 @click.command(name="export")
@@ -312,10 +421,14 @@ def _export_tables(target: str, data: str, spaces: tuple[str, ...]) -> None:
 
 def _warn_of_doubling(place: str, files: list[str], is_default: bool) -> None:
     """Name the files that were imported before, and say how to start over. In a terminal, ask whether to go on."""
+    from memoradb.bulk.file_groups import split_object
     from memoradb.bulk.wording import shell_word
+    from memoradb.bulk.workbooks import split_workbook
     from memoradb.core.errors import ArgumentError
     from memoradb.sharing import bulk
 
+    read = dict.fromkeys((split_object(file) or (file,))[0] for file in files)
+    files = [file for file in read if os.path.isfile(file) or split_workbook(file)]
     try:
         before = bulk.run(place, "imported_before", {"path": list(map(Path, files))}, lambda *_: None)
     except ArgumentError:  # the import will say what is wrong with a file
@@ -380,24 +493,6 @@ def _mention_scripts(files: Sequence[str], place: str, refuses: bool) -> None:
     if refuses and len(ways) == len(files):
         raise click.UsageError(text)
     click.echo(text, err=True)
-
-
-def _advised_command(context: click.Context, place: str, advice: Sequence[tuple[str, str]]) -> str:
-    """Return the running command with a new directory and the advised options."""
-    from memoradb.bulk.wording import shell_word
-
-    words = ["memoradb", "import", *(f"./{path}" if path[:1] == "-" else path for path in context.params["sources"])]
-    for option in context.command.params:
-        name = option.name or ""
-        if name in ("sources", "data", "resume") or context.get_parameter_source(name) is ParameterSource.DEFAULT:
-            continue
-        value = context.params[name]
-        if isinstance(value, bool):
-            words.append((option.opts if value else option.secondary_opts)[0])
-        else:
-            words += (word for one in (value if option.multiple else [value]) for word in (option.opts[0], str(one)))
-    words += ["--data", _unused_beside(place), *(word for pair in advice for word in pair)]
-    return printable(" ".join(map(shell_word, words)), keep="")
 
 
 def _unused_beside(place: str) -> str:

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
 Report: TypeAlias = Callable[[str, float], None]
 
-_FILES: Final = frozenset(("path", "table", "directory", "nodes", "relationships", "bad_rows"))
+_FILES: Final = frozenset(("path", "table", "directory", "nodes", "relationships", "bad_rows", "save_plan"))
 """The arguments of imports and exports that name files."""
 
 

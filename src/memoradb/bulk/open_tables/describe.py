@@ -73,7 +73,7 @@ def describe_tables(
     if unknown := set(ignored).difference(*(header.origin.file.names for header in headers)):
         raise ArgumentError(f"No file has the column `{min(unknown)}` that is to be ignored.")
     groups: dict[object, list[Header]] = {}
-    for header in link(headers, links, notes.append, all_keyed=True):
+    for header in link(headers, links, notes.append, all_keyed=True, tell=notes.append):
         groups.setdefault((header.names, header.relationships and header.where), []).append(header)
     is_one_space = any(one.space == ANY_SPACE for header in headers for one in header.fields)
     tables = [_Table(group, is_one_space) for group in groups.values()]
