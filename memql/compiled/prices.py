@@ -2,6 +2,9 @@
 
 Batches have a high fixed cost, and then do most work for a row far more cheaply. The prices only have to find the point
 at which they win within a factor of two. ``python -m bench functions --hot`` checks that they do.
+
+The first value at each place in a statement is free, since batches must go through it too. So comparing one node's
+embedding stays compiled, while ranking many neighbours by similarity goes to the batch engine's kernel.
 """
 
 from __future__ import annotations

@@ -8,6 +8,10 @@
 
 A search takes the cheapest by ``vector_costs``. Graph and signs check their result for each query, and leave a doubtful
 one to the next way.
+
+A graph's result is doubtful if its last hit is hardly farther away than its tenth, or if the tenth is far beyond what
+is usual for the segment: few links lead to the neighbours of such a query. A segment is not scanned for a query that
+has near results in another, since vectors that arrive topic by topic would otherwise be scanned nearly always.
 """
 
 from __future__ import annotations

@@ -6,6 +6,8 @@ That is the budget, and each step of the preparation is charged before it is tak
 
 The ordinary plan also takes over where sets have no answer: after an error, for a list that is null, and for two hops
 that could use the same relationship.
+
+It also runs if the bitmaps exceed the statement's memory. The compiler translates only that plan, and gives up on hubs.
 """
 
 from __future__ import annotations

@@ -2,6 +2,9 @@
 
 A relationship that later hops must avoid tells rows apart like any other column, with two exceptions. ``MergedExpand``
 needs no key for those that only its own hop must avoid. In a set, ``MergeRows`` keeps a few alternatives instead.
+
+Rows do not merge for a DISTINCT directly under a LIMIT, inputs that write or are volatile, or aggregates that keep
+every row, such as ``collect`` without DISTINCT.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Finds the damage in a target, by comparing the sizes of all objects and reading back as many as a run can afford."""
+"""Finds the damage in a target, by comparing the sizes of all objects and reading back as many as a run can afford.
+
+Sizes find truncation, but only reading finds a flipped bit, so a run always reads the latest checkpoint and the log
+after it. Older history can be far larger, and gets a time limit unless the run has found damage.
+"""
 
 from __future__ import annotations
 
