@@ -254,7 +254,7 @@ def test_a_key_that_repeats_is_a_doubt(db, load):
 def test_an_unknown_key_is_found_outside_the_sample(load, monkeypatch):
     monkeypatch.setattr("memoradb.bulk.references._SAMPLE_ROWS", 2)
     done = load({"films": FILMS, "shows": "id,film_id\n1,1\n2,9\n3,1\n4,1\n"}, guess_links=True)
-    assert re.search("3 of 4 rows .* 1 row would be bad, such as one with '9'", said(done)) and not done.relationships
+    assert re.search("3 of 4 values .* 1 row would be bad, such as one with '9'", said(done)) and not done.relationships
 
 
 def test_columns_may_refer_to_different_columns_of_one_table(db, load):

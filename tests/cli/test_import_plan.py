@@ -136,3 +136,41 @@ def test_tables_shaped_like_movielens_become_users_who_rate_films(users):
         assert rated.rows == [(users, users * 5 * 3.5)]
         assert db.execute("MATCH (:User)-[:TAGS]->(:Movies)<--(:Links) RETURN count(*)").value() == 3
         assert db.execute("MATCH (u:User) RETURN count(*)").value() == users
+
+
+def test_a_label_without_files_stores_its_values_in_its_key():
+    shop()
+    edit("nodes = [", 'nodes = [\n  {label = "Item", key = "name"},')
+    edit("foreign_keys = [", 'foreign_keys = [\n  {type = "OF", from = "MyOrders", column = "item", to = "Item"},')
+    assert memoradb("import", "plan.toml").exit_code == 0
+    with package.open("graph.memoradb") as db:
+        assert db.execute("MATCH ()-[:OF]->(i) RETURN i.name, count(*) ORDER BY i.name").rows == [
+            ("rice", 1),
+            ("tea", 2),
+        ]
+        assert (["Item"], ["name"]) in db.execute("SHOW INDEXES YIELD labelsOrTypes, properties").rows
+
+
+def test_an_entry_that_is_there_twice_is_refused():
+    shop()
+    (link,) = (line for line in Path("plan.toml").read_text().splitlines() if "HAS_CUSTOMER" in line)
+    line = edit(link, f"{link}\n{link}")
+    assert f"plan.toml:{line + 1}: this repeats plan.toml:{line}." in str(memoradb("import", "plan.toml").exception)
+
+
+@pytest.mark.parametrize("changed", ["plan", "file"])
+def test_an_import_that_has_changed_is_not_resumed(changed):
+    shop()
+    edit(', null = ["NULL"]', "")
+    strict = ("import", "plan.toml", "--bad-tolerance", "0")
+    assert "the import would stop" in memoradb(*strict, "--dry-run").stdout
+    assert memoradb(*strict).exit_code == 1
+    if changed == "plan":
+        edit('to = "Customers"', 'to = "Customers", null = ["NULL"]')
+    else:
+        Path("Bo's shop/my orders.csv").write_text("item;customer_id\ntea;1\n")
+
+    refused = memoradb(*strict, "--resume")
+    assert refused.exit_code == 1 and "--no-resume" in refused.exception.hint
+    assert "they were added again" in memoradb(*strict).stderr
+    assert "already finished" in memoradb(*strict, "--resume").stderr

@@ -122,8 +122,10 @@ class BadRows:
             allowed = (
                 f" Only {self._tolerance:,} bad rows are tolerated; see --bad-tolerance." if self._tolerance else ""
             )
+            first = self.reasons()[0]  # rows that refer to a bad node are bad too, so the first tends to be the cause
+            earlier = f" The first was {first}." if len(self._kinds) > 1 and not first.startswith(str(row)) else ""
             raise TooManyBadRows(
-                f"{row}.{allowed}",
+                f"{row}.{allowed}{earlier}",
                 hint="Nothing of this part was loaded; the parts before it are, and the import can be resumed.",
             )
 

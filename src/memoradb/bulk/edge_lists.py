@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import Final
@@ -68,14 +68,19 @@ def _doubt(table: Table, pair: Pair) -> str | None:
 
 
 def endpoint_nodes(
-    headers: Sequence[Header], read: Reader, id_property: str, guesses_type: bool, note: Callable[[str], None]
+    headers: Sequence[Header],
+    read: Reader,
+    properties: Mapping[str, str],
+    guesses_type: bool,
+    note: Callable[[str], None],
 ) -> Iterator[NodeRows]:
     """Yield a node for each distinct endpoint that has no table, labelled with its id space.
 
-    Whole numbers are stored as integers.
+    ``properties`` has the property of each label that gets the value. Whole numbers are stored as integers.
     """
     for label, keys in _distinct_endpoints(headers, read).items():
         where = next(header.where for header in headers if label in _new_spaces(header))
+        id_property = properties[label]
         note(
             f"{where}: each distinct endpoint is a new node with the label `{label}` and the property `{id_property}` "
             "(to link existing nodes instead, use --match LABEL=LABEL.PROPERTY)"

@@ -46,11 +46,15 @@ class Finding(Struct):
         return not self.doubt or self.naming >= Naming.ENDING
 
     @property
+    def linked(self) -> int:
+        """The number of rows that name a node."""
+        return len(self.table.values(self.place).ids) - self.table.unknown(self.place, self.target, self.key).total()
+
+    @property
     def evidence(self) -> str:
         """What the data says, in words."""
-        rows = len(self.table.values(self.place).ids)
-        linked = rows - self.table.unknown(self.place, self.target, self.key).total()
-        found = f"{linked:,} of {counted_rows(rows)} have a value of `{self.target.names[self.key]}`"
+        filled = len(self.table.values(self.place).ids) - self.table.unknown(self.place, None).total()
+        found = f"{self.linked:,} of {max(self.linked, filled):,} values are in `{self.target.names[self.key]}`"
         return f"{found}, but {self.doubt}" if self.doubt else found
 
 
@@ -155,6 +159,8 @@ class Judge:
                 if not is_text and not self._may_be_ids(keys, other, key, is_named):
                     continue
                 finding = self._checked(table, place, other, key, Naming.NONE)
+                if not finding.linked or (finding.doubt and not (is_text or is_named or is_key_name(name))):
+                    continue  # neither the name nor the values speak for it
                 if not is_text:
                     finding.doubt = finding.doubt or "numbers can agree by chance, and the name points to no table"
                 elif other is table or not (is_end or (len(keys) > 1 and (is_key or is_id_name(other.names[key])))):
@@ -168,7 +174,8 @@ class Judge:
         own_ids = list(filter(other.is_own_name, other.names))
         if other.names[key] not in own_ids and other.counts_rows(key) and (own_ids or not is_named):
             return False  # these are mere row numbers
-        return is_named or not other.numbers_rows(key) or (len(keys) > 2 and _reach_far(keys, other, key))
+        is_varied = len(keys) > 2 or not (other.numbers_rows(key) or keys.keys() <= {0, 1})
+        return is_named or (is_varied and _reach_far(keys, other, key))
 
     def _is_own_column(self, table: Table, place: int) -> bool:
         """Return False for a column that names the rows of another table, and is unique only by chance."""

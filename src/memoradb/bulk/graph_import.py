@@ -25,7 +25,7 @@ from memoradb.core.columns import Column, IntArray
 from memoradb.core.errors import ArgumentError, ConfigurationError, ConstraintError, EntityNotFound
 from memoradb.core.serde import encode
 from memoradb.storage.engine import Engine
-from memoradb.storage.view import Element
+from memoradb.storage.view import Element, GraphWriter
 
 from .bad_rows import BadRow, BadRows
 from .identity import file_identity
@@ -40,6 +40,8 @@ NOTE: Final = "import:"
 """Prefix of the names of import notes."""
 FILE_NOTE: Final = "imported:"
 """Prefix of the notes that mark a file's content as imported."""
+UNFINISHED_NOTE: Final = "importing:"
+"""Prefix of the notes that list the hashed paths of an unfinished import's files."""
 
 Report = Callable[[str, float], None] | None
 """A progress callback that takes the current phase and the fraction complete."""
@@ -155,10 +157,18 @@ class GraphImport:
         self._bytes = 0
         self._notes: list[str] = []
         self._unindexed = UnindexedValues(engine.snapshot().indexes())
+        self._paths = {digest(os.fsencode(os.path.abspath(file))).hex()[:16] for file in source.files}
         self._begin(False if is_dry_run else resume)
 
     def _begin(self, resume: bool | None) -> None:
         note = self._engine.snapshot().notes.get(self._name)
+        if note is None and resume and self._unfinished():
+            raise ConfigurationError(
+                "The interrupted import had other options or another plan, or its files have changed.",
+                hint="Import into a new directory, or start over beside what is there with --no-resume.",
+            )
+        if note is None and resume is None and self._unfinished():
+            self._notes.append("warning: an interrupted import had loaded some of these rows; they were added again")
         if note is None or resume is False:
             return
         done = _Done.of(note)
@@ -170,6 +180,16 @@ class GraphImport:
                 "relationships.",
                 hint="Continue it with --resume, or start over beside what is there with --no-resume.",
             )
+
+    def _unfinished(self) -> list[str]:
+        """Return the names of the notes of the unfinished imports that read one of these files."""
+        notes: Mapping[str, Any] = self._engine.snapshot().notes
+        return [name for name in notes if name.startswith(UNFINISHED_NOTE) and not self._paths.isdisjoint(notes[name])]
+
+    def _save_progress(self, view: GraphWriter) -> None:
+        view.put_note(self._name, self._done.note())
+        if self._paths and len(self._done.parts) + self._done.relationship_parts == 1:
+            view.put_note(UNFINISHED_NOTE + self._name.removeprefix(NOTE), sorted(self._paths))
 
     def run(self) -> Imported:
         """Load all nodes, then all relationships.
@@ -216,6 +236,8 @@ class GraphImport:
         done.finished = True
         with signals.held(), self._engine.begin(exclusive=True) as transaction:
             transaction.view.put_note(self._name, done.note())
+            for name in self._unfinished():
+                transaction.view.put_note(name, None)
             if done.nodes or done.relationships:
                 for mark in marks:
                     transaction.view.put_note(mark, True)
@@ -289,7 +311,7 @@ class GraphImport:
                     runs.append([int(ids[0]), len(ids)])
             done.parts.append(runs)
             done.nodes += rows.count
-            view.put_note(self._name, done.note())
+            self._save_progress(view)
             transaction.commit()
         return np.concatenate(found)
 
@@ -325,7 +347,7 @@ class GraphImport:
                 view.create_relationships(names[0], starts, stops, _of_rows(rows.columns, at))
             done.relationship_parts += 1
             done.relationships += rows.count
-            view.put_note(self._name, done.note())
+            self._save_progress(view)
             transaction.commit()
         self._unindexed.see(rows)
 

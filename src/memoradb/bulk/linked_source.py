@@ -61,11 +61,11 @@ class LinkedSource(ABC):
         self._headers = apply(self.plan, tables)
         if links.plan or links.guesses:
             self._linking.append(self.plan.identity())
-        self.keys = indexed_keys(self._headers, options.id_property)
+        self.keys = indexed_keys(self._headers, self.plan, options.id_property)
         """The label and property of each key."""
-        id_property = options.id_property or "id"
+        properties = self.plan.value_properties(options.id_property or "id")
         creating = [header for header in self._headers if any(field.creates_nodes for field in header.fields)]
-        self._endpoint_nodes = partial(endpoint_nodes, creating, self._parts, id_property, guesses_types, note)
+        self._endpoint_nodes = partial(endpoint_nodes, creating, self._parts, properties, guesses_types, note)
         if creating and guesses_types and options.guess_types is False and not options.id_type:
             note("--no-guess-types does not apply to the ids of this edge list; --id-type string stores them as text")
         if options.array_delimiter != ARRAY_DELIMITER and not any(map(_splits_cells, headers)):

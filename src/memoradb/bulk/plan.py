@@ -114,7 +114,7 @@ class Nodes(TableEntry):
     label: str = ""
     """Several are joined by colons. It is empty if a column has the labels."""
     key: ColumnName | None = None
-    """The column that identifies a row, unless the header declares one."""
+    """The column that identifies a row, unless the header declares one. Without files, the property for the value."""
 
 
 class Relationships(TableEntry):
@@ -168,6 +168,10 @@ class Plan(Struct):
     def tables(self) -> Sequence[Nodes | Relationships]:
         """The entries that read files, in the order in which they are loaded."""
         return [*(entry for entry in self.nodes if entry.files), *self.relationships]
+
+    def value_properties(self, default: str) -> dict[str, str]:
+        """Return, for each label without files, the property that gets the value."""
+        return {entry.label: str(entry.key or default) for entry in self.nodes if not entry.files}
 
     def identity(self) -> str:
         """Describe the entries for resuming, without their files and lines."""

@@ -147,7 +147,12 @@ def load(path: str) -> Plan:
         if name in _SECTIONS:
             if not (isinstance(value, list) and all(isinstance(values, dict) for values in value)):
                 raise ArgumentError(f"{at}: `{name}` is a list of entries, as in {name} = [{{...}}, {{...}}].")
-            setattr(plan, name, [_read_entry(_SECTIONS[name][0], values, lines, name) for values in value])
+            entries = [_read_entry(_SECTIONS[name][0], values, lines, name) for values in value]
+            for place, values in enumerate(value):
+                if values in value[:place]:
+                    first = entries[value.index(values)].at
+                    raise ArgumentError(f"{entries[place].at}: this repeats {first}.", hint="Remove one of the two.")
+            setattr(plan, name, entries)
         elif name == "index":
             if not isinstance(value, bool):
                 raise ArgumentError(f"{at}: `index` is true or false.")

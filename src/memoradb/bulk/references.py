@@ -11,7 +11,7 @@ from collections import Counter
 from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 from enum import IntEnum
-from functools import cache
+from functools import cache, lru_cache
 from typing import Any, Final
 
 import numpy as np
@@ -208,9 +208,10 @@ class Table:
         is_meant = place is None and self.has_named_key
         if self.is_numbered or (values.share < _NEARLY_ALL and not is_meant):
             return set()
-        asked = Keys(None, list(keys))
-        found = np.maximum(values.ids.find(asked), values.ids.find(asked.respelled()))
-        return {key for key, id in zip(keys, found.tolist(), strict=True) if id >= 0}
+        asked = tuple(keys)
+        return {
+            asked[row] for spelt in _spellings(asked) for row in np.flatnonzero(values.ids.find(spelt) >= 0).tolist()
+        }
 
     def lookalikes(self, keys: Collection[Key]) -> list[tuple[Key, Key]]:
         """Pair the keys that the table has only with other leading zeros with its own."""
@@ -303,6 +304,14 @@ def reference_of(table: Table, place: int, tables: Sequence[Table]) -> Reference
             found = [other for other in found if other.is_unique] or found
             return Reference(found, naming)
     return None
+
+
+@lru_cache(1)
+def _spellings(keys: tuple[Key, ...]) -> list[Keys]:
+    """Return keys as they are written and, if that differs, respelled. A sample is looked up in each table in turn."""
+    written = Keys(None, list(keys))
+    respelled = written.respelled()
+    return [written] if respelled.listed() == written.listed() else [written, respelled]
 
 
 def are_texts(keys: Sample) -> bool:

@@ -72,12 +72,18 @@ def run_import(engine: Engine, source: Source, options: ValueOptions, run: Run, 
         is_obvious = len(plan.tables) < 2 and not (linked.has_guessed or plan.foreign_keys or plan.doubts or run.is_dry)
         if not (is_obvious or done.resumed):  # an earlier attempt has counted some
             notes += plan_report.report(plan, job.counts, run.is_dry)
+        if done.bad_rows and plan.foreign_keys:
+            notes.append("A row whose foreign key names no node keeps its own node, and lacks only that link.")
         if run.save_plan is not None:
             plan_file.save(plan, os.fspath(run.save_plan), plan_report.totals(plan, job.counts))
         elif plan.index and not run.is_dry:
             _create_indexes(engine, linked.keys)
         elif not plan.index and _unindexed(engine, linked.keys):
             notes.append("The keys have no index. To look nodes up quickly, import with --index, or use CREATE INDEX.")
+    if run.is_dry and done.bad_rows > run.bad_tolerance:
+        notes.append(
+            f"warning: the import would stop, since it tolerates {run.bad_tolerance:,} bad rows; see --bad-tolerance"
+        )
     return replace(done, notes=tuple(notes))
 
 

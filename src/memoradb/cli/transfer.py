@@ -331,8 +331,6 @@ def _load(call: _Call, place: str, is_default: bool) -> None:
             f'  memoradb query --data {place} "MATCH (n) RETURN n LIMIT 5"',
             err=True,
         )
-    if left_out and (context.params["foreign_keys"] or call.operation == "import_plan"):
-        click.echo("A row whose foreign key names no node keeps its own node, and lacks only that link.", err=True)
     if left_out and not (loaded["nodes"] or loaded["relationships"]):
         context.exit(1)
     if left_out and not bad_rows and context.get_parameter_source("bad_tolerance") is ParameterSource.DEFAULT:
