@@ -15,7 +15,7 @@ from ..fields import Choice, to_value
 from ..graph.projects import present_name
 from ..inputs import Moment
 from ..local_time import bound
-from ..model.headings import listed_heading
+from ..model.headings import HEADING_MAX, SEPARATOR, listed_heading, own_text
 from ..model.status import has_lapsed, status_of
 from ..operation import Limit, Skip, StaleMark, operation
 from ..operation_result import OperationResult
@@ -25,7 +25,9 @@ from ..search.typed_words import searches_for
 from ..selection import session_in
 
 EXCERPT: Final = 300
-"""Leading characters of a memory that lists show."""
+"""Leading characters of a memory that lists show, after its headings."""
+_FETCHED: Final = HEADING_MAX + len(SEPARATOR) + EXCERPT + 1
+"""Leading characters that suffice to cut any text, and to see whether it goes on."""
 _FACETS: Final = {"client": "", "source": "", "space": "", "project": "", "speaker": "", "trust": 3}
 """The properties whose values are counted, each with the value that stands for null."""
 _FLAGS: Final = ("pinned", "locked", "hidden")
@@ -38,7 +40,7 @@ _ORDERS: Final = {
     "trust": "coalesce(m.trust, 3), id(m) DESC",
 }
 LISTED: Final = f"""\
-m.id AS id, left(toStringOrNull(m.content), {EXCERPT}) AS content, m.at AS at, id(m) AS node,
+m.id AS id, left(toStringOrNull(m.content), {_FETCHED}) AS content, m.at AS at, id(m) AS node,
   m.source AS source, m.trust AS trust, m.client AS client, m.speaker AS speaker, m.role AS role,
   m.space AS space, m.pinned AS pinned, m.locked AS locked, m.version AS version, m.project AS project,
   m.hidden AS hidden, m.heading AS heading, m.key AS key, m.sources AS sources,
@@ -93,6 +95,7 @@ class Listed(OperationResult, Struct):
     hidden: Annotated[bool, "Whether it is kept from all models, because it was not to be kept."] = False
     heading: Annotated[str | None, "For an item of a note, its title and headings."] = None
     stale: StaleMark = None
+    is_cut: Annotated[bool, "Whether its text goes on."] = False
 
 
 class Page(OperationResult, Struct):
@@ -198,7 +201,10 @@ def listed(call: Call, row: Any) -> Listed:
     values = {name: value for name, value in pairs if value is not None}
     values["status"] = status_of(call, values["status"])  # its column has the node's id
     values["heading"] = listed_heading(values.get("content"), session, key, values.get("heading"), sources)
-    return Listed(str(values.pop("id")), values.pop("content", ""), **values)  # plain MemQL may have stored any type
+    text = values.pop("content", "")
+    end = len(text) - len(own_text(text, values["heading"])) + EXCERPT
+    values["is_cut"] = len(text) > end or len(text) == _FETCHED
+    return Listed(str(values.pop("id")), text[:end], **values)  # plain MemQL may have stored any type
 
 
 def with_values(call: Call, text: str, parameters: dict[str, Any]) -> str:

@@ -150,6 +150,6 @@ def topic(
     nodes = reading.nodes[skip : skip + limit].tolist()
     memories = [listed(call, row) for row in call.rows(_LISTED, nodes=nodes)]
     for node, memory in zip(nodes, memories, strict=True):
-        memory.content = reading.excerpt(node, memory.content)
+        memory.content, memory.is_cut = reading.excerpt(node, memory.content)
     counts = len(reading.nodes), reading.facts, len(reading.tagged), reading.tags, len(reading.said)
     return TopicPage(memories, *counts, *reading.history())

@@ -37,8 +37,8 @@ class Reading:
     def __init__(self, members: Members, names: list[str]) -> None:
         self._view = members.view
         keys = [members.key(name) for name in names]
-        written = "|".join(re.escape(name) for key in keys for name in members.names(key))
-        self._mention = re.compile(f"{_NOT_IN_WORD}(?:{written})s?{_NOT_IN_WORD}", re.I)
+        self._topics = [(members.names(key), members.said(key)) for key in keys]
+        """The spellings of each topic, and the memories that a person of that name said."""
         memories = members.current.intersection(*map(members.of, keys)) if keys else BitMap()
         tags = {tag.name: tag.tagged & memories for key in keys for tag in members.tags(key)}
         self.tags = {name: len(tagged) for name, tagged in tags.items() if tagged}
@@ -61,21 +61,28 @@ class Reading:
         first, last = (self._times.item(int(find(self._seconds))) for find in (np.nanargmin, np.nanargmax))
         return first, last, np.bincount(periods.astype(np.int64), minlength=PERIODS).tolist()
 
-    def excerpt(self, node: int, start: str) -> str:
-        """Return the ``start`` of a memory's text or, if the first mention comes late, as much text around that."""
-        text = str(self._view.item(Element.NODE, self._view.slot_of_id(Element.NODE, node), "content"))
-        found = self._mention.search(text)
+    def excerpt(self, node: int, start: str) -> tuple[str, bool]:
+        """Return the ``start`` of a memory's text or, if the first mention comes late, as much text around that.
+
+        The second result says whether the text goes on. A speaker's own name is no mention: it is mostly a signature.
+        """
+        slot = self._view.slot_of_id(Element.NODE, node)
+        text = str(self._view.item(Element.NODE, slot, "content"))
+        written = "|".join(re.escape(name) for names, said in self._topics if slot not in said for name in names)
+        mention = re.compile(f"{_NOT_IN_WORD}(?:{written})s?{_NOT_IN_WORD}", re.I)
+        found = mention.search(text) if written else None
         if found is None or text == start or found.end() <= len(start) // 2:
-            return start
+            return start, len(text) > len(start)
         reach = 2 * len(start)
-        around = text[max(0, found.start() - reach) : found.end() + reach]
-        plain = _without_markdown(around)
-        found = self._mention.search(plain)
+        stop = found.end() + reach
+        plain = _without_markdown(text[max(0, found.start() - reach) : stop])
+        found = mention.search(plain)
         if found is None:  # it was in a link's address
-            return start
+            return start, True
         begin = max(0, found.start() - LEAD)
         begin = max(begin, plain.find(" ", begin, found.start()) + 1)
-        return f"…{plain[begin : begin + len(start)]}"
+        end = begin + len(start)
+        return f"…{plain[begin:end]}", end < len(plain) or stop < len(text)
 
     def _are_facts(self) -> BoolArray:
         """Mark those with a fact's type or a subject, and those that were stored about the topic outside a session."""

@@ -82,6 +82,33 @@ def test_a_graph_grows_in_steps_and_a_statement_can_be_cancelled(db, window, axe
     assert "Never" not in str(list(db.execute("SHOW TRANSACTIONS")))
 
 
+def test_nodes_in_several_columns_are_drawn_with_their_types_and_expanded_by_type(db, window, axe) -> None:
+    db.execute(
+        """CREATE (h:Hub {name: 'Hub'})-[:OWNS]->(:Shop {name: 'Shop'}) WITH h UNWIND range(1, 40) AS i
+        CREATE (h)-[:`SELLS "all"`]->(:Item), (h)<-[:`SELLS "all"`]-(:Maker), (h)<-[:VISITS]-(:Guest)"""
+    )
+    page = window("console")
+    run(page, "MATCH (h:Hub), (s:Shop) RETURN h, s")
+    legend = page.get_by_role("group", name="Legend")
+    expect(legend.get_by_role("button")).to_have_text(["→ OWNS 1"])
+
+    button(page, "Hub").click()
+    kinds = page.get_by_role("list", name="Relationships by type and direction").get_by_role("button")
+    sales = ['SELLS "all", incoming: 0 of 40', 'SELLS "all", outgoing: 0 of 40']
+    expect(kinds).to_have_text([*sales, "VISITS, incoming: 0 of 40", "OWNS, outgoing: 1 of 1"])
+    kinds.first.click()
+    expect(kinds.first).to_contain_text("25 of 40")
+    kinds.first.click()
+    expect(kinds.first).to_be_disabled()
+    expect(legend.locator("span")).to_have_text(["Hub", "Maker", "Shop"])
+    expect(legend.get_by_role("button")).to_have_text(['→ SELLS "all" 40', "→ OWNS 1"])
+
+    legend.get_by_role("button", name="OWNS").click()
+    expect(page.locator(".edges .near")).to_have_count(1)
+    expect(page.locator(".node.dim")).to_have_count(40)
+    axe(page)
+
+
 def test_problems_have_their_place_in_a_script(ask) -> None:
     script = "RETURN ';'; /* nothing */;\n// note\nprofile MATCH (n:Nobody) RETURN n;\nRETURN oops; RETURN 1"
     for mode in ("", "EXPLAIN"):
@@ -180,6 +207,7 @@ def test_an_ordinary_graph_has_a_diagram_captions_a_full_screen_and_charts(db, w
     button(page, "Chart").click()
     page.get_by_role("combobox", name="Column to draw").select_option("o.items")
     expect(page.get_by_role("img", name="o.items by o.day").locator("circle")).to_have_count(6)
+    assert page.locator(".axis.up span").count() > 2
     axe(page)
     assert page.evaluate("document.documentElement.scrollWidth") <= width
 

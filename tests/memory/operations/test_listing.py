@@ -77,3 +77,14 @@ def test_the_history_shows_a_change_deep_in_a_long_text(db):
     assert (changed.reason, created.change) == ("A typo", "created")
     assert changed.before["content"].replace("old", "new") == changed.after["content"] != changed.before["content"]
     assert len(changed.after["content"]) < 1_000
+
+
+@pytest.mark.parametrize("heading", ["", "Styles", "Styles > " * 40 + "Variables"])
+@pytest.mark.parametrize("length", [300, 301, 2_000])
+def test_a_list_shows_as_much_of_a_text_under_any_heading_and_says_if_it_goes_on(heading, length):
+    start = f"{heading}\n" if heading else ""
+    with memoradb.open() as db:
+        db.memory.store(start + "x" * length)
+        db.execute("MATCH (m:Memory) SET m.heading = $heading", {"heading": heading or None})
+        (memory,) = db.memory.browse().memories
+        assert (memory.content, memory.is_cut) == (start + "x" * 300, length > 300)

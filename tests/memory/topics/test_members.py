@@ -126,6 +126,13 @@ def test_current_facts_come_first_and_a_late_mention_is_shown():
         assert db.memory.topic("Ingrid", skip=1, limit=1).memories == page.memories[1:2]
 
 
+def test_a_speakers_signature_is_no_mention():
+    with memoradb.open() as db:
+        db.memory.store(f"The kiln is hot. {'Well, ' * 60}Regards, Ingrid", speaker="Ingrid", session="mail")
+        (memory,) = db.memory.topic("Ingrid").memories
+        assert memory.content.startswith("The kiln is hot") and memory.is_cut
+
+
 @pytest.mark.parametrize("name", [" ", "the", "(*", "$near", "\u00ad", "x" * 10_000], ids=range(6))
 def test_an_odd_name_has_no_memories(name):
     with memoradb.open() as db:

@@ -6,6 +6,7 @@
   import { coloursOf, PALETTE } from './colours';
   import { OTHERS, touches, type GraphEdge, type GraphNode } from './elements';
   import Find from './Find.svelte';
+  import Legend from './Legend.svelte';
   import { savePicture } from './saving';
   import { nodeAt, Scene } from './scene.svelte';
   import { nearestEdge, nearestNode, path } from './shapes';
@@ -48,7 +49,6 @@
 
   /** More edges than these are drawn paler, until the user zooms in. */
   const PLAIN_EDGES_MAX = 300;
-  const LEGEND_MAX = 12;
   const DESCRIPTION_CHARACTERS = 300;
   const NUDGES: Record<string, [number, number]> = {
     ArrowLeft: [-20, 0],
@@ -60,6 +60,7 @@
   const scene = new Scene(() => ({ nodes, edges }));
   let svg: SVGSVGElement;
   let matches = $state.raw<string[]>();
+  let chosenType = $state<string>();
   let pointedNode = $state<string>();
   let pointedEdge = $state.raw<GraphEdge>();
   /** The node whose edges follow it in the tab order. It stays while one of them is chosen, which has the focus. */
@@ -77,10 +78,13 @@
   );
 
   const isChosen = (edge: GraphEdge) => chosenEdge !== undefined && edge.id === chosenEdge;
-  const isNear = (edge: GraphEdge) => touches(edge, chosen) || isChosen(edge);
-  /** The nodes that stand out: those found, or else what is chosen with its neighbours. */
+  /** The type that was chosen in the legend, as long as the drawing has it. */
+  const litType = $derived(edges.some(({ label }) => label === chosenType) ? chosenType : undefined);
+  const isNear = (edge: GraphEdge) =>
+    litType === undefined ? touches(edge, chosen) || isChosen(edge) : edge.label === litType;
+  /** The nodes that stand out: those found, or else those of the chosen type, or what is chosen with its neighbours. */
   const lit = $derived.by(() => {
-    const near = onclear ? edges.filter(isNear).flatMap(({ from, to }) => [from, to]) : [];
+    const near = onclear || litType !== undefined ? edges.filter(isNear).flatMap(({ from, to }) => [from, to]) : [];
     return matches || near.length ? new Set(matches ?? near) : undefined;
   });
   const isDim = (id?: string) => id !== undefined && id !== chosen && lit?.has(id) === false;
@@ -245,12 +249,7 @@
     </svg>
     {#if pointedEdge}<small class="tip" aria-hidden="true">{edgeName(pointedEdge)}</small>{/if}
   </div>
-  <div class="legend">
-    {#each legend.slice(0, LEGEND_MAX) as [group, colour]}
-      <span><i style:background={colour}></i> <bdi>{shorten(group)}</bdi></span>
-    {/each}
-    {#if legend.length > LEGEND_MAX}<span>and {legend.length - LEGEND_MAX} more</span>{/if}
-  </div>
+  <Legend groups={legend} edges={directed ? edges : []} bind:chosenType />
 </div>
 
 <style>
@@ -351,20 +350,5 @@
     border-radius: 4px;
     background: var(--current);
     color: var(--ink);
-  }
-  .legend {
-    display: flex;
-    flex-wrap: wrap;
-    min-height: 26px;
-    gap: 0 12px;
-    padding: 2px 12px 6px;
-    font-size: 12px;
-    color: var(--soft);
-  }
-  i {
-    display: inline-block;
-    width: 9px;
-    height: 9px;
-    border-radius: 50%;
   }
 </style>

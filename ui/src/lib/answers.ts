@@ -116,6 +116,7 @@ export interface Answers {
       hidden: boolean;
       heading?: string;
       stale?: string;
+      is_cut: boolean;
     }[];
     total: number;
     counts?: Record<string, any>;
@@ -370,6 +371,7 @@ export interface Answers {
       hidden: boolean;
       heading?: string;
       stale?: string;
+      is_cut: boolean;
     };
     text: string;
     session?: string;
@@ -394,6 +396,7 @@ export interface Answers {
       hidden: boolean;
       heading?: string;
       stale?: string;
+      is_cut: boolean;
     }[];
     neighbours?: {
       memory: {
@@ -414,6 +417,7 @@ export interface Answers {
         hidden: boolean;
         heading?: string;
         stale?: string;
+        is_cut: boolean;
       };
       relation?: string;
       incoming: boolean;
@@ -686,6 +690,7 @@ export interface Answers {
         hidden: boolean;
         heading?: string;
         stale?: string;
+        is_cut: boolean;
       }[];
       why?: string;
     }[];
@@ -913,6 +918,7 @@ export interface Answers {
       hidden: boolean;
       heading?: string;
       stale?: string;
+      is_cut: boolean;
     }[];
     total: number;
     facts: number;

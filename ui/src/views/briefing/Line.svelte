@@ -59,7 +59,7 @@
   {:else if found}
     <Caption {id} />
     <p>
-      <Stored text={ownText({ ...found.memory, content: found.text })} limit={600} />
+      <Stored text={ownText({ content: found.text, heading: found.memory.heading })} limit={600} />
     </p>
     {#if prompts.length}
       <details>

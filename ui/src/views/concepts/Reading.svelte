@@ -25,10 +25,14 @@
     <h3>{title}</h3>
     <ul aria-label={title}>
       {#each memories as memory (memory.id)}
+        <!-- Speakers mention their own names mostly in signatures. -->
+        {const mentioned = $derived(names.filter((one) => one.toLowerCase() !== memory.speaker?.toLowerCase()))}
         <li>
           <a href={address('memories', memory.id)}>
             <Caption id={memory.id} />
-            <span class="clamp"><Stored text={ownText(memory)} search={names.join(' ')} excerpt /></span>
+            <span class="clamp">
+              <Stored text={ownText(memory)} search={mentioned.join(' ')} excerpt={mentioned.length > 0} />
+            </span>
           </a>
         </li>
       {/each}

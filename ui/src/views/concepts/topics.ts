@@ -1,5 +1,6 @@
 // What `topics` answers, and the graph that several answers make.
 
+import { PALETTE } from '../../graph/colours';
 import { pairOf, type GraphEdge, type GraphNode } from '../../graph/elements';
 import { call, type Answer, type Item } from '../../lib/api';
 import { count } from '../../lib/words';
@@ -8,6 +9,8 @@ import { count } from '../../lib/words';
 export const STEP = 9;
 
 const GROUPS: Record<string, string> = { person: 'Person', entity: 'Name', concept: 'Tag', name: 'Name', word: 'Word' };
+/** These groups are not labels, so they neither take colours from the console nor get its less distinct ones. */
+const COLOURS = new Map([...new Set(Object.values(GROUPS))].map((group, place) => [group, PALETTE[place]]));
 const LOWER_CASE_WORD = /(^| )\p{Ll}/u;
 
 /** Imports store the titles of notes as entities, so only an entity that is written as a name is called one. */
@@ -50,6 +53,7 @@ export function graphOf(answers: Topics[]): { nodes: GraphNode[]; edges: GraphEd
     description: `${name}, ${count(memories, 'memory', 'memories')}`,
     radius: 5 + 15 * Math.sqrt(memories / most),
     group: groupOf(kind, name),
+    colour: COLOURS.get(groupOf(kind, name)),
   }));
   return { nodes, edges: [...edges.values()] };
 }

@@ -1,7 +1,7 @@
 <!-- @component A column of numbers against the first column: a line over time, or else bars. Both start at zero. -->
 <script lang="ts">
   import { count } from '../../lib/words';
-  import { BARS_MAX, measures, positions } from './chart';
+  import { BARS_MAX, measures, positions, spaced, ticks } from './chart';
   import type { Result } from './requests';
 
   let { result }: { result: Result } = $props();
@@ -32,6 +32,11 @@
   const [first, last] = $derived([points[0], points.at(-1)!]);
   const title = $derived(`${result.columns[column].name} by ${result.columns[0].name}`);
 
+  /** The width of the line in pixels. */
+  let width = $state(0);
+  /** A name along the axis needs about 8 pixels for each character, and half as much again beside those at the ends. */
+  const namesMax = $derived(Math.max(1, Math.floor(width / (12 * Math.max(first.name.length, last.name.length, 5)))));
+
   const share = (value: number) => (100 * (value - low)) / (high - low || 1);
   const x = (at: number) => (100 * (at - first.at)) / (last.at - first.at);
 </script>
@@ -47,9 +52,13 @@
   </figcaption>
   {#if places}
     <div class="line">
-      <div class="axis up"><span>{short(high)}</span><span>{short(low)}</span></div>
+      <div class="axis up">
+        {#each ticks(low, high) as value}<span style:top="{100 - share(value)}%">{short(value)}</span>{/each}
+      </div>
       <svg role="img" aria-label="{title}, as a line. The table has the values.">
-        <line x2="100%" y1="{100 - share(0)}%" y2="{100 - share(0)}%" />
+        {#each ticks(low, high) as value}
+          <line class={{ zero: !value }} x2="100%" y1="{100 - share(value)}%" y2="{100 - share(value)}%" />
+        {/each}
         <svg viewBox="0 0 100 100" preserveAspectRatio="none">
           <polyline points={drawn.map(({ at, value }) => `${x(at)},${100 - share(value)}`).join(' ')} />
         </svg>
@@ -59,7 +68,11 @@
           </circle>
         {/each}
       </svg>
-      <div class="axis along"><span>{first.name}</span><span>{last.name}</span></div>
+      <div class="axis along" bind:clientWidth={width}>
+        {#each spaced(points, namesMax) as { name, at }}
+          <span style:left="{x(at)}%" style:translate="-{x(at)}%">{name}</span>
+        {/each}
+      </div>
     </div>
   {:else}
     <ul>
@@ -131,16 +144,27 @@
   .line {
     grid-template: 320px auto / auto minmax(0, 1fr);
   }
+  /* The labels share one cell, which takes the size of the largest, and each is moved to its place. */
   .axis {
-    display: flex;
-    justify-content: space-between;
+    display: grid;
+    align-items: start;
+  }
+  .axis span {
+    position: relative;
+    grid-area: 1 / 1;
   }
   .up {
-    flex-direction: column;
-    margin: -0.5lh 0;
+    grid-template-rows: 100%;
+  }
+  .up span {
+    translate: 0 -50%;
   }
   .along {
     grid-column: 2;
+    justify-items: start;
+  }
+  .along span {
+    max-width: 50%;
   }
   svg {
     width: 100%;
@@ -149,6 +173,9 @@
     fill: #4e79a7;
   }
   line {
+    stroke: var(--line);
+  }
+  .zero {
     stroke: var(--edge);
   }
   polyline {

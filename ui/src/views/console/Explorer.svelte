@@ -137,7 +137,8 @@
     {/snippet}
     {#if node}
       {const shown = $derived(drawn.edgesOf(node.id).length)}
-      {const degree = $derived(drawn.degrees.get(node.id))}
+      {const kinds = $derived(drawn.kinds.get(node.id))}
+      {const degree = $derived(kinds?.reduce((sum, { total }) => sum + total, 0))}
       {const leaves = $derived(drawn.leavesOf(node.id))}
       <p>{node.group}</p>
       <p role="status">
@@ -152,6 +153,23 @@
         {/if}
         <button onclick={() => drawn.hide([node.id])}>Hide node</button>
       </div>
+      {#if kinds?.length}
+        <ul class="kinds" aria-label="Relationships by type and direction">
+          {#each kinds as kind}
+            {const drawnOfKind = $derived(drawn.edgesOfKind(node.id, kind).length)}
+            <li>
+              <button
+                class="quiet"
+                disabled={drawnOfKind >= kind.total}
+                onclick={() => attempt(drawn.expand(node.id, kind))}
+              >
+                <bdi>{shorten(kind.type)}</bdi>, {kind.isOutgoing ? 'outgoing' : 'incoming'}: {figure(drawnOfKind)} of
+                {figure(kind.total)}
+              </button>
+            </li>
+          {/each}
+        </ul>
+      {/if}
       {@render properties(node)}
     {:else if edge}
       <p role="status">From {@render endpoint(edge.from)} to {@render endpoint(edge.to)}</p>
@@ -176,6 +194,17 @@
     gap: 4px;
     margin-top: 8px;
     font-size: 13px;
+  }
+  .kinds {
+    max-height: 180px;
+    margin: 8px 0 0;
+    padding: 0;
+    overflow-y: auto;
+    list-style: none;
+    font-size: 13px;
+  }
+  .kinds button {
+    text-align: start;
   }
   dd.text {
     font: 14px/1.4 var(--serif);

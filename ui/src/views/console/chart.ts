@@ -19,3 +19,22 @@ export function positions({ columns, rows }: Result): number[] | undefined {
   const isOrdered = places.every(Number.isFinite) && steps.size === 1 && !steps.has(0);
   return isOrdered && rows.length > (columns[0].numeric ? 12 : 2) ? places : undefined;
 }
+
+/** Return round numbers within a range, at most about five, to label an axis. */
+export function ticks(low: number, high: number): number[] {
+  if (low === high) return [low];
+  const rough = (high - low) / 5;
+  const power = 10 ** Math.floor(Math.log10(rough));
+  const step = power * [1, 2, 5, 10].find((factor) => factor * power >= rough)!;
+  const [first, last] = [Math.ceil(low / step), Math.floor(high / step)];
+  return Array.from({ length: last - first + 1 }, (_, i) => (first + i) * step + 0); // adding 0 turns -0 into 0
+}
+
+/** Return up to `most` points, in order and far enough apart that their names fit along an axis. */
+export function spaced<Point extends { at: number }>(points: Point[], most: number): Point[] {
+  const last = points.at(-1)!;
+  const gap = (last.at - points[0].at) / most;
+  const chosen = [points[0]];
+  for (const point of points) if (point.at - chosen.at(-1)!.at >= gap && last.at - point.at >= gap) chosen.push(point);
+  return [...chosen, last];
+}

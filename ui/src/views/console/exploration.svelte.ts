@@ -9,17 +9,28 @@ import { results, type Elements } from './requests';
 const STEP = 25;
 /** Leaves room to expand the largest result that the server sends. */
 const NODES_MAX = 1_500;
-const DEGREE = 'MATCH (n) WHERE id(n) = $id RETURN COUNT { (n)--() }';
+const KINDS = `
+  MATCH (n) WHERE id(n) = $id OPTIONAL MATCH (n)-[r]-()
+  RETURN type(r) AS type, startNode(r) = n AS isOutgoing, count(r) AS total ORDER BY total DESC, type, isOutgoing`;
 const NEIGHBOURS = `
-  MATCH (n)-[r]-(m) WHERE id(n) = $id AND NOT id(r) IN $shown RETURN n, r, m LIMIT ${STEP}`;
+  MATCH (n)-[r]-(m) WHERE id(n) = $id AND NOT id(r) IN $shown
+    AND ($type IS NULL OR type(r) = $type AND (startNode(r) = n) = $isOutgoing)
+  RETURN n, r, m LIMIT ${STEP}`;
+
+/** A node's relationships of one type and direction. A loop counts as outgoing. */
+export interface Kind {
+  type: string;
+  isOutgoing: boolean;
+  total: number;
+}
 
 const distinct = <T extends { id: string }>(items: T[]) => [...new Map(items.map((item) => [item.id, item])).values()];
 
 export class Exploration {
   connections = $state.raw<Connections>();
   readonly hidden = new SvelteSet<string>();
-  /** The number of relationships in the database, for the nodes that were chosen. */
-  readonly degrees = new SvelteMap<string, number>();
+  /** The relationships in the database, for the nodes that were chosen. */
+  readonly kinds = new SvelteMap<string, Kind[]>();
 
   #result: Elements;
   #expansions = $state.raw<(Elements & { by: string })[]>([]);
@@ -46,6 +57,8 @@ export class Exploration {
   });
 
   edgesOf = (id: string) => this.edges.filter((edge) => touches(edge, id));
+  edgesOfKind = (id: string, { type, isOutgoing }: Kind) =>
+    this.edgesOf(id).filter(({ label, from }) => label === type && (from === id) === isOutgoing);
   isExpanded = (id: string) => this.#expansions.some(({ by }) => by === id);
 
   /** Return the neighbours that are drawn with no other node than this one. */
@@ -61,15 +74,25 @@ export class Exploration {
   }
 
   async countRelationships(id: string) {
-    const [{ rows }] = await results({ text: DEGREE, parameters: `{"id": ${id}}` });
+    const [{ rows }] = await results({ text: KINDS, parameters: `{"id": ${id}}` });
     if (!rows.length) throw new Error('This node no longer exists.');
-    this.degrees.set(id, Number(rows[0][0]));
+    const kinds = rows.map(([type, side, total]) => ({
+      type: type!,
+      isOutgoing: side === 'true',
+      total: Number(total),
+    }));
+    this.kinds.set(
+      id,
+      kinds.filter(({ total }) => total),
+    );
   }
 
-  async expand(id: string) {
+  /** Add some of a node's relationships, of one kind or of any. */
+  async expand(id: string, kind?: Kind) {
     if (this.nodes.length >= NODES_MAX) throw new Error('The picture is full. Hide something to see more.');
     const shown = this.edgesOf(id).map((edge) => edge.id);
-    const [{ graph }] = await results({ text: NEIGHBOURS, parameters: `{"id": ${id}, "shown": [${shown}]}` });
+    const only = `"type": ${JSON.stringify(kind?.type ?? null)}, "isOutgoing": ${kind?.isOutgoing ?? null}`;
+    const [{ graph }] = await results({ text: NEIGHBOURS, parameters: `{"id": ${id}, "shown": [${shown}], ${only}}` });
     for (const node of graph.nodes) this.hidden.delete(node.id);
     if (graph.edges.length) this.#expansions = [...this.#expansions, { ...graph, by: id }];
   }

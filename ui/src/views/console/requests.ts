@@ -71,9 +71,8 @@ export interface Result {
   };
 }
 
-/** Whether a result is best shown as a graph. */
-export const isGraph = ({ graph, columns }: Result) =>
-  graph.edges.length > 0 || (columns.length === 1 && graph.nodes.length > 1);
+/** Whether a result is best shown as a graph. A single node is easier to read in the table. */
+export const isGraph = ({ graph }: Result) => graph.edges.length > 0 || graph.nodes.length > 1;
 
 export interface Names {
   labels: [string, number][];

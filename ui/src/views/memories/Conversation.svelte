@@ -4,7 +4,7 @@
   import { load } from '../../lib/load.svelte';
   import { address, route } from '../../lib/route.svelte';
   import Passages, { type Passage } from '../sources/Passages.svelte';
-  import { EXCERPT, type Inspected } from './memory';
+  import type { Inspected } from './memory';
 
   let { found }: { found: Inspected } = $props();
   const { id, heading } = $derived(found.memory);
@@ -15,12 +15,7 @@
       ? address('sources', document, { at: id })
       : address('memories', '', { session: found.session, order: 'oldest', state: 'all' }),
   );
-  const items = $derived(
-    (found.conversation ?? []).map((turn) => ({
-      ...turn,
-      content: turn.content.length >= EXCERPT ? `${turn.content}…` : turn.content,
-    })),
-  );
+  const items = $derived(found.conversation ?? []);
   const headings = (item: Passage) => ['', item.heading?.split(' > ').slice(1).at(-1) ?? ''];
 </script>
 

@@ -55,7 +55,7 @@
   const found = $derived(inspected.value);
   const memory = $derived(found?.memory ?? row);
   const text = $derived(found?.text ?? row?.content ?? '');
-  const own = $derived(ownText({ ...memory, content: text }));
+  const own = $derived(ownText({ content: text, heading: memory?.heading }));
   const details = $derived(found?.details ?? {});
   const rival = $derived(found?.neighbours?.find((one) => one.relation === 'contradicts' && isCurrent(one.memory)));
   const repeated = $derived(found?.neighbours?.find((one) => one.relation === 'repeats' && !one.incoming));

@@ -16,9 +16,6 @@ export type Wording = Item<Inspected['wordings']>;
 
 export type Inspected = Answer<'inspect'>;
 
-/** The characters of a text that a list has. */
-export const EXCERPT = 300;
-
 const SOURCES: Record<string, [short: string, long: string]> = {
   '': ['Unknown origin', 'Its origin was not given.'],
   user_input: ['Said by a person', 'A person said it in a conversation.'],
@@ -57,14 +54,20 @@ export const stateWords = ({ hidden, status }: Listed) => (hidden ? STATES.hidde
 export const isWaiting = ({ status }: { status: string }) => status === 'proposed' || status === 'conflict';
 export const isCurrent = (memory: { status: string }) => memory.status === 'active' || isWaiting(memory);
 
+interface Text {
+  content: string;
+  heading?: string;
+  is_cut?: boolean;
+}
+
 /** The text of a note's item without its heading path, which is shown as a caption. */
-export function withoutHeading({ content, heading }: { content: string; heading?: string }): string {
+export function withoutHeading({ content, heading, is_cut }: Text): string {
   const path = heading && [`${heading}\n`, `${heading} > `].find((start) => content.startsWith(start));
-  return content.slice(path?.length);
+  return content.slice(path?.length) + (is_cut ? '…' : '');
 }
 
 /** That text as Markdown to render. A note's front matter stands right below its title. */
-export function ownText(memory: { content: string; heading?: string }): string {
+export function ownText(memory: Text): string {
   const text = withoutHeading(memory);
   return memory.heading && !memory.heading.includes(' > ') ? withFences(text) : text;
 }

@@ -30,7 +30,7 @@
     <div class={['text', { long: text.length > 200 }]} dir="auto">
       <Caption {id} whole />
       {#if other && isPlain}<Diff before={other.content} after={text} only="new" />
-      {:else}<Stored text={ownText({ ...memory, content: text })} limit={1000} blocks />{/if}
+      {:else}<Stored text={ownText({ content: text, heading: memory.heading })} limit={1000} blocks />{/if}
     </div>
   {/if}
   <dl>
