@@ -63,12 +63,12 @@ def _name(path: Path) -> str:
 
 
 def navigation() -> list[Any]:
-    """Return the manual's outline, with that of MemQL's reference as a further section."""
-    start, *sections = outline(ROOT / "docs/index.md")
+    """Return the manual's outline, with that of MemQL's reference as a section after the database."""
+    start, memory, database, *others = outline(ROOT / "docs/index.md")
     start["Start"].insert(0, {"MemoraDB": "README.md"})
     memql = ROOT / "docs/memql/index.md"
     language = [{"Overview": _name(memql)}, {"The people graph": "docs/memql/people.md"}, *outline(memql)]
-    return [start, *sections, {"MemQL": language}]
+    return [start, memory, database, {"MemQL": language}, *others]
 
 
 def pages_in(entry: Any) -> list[str]:
