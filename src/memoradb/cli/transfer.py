@@ -273,13 +273,14 @@ def _call_for_files(
 
 def _without_descriptions(files: list[str]) -> list[str]:
     """Leave out the JSON and XML files beside CSV or Parquet that describe these, such as ``datapackage.json``."""
-    from memoradb.bulk.charsets import detect_encoding
     from memoradb.bulk.file_groups import ending_of
-    from memoradb.bulk.json_files import head_of
 
     def is_description(file: str) -> bool:
         if ending_of(file) not in (".json", ".xml"):
             return False
+        from memoradb.bulk.charsets import detect_encoding
+        from memoradb.bulk.json_files import head_of
+
         head = head_of(file, detect_encoding(file, lambda _: None)).lstrip()
         has_rows = head.startswith(b"[") or re.match(rb"{.*}\s*\n\s*{", head)
         return not (has_rows or b"<graphml" in head)
