@@ -25,7 +25,7 @@ from typing import Final
 
 import memoradb
 from bench.against.commits import resolved, source_of
-from bench.parts import SOURCE
+from bench.parts import SOURCE, compile_source
 from bench.report import ROUNDS, Row, publish
 from bench.retrieval.stores import copied, size_of
 from bench.turnover.run import private_mb
@@ -72,6 +72,8 @@ def erasure(store: Path, commit: str) -> Row:
             database.memory.add(messages(rng, 20), session=f"s{session}", space=f"user{session % 100}")
         database.memory.store("The spare key is under the zebrafinch feeder.")
     seconds: dict[Path, list[float]] = {SOURCE: [], source_of(resolved(commit)): []}
+    for source in seconds:
+        compile_source(source)
     command = [sys.executable, "-m", "memoradb", "memory", "erase", "--text", "zebrafinch", "--yes", "--wait", "600"]
     for source in [*seconds] * ROUNDS:
         with copied(store) as copy:
