@@ -19,7 +19,7 @@ from typing import Final
 from .costs import TABLE, FileCosts, read_table
 from .tree import ROOT, GitError, git
 
-SLICES: Final = ("1", "2", "3", "4")
+SLICES: Final = ("1", "2", "3", "4", "5")
 ALL: Final = "all"
 FIXED_SECONDS_MAX: Final = 1_450
 """The budget for the recorded processor time of the fixed part. Installing, linting and collecting come on top."""
