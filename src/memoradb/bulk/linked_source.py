@@ -10,7 +10,7 @@ from typing import Any
 
 import numpy as np
 
-from .applying import Tables, apply, indexed_keys
+from .applying import apply, indexed_keys
 from .edge_lists import endpoint_nodes
 from .header import ARRAY_DELIMITER, Header, Role
 from .ids import ANY_SPACE, IdMap
@@ -46,7 +46,6 @@ class LinkedSource(ABC):
         """Whether some table was given neither as nodes nor as relationships."""
         self._linking: list[object]
         """What the links add to the identity of the import."""
-        tables: Tables
         if links.plan is None:
             planning = Planning(headers, links, options, self._parts, note)
             self.plan, tables, self.key_hints = planning.plan, planning.tables, planning.key_hints
@@ -55,8 +54,8 @@ class LinkedSource(ABC):
             groups: dict[int, list[Header]] = {}
             for header in headers:
                 groups.setdefault(id(header.files), []).append(header)
-            entries: Sequence[TableEntry] = links.plan.tables
-            self.plan, tables = links.plan, dict(zip(entries, groups.values(), strict=True))
+            self.plan = links.plan
+            tables = dict[TableEntry, list[Header]](zip(self.plan.tables, groups.values(), strict=True))
             self._linking = []
         self._headers = apply(self.plan, tables)
         if links.plan or links.guesses:
