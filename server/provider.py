@@ -55,7 +55,7 @@ class Provider:
                 try:
                     return jwt.decode(
                         token,
-                        jwt.PyJWK(key, algorithm).key,
+                        jwt.PyJWK(key, algorithm),
                         [algorithm],
                         {"require": ["exp", "sub"], "verify_iat": False},  # the provider's clock may be ahead
                         audience=self._audience,

@@ -45,7 +45,8 @@ class Issuer(HTTPServer):
 
     def token(self, key: str = "first", kid: str = "", algorithm: str = "ES256", **claims: Any) -> str:
         claims = {"iss": self.url, "aud": AUDIENCE, "sub": "ada", "exp": 1 << 33, "roles": ["editor"]} | claims
-        secret: Any = {"ES256": KEYS[key], "HS256": "s" * 32, "none": None}[algorithm]
+        secrets = {"ES256": ECAlgorithm.to_jwk(KEYS[key], as_dict=True), "HS256": {"kty": "oct", "k": "c3Nz" * 11}}
+        secret: Any = None if algorithm == "none" else jwt.PyJWK(secrets[algorithm], algorithm)
         return jwt.encode({n: v for n, v in claims.items() if v is not None}, secret, algorithm, {"kid": kid or key})
 
 
