@@ -17,6 +17,7 @@ PRINTS_OTHERWISE = {
     ("14e83bd", "docs/memory/operations.md", 1384): "a change sets more properties of a memory",
     ("14e83bd", "docs/memory/operations.md", 1563): "a memory has more properties",
     ("14e83bd", "docs/memory/operations.md", 2053): "a change sets more properties of a memory",
+    ("14e83bd", "docs/memory/operations.md", 2091): "checking a memory records when it was confirmed",
     ("14e83bd", "docs/operations/bulk.md", 23): "an import warns of keys in a column with another name",
     ("14e83bd", "docs/operations/cluster.md", 27): "the cluster's format",
     ("14e83bd", "docs/operations/settings.md", 51): "there are more settings",
@@ -34,6 +35,7 @@ PRINTS_OTHERWISE = {
     ("4312983", "docs/memory/operations.md", 1585): "a change sets more properties of a memory",
     ("4312983", "docs/memory/operations.md", 1770): "a memory has more properties",
     ("4312983", "docs/memory/operations.md", 2303): "a change sets more properties of a memory",
+    ("4312983", "docs/memory/operations.md", 2341): "checking a memory records when it was confirmed",
     ("4312983", "docs/memory/programs.md", 6): "`match` is measured against chance",
     ("4312983", "docs/memory/server-memory.md", 25): "an import says how to undo it",
     ("4312983", "docs/memql/aggregates.md", 94): "the hint for a variable beside an aggregate",
@@ -57,13 +59,16 @@ PRINTS_OTHERWISE = {
     ("0b76467", "docs/memory/operations.md", 1655): "a change sets more properties of a memory",
     ("0b76467", "docs/memory/operations.md", 1846): "a memory has more properties",
     ("0b76467", "docs/memory/operations.md", 2388): "a change sets more properties of a memory",
+    ("0b76467", "docs/memory/operations.md", 2431): "checking a memory records when it was confirmed",
     ("145c3a2", "docs/memory/operations.md", 602): "a change sets more properties of a memory",
     ("145c3a2", "docs/memory/operations.md", 675): "a change sets more properties of a memory",
     ("145c3a2", "docs/memory/operations.md", 1684): "a change sets more properties of a memory",
     ("145c3a2", "docs/memory/operations.md", 1751): "a change sets more properties of a memory",
     ("145c3a2", "docs/memory/operations.md", 1963): "a memory has more properties",
     ("145c3a2", "docs/memory/operations.md", 2530): "a change sets more properties of a memory",
+    ("145c3a2", "docs/memory/operations.md", 2595): "checking a memory records when it was confirmed",
     ("5c8d172", "docs/memql/explain-profile.md", 47): "the length of a list is estimated through WITH",
+    ("59da1a4", "docs/memory/operations.md", 2651): "checking a memory records when it was confirmed",
 }
 
 WRITES_INSIDE_A_BLOCK = {("4312983", "docs/memql/transactions.md", 155)}

@@ -34,6 +34,10 @@ Report: TypeAlias = Callable[[str, float], None]
 
 _FILES: Final = frozenset(("path", "table", "directory", "nodes", "relationships", "bad_rows", "save_plan"))
 """The arguments of imports and exports that name files."""
+PLAN_OPTIONS: Final = frozenset(("guess_links", "index", "dry_run", "save_plan"))
+"""The arguments of imports that a holder of 0.7.0 lacks."""
+_WITH_PLAN: Final = " with a plan"
+"""Follows the name of an operation that has one of them, so that such a holder refuses it and asks for an upgrade."""
 
 
 def run(place: str | Database, operation: str, arguments: Mapping[str, Any], report: Report) -> dict[str, Any]:
@@ -120,7 +124,10 @@ def _forward(holder: Connection, operation: str, arguments: Mapping[str, Any], r
     plain = {
         name: value if name == "parameters" else json.loads(json.dumps(value, default=_for_holder))
         for name, value in arguments.items()
+        if name not in PLAN_OPTIONS or value
     }
+    if not PLAN_OPTIONS.isdisjoint(plain):
+        operation += _WITH_PLAN
     call, since = (
         Calling("bulk", plain | {"operation": operation}, lambda phase, share: report(phase, share)),
         time.monotonic(),
@@ -157,6 +164,6 @@ async def serve(call: Running) -> dict[str, Any]:
         check_cancelled()
         call.report(phase=phase, share=float(share))
 
-    if not (operation := call.arguments.pop("operation")).startswith("export_"):
+    if not (operation := call.arguments.pop("operation").removesuffix(_WITH_PLAN)).startswith("export_"):
         call.endpoint.route.check_writes_here()
     return await call.session.call(partial(run, call.endpoint.core.database, operation, call.arguments, report))
