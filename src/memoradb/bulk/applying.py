@@ -43,13 +43,15 @@ def apply(plan: Plan, tables: Tables) -> list[Header]:
     return [*headers, *(header for entry in plan.foreign_keys for header in applier.foreign_key(entry))]
 
 
-def indexed_keys(headers: Sequence[Header], plan: Plan, id_property: str | None) -> list[tuple[str, str]]:
+def indexed_keys(
+    headers: Sequence[Header], value_properties: Mapping[str, str], id_property: str | None
+) -> list[tuple[str, str]]:
     """Return the label and property of each key that completed headers store."""
     keys: dict[tuple[str, str], None] = {}
     for header in headers:
         for field in header.fields:
             if field.creates_nodes:
-                keys[field.space, plan.value_properties(id_property or "id")[field.space]] = None
+                keys[field.space, value_properties[field.space]] = None
             elif header.names and not header.relationships and (field.role is Role.ID or field.is_key):
                 if name := field.name or id_property:
                     keys[header.names[0], name] = None

@@ -204,11 +204,12 @@ class GraphImport:
         if done.finished:
             note = "This import had already finished, so nothing was added"
             return Imported(done.nodes, done.relationships, done.bad, done.relationship_parts, (note,))
-        marks = list(chain.from_iterable(map(_marks_of, self._source.files)))  # a file may change while it is read
-        repeated = imported_before(self._engine, dict.fromkeys(self._source.files))
+        loaded = () if self._is_dry_run else self._source.files
+        marks = list(chain.from_iterable(map(_marks_of, loaded)))  # a file may change while it is read
+        repeated = imported_before(self._engine, dict.fromkeys(loaded))
         again = [
             f"{file}: already imported before; its rows were added again (to start over, import into a new directory)"
-            for file in (() if self._is_dry_run else repeated)
+            for file in repeated
         ]
         self._bad.begin(done.bad, done.bad_size)
         try:

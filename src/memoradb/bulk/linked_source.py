@@ -60,9 +60,9 @@ class LinkedSource(ABC):
         self._headers = apply(self.plan, tables)
         if links.plan or links.guesses:
             self._linking.append(self.plan.identity())
-        self.keys = indexed_keys(self._headers, self.plan, options.id_property)
-        """The label and property of each key."""
         properties = self.plan.value_properties(options.id_property or "id")
+        self.keys = indexed_keys(self._headers, properties, options.id_property)
+        """The label and property of each key."""
         creating = [header for header in self._headers if any(field.creates_nodes for field in header.fields)]
         self._endpoint_nodes = partial(endpoint_nodes, creating, self._parts, properties, guesses_types, note)
         if creating and guesses_types and options.guess_types is False and not options.id_type:
