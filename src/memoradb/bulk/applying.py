@@ -13,7 +13,7 @@ from .ids import ANY_SPACE
 from .links import ENDS, foreign_key_header, id_space, key_place, number_rows, set_key, without_rereads
 from .names import plain_name
 from .plan import ColumnName, Entry, ForeignKey, Nodes, Plan, Relationships, TableEntry, names_in
-from .plan_file import did_you_mean
+from .wording import did_you_mean
 
 Tables = Mapping[TableEntry, Sequence[Header]]
 """The headers of the files of each entry, as their reader has parsed them."""

@@ -9,7 +9,6 @@ import re
 import tomllib
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
-from difflib import get_close_matches
 from pathlib import PurePath
 from typing import Any, Final, TypeVar
 
@@ -21,7 +20,7 @@ from memoradb.core.printable import printable
 from .blocks import size_of
 from .file_groups import files_at, split_object
 from .plan import Doubt, Entry, ForeignKey, Nodes, Plan, Relationships, Settings, TableEntry
-from .wording import shell_word
+from .wording import did_you_mean, shell_word
 
 T = TypeVar("T", bound=msgspec.Struct)
 
@@ -35,15 +34,6 @@ _INTRODUCTION: Final = """\
 # The plan of an import. Edit it, check it with --dry-run, and run it: memoradb import {name}
 # A line that begins with # is not loaded. Remove the # to make a doubtful link. Paths start at this file's folder.
 """
-
-
-def did_you_mean(word: object, known: Iterable[str], noun: str) -> str:
-    """Return a hint with the known name that is most like a word, or else with all of them."""
-    known = list(dict.fromkeys(known))
-    by_lower_case = {name.lower(): name for name in known}
-    for alike in get_close_matches(str(word).lower(), by_lower_case, n=1):
-        return f"Did you mean `{by_lower_case[alike]}`?"
-    return f"The {noun} are {', '.join(f'`{name}`' for name in known)[:500]}." if known else f"There are no {noun}."
 
 
 # --- writing

@@ -13,7 +13,7 @@ from memoradb.core.errors import ConfigurationError
 from memoradb.storage.engine import Engine
 from memoradb.storage.view import Element, IndexDefinition, IndexKind
 
-from . import plan_file, plan_report
+from . import plan_report
 from .bad_rows import BadRows
 from .conversion import Converted
 from .graph_import import GraphImport, Imported, Report
@@ -51,7 +51,9 @@ def run_import(engine: Engine, source: Source, options: ValueOptions, run: Run, 
     """Load a source. Without ``has_plan``, its files say what the graph is."""
     linked = source if isinstance(source, LinkedSource) and has_plan else None
     if run.save_plan is not None:
-        plan_file.check_new(os.fspath(run.save_plan))
+        from .plan_file import check_new  # an import without a plan file does not load the reader of TOML
+
+        check_new(os.fspath(run.save_plan))
         if linked is None or linked.has_graphs:
             raise ConfigurationError("These files hold a graph, so there is no plan to save. Plans are for tables.")
     tolerance = sys.maxsize if run.is_dry else run.bad_tolerance
@@ -75,7 +77,9 @@ def run_import(engine: Engine, source: Source, options: ValueOptions, run: Run, 
         if done.bad_rows and plan.foreign_keys:
             notes.append("A row whose foreign key names no node keeps its own node, and lacks only that link.")
         if run.save_plan is not None:
-            plan_file.save(plan, os.fspath(run.save_plan), plan_report.totals(plan, job.counts))
+            from .plan_file import save
+
+            save(plan, os.fspath(run.save_plan), plan_report.totals(plan, job.counts))
         elif plan.index and not run.is_dry:
             _create_indexes(engine, linked.keys)
         elif not plan.index and _unindexed(engine, linked.keys):

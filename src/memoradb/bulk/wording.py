@@ -5,6 +5,8 @@ from __future__ import annotations
 import json
 import re
 import shlex
+from collections.abc import Iterable
+from difflib import get_close_matches
 from typing import Final
 
 _RENAMED: Final = {"from": "source", "to": "target", "foreign-key": "foreign_keys", "vector": "vectors"}
@@ -44,6 +46,15 @@ def counted_rows(count: int) -> str:
 def no_effect(given: str, reason: str) -> str:
     """Return the note for an option that the import cannot obey."""
     return f"{given} has no effect: {reason}"
+
+
+def did_you_mean(word: object, known: Iterable[str], noun: str) -> str:
+    """Return a hint with the known name that is most like a word, or else with all of them."""
+    known = list(dict.fromkeys(known))
+    by_lower_case = {name.lower(): name for name in known}
+    for alike in get_close_matches(str(word).lower(), by_lower_case, n=1):
+        return f"Did you mean `{by_lower_case[alike]}`?"
+    return f"The {noun} are {', '.join(f'`{name}`' for name in known)[:500]}." if known else f"There are no {noun}."
 
 
 def in_python(text: str) -> str:
