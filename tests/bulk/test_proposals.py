@@ -55,7 +55,8 @@ class Generated:
         columns = self.tables[name] = {row_numbers: list(range(start, start + count))} if row_numbers else {}
         if own_id:
             numbers = chance.choice([list(range(1, count + 1)), chance.sample(range(1, count + 3), count)])
-            columns[own_id] = chance.choice([numbers, numbers, [f"{name[0]}-{number}" for number in numbers]])
+            form = chance.choice([f"{name[0]}-{{}}", f"{{:03}}-{len(self.tables)}"])
+            columns[own_id] = chance.choice([numbers, numbers, list(map(form.format, numbers))])
         return columns
 
     def refer(self, name, column, kind, count, chance):
@@ -175,6 +176,30 @@ def test_an_amount_that_shares_its_name_with_a_table_is_a_doubt(db, load):
     assert not shape(db) and "may be amounts" in said(done)
 
 
+@pytest.mark.parametrize("name", ["set_num", "SetRef", "set sku"])
+@pytest.mark.parametrize("keys", [("001-1", "002-1"), ("10", "20"), ("a", "b")])
+def test_a_key_that_begins_with_its_label_is_found_however_it_ends(db, load, name, keys):
+    sets, boxes = "{0},size\n{1},5\n{2},5\n", "id,{0}\n1,{1}\n2,{1}\n3,{2}\n"
+    done = load({"sets": sets.format(name, *keys), "boxes": boxes.format(name, *keys)}, guess_links=True)
+    assert [(start, end, count) for start, _, end, count in shape(db)] == [("Boxes", "Sets", 3)]
+    assert f"key `{name}`" in said(done)
+
+
+def test_codes_without_letters_are_a_doubt_under_any_name(load):
+    tables = {"books": "isbn,title\n0-14-1,A\n0-19-2,B\n", "loans": "id,item\n1,0-14-1\n2,0-19-2\n3,0-14-1\n"}
+    assert "?  (:Loans)-[:HAS_ITEM]->(:Books)" in said(load(tables, guess_links=True, dry_run=True))
+
+
+def test_a_table_with_a_third_link_stays_nodes(db, load):
+    covers = "patient,payer,backup\np1,x,\np1,y,x\np2,x,y\n"
+    load({"patients": "id\np1\np2\n", "payers": "id\nx\ny\n", "covers": covers}, guess_links=True)
+    assert [(type, count) for _, type, _, count in shape(db)] == [
+        ("HAS_BACKUP", 2),
+        ("HAS_PATIENT", 3),
+        ("HAS_PAYER", 3),
+    ]
+
+
 # --- endpoints without a table
 
 
@@ -249,6 +274,20 @@ def test_a_key_that_repeats_is_a_doubt(db, load):
     orders = "row_id,order_id,item\n1,A1,lamp\n2,A1,desk\n3,A2,pen\n4,A2,ink\n5,A3,cup\n"
     done = load({"orders": orders, "returns": "reason,order_id\nbroken,A1\nbroken,A3\n"}, guess_links=True)
     assert "repeats in 2 rows" in said(done) and (done.nodes, done.relationships) == (7, 0)
+
+
+@pytest.mark.parametrize("dry_run", [False, True])
+@pytest.mark.parametrize(("often", "once", "named"), [("a", "b", "a"), ("1", "2", "1"), ("1", "2", "1.0")])
+def test_a_value_that_several_nodes_have_makes_no_link(db, dry_run, often, once, named):
+    saved("old.csv", f"team,year\n{often},1990\n{often},1991\n")
+    saved("new.csv", f"team,year\n{often},1992\n{once},1992\n")
+    saved("wages.csv", f"club\n{named}\n{once}\n")
+    plan = """nodes = [{label = "Team", files = "old.csv"}, {label = "Team", files = "new.csv"},
+        {label = "Wage", files = "wages.csv"}]
+        foreign_keys = [{type = "AT", from = "Wage", column = "club", to = "Team", to_key = "team"}]"""
+    done = db.import_plan(saved("plan.toml", plan), bad_tolerance=1, dry_run=dry_run)
+    assert (done.nodes, done.relationships, done.bad_rows) == (6, 1, 1)
+    assert "wages.csv:2: several nodes have" in done.reasons[0]
 
 
 def test_an_unknown_key_is_found_outside_the_sample(load, monkeypatch):

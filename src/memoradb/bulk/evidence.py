@@ -118,11 +118,16 @@ class Judge:
         yield from alike[:1] or by_key or found
 
     def _same_names(self, table: Table, place: int) -> Iterator[Finding]:
-        """Yield the columns of the same name in other tables, as ``cust_id`` is in customers and in orders."""
+        """Yield the columns of the same name in other tables, as ``cust_id`` is in customers and in orders.
+
+        A name that does not end like a key must be the other table's key and begin with its label, as ``set_num`` does.
+        """
         name, keys = table.names[place], table.sample(place)
+        others = self._tables
         if not (is_key_name(name) and stem_of(name)):
-            return
-        for other in self._tables:
+            kind = "".join(words_of(name)[:-1])
+            others = [other for other in others if kind in other.kinds and other.place_of(name) == other.key]
+        for other in others:
             key = other.place_of(name)
             if other is table or key is None or (key != other.key and not self._is_thorough):
                 continue
@@ -144,11 +149,12 @@ class Judge:
         is_named = is_id_name(name) or is_end or (bool(stem_of(name)) and names_role(name))
         if table.counts_rows(place) or (place == table.key and table.is_unique and not is_end):
             return
-        if not (is_text or is_named or is_key_name(name) or (self._is_thorough and table.has_numbers(place))):
+        if not (is_text or is_named or is_key_name(name) or self._is_thorough):
             return
         for other in self._tables:
             every_column = is_end or (self._is_thorough and (is_text or is_key_name(name)))
-            if not every_column and is_text == other.has_numbers(other.key):
+            is_other_type = is_text if other.has_numbers(other.key) else table.has_numbers(place)
+            if is_other_type and not every_column:
                 continue
             for key in self._holding(table, place, other, every_column):
                 is_key = key == other.key
@@ -174,6 +180,8 @@ class Judge:
         own_ids = list(filter(other.is_own_name, other.names))
         if other.names[key] not in own_ids and other.counts_rows(key) and (own_ids or not is_named):
             return False  # these are mere row numbers
+        if not other.has_numbers(key):
+            return True  # codes such as 001-1 are no counts
         is_varied = len(keys) > 2 or not (other.numbers_rows(key) or keys.keys() <= {0, 1})
         return is_named or (is_varied and _reach_far(keys, other, key))
 
@@ -190,7 +198,9 @@ class Judge:
         finding.nulls = sorted(value for value in unknown if isinstance(value, str) and value in {"", *NULL_MARKERS})
         dangling = [value for value in unknown if value is not None and value not in finding.nulls]
         if repeats := other.values(key).repeats:
-            finding.doubt = f"that repeats in {counted_rows(repeats)}"
+            finding.doubt = (
+                f"that repeats in {counted_rows(repeats)}, and a value that several nodes have makes no link"
+            )
         elif dangling:
             rows = counted_rows(sum(unknown[value] for value in dangling))
             finding.doubt = f"{rows} would be bad, such as one with {str(dangling[0])[:40]!r}"

@@ -42,6 +42,8 @@ FILE_NOTE: Final = "imported:"
 """Prefix of the notes that mark a file's content as imported."""
 UNFINISHED_NOTE: Final = "importing:"
 """Prefix of the notes that list the hashed paths of an unfinished import's files."""
+_SEVERAL: Final = -2
+"""Stands in place of a node id for a value that several nodes have."""
 
 Report = Callable[[str, float], None] | None
 """A progress callback that takes the current phase and the fraction complete."""
@@ -149,6 +151,8 @@ class GraphImport:
         self._match = {space: _label_and_key(place) for space, place in (match or {}).items()}
         self._spaces: dict[str, IdMap] = {}
         self._other_keys: dict[str, IdMap] = {}
+        self._repeated: dict[str, IdMap] = {}
+        """Those of the ``_other_keys`` that several nodes have."""
         self._is_dry_run = is_dry_run
         self.counts = Counter[Counted]()
         """The elements that this attempt has loaded."""
@@ -288,7 +292,7 @@ class GraphImport:
         """Map the values of a column that is not the key. A row that lacks one or repeats one is still a node."""
         known, present = self._other_keys.setdefault(space, IdMap()), np.flatnonzero(~keys.blanks())
         if len(repeated := known.repeated(keys.take(present))):
-            self._notes.append(f"warning: values of `{space}` repeat, so links lead to the first node that has one")
+            self._repeated.setdefault(space, IdMap()).add(keys.take(present[repeated]), ids.take(present[repeated]))
             present = np.delete(present, repeated)
         known.add(keys.take(present), ids.take(present))
 
@@ -353,14 +357,15 @@ class GraphImport:
         self._unindexed.see(rows)
 
     def _ends(self, space: str, keys: Keys) -> IntArray:
-        """Return the node id for each key, or -1."""
-        spaces = self._maps(space)
+        """Return the node id for each key, or else -1 or ``_SEVERAL``."""
+        spaces, repeated = self._maps(space), self._repeated.get(space)
 
         def find(keys: Keys) -> IntArray:
-            return reduce(np.maximum, (ids.find(keys) for ids in spaces))
+            found = reduce(np.maximum, (ids.find(keys) for ids in spaces))
+            return found if repeated is None else np.where(repeated.find(keys) >= 0, _SEVERAL, found)
 
         found = find(keys)
-        if len(missing := np.flatnonzero(found < 0)):
+        if len(missing := np.flatnonzero(found == -1)):
             found[missing] = find(keys.take(missing).respelled())
             if (found[missing] >= 0).any():
                 self._notes.append("Ids such as 7.0 and 7 are read as the same node")
@@ -372,6 +377,8 @@ class GraphImport:
             if found[row] < 0 and keys.take(np.array([row])).blanks()[0]:
                 return f"the {what} is missing"
         for (space, keys), found, what in sides:
+            if found[row] == _SEVERAL:
+                return f"several nodes have {_shown(keys, row)} in `{space}`, so it does not say which is the {what}"
             if found[row] < 0 and (key := keys.key(row)) is not None:
                 where = f" in `{space}`" if space not in ("", ANY_SPACE) else ""
                 alike = [one for ids in self._maps(space) if (one := ids.lookalike(key)) is not None]

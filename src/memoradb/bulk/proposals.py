@@ -53,8 +53,11 @@ class Proposer:
                     converted[table] = ends
         nodes = [table for table in self._tables if table not in converted]
         if self._links.guesses or self._links.is_reviewed or self._links.index:
+            clear = [found for of_table in findings.values() for found in of_table if not found.doubt]
+            by_key = {found.target for found in clear if found.key == found.target.key and self._links.guesses}
             for table in nodes:
-                self._choose_key(table)
+                if table.has_named_key or table in by_key:
+                    self._choose_key(table)
         for table in nodes:
             self._add_links(table, [found for found in findings[table] if found.target not in converted])
             self._explain_edge_list(table)
@@ -88,7 +91,7 @@ class Proposer:
 
     def _choose_key(self, table: Table) -> None:
         """Give a table its own id as its key, so that it gets an index. Being unique, it leaves out no row."""
-        if table.is_keyed or table.is_numbered or not table.has_named_key or not table.is_unique:
+        if table.is_keyed or table.is_numbered or not table.is_unique:
             return
         if not self._links.guesses and (self._plan.settings.id_type or self._plan.settings.id_property):
             return  # these would then change what is stored

@@ -38,6 +38,7 @@ from .references import (
     Reference,
     Sample,
     Table,
+    are_texts,
     holders_of,
     holds_nearly_all,
     other_keys,
@@ -158,8 +159,8 @@ class Recognition:
         named = [i for i, name in enumerate(table.names) if any(other.naming(name, False) for other in others)]
         if table.key not in named or len(named) < 2 or table.has_named_key:
             return
-        if self.links.guesses and len({tuple(stem_of(table.names[place])) for place in named}) > 2:
-            return  # a third link needs a node
+        if self.links.guesses and _has_third_link(table, named, others):
+            return  # that needs a node
         for place in named:
             self._check_zeros(table, place, [other for other in others if other.naming(table.names[place], False)])
         found = {i: one for i, one in self.references(table).items() if table not in one.tables}
@@ -267,6 +268,15 @@ class Recognition:
                     header.fields[own] = field
         self.tables.remove(table)
         self.references.cache_clear()
+
+
+def _has_third_link(table: Table, named: Sequence[int], others: Sequence[Table]) -> bool:
+    """Return whether more than two columns refer to other tables, by their names or by text that is a key there."""
+    places = list(named)
+    for place, keys in ((place, table.sample(place)) for place in table.samples if place not in named):
+        if keys and are_texts(keys) and any(holds_nearly_all(other, keys) for other in others):
+            places.append(place)
+    return len({tuple(stem_of(table.names[place])) for place in places}) > 2
 
 
 def in_direction(table: Table, places: Sequence[int]) -> list[int]:
