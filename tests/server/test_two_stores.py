@@ -87,7 +87,10 @@ def test_every_route(pair):
                 script = {"type": "object", "properties": {"text": {}}, "required": ["text"]}
                 routes += [("POST" if names else "GET", start + name, (), script) for name in names.split("|")]
     for method, template, parameters, body in routes:
-        for _ in range(2 if "/memory/" in template or "/feed" in template else 2 * TRIES):
+        is_brief = "/memory/" in template or "/feed" in template
+        for attempt in range(TRIES if is_brief else 2 * TRIES):
+            if is_brief and attempt >= 2 and template in pair.answered:
+                break
             path, query = template, []
             for one in parameters:
                 value = quote(str(pair.value(one["name"], one["schema"], shapes)))
