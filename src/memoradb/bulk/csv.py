@@ -155,7 +155,7 @@ class _BlockReader:
 
     def __init__(self, header: Header) -> None:
         self._file: CsvFile = header.origin
-        self._fields, self._is_reread = header.fields, header.is_reread
+        self._fields, self._is_reread, self._sample_rows = header.fields, header.is_reread, header.sample_rows
         self._options = options = self._file.options
         self._dialect = self._file.dialect
         self._assembly = Assembly(header, options.id_type, options.id_property)
@@ -186,7 +186,7 @@ class _BlockReader:
     def part(self, block: Block) -> NodeRows | RelationshipRows:
         """Parse one block, with pyarrow if possible."""
         if self._is_regular(block) and self._arrow is not None:
-            found = self._arrow.columns(block.data)
+            found = self._arrow.columns(block.data, self._sample_rows)
             if found is not None:
                 columns, keys, texts, count = found
                 choices = {i: (self._named(i, options), codes) for i, (options, codes) in texts.items()}

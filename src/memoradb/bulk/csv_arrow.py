@@ -25,7 +25,7 @@ from memoradb.core.temporal_texts import parse_moments
 from memoradb.storage.arrow import column_of
 
 from .guessing_arrow import ArrowTexts
-from .header import Field, Role, reader_of
+from .header import Field, Role, reader_of, spread
 from .ids import Keys
 from .text_values import INTEGER_BITS, Parser, default_zone
 
@@ -114,11 +114,15 @@ class ArrowBlocks:
         table = self._table(data)
         return None if table is None else {int(name): ArrowTexts(table.column(name)) for name in self._used}
 
-    def columns(self, data: bytes) -> Found | None:
+    def columns(self, data: bytes, sample_rows: int | None = None) -> Found | None:
         """Return properties, ids and encoded labels or types by column number, and the row count; None to fall back."""
         table = self._table(data)
         if table is None:
             return None
+        if sample_rows is not None and table.num_rows > sample_rows:
+            rows = np.array(spread(table.num_rows, sample_rows), np.int64)
+            # pyarrow.array() would import pandas, which takes longer than a small import.
+            table = table.take(pyarrow.Array.from_buffers(pyarrow.int64(), len(rows), [None, pyarrow.py_buffer(rows)]))
         properties: dict[int, Column] = {}
         keys: dict[int, Keys] = {}
         choices: dict[int, tuple[list[str | None], IntArray]] = {}

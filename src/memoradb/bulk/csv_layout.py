@@ -329,8 +329,9 @@ def _dialect(text: str, options: CsvOptions, first_line: str) -> Dialect:
     if quote == AUTO:
         quote = "'" if re.match(rf"'[^'\n]*'(?:[{_DELIMITERS}] ?'[^'\n]*')*\r?\n", text) else '"'
 
+    tight = re.sub(r' +(?=")|(?<=") +', "", text) if ' "' in text or '" ' in text else text
+
     def fit(dialect: Dialect) -> tuple[int, int]:
-        tight = re.sub(r' +(?=")|(?<=") +', "", text)
         widths = [len(record.fields) for record in islice(records(tight, dialect), _SAMPLE_ROWS)]
         return (widths.count(widths[0]), widths[0]) if widths and widths[0] > 1 else (0, 0)
 

@@ -37,6 +37,8 @@ class Finding(Struct):
     """What speaks against it. It is empty if the link is clear."""
     nulls: list[str] = []
     """The texts such as NULL that stand for no link."""
+    dangling: int = 0
+    """The number of rows with another value that names no node."""
     is_complete: bool = False
     """Whether every row names a node."""
 
@@ -48,13 +50,12 @@ class Finding(Struct):
     @property
     def linked(self) -> int:
         """The number of rows that name a node."""
-        return len(self.table.values(self.place).ids) - self.table.unknown(self.place, self.target, self.key).total()
+        return self.table.known(self.place, self.target, self.key)
 
     @property
     def evidence(self) -> str:
         """What the data says, in words."""
-        filled = len(self.table.values(self.place).ids) - self.table.unknown(self.place, None).total()
-        found = f"{self.linked:,} of {max(self.linked, filled):,} values are in `{self.target.names[self.key]}`"
+        found = f"{self.linked:,} of {self.linked + self.dangling:,} values are in `{self.target.names[self.key]}`"
         return f"{found}, but {self.doubt}" if self.doubt else found
 
 
@@ -197,13 +198,13 @@ class Judge:
         finding = Finding(table, place, other, key, naming, is_complete=not unknown)
         finding.nulls = sorted(value for value in unknown if isinstance(value, str) and value in {"", *NULL_MARKERS})
         dangling = [value for value in unknown if value is not None and value not in finding.nulls]
+        finding.dangling = sum(unknown[value] for value in dangling)
         if repeats := other.values(key).repeats:
             finding.doubt = (
                 f"that repeats in {counted_rows(repeats)}, and a value that several nodes have makes no link"
             )
         elif dangling:
-            rows = counted_rows(sum(unknown[value] for value in dangling))
-            finding.doubt = f"{rows} would be bad, such as one with {str(dangling[0])[:40]!r}"
+            finding.doubt = f"{counted_rows(finding.dangling)} would be bad, such as one with {str(dangling[0])[:40]!r}"
         elif naming is Naming.LABEL and _may_be_amount(table, place, other, key):
             finding.doubt = "the numbers may be amounts"
         return finding

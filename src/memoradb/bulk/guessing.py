@@ -155,7 +155,8 @@ class Guess:
         before = self.type
         if before != "string":
             self._widen(texts, lines)
-            if self.type == "string" and before in (None, "long") and len(self._longest) <= DIGITS_MAX:
+            is_word = texts[0].replace(" ", "").isalpha()  # no spelling fits one, and their patterns compile slowly
+            if self.type == "string" and before in (None, "long") and len(self._longest) <= DIGITS_MAX and not is_word:
                 self._spellings = {
                     one: False for one in SPELLINGS if before is None or (one.type == "double" and one.unit != "%")
                 }

@@ -120,6 +120,8 @@ class Header:
     """Whether the same rows are also read as nodes."""
     first_row_key: int | None = None
     """If the rows are identified by their positions rather than by a column, the id of the first."""
+    sample_rows: int | None = None
+    """If given, a reader may keep only the ``spread`` of so many rows of each part."""
     is_preview: bool = False
     """Whether the caller needs only the first rows, so that the first part may be short."""
     files: Sequence[Any] = ()
@@ -367,3 +369,12 @@ def slot_name(slot: Slot) -> str:
     """
     key, type, is_list = slot
     return f"{key}:{type}{'[]' if is_list else ''}"
+
+
+def spread(count: int, most: int) -> range:
+    """Return the positions of at most so many of ``count`` rows, evenly spaced.
+
+    >>> list(spread(7, 3)), list(spread(3, 3))
+    ([0, 3, 6], [0, 1, 2])
+    """
+    return range(0, count, max(1, -(-count // most)))

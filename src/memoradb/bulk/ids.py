@@ -11,6 +11,7 @@ import itertools
 import re
 from collections.abc import Sequence
 from decimal import Decimal
+from types import NoneType
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 import numpy as np
@@ -102,7 +103,10 @@ class Keys:
                 return Keys(column.data)
             if column.kind == Kind.FLOAT and _are_integers(column.data):
                 return Keys(column.data.astype(np.int64))
-        return Keys.of_texts([None if value is None else _text(value) for value in column.values()])
+        values: list[Any] = column.values()
+        if set(map(type, values)) <= {str, NoneType}:
+            return Keys.of_texts(values)
+        return Keys.of_texts([None if value is None else _text(value) for value in values])
 
     @staticmethod
     def of_arrow(array: pyarrow.Array[Any]) -> Keys:

@@ -20,7 +20,7 @@ from memoradb.core.attributes import cached_property
 from memoradb.core.columns import Column
 
 from .guessing import NULL_MARKERS, NULLS
-from .header import IGNORED, PREVIEW_ROWS, Field, Header, Role
+from .header import IGNORED, PREVIEW_ROWS, Field, Header, Role, spread
 from .ids import IdMap, Key, Keys
 from .links import ROW, find_column, id_space, likely_key
 from .names import is_key_name, plain_name, singulars, stem_of
@@ -81,6 +81,7 @@ class Table:
         self.seems_unique = cache(self._seems_unique)
         self.counts_rows = cache(self._counts_rows)
         self._unknown: dict[tuple[int, IdMap | None], Counter[Key | None]] = {}
+        self._rows: dict[int, int] = {}
 
     @property
     def path(self) -> str:
@@ -110,7 +111,8 @@ class Table:
         return (part.columns for part in self._read(alone) if part.count)
 
     def _first_part(self, places: Collection[int], is_preview: bool = False) -> dict[str, Column]:
-        headers = [replace(h, is_preview=is_preview) for h in self.headers if h.columns == self.header.columns]
+        alike = [header for header in self.headers if header.columns == self.header.columns]
+        headers = [replace(h, is_preview=is_preview, sample_rows=None if is_preview else _SAMPLE_ROWS) for h in alike]
         return next((part for header in headers for part in self._columns(header, places)), {})
 
     @cached_property
@@ -119,7 +121,7 @@ class Table:
         places = {i for i, one in enumerate(self.header.fields) if one.role in (Role.PROPERTY, Role.ID)}
         found: dict[int, Sample] = {}
         for place, column in self._first_part(places).items():
-            values = column.take(np.arange(0, len(column), len(column) // _SAMPLE_ROWS + 1)).values()
+            values = column.take(np.array(spread(len(column), _SAMPLE_ROWS), np.int64)).values()
             texts = (_as_id(value) for value in values if type(value) in (str, int, float))
             keys = Keys.of_texts([text for text in texts if text]).listed()
             found[int(place)] = Counter(key for key in keys if key is not None)
@@ -187,7 +189,9 @@ class Table:
         ids = other.values(other.key if key is None else key).ids if other else None
         if (place, ids) not in self._unknown:
             counts = self._unknown[place, ids] = Counter()
+            self._rows[place] = 0
             for keys in self._keys(place):
+                self._rows[place] += len(keys)
                 if ids is None:
                     counts.update(keys.take(np.flatnonzero(keys.blanks())).listed())
                     counts.update(filter(NULL_MARKERS.__contains__, keys.items or ()))
@@ -195,6 +199,11 @@ class Table:
                     absent = keys.take(np.flatnonzero(ids.find(keys) < 0))
                     counts.update(absent.take(np.flatnonzero(ids.find(absent.respelled()) < 0)).listed())
         return self._unknown[place, ids]
+
+    def known(self, place: int, other: Table, key: int) -> int:
+        """Count the rows whose value another table has in a column."""
+        unknown = self.unknown(place, other, key).total()
+        return self._rows[place] - unknown
 
     @property
     def is_unique(self) -> bool:
