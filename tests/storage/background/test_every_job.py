@@ -1,9 +1,11 @@
 """What holds for each background job of a database. A new task fails here until ``busy_database`` gives it work."""
 
+import gc
 import os
 import signal
 import sys
 import threading
+import weakref
 from functools import partial
 from typing import get_args
 
@@ -23,7 +25,7 @@ CALLS = 40
 """The Python calls of a step after which it is interrupted."""
 
 pytestmark = pytest.mark.usefixtures("manual_jobs")
-needs_fork = pytest.mark.skipif(not hasattr(os, "fork"), reason="it forks")
+needs_fork = pytest.mark.skipif(not hasattr(os, "fork"), reason="Windows cannot fork")
 
 
 def busy_database(folder, **options):
@@ -131,6 +133,15 @@ def test_an_unexpected_exception_is_reported_and_retried_until_the_job_recovers(
         assert job.run_if_due()
         assert (job.failure, job.succeeded_ns) == (None, clock.now_ns())
     check_whole(tmp_path)
+
+
+def test_a_purge_frees_the_replaced_store_although_its_builds_have_not_begun(tmp_path):
+    with busy_database(tmp_path) as db:
+        assert db.storage.store.builder.is_building(None)
+        replaced = weakref.ref(db.storage.store)
+        assert job_of(db, "purge").run() is None
+        gc.collect()
+        assert replaced() is None
 
 
 @pytest.mark.parametrize("task", TASKS)
