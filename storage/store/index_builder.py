@@ -208,7 +208,7 @@ class IndexBuilder:
         job = self._supervisor.add(policy, step, index.definition.name)
         job.after_step, job.matters = after_step, _while_wanted(self, index)
         if not self._jobs:
-            atexit.register(self._finish, EXIT_SECONDS)  # a thread that returns from C++ during exit would abort
+            atexit.register(self.cancel, EXIT_SECONDS)  # a thread that returns from C++ during exit would abort
         self._jobs[job] = index
         return job
 
@@ -217,7 +217,7 @@ class IndexBuilder:
         self._jobs.pop(job, None)
         self._failed.discard(job)
         if not self._jobs:
-            atexit.unregister(self._finish)
+            atexit.unregister(self.cancel)
 
     def _link(self, index: vector_index.VectorIndex, is_extra: bool = False) -> float | None:
         """Run one step of a graph's build. While it fails, searches scan.
@@ -260,23 +260,23 @@ class IndexBuilder:
         self.on_built()
         return None
 
-    def cancel(self) -> None:
-        """Cancel unfinished builds without waiting for them, and start no more."""
+    def cancel(self, seconds: float | None = 0.0) -> None:
+        """Cancel unfinished builds, start no more, and wait up to ``seconds`` for each.
+
+        A build that has not begun takes its last step now. That tells the searches that wait for it, and ends its job,
+        which would otherwise keep a replaced store and its mapped files.
+        """
         with self._completed:
             self._stopping.set()
             for job in [job for job in self._jobs if job in self._failed]:
                 self._remove(job)
-
-    def _finish(self, seconds: float | None = None) -> None:
-        self.cancel()
-        with self._completed:
             jobs = list(self._jobs)
         for job in jobs:
-            job.finish(seconds)  # a build that has not begun must tell the searches that wait for it
+            job.finish(seconds)
 
     def stop(self) -> None:
         """Cancel unfinished builds and wait for them. Do not call this with the writer lock held."""
-        self._finish()
+        self.cancel(None)
         if any(is_vector(index) and index.unsaved_rows for index in self._store.indexes.values()):
             self.on_built()
 

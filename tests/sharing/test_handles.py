@@ -46,7 +46,7 @@ def test_a_second_open_starts_no_thread_and_uses_no_socket(first, store, spellin
         try:
             (store.parent / "link").symlink_to(store)
         except OSError:
-            pytest.skip("needs symbolic links")
+            pytest.skip("Wine makes no symbolic links, and Windows only with a privilege")
     first.execute("CREATE ()")
     path, me, started = {"same": store, "relative": "./store/", "link": "link"}[spelling], threading.get_ident(), []
 
@@ -138,7 +138,7 @@ def test_a_directory_that_was_created_again_is_another_database(store):
         shutil.rmtree(store)
     except PermissionError:
         old.close()
-        pytest.skip("open files cannot be deleted here")
+        pytest.skip("Windows cannot delete open files")
     with pytest.raises(memoradb.MemoraDBError):
         memoradb.open(store, create=False)
     with memoradb.open(store) as new:
@@ -228,7 +228,7 @@ def test_a_path_that_means_something_else_warns_unless_its_database_exists(path,
     try:
         (tmp_path / "a:b").mkdir()
     except OSError:
-        pytest.skip("needs folders with a colon")
+        pytest.skip("Windows allows no colon in a folder's name")
     with pytest.warns(UserWarning, match=advice) as seen:
         memoradb.open(path).close()
     assert seen[0].filename == __file__

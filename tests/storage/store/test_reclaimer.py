@@ -326,7 +326,7 @@ def change_and_compare(db, choice, monkeypatch):
         assert list(inconsistencies(db.storage.store)) == []
 
 
-@pytest.mark.skipif(not hasattr(os, "fork"), reason="it forks")
+@pytest.mark.skipif(not hasattr(os, "fork"), reason="Windows cannot fork")
 @pytest.mark.filterwarnings("ignore:.*fork.*:DeprecationWarning")
 def test_a_child_that_is_forked_during_a_pass_can_write():
     with memoradb.open() as db:
@@ -344,7 +344,7 @@ def test_a_child_that_is_forked_during_a_pass_can_write():
 @campaigns.SOAK
 @pytest.mark.timeout(0)
 @pytest.mark.skipif(not campaigns.SOAK_SEED, reason="runs in `make soak`")
-@pytest.mark.skipif(sys.platform != "linux", reason="it reads /proc")
+@pytest.mark.skipif(sys.platform != "linux", reason="it reads /proc, which Windows and macOS lack")
 @pytest.mark.parametrize("place", ["embedded", "in memory", "served"])
 @pytest.mark.parametrize("workload", WORKLOADS)
 def test_private_memory_stays_flat_through_a_long_turnover(workload, place):

@@ -19,7 +19,7 @@ WORDS = (
 
 pytestmark = pytest.mark.skipif(
     not (os.environ.get("CI") or peer.is_installed()),
-    reason="needs Debian's liblucene8-java and default-jdk-headless",
+    reason="needs Debian's liblucene8-java and default-jdk-headless, so it never runs on Windows",
 )
 
 

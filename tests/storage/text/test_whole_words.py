@@ -26,11 +26,12 @@ FULL_WIDTH = "\uff13\uff0e\uff11\uff11"
 ANALYZERS = [None, "english", "standard", "german", "conversation"]
 
 
-@pytest.mark.parametrize("analyzer", ANALYZERS)
-@pytest.mark.parametrize("word", WORDS)
+# The analyzer `conversation` does not split at digits.
+SPLIT = [(word, analyzer) for word in WORDS for analyzer in ANALYZERS if (word, analyzer) != ("sha256", "conversation")]
+
+
+@pytest.mark.parametrize(("word", "analyzer"), SPLIT)
 def test_the_whole_word_comes_first_and_the_parts_still_match(word, analyzer):
-    if (word, analyzer) == ("sha256", "conversation"):
-        pytest.skip("this analyzer does not split at digits")
     parts = [f"{text} needed" for text in WORDS[word]]
     for whole in (
         f"{FILLING} needed {word}.",
