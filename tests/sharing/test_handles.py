@@ -17,6 +17,7 @@ from memoradb.sharing.holder import holder_of
 from memoradb.storage.engine import Engine
 from tests.sharing.elsewhere import open_elsewhere
 from tests.waiting import eventually
+from tests.windows.skips import needs_symlinks
 
 COUNT = "MATCH (n) RETURN count(n)"
 
@@ -40,13 +41,10 @@ def is_open(store):
     return holder_of(str(store)) is not None
 
 
-@pytest.mark.parametrize("spelling", ["same", "relative", "link"])
+@pytest.mark.parametrize("spelling", ["same", "relative", pytest.param("link", marks=needs_symlinks)])
 def test_a_second_open_starts_no_thread_and_uses_no_socket(first, store, spelling, monkeypatch):
     if spelling == "link":
-        try:
-            (store.parent / "link").symlink_to(store)
-        except OSError:
-            pytest.skip("Wine makes no symbolic links, and Windows only with a privilege")
+        (store.parent / "link").symlink_to(store)
     first.execute("CREATE ()")
     path, me, started = {"same": store, "relative": "./store/", "link": "link"}[spelling], threading.get_ident(), []
 
