@@ -303,7 +303,7 @@ class Checkpointer:
         if self._is_started:
             if self.due():
                 self._checkpoints.wake()
-            elif self._store.is_fold_due:
+            if self._store.is_fold_due:  # a running checkpoint may cover this commit, yet be past its own merges
                 self._merges.wake()
             if self._shipping is not None:
                 self._shipping.throttle(self._has_long_tail)

@@ -48,3 +48,21 @@ def test_a_commit_wakes_the_job_for_a_merge_or_a_checkpoint(manual_jobs, engine,
     link(engine, "T", star(40))
     engine.supervisor.run_due()
     assert checkpointer.count > written or engine.store.adjacency["T"].state.size == 80
+
+
+def test_a_hub_that_is_committed_during_a_checkpoint_is_merged_without_another_commit(manual_jobs, engine, monkeypatch):
+    checkpointer = engine.checkpointer
+    checkpointer.start()
+    monkeypatch.setattr("memoradb.storage.graph.adjacency.EARLY_FOLD_MIN", 0)
+    monkeypatch.setattr("memoradb.core.limits.CHECKPOINT_LOG_RECORDS", 0)
+    fold = checkpointer._fold
+
+    def fold_and_commit(at_rest):
+        fold(at_rest)
+        if "Late" not in engine.store.adjacency:
+            link(engine, "Late", star(40))
+
+    monkeypatch.setattr(checkpointer, "_fold", fold_and_commit)
+    engine.checkpoint()
+    engine.supervisor.run_due()
+    assert engine.snapshot().adjacency_state("Late").delta.count == 0
