@@ -253,8 +253,8 @@ def _selected_relationships(node: TreeNode, follows: Follows, catalog: PlanningC
     if node.predicate is None:
         return 0.0
     about = Scope({node.variable: node.labels}, met_by={node.variable: follows})
-    everything = relationship_rows(catalog.statistics, None, follows.types, None, follows.direction)
-    return everything * catalog.selectivity_of(about).of(node.predicate)
+    mean = degree(catalog.statistics, node.labels, follows.types, (), follows.direction)
+    return label_rows(catalog.statistics, node.labels) * mean * catalog.selectivity_of(about).of(node.predicate)
 
 
 def _node_cost(node: TreeNode, catalog: PlanningCatalog) -> tuple[float, float]:
