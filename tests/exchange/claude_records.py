@@ -19,11 +19,11 @@ class Transcript:
 
     def __init__(self, folder, name="11111111-1111-4111-8111-111111111111"):
         self.path, self.name, self.folder = folder / f"{name}.jsonl", name, str(folder)
-        self.last, self.count = None, 0
+        self.last, self.count, self.start = None, 0, START
 
     def append(self, record):
         self.count += 1
-        at = (START + timedelta(seconds=self.count)).isoformat()
+        at = (self.start + timedelta(seconds=self.count)).isoformat()
         with self.path.open("a") as file:
             file.write(json.dumps({"sessionId": self.name, "timestamp": at} | record) + "\n")
 

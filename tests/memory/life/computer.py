@@ -1,6 +1,7 @@
 """One of a person's computers: its store, the ways into that, the changes, and the ways from it to a model."""
 
 import json
+from datetime import UTC, datetime, timedelta
 from itertools import count
 from zlib import crc32
 
@@ -118,10 +119,12 @@ class Computer:
         self.write(f"{session}.jsonl", "".join(lines))
 
     def session(self):
-        """Begin a transcript. Its records have times that no other's have."""
+        """Begin a transcript. Its records have times that no other's have, and no rule of retention has passed."""
         name = self.new_name()
         session = Transcript(self.repository, name)
         session.count = crc32(name.encode()) % 100_000 * 100
+        now = datetime.fromtimestamp(self.clock.now_ns() / 1e9, UTC)
+        session.start = now - timedelta(hours=1, seconds=session.count)
         return session
 
     def files_with(self, words):

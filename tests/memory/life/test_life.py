@@ -451,6 +451,7 @@ def test_one_life_that_outlasts_its_rule_of_retention(how, tmp_path):
     life = RetainedLife(tmp_path)
     life.begin("word", "fact", ["chat", "derived fact", "note"], how)
     life.say_in_private("laptop", next(iter(PRIVATE_WAYS)))
+    life.say_and_erase("laptop", "session", is_synced=False)
     life.protect_a_message("pin", 0)
     before = life.ids()
     life.let_time_pass(40)
