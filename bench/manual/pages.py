@@ -114,7 +114,8 @@ def _summary(tables: dict[str, Table]) -> Table:
         counted, total = re.findall(r"\d+", title)
         queries = f"all {total}" if counted == total else f"{counted} of {total}"
         peers = "the faster of DuckDB and Ladybug in each query"
-        return [f"{words}: geometric mean of {queries} reads", f"{ratio:.2g} times as long", peers]
+        rounded = float(f"{ratio:.2g}")  # prints as 1.0, not as 1
+        return [f"{words}: geometric mean of {queries} reads", f"{rounded} times as long", peers]
 
     def nearest(system: str) -> str:
         return f"{cell('lsa', system, 'One query, ms')} ms at {cell('lsa', system, 'Recall, %')}% recall"
