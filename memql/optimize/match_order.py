@@ -61,7 +61,7 @@ def _over_others(steps: Sequence[Costed], considered: Sequence[tuple[Sequence[Co
 def _failing_after_joins(steps: Sequence[Costed]) -> Sequence[Costed]:
     """Repeat the predicates that may fail in a build side after its join, and make them lenient there.
 
-    A build side that is the whole unfolded pattern takes its rows for complete matches.
+    If a build side has all that folding has left of the pattern, the planner takes its rows for complete matches.
     """
     found: list[Costed] = []
     for item in steps:

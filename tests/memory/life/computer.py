@@ -119,7 +119,7 @@ class Computer:
         self.write(f"{session}.jsonl", "".join(lines))
 
     def session(self):
-        """Begin a transcript. Its records have times that no other's have, and no rule of retention has passed."""
+        """Begin a transcript. Its records have times that no other's have, and are too recent to expire."""
         name = self.new_name()
         session = Transcript(self.repository, name)
         session.count = crc32(name.encode()) % 100_000 * 100
