@@ -3,9 +3,9 @@
 The hook loads this module, so it imports nothing.
 """
 
-__version__ = "0.8.0"
+__version__ = "0.9.0"
 
-OLDEST_PEER = (0, 7, 0)
+OLDEST_PEER = (0, 8, 0)
 """The oldest release that this one uses as a holder or server. Older clients and stored data have no such limit."""
 
 NEO4J_VERSION = "5.26.0"

@@ -15,10 +15,12 @@ import pytest
 from tests.docs.doc_runner import ROOT
 from tests.harness.tree import STATE
 
-LAST_RELEASE = "b323eea"
-RELEASES = ("14e83bd", "4312983", "0b76467", "145c3a2", "5c8d172", "59da1a4", LAST_RELEASE)
+LAST_RELEASE = "5621f8a"
+RELEASES = ("14e83bd", "4312983", "0b76467", "145c3a2", "5c8d172", "59da1a4", "b323eea", LAST_RELEASE)
+RELEASE_0_7 = "b323eea"
+"""The last release without retention and reclaiming, and the newest one that may not run beside this one."""
 RELEASE_0_6 = "59da1a4"
-"""The last release that wrote directory format 5, and the newest one that may not run beside this one."""
+"""The last release that wrote directory format 5."""
 RELEASE_0_5 = "5c8d172"
 """The last release that wrote directory format 4."""
 RELEASE_0_4 = "145c3a2"

@@ -17,6 +17,8 @@ from tests.released.running import RELEASES
 
 _PATHS = re.compile(r"\bfrom (memoradb[\w.]*) import ([\w, ]+)|(?:`|import )(memoradb(?:\.\w+)+)(?=[`(\s])")
 _FILES = (".json", ".toml", ".mcpb", ".yaml", ".service")
+_LOGGER = re.compile(r"\blogger\s+`[\w.]+`")
+"""A logger's name looks like an import path."""
 _NODE = re.compile(r"\(((?::\w+)*) ?(?:\{([^{}]*)\})?\)")
 
 
@@ -105,7 +107,7 @@ def test_each_exemption_names_an_example_with_an_output():
 
 
 def import_paths():
-    for module, names, path in _PATHS.findall("\n".join(PAGES.values())):
+    for module, names, path in _PATHS.findall(_LOGGER.sub("", "\n".join(PAGES.values()))):
         yield from [path] if path else (f"{module}.{name.strip()}" for name in names.split(","))
 
 

@@ -53,4 +53,4 @@ def test_no_name_of_a_release_is_lost():
     with memoradb.open() as db:
         present = {*python_names(db), *memql_names(db), *tool_names()}
     present |= {line for line in PROMISED if line.startswith("command ") and is_command(line)}
-    assert len(PROMISED) >= 5_725 and sorted(PROMISED - present) == []
+    assert len(PROMISED) >= 5_835 and sorted(PROMISED - present) == []

@@ -19,13 +19,13 @@ from memoradb.sharing.holder import holder_of
 from memoradb.sharing.stopping import stop
 from tests.cli.command import memoradb as cli
 from tests.end_to_end.processes import Ports, served
-from tests.released.running import LAST_RELEASE, RELEASE_0_6, RELEASES, release_environment, release_process
+from tests.released.running import LAST_RELEASE, RELEASE_0_7, RELEASES, release_environment, release_process
 from tests.waiting import eventually
 
 FALLBACKS: dict[str, tuple[int, int, int]] = {}
 """The modules with code that serves only an older peer, and the first release that does not need it."""
 ORJSON = "from msgspec.json import decode as loads, encode as dumps"
-TOO_OLD = r"it is MemoraDB 0\.6\.0, but this one \(.*\) needs .* or later"
+TOO_OLD = r"it is MemoraDB 0\.7\.0, but this one \(.*\) needs .* or later"
 
 
 def test_each_fallback_is_listed_and_still_serves_a_supported_release():
@@ -72,10 +72,10 @@ def test_an_older_holder_is_named_and_a_turn_waits_until_it_has_ended(home):
     records = [{"type": role, "uuid": role, "message": {"content": text}} for role, text in said.items()]
     transcript.write_text("".join(f"{json.dumps(record)}\n" for record in records))
     ended = event("Stop", home, transcript_path=str(transcript), last_assistant_message=said["assistant"])
-    with release_process(RELEASE_0_6, home) as evaluate:
+    with release_process(RELEASE_0_7, home) as evaluate:
         with pytest.raises(DatabaseLocked, match=f"(?s)^Process {holder_of(store).pid} .*{TOO_OLD}.*upgrade"):
             memoradb.open(store)
-        assert "it is MemoraDB 0.6.0" in hook(store, event("SessionStart", home))
+        assert "it is MemoraDB 0.7.0" in hook(store, event("SessionStart", home))
         with pytest.raises(DatabaseLocked, match=TOO_OLD):
             missed.capture_or_note(parse(ended.encode()), store)
         assert evaluate("len(db.execute('MATCH (m:Memory) RETURN m'))") == 0
@@ -89,7 +89,7 @@ def test_an_older_server_is_told_to_upgrade_before_anything_is_stored(home):
     ports = Ports()
     url = f"http://127.0.0.1:{ports.http}"
     (home / "note.md").write_text("The shop listens on port 8123.")
-    with served(home / "old", ports, env=release_environment(RELEASE_0_6)):
+    with served(home / "old", ports, env=release_environment(RELEASE_0_7)):
         with pytest.raises(ConfigurationError, match=TOO_OLD):
             memoradb.connect(ports.wire_url)
         ended = parse(event("Stop", home, last_assistant_message="Done.").encode())._replace(remote=(url,))
@@ -138,9 +138,9 @@ def test_the_hook_replaces_an_older_background_holder(home, monkeypatch):
         return started[-1]
 
     monkeypatch.setattr(command, "start_background", start_and_keep)
-    with release_process(RELEASE_0_6, home) as evaluate:
+    with release_process(RELEASE_0_7, home) as evaluate:
         evaluate("db.memory.store('Answer briefly', type='preference')")
-    with background_holder(RELEASE_0_6, store) as process:
+    with background_holder(RELEASE_0_7, store) as process:
         try:
             assert "Answer briefly" in hook(store, event("SessionStart", home))
             assert process.wait(60) == 0

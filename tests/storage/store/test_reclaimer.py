@@ -21,7 +21,7 @@ from memoradb.storage.opening.check import check
 from memoradb.storage.opening.integrity import inconsistencies
 from memoradb.storage.store.reclaimer import DELAY_SECONDS
 from tests import campaigns
-from tests.released.running import LAST_RELEASE, release_environment
+from tests.released.running import RELEASE_0_7, release_environment
 from tests.storage import documents
 from tests.storage.reachable import bytes_by_field, reachable_bytes
 from tests.storage.vector.indexes import link_from
@@ -251,12 +251,12 @@ def test_only_the_segments_that_are_mostly_dead_are_written_again(tmp_path):
     with memoradb.open(tmp_path) as db:
         assert db.execute(SEARCH, {"words": '"ticket 7" ticket1*'}).rows == expected != []
 
-    # The last release takes such an index for one of another analyzer, and copies only its head to a checkpoint.
+    # Version 0.7.0 takes such an index for one of another analyzer, and copies only its head to a checkpoint.
     for statement in ("CREATE ()", SEARCH.replace("$words", "'7'")):
         program = (
             f"import memoradb\nwith memoradb.open({str(tmp_path)!r}) as db: print(len(db.execute({statement!r}).rows))"
         )
-        printed = subprocess.check_output([sys.executable, "-c", program], env=release_environment(LAST_RELEASE))
+        printed = subprocess.check_output([sys.executable, "-c", program], env=release_environment(RELEASE_0_7))
         with memoradb.open(tmp_path) as db:
             assert db.execute(SEARCH, {"words": '"ticket 7" ticket1*'}).rows == expected
             delete("false")
