@@ -17,7 +17,6 @@ from itertools import pairwise, zip_longest
 from pathlib import PureWindowsPath
 from typing import Any, Final, NamedTuple, TypeAlias
 
-from memoradb.core.errors import ProcedureError
 from memoradb.core.repository import SHARED_BRANCHES, Place, name_of_remote, place_of, place_without_git
 from memoradb.memory.attribute import HasMemory
 from memoradb.memory.model.conversation import Part, Storing, as_item
@@ -85,14 +84,6 @@ class _Keyed(NamedTuple):
 def find_erased(database: HasMemory, items: list[dict[str, Any]]) -> Among:
     """Run ``erased_among``."""
     return database.memory.run(erased_among, {"items": items})
-
-
-def has_retention(database: HasMemory) -> bool:
-    """Return whether a database has a rule of retention. A holder or server of 0.7.0 knows none."""
-    try:
-        return bool(database.memory.retention())
-    except ProcedureError:
-        return False
 
 
 def hide_stored(database: HasMemory, keys: list[str], space: str | None, **options: Any) -> None:
@@ -397,7 +388,7 @@ class Capture:
 
     def _not_too_old(self, new: list[tuple[Turn, _Entry]]) -> list[tuple[Turn, _Entry]]:
         """Leave out the turns that a rule of retention would delete at once."""
-        if not new or not has_retention(self._database):
+        if not new or not self._database.memory.retention():
             return new
         young: set[int] = set()
         for start in range(0, len(new), BATCH):

@@ -37,7 +37,7 @@ from memoradb.memory.operations.transfer import (
 )
 
 from . import json_lines
-from .capturing import Capture, find_erased, has_retention, hide_stored
+from .capturing import Capture, find_erased, hide_stored
 from .commits import end_rewritten
 from .files import File
 from .formats.documents import Reading
@@ -197,7 +197,7 @@ class Import:
 
     @cached_property
     def _may_leave_out(self) -> bool:
-        return find_erased(self._db, []).has_erased or has_retention(self._db)
+        return find_erased(self._db, []).has_erased or bool(self._db.memory.retention())
 
     def _ends_of(self, all_links: list[Links]) -> list[Node]:
         """Return the nodes that were held back for these links."""

@@ -34,10 +34,8 @@ Report: TypeAlias = Callable[[str, float], None]
 
 _FILES: Final = frozenset(("path", "table", "directory", "nodes", "relationships", "bad_rows", "save_plan"))
 """The arguments of imports and exports that name files."""
-PLAN_OPTIONS: Final = frozenset(("guess_links", "index", "dry_run", "save_plan"))
-"""The arguments of imports that a holder of 0.7.0 lacks."""
 _WITH_PLAN: Final = " with a plan"
-"""Follows the name of an operation that has one of them, so that such a holder refuses it and asks for an upgrade."""
+"""A client of 0.8.0 adds this to the name of an import that has one of the options for a plan."""
 
 
 def run(place: str | Database, operation: str, arguments: Mapping[str, Any], report: Report) -> dict[str, Any]:
@@ -124,10 +122,7 @@ def _forward(holder: Connection, operation: str, arguments: Mapping[str, Any], r
     plain = {
         name: value if name == "parameters" else json.loads(json.dumps(value, default=_for_holder))
         for name, value in arguments.items()
-        if name not in PLAN_OPTIONS or value
     }
-    if not PLAN_OPTIONS.isdisjoint(plain):
-        operation += _WITH_PLAN
     call, since = (
         Calling("bulk", plain | {"operation": operation}, lambda phase, share: report(phase, share)),
         time.monotonic(),
