@@ -9,6 +9,8 @@ DATA ?= ./memoradb-data
 HTTP_PORT ?= 8080
 WIRE_PORT ?= 7688
 MCP_PORT ?= 9090
+# Empty means 7687. The server then starts without Bolt if that port is taken, as by Neo4j.
+BOLT_PORT ?=
 WORKERS ?= 2
 PERSONS ?= 100000
 ENGINES ?= ladybug,duckdb,sqlite,memoradb
@@ -57,7 +59,7 @@ endef
 run: $(VENV)/.run ## Start a server with sample data (the default)
 	@echo "To use the command memoradb in another terminal: . $(BIN)/activate"
 	@$(BIN)/memoradb serve --data $(DATA) --sample python \
-		--http-port $(HTTP_PORT) --wire-port $(WIRE_PORT) --mcp-port $(MCP_PORT)
+		--http-port $(HTTP_PORT) --wire-port $(WIRE_PORT) --mcp-port $(MCP_PORT) $(addprefix --bolt-port ,$(BOLT_PORT))
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^##@ / { printf "%s%s\n", (groups++ ? "\n" : ""), substr($$0, 5) } \

@@ -29,6 +29,15 @@ def test_plain_make_starts_the_server():
     assert commands() == commands("run")
 
 
+@pytest.mark.parametrize("protocol", ["http", "wire", "mcp", "bolt"])
+def test_each_port_of_the_server_has_a_variable(protocol):
+    assert f"--{protocol}-port 4711" in commands("run", f"{protocol.upper()}_PORT=4711")
+
+
+def test_the_default_port_of_bolt_is_left_to_the_server_which_tolerates_that_it_is_taken():
+    assert "--bolt-port" not in commands("run")
+
+
 def test_help_lists_every_target():
     makefile = (ROOT / "Makefile").read_text("utf-8")
     targets = set(re.findall(r"(?m)^([a-z-]+):", makefile))

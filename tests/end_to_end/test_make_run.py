@@ -21,7 +21,7 @@ from tests.end_to_end.processes import READY, Ports, Process, running
 
 
 def start(ports: Ports) -> list[str | Path]:
-    numbers = (f"HTTP_PORT={ports.http}", f"WIRE_PORT={ports.wire}", f"MCP_PORT={ports.mcp}")
+    numbers = (f"HTTP_PORT={ports.http}", f"WIRE_PORT={ports.wire}", f"MCP_PORT={ports.mcp}", f"BOLT_PORT={ports.bolt}")
     return ["make", "run", f"PYTHON={sys.executable}", *numbers]
 
 
@@ -60,7 +60,7 @@ def paste_examples(checkout: Path, ports: Ports) -> None:
 
 def test_make_run_serves_the_sample_and_what_it_prints_can_be_pasted(tmp_path: Path) -> None:
     checkout = copy_checkout(tmp_path / "checkout")
-    ports = Ports(mcp=True)
+    ports = Ports(mcp=True, bolt=True)
     with running(start(ports), cwd=checkout, env=clean_environment()) as server:
         server.wait_for(READY, 500)
         assert "Collecting" not in server.output
@@ -73,6 +73,7 @@ def test_make_run_serves_the_sample_and_what_it_prints_can_be_pasted(tmp_path: P
         assert "in ./memoradb-data" in server.output
         for address in (f"http://127.0.0.1:{ports.http}", f"memoradb://127.0.0.1:{ports.wire}", f":{ports.mcp}/mcp"):
             assert address in server.output
+        assert f"bolt://127.0.0.1:{ports.bolt}" in server.output
         link = next(word for word in server.output.split() if "?token=" in word)
         assert link.endswith("#/console?overview=1")
         with urlopen(link) as window:
