@@ -11,6 +11,8 @@ from typing import Final
 
 import pytest
 
+pytestmark = pytest.mark.gate
+
 ROOT: Final = Path(__file__).parents[1]
 
 DETERMINISTIC: Final = (

@@ -3,11 +3,15 @@
 import gc
 import sys
 
+import pytest
+
 import memoradb
 from memoradb.cli.contents import MEMORY_EVERYDAY
 from memoradb.core.garbage import tenured
 from tests.end_to_end.checkout import run
 from tests.end_to_end.processes import environment
+
+pytestmark = pytest.mark.gate
 
 PROGRAM = """
 import gc, sys, memoradb

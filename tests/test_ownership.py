@@ -34,6 +34,8 @@ from tests.docs.doc_memory import EXAMPLES
 from tests.docs.doc_runner import steady_database
 from tests.ports import free_port
 
+pytestmark = pytest.mark.gate
+
 GRAPH = """
 UNWIND range(1, 20) AS i
 CREATE (:User {id: i, roles: ['read'], embedding: [x IN range(1, 8) | x / 2.0]})-[:IN {since: [i]}]->(:Team {tags: []})

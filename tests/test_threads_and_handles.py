@@ -10,9 +10,13 @@ import random
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 
+import pytest
+
 import memoradb
 from tests import campaigns
 from tests.backends import EACH_MODE, reaching
+
+pytestmark = pytest.mark.gate
 
 THREADS = 3
 TASKS = 2

@@ -26,6 +26,8 @@ from tests.server.served import serve
 from tests.storage.reachable import bytes_by_field
 from tests.waiting import PATIENCE_SECONDS
 
+pytestmark = pytest.mark.gate
+
 LIVE = 40
 ROUNDS = campaigns.count(sample=12, soak=300)
 """The turnovers in a period."""

@@ -14,8 +14,8 @@ from pathlib import Path
 from typing import Final
 
 TABLE: Final = "tests/costs.json"
-CHEAP_SECONDS_MAX: Final = 0.3
-"""The processor time above which a test is slow. Seven tests of eight take less."""
+CHEAP_SECONDS_MAX: Final = 0.5
+"""The processor time above which a test is slow. More than nine tests of ten take less."""
 
 
 @dataclass(frozen=True)

@@ -21,7 +21,7 @@ from .tree import ROOT, GitError, git
 
 SLICES: Final = ("1", "2", "3", "4", "5")
 ALL: Final = "all"
-FIXED_SECONDS_MAX: Final = 1_450
+FIXED_SECONDS_MAX: Final = 2_400
 """The budget for the recorded processor time of the fixed part. Installing, linting and collecting come on top."""
 SLICE_SECONDS_MAX: Final = 1_050
 """The budget for one slice."""

@@ -20,6 +20,18 @@ GATES = {
     "an installed wheel": "tests/end_to_end/test_packaging.py",
     "the web UI in Chromium": "tests/window/test_lifecycle.py",
 }
+"""The subjects of which some tests run every time, and the file that has those."""
+GATE_FILES = {
+    "structures that grow with turnover": "tests/test_turnover.py",
+    "reads of the memory that grow with the store": "tests/memory/test_growth.py",
+    "every background job": "tests/storage/background/test_every_job.py",
+    "threads and handles": "tests/test_threads_and_handles.py",
+    "values shared with the caller": "tests/test_ownership.py",
+    "a memory's whole life": "tests/memory/life/test_life.py",
+    "modules that a start loads": "tests/test_imports.py",
+    "clocks and randomness that are not injected": "tests/test_determinism.py",
+}
+"""The files that each find a whole class of faults. None of their tests may rotate, whatever it costs."""
 
 
 def test_the_fixed_part_is_within_its_budget():
@@ -38,3 +50,9 @@ def test_the_slices_are_equal_and_within_their_budget():
 @pytest.mark.parametrize("subject", GATES)
 def test_every_run_has_a_gate_for_each_subject(subject):
     assert TABLE[GATES[subject]].gates, "Give one of its tests the mark `gate`, and run `make costs`."
+
+
+@pytest.mark.parametrize("subject", GATE_FILES)
+def test_no_test_that_guards_a_class_of_faults_rotates(subject):
+    costs = TABLE[GATE_FILES[subject]]
+    assert costs.gates and not costs.slow, "Give the file `pytestmark = pytest.mark.gate`, and run `make costs`."

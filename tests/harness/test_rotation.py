@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tests.harness.costs import TABLE, FileCosts, read_table, write_table
+from tests.harness.costs import CHEAP_SECONDS_MAX, TABLE, FileCosts, read_table, write_table
 from tests.harness.projects import FILES, make_project, run_pytest, write
 from tests.harness.rotation import ALL, SLICES, Rotation, chosen_slice, divide, slice_of_commit
 from tests.harness.tree import ROOT, git
@@ -35,7 +35,7 @@ SLOW = {f"{file}::test_slow" for file in MEASURED}
 def project(tmp_path, monkeypatch):
     files = {name: FILES[name] for name in (".gitignore", "pyproject.toml")} | dict.fromkeys(MEASURED, TESTS)
     root = make_project(tmp_path, monkeypatch, files)
-    seconds = {"test_cheap": 0.3, "test_slow": 0.31, "test_gate": 9}
+    seconds = {"test_cheap": CHEAP_SECONDS_MAX, "test_slow": CHEAP_SECONDS_MAX + 0.01, "test_gate": 9}
     write_table(root, {file: FileCosts.measured(root / file, seconds, {"test_gate"}) for file in MEASURED})
     return root
 

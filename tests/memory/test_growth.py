@@ -17,6 +17,8 @@ from memoradb.storage.properties.column import PropertyColumn
 from tests.docs.doc_memory import EXAMPLES
 from tests.docs.doc_runner import steady_database
 
+pytestmark = pytest.mark.gate
+
 FEW, MANY = 1_200, 3_600
 """Both are above the size up to which recall scores every match."""
 STATEMENTS = EXAMPLES | {

@@ -24,7 +24,7 @@ NODES = 200
 CALLS = 40
 """The Python calls of a step after which it is interrupted."""
 
-pytestmark = pytest.mark.usefixtures("manual_jobs")
+pytestmark = [pytest.mark.gate, pytest.mark.usefixtures("manual_jobs")]
 needs_fork = pytest.mark.skipif(not hasattr(os, "fork"), reason="Windows cannot fork")
 
 
