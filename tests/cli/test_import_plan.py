@@ -54,6 +54,16 @@ def test_an_edited_plan_runs_on_new_data_from_another_folder(ending, encoding, m
         assert db.execute("MATCH (o)-->(c:Person) RETURN DISTINCT keys(o), c.name").rows == [(["item"], "Ana")]
 
 
+@pytest.mark.gate  # the import plan of `make test`
+def test_a_plan_that_is_saved_in_another_folder_finds_its_files(db):
+    Path("customers.csv").write_text("id,name\n1,Ana\n")
+    Path("plans").mkdir()
+    assert memoradb("import", "customers.csv", "--save-plan", "plans/plan.toml").exit_code == 0
+    db.import_plan("plans/plan.toml")
+    assert db.execute("MATCH (c:Customers) RETURN c.name").rows == [("Ana",)]
+    assert '"../customers.csv"' in Path("plans/plan.toml").read_text()
+
+
 @pytest.mark.parametrize("ending", ["\n", "\r\n"])
 @pytest.mark.parametrize(
     ("old", "new", "fix"),

@@ -110,3 +110,10 @@ def test_a_day_with_many_memories_and_none_of_the_words_is_counted(db):
     texts = pay(db.memory, 130, is_spoken=False)
     context = db.memory.context("Write my standup for last Monday")
     assert context.missing == pytest.approx(sum(text not in context.text for text in texts), rel=0.1)
+
+
+@pytest.mark.gate  # a cut listing must say how much it lacks
+def test_a_listing_counts_the_memories_that_it_has_not_read(db):
+    db.memory.store_all([{"content": f"Use port {number}.", "type": "decision"} for number in range(60)], similar=False)
+    found, note = recalled(db, "List all decisions", limit=5)
+    assert (len(found), said_count(note)) == (5, 55)

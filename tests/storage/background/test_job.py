@@ -97,6 +97,34 @@ def test_no_exception_ends_a_job(error):
     assert (job.failure, supervisor.failures.counts["merge"]) == (None, 1)
 
 
+def test_closing_waits_for_a_running_step(monkeypatch):
+    supervisor = Supervisor()
+    is_running = threading.Event()
+    may_end = threading.Event()
+    events = []
+    join = threading.Thread.join
+
+    def step():
+        is_running.set()
+        may_end.wait()
+        events.append("step ended")
+
+    def release_and_join(thread, timeout=None):
+        may_end.set()
+        join(thread, timeout)
+
+    # The step ends only once it is awaited, so the order of the events does not depend on timing.
+    monkeypatch.setattr(threading.Thread, "join", release_and_join)
+    supervisor.add(POLICY, step).start()
+    try:
+        assert is_running.wait(30)
+        supervisor.close()
+        events.append("closed")
+        assert events == ["step ended", "closed"]
+    finally:
+        may_end.set()
+
+
 def test_a_job_that_never_returns_holds_up_neither_others_nor_closing():
     supervisor, is_waiting, may_end, done = Supervisor(), threading.Event(), threading.Event(), threading.Event()
     supervisor.add(Policy("sync", is_awaited=False), lambda: is_waiting.set() or (may_end.wait() and None)).start()
