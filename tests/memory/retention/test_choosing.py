@@ -73,6 +73,7 @@ def test_age_counts_from_the_last_statement_edit_or_confirmation(renew, db, afte
     assert (after(20), after(11)) == (0, 1)
 
 
+@pytest.mark.gate  # retention must never delete what is pinned, locked or on hold
 def test_protected_memories_and_rules_in_force_stay_with_their_turns(db, after):
     memory = db.memory
     for protect in (memory.pin, memory.lock, memory.hold):

@@ -76,6 +76,21 @@ def test_a_rollback_leaves_no_trace(db: memoradb.Database) -> None:
     assert not db.storage.store.indexes["v"].verify(db.storage.store)
 
 
+@pytest.mark.gate  # reclaiming memory must not change what an open transaction finds
+@pytest.mark.usefixtures("manual_jobs")
+def test_a_transaction_finds_deleted_vectors_after_memory_was_reclaimed() -> None:
+    search = "MATCH (n:A) SEARCH n IN (VECTOR INDEX v FOR $q LIMIT 5) RETURN n.i"
+    with memoradb.open() as db:
+        db.execute("CREATE VECTOR INDEX v FOR (n:A) ON (n.e)")
+        db.execute("UNWIND range(0, 49) AS i CREATE (:A {i: i, e: $rows[i]})", {"rows": ROWS[:50]})
+        with db.begin() as reader:
+            expected = reader.execute(search, {"q": ROWS[0]}).rows
+            assert len(expected) == 5
+            db.execute("MATCH (n:A) DELETE n")
+            db.storage.reclaimer.run()
+            assert reader.execute(search, {"q": ROWS[0]}).rows == expected
+
+
 def test_replicas_find_only_committed_vectors() -> None:
     def copying(row: int, slot: int):
         return lambda view: view.set_property(Element.NODE, np.array([slot]), "e", vector_column([ROWS[row]]))
