@@ -54,6 +54,7 @@ def graph(stores, request):
     return graph
 
 
+@pytest.mark.gate  # the integration of `make test`
 def test_an_upsert_replaces_all_but_the_learned_properties(graph):
     truth = {"truth_alignment": [1.0], "truth_epoch": 2}
     assert run(graph.set_node_feedback_weights({"ada": 0, "no": 1})) == {"ada": True, "no": False}

@@ -56,6 +56,7 @@ def running_at(servers, name, database):
     return servers.served[name].server.endpoint.databases._open[database].endpoint.core.running
 
 
+@pytest.mark.gate  # the fleet of `make test`
 @both
 def test_statements_transactions_and_the_feed_reach_the_owner(shared, url):
     far, near = shared.create("b"), shared.create("a")
