@@ -88,9 +88,13 @@ def hard_values(rng):
 
 def outcome(db, text, parameters, **options):
     try:
-        return repr(db.execute(text, parameters, options=Options(**options)).rows)
+        rows = db.execute(text, parameters, options=Options(**options)).rows
     except MemQLError as error:
         return type(error), error.message, error.span
+    if "min(" in text or "max(" in text:
+        # Either zero may be the extreme of 0.0 and -0.0. ``Known.form`` allows that too, but it also rounds.
+        rows = [tuple(value + 0.0 if isinstance(value, float) else value for value in row) for row in rows]
+    return repr(rows)
 
 
 @campaigns.seeds(quick=3, long=15, soak=600)
@@ -118,6 +122,28 @@ def compare_with_full_sort(seed):
             rows = chance.choice([None, 13, 19])
             expected = outcome(db, text, parameters, batch_rows=rows, kernels="never", disabled_rules=FULL_SORT)
             assert outcome(db, text, parameters, batch_rows=rows) == expected, (seed, text)
+
+
+@pytest.fixture
+def db():
+    with memoradb.open() as db:
+        yield db
+
+
+@pytest.mark.parametrize("function", ["min", "max"])
+@pytest.mark.parametrize("key", ["", "x > 1, "])
+@pytest.mark.parametrize("zeros", [[0.0, -0.0], [-0.0, 0.0]])
+def test_either_zero_counts_as_the_extreme_of_both(db, function, key, zeros):
+    text = f"UNWIND $values AS x RETURN {key}{function}(x)"
+    expected = outcome(db, text, {"values": [0.0]})
+    for values in (zeros, zeros * 100):
+        for kernels in ("never", "auto", "always"):
+            assert outcome(db, text, {"values": values}, kernels=kernels) == expected
+    assert outcome(db, text, {"values": [5e-324]}) != expected
+
+
+def test_the_sign_of_a_zero_counts_in_other_statements(db):
+    assert outcome(db, "RETURN $x", {"x": 0.0}) != outcome(db, "RETURN $x", {"x": -0.0})
 
 
 @pytest.fixture(scope="module")
