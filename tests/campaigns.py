@@ -20,6 +20,11 @@ SOAK = pytest.mark.soak
 SAMPLED = SOAK if SOAK_SEED else pytest.mark.sampled
 """The mark of a test that takes all of its cases only in the soak."""
 
+DEVIATIONS_MAX = 4
+"""Standard deviations by which a count may fall short by chance. About one sample in 30,000 falls shorter."""
+VARIANCE_FACTOR = 2
+"""Variance of a count, relative to that of independent cases. Queries that share a graph were measured at up to 2."""
+
 Case = TypeVar("Case")
 
 
@@ -37,6 +42,17 @@ def seeds(*, quick: int, long: int = 0, soak: int) -> pytest.MarkDecorator:
 def count(*, sample: int, soak: int) -> int:
     """Return how many cases a test with the mark ``SAMPLED`` takes."""
     return max(sample, math.ceil(soak * SOAK_SCALE)) if SOAK_SEED else sample
+
+
+def count_min(total: int, *, share: float, usual_share: float) -> float:
+    """Return how many of ``total`` cases must have a property that ``usual_share`` of all cases have.
+
+    That is ``share`` of them, unless the seeds are new and so few that chance alone could give less.
+    """
+    if not SOAK_SEED:
+        return share * total
+    deviation = math.sqrt(VARIANCE_FACTOR * total * usual_share * (1 - usual_share))
+    return min(share * total, usual_share * total - DEVIATIONS_MAX * deviation)
 
 
 def stride(every: int) -> int:

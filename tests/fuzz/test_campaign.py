@@ -21,7 +21,7 @@ from tests.fuzz.finding_nothing import assert_finds_nothing
 @campaigns.seeds(quick=0, long=100, soak=3_000)
 def test_a_stress_campaign_finds_nothing(seeds):
     tally = assert_finds_nothing(stress, Settings(iterations=len(seeds), seed=20_240_517 + seeds.start))
-    assert tally.with_rows > 0.6 * tally.queries
+    assert tally.with_rows > campaigns.count_min(tally.queries, share=0.6, usual_share=0.77)
     assert tally.spilled >= len(seeds) // 20
 
 

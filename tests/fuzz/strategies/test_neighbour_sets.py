@@ -34,8 +34,9 @@ def a_bench(seed):
 def test_a_campaign_of_sets_runs_their_operators_and_finds_nothing(seeds):
     modes = ("reference", "writes", "batch", "index", "past", "compiled")
     tally = assert_finds_nothing(sets, Settings(iterations=len(seeds), seed=seeds.start, modes=modes))
-    assert tally.coverage.counts["plan operator", "NodeSet"] > 0.3 * tally.queries
-    assert tally.with_rows > 0.6 * tally.queries
+    with_sets = tally.coverage.counts["plan operator", "NodeSet"]
+    assert with_sets > campaigns.count_min(tally.queries, share=0.3, usual_share=0.4)
+    assert tally.with_rows > campaigns.count_min(tally.queries, share=0.6, usual_share=0.7)
     assert tally.errors == 0
 
 
