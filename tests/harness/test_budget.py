@@ -19,6 +19,11 @@ GATES = {
     "the cluster simulator": "tests/fuzz/simulator/test_campaign.py",
     "an installed wheel": "tests/end_to_end/test_packaging.py",
     "the web UI in Chromium": "tests/window/test_lifecycle.py",
+    "what retention must keep": "tests/memory/retention/test_choosing.py",
+    "reclaiming memory": "tests/storage/store/test_reclaimer.py",
+    "vectors of old snapshots": "tests/storage/vector/test_versions.py",
+    "the count of missing matches": "tests/memory/ranking/test_missing.py",
+    "a saved import plan": "tests/cli/test_import_plan.py",
 }
 """The subjects of which some tests run every time, and the file that has those."""
 GATE_FILES = {

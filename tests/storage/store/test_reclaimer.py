@@ -112,7 +112,10 @@ def test_a_store_without_files_gives_memory_back(kind, kept, is_indexed_late):
         assert list(inconsistencies(db.storage.store)) == []
 
 
-@kinds
+# One kind is enough to notice in every run that nothing wakes the reclaimer.
+@pytest.mark.parametrize(
+    "kind", [pytest.param(kind, marks=pytest.mark.gate) if kind == "range" else kind for kind in KINDS]
+)
 @pytest.mark.usefixtures("manual_jobs")
 def test_a_reader_keeps_its_answers_and_the_memory_returns_when_it_ends(kind):
     read = "MATCH (n:Item) RETURN n.id, n.value ORDER BY n.id"
