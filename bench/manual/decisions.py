@@ -1,8 +1,8 @@
 """Measures whether the hook tells an assistant what an earlier chat decided, on the tasks of sde-bench.
 
-A task is a bug report whose fix was decided in a chat. That chat is imported among unrelated ones, and the report is
-sent as the first prompt of a new session. Half of the tasks are used, chosen by a hash, so that the rest can check what
-was tuned on them.
+A task is a bug report whose fix was decided in a chat. That chat is stored among unrelated ones of a repository, and
+the report is sent in a new session. Half of the tasks are used, chosen by a hash, so that the rest can check what was
+tuned on them.
 """
 
 from __future__ import annotations
@@ -11,25 +11,22 @@ import json
 import random
 import re
 import subprocess
-import sys
-import tempfile
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 from hashlib import sha256
-from pathlib import Path
 from typing import Final, Literal, NamedTuple
-from uuid import uuid4
 
 import memoradb
+from bench.memory.sessions import CHAT_WAYS, PROMPTS, REPOSITORY, told
 from bench.parts import read_from_clone
-from memoradb.clients.reading.records import text_at
+
+from .pages import Table
 
 RULE_SHARE_MIN: Final = 0.6
 """The share of a rule's words that the hook's text must have."""
 QUOTE_WORDS: Final = 8
 """A text quotes a message if it has this many consecutive words of it, or all of a shorter one."""
-_COMMAND: Final = (sys.executable, "-m", "memoradb", "memory")
 
 Chat = list[dict[str, str]]
 """Messages with ``role`` and ``text``."""
@@ -81,63 +78,12 @@ def judge(task: Task, text: str) -> Literal["decided", "misled", "neither"]:
     return "misled" if last_role == "assistant" and "user" in later_roles else "neither"
 
 
-def _write_transcript(folder: Path, project: Path, chat: Chat, start: datetime) -> None:
-    """Write a chat as a session of Claude Code."""
-    session, parent = str(uuid4()), None
-    with (folder / f"{session}.jsonl").open("w", encoding="utf-8") as file:
-        for minute, message in enumerate(chat):
-            role, text = message["role"], message["text"]
-            record = {
-                "type": role,
-                "sessionId": session,
-                "uuid": str(uuid4()),
-                "parentUuid": parent,
-                "isSidechain": False,
-                "cwd": str(project),
-                "gitBranch": "main",
-                "timestamp": (start + timedelta(minutes=minute)).isoformat(),
-                "message": {"role": role, "content": text if role == "user" else [{"type": "text", "text": text}]},
-            }
-            print(json.dumps(record), file=file)
-            parent = record["uuid"]
-
-
-def _import_chats(store: Path, project: Path, chats: Sequence[Chat]) -> None:
-    """Import chats as the sessions of one project, spread over half a year."""
-    folder = store.parent / "projects" / "-project"
-    folder.mkdir(parents=True)
+def fill(database: memoradb.Database, chats: Sequence[Chat], way: str) -> None:
+    """Store chats as the sessions of one repository, spread over half a year."""
     first = datetime.now(UTC) - timedelta(days=190)
     for number, chat in enumerate(chats):
-        _write_transcript(folder, project, chat, first + timedelta(days=180 * number / len(chats)))
-    subprocess.run([*_COMMAND, "import", folder, "--data", store], check=True, stdout=subprocess.DEVNULL)
-
-
-def _new_session(store: Path, project: Path, prompt: str) -> list[str]:
-    """Return the lines that the hook adds at the start of a session and to its first prompt."""
-    transcript = store.with_name("empty.jsonl")
-    transcript.touch()
-    session = {"session_id": str(uuid4()), "transcript_path": str(transcript), "cwd": str(project)}
-    lines = []
-    for event in (
-        {"hook_event_name": "SessionStart", "source": "startup"},
-        {"hook_event_name": "UserPromptSubmit", "prompt": prompt},
-    ):
-        hook = [*_COMMAND, "hook", "--data", store]
-        printed = subprocess.check_output(hook, input=json.dumps(session | event), text=True, cwd=project)
-        lines += text_at(json.loads(printed or "{}"), "hookSpecificOutput.additionalContext").splitlines()
-    return lines
-
-
-def _hook_lines(chats: Sequence[Chat], prompts: Sequence[str]) -> dict[str, list[str]]:
-    """Return what the hook adds for each prompt, from a new database with these chats."""
-    with tempfile.TemporaryDirectory() as folder:
-        store, project = Path(folder, "store"), Path(folder, "project")
-        subprocess.run(["git", "init", "-q", "-b", "main", project], check=True)
-        if chats:
-            _import_chats(store, project, chats)
-        with memoradb.open(store) as database:
-            database.execute("CALL memory.remind('load what the first prompt needs')")  # the hook has a time limit
-            return {prompt: _new_session(store, project, prompt) for prompt in prompts}
+        start = first + timedelta(days=180 * number / len(chats))
+        CHAT_WAYS[way](database, REPOSITORY, [message["text"] for message in chat], start)
 
 
 def _shuffled(tasks: Sequence[Task], unrelated: Sequence[Chat]) -> list[Chat]:
@@ -149,15 +95,30 @@ def _shuffled(tasks: Sequence[Task], unrelated: Sequence[Chat]) -> list[Chat]:
     return [chat for _, chat in sorted(placed, key=lambda pair: pair[0])]
 
 
-def outcomes(tasks: Sequence[Task], unrelated: Sequence[Chat]) -> Counter[str]:
-    """Count the verdicts of ``judge``, the reports whose chat is ``absent``, and how many of those are ``silent``."""
+def outcomes(tasks: Sequence[Task], unrelated: Sequence[Chat], way: str) -> dict[str, Counter[str]]:
+    """Count the verdicts of ``judge``, the reports whose chat is ``absent``, and how many of those are ``silent``.
+
+    The result has these counts for each of the ``PROMPTS``.
+    """
     amended = [task for task in tasks if len(task.chats) > 1]
     plain = [task for task in tasks if len(task.chats) == 1]
-    (boilerplate,) = _hook_lines([], ["Good morning"]).values()  # what even an empty database adds
-    counts = Counter[str]()
+    counts = defaultdict[str, Counter[str]](Counter)
     for present, absent in ((plain[::2], plain[1::2]), (plain[1::2], plain[::2]), (amended, [])):
-        added = _hook_lines(_shuffled(present, unrelated), [task.report for task in (*present, *absent)])
-        texts = {report: "\n".join(line for line in added[report] if line not in boilerplate) for report in added}
-        counts.update(judge(task, texts[task.report]) for task in present)
-        counts.update(absent=len(absent), silent=sum(not texts[task.report] for task in absent))
+        with memoradb.open() as database:
+            fill(database, _shuffled(present, unrelated), way)
+            for position, is_later in PROMPTS.items():
+                verdicts = [judge(task, told(database, REPOSITORY, task.report, is_later)) for task in present]
+                silent = sum(not told(database, REPOSITORY, task.report, is_later) for task in absent)
+                counts[position].update(verdicts, absent=len(absent), silent=silent)
     return counts
+
+
+def table(clone: str) -> Table:
+    """Measure each way of storing the chats, with a first prompt and a later one."""
+    tasks, unrelated = load_tasks(clone)
+    rows: Table = [["Chats", "Prompt", "Given the decision", "Given a proposal alone", "Silent without the chat"]]
+    for way in CHAT_WAYS:
+        for position, counts in outcomes(tasks, unrelated, way).items():
+            given = [f"{counts[verdict]} of {len(tasks)}" for verdict in ("decided", "misled")]
+            rows.append([way, position, *given, f"{counts['silent']} of {counts['absent']}"])
+    return rows

@@ -8,19 +8,34 @@ from __future__ import annotations
 
 import json
 import re
-import time
-from collections.abc import Iterable, Sequence
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
 from hashlib import sha256
 from statistics import fmean
 from typing import Final, NamedTuple
 
 import memoradb
+from bench.memory.sessions import CHAT_WAYS, HOME, OPENING, PROMPTS, begin, daily
+from bench.memory.vectors import CachedModel, await_vectors
 from bench.parts import read_from_clone
 from memoradb.memory.embed.choice import SHORT_NAMES, Choice
+
+from .pages import Table
 
 ENGLISH: Final = Choice(SHORT_NAMES["english"], "1110a243fdf4706b3f48f1d95db1a4f5529b4d41")
 USERS: Final = 10
 """PrefEval's preferences are divided among this many users, so that each has two or three on a topic."""
+WAYS: Final = ("stored", *CHAT_WAYS)
+REPLY: Final = "Understood."
+"""What the assistant answers in a chat. It repeats nothing, so only the user's words can match."""
+_MEASURES: Final = (
+    "In the briefing, %",
+    "By a first prompt, %",
+    "By a later prompt, %",
+    "Silent at a first prompt, %",
+    "Silent at a later prompt, %",
+    "`context` has it, %",
+)
 
 
 class User(NamedTuple):
@@ -30,12 +45,6 @@ class User(NamedTuple):
     requests: dict[str, str]
     """For some of the memories, the request that should find it."""
     unrelated_prompts: list[str]
-
-
-class Percentages(NamedTuple):
-    reminded: float
-    in_context: float
-    silent: float
 
 
 def _by_hash(texts: Iterable[str]) -> list[str]:
@@ -88,34 +97,55 @@ def load_users(prefeval_clone: str, locomo_plus_clone: str) -> dict[str, list[Us
     return {"PrefEval": users, "LoCoMo-Plus": [User(_by_hash(remarks), remarks, unrelated)]}
 
 
-def _embed(database: memoradb.Database, model: Choice) -> None:
-    """Choose a model, and wait until searches use it."""
-    parameters = {"model": model.model, "revision": model.revision}
-    database.execute("CALL memory.reembed($model, {revision: $revision})", parameters)
-    while True:
-        ((is_ready, error),) = database.execute("CALL memory.embedder() YIELD ready, error RETURN ready, error").rows
-        if error:
-            raise SystemExit(f"Embedding failed: {error}")
-        if is_ready:
-            return
-        time.sleep(0.1)
+def fill(database: memoradb.Database, memories: Sequence[str], way: str) -> None:
+    """Store each text as a memory, or as a chat of one turn outside any project."""
+    dated = zip(memories, daily(len(memories)), strict=True)
+    if way == "stored":
+        database.memory.store_all([{"content": text, "at": at} for text, at in dated])
+        return
+    for text, at in dated:
+        CHAT_WAYS[way](database, HOME, [text, REPLY], at)
 
 
-def _reminded_ids(database: memoradb.Database, prompt: str) -> list[str]:
-    return database.execute("CALL memory.remind($prompt) YIELD ids RETURN ids", {"prompt": prompt}).value()
+def has(text: str, memory: str) -> bool:
+    """Return whether a text quotes all of a memory. Only letters and digits count, since quoting escapes others."""
+    return re.sub(r"\W", "", memory) in re.sub(r"\\n|\W", "", text)
 
 
-def percentages(users: Sequence[User], model: Choice | None) -> Percentages:
-    """Measure how often ``remind`` and ``context`` return the memory, and ``remind`` nothing for other prompts."""
-    reminded, in_context, silent = list[bool](), list[bool](), list[bool]()
+def outcomes(database: memoradb.Database, user: User) -> Iterator[tuple[str, bool]]:
+    """Send each prompt in sessions of its own, and yield the results under their headings."""
+    for position, is_later in PROMPTS.items():
+        for memory, request in user.requests.items():
+            session = begin(database, HOME, is_later)
+            if not is_later:
+                yield "In the briefing, %", has(session.text, memory)
+            session.remind(request)
+            yield f"By a {position} prompt, %", has(session.text, memory)
+        for prompt in user.unrelated_prompts:
+            yield f"Silent at a {position} prompt, %", not begin(database, HOME, is_later).remind(prompt)
+    for memory, request in user.requests.items():
+        yield "`context` has it, %", has(database.memory.context(request).text, memory)
+
+
+def percentages(users: Sequence[User], way: str, model: CachedModel | None) -> list[float]:
+    """Return each of the ``_MEASURES``, with one database for each user."""
+    results = defaultdict[str, list[bool]](list)
     for user in users:
-        with memoradb.open() as database:
-            stored = database.memory.store_all([{"content": text} for text in user.memories])
-            ids = {text: memory.id for text, memory in zip(user.memories, stored, strict=True)}
+        if model:  # a search goes by words alone if its vector comes late
+            model([OPENING, *user.requests.values(), *user.unrelated_prompts])
+        with memoradb.open(None, embedder=model) as database:
+            fill(database, user.memories, way)
             if model:
-                _embed(database, model)
-            for text, request in user.requests.items():
-                in_context.append(ids[text] in database.memory.context(request).ids)
-                reminded.append(ids[text] in _reminded_ids(database, request))
-            silent += [not _reminded_ids(database, prompt) for prompt in user.unrelated_prompts]
-    return Percentages(*(round(100 * fmean(outcomes), 1) for outcomes in (reminded, in_context, silent)))
+                await_vectors(database)
+            for measure, outcome in outcomes(database, user):
+                results[measure].append(outcome)
+    return [round(100 * fmean(results[measure]), 1) for measure in _MEASURES]
+
+
+def table(data_sets: dict[str, list[User]], english: CachedModel, ways: Sequence[str] = WAYS) -> Table:
+    """Measure each data set and way, without an embedding model and with one."""
+    rows: Table = [["Data set", "Embedding model", "It was", *_MEASURES]]
+    for data_set, users in data_sets.items():
+        for name, model in (("none", None), ("English", english)):
+            rows += [[data_set, name, way, *percentages(users, way, model)] for way in ways]
+    return rows

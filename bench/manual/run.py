@@ -44,10 +44,9 @@ from bench.small.run import MEASURES, cell_name
 from bench.small.table import STATEMENTS, TIMED_CONDITIONS
 from bench.tabular import run as tabular
 
-from . import busy, changes, corrected, corrections, pages, weeks
+from . import busy, changes, corrected, corrections, decisions, everyday, pages, weeks
 from .contexts import coverage
-from .decisions import load_tasks, outcomes
-from .everyday import ENGLISH, load_users, percentages
+from .everyday import ENGLISH, load_users
 from .memories import PACKAGES, SYSTEMS, spoken
 from .pages import Table
 
@@ -142,32 +141,11 @@ def evidence() -> Table:
     return rows
 
 
-def decisions() -> Table:
-    """Measure whether the hook gives what an earlier chat decided."""
-    tasks, unrelated = load_tasks(clone("sde-bench"))
-    counts = outcomes(tasks, unrelated)
-    return [
-        ["", "Count", "Of"],
-        ["tasks that are given the decision", counts["decided"], len(tasks)],
-        ["tasks that are given a proposal without the user's answer", counts["misled"], len(tasks)],
-        ["tasks without an earlier chat that are given nothing", counts["silent"], counts["absent"]],
-    ]
-
-
 def contexts() -> Table:
     """Measure how many of the messages that answer a question are in the text of ``context``, by its budget."""
     data_sets = {"LoCoMo": locomo(clone("locomo")), "BEAM": beam(clone("beam"))}
     rows = [[name, words, *coverage(chats, words)] for words in (500, 1_000) for name, chats in data_sets.items()]
     return [["Data set", "`words`", "Answering messages, %", "Best match, %", "Characters"], *rows]
-
-
-def everyday() -> Table:
-    """Measure what the hook and ``context`` pass on when a request has other words than the memory."""
-    table: Table = [["Data set", "Embedding model", "The hook gives it, %", "`context` has it, %", "Silent, %"]]
-    for name, users in load_users(clone("prefeval"), clone("locomo-plus")).items():
-        table.append([name, "none", *percentages(users, None)])
-        table.append([name, "English", *percentages(users, ENGLISH)])
-    return table
 
 
 def _rows_of(name: str, arguments: Sequence[str]) -> dict[str, Any]:
@@ -297,13 +275,15 @@ def main() -> None:
         "memories": lambda: memories(locomo(clone("locomo"))),
         "others": others,
         "evidence": evidence,
-        "decisions": decisions,
+        "decisions": lambda: decisions.table(clone("sde-bench")),
         "changes": lambda: changes.table(clone("prefeval"), CachedModel(VECTORS, ENGLISH.model)),
         "corrections": corrections.table,
         "corrected": lambda: corrected.table(clone("entire"), options.stores),
         "contexts": contexts,
         "weeks": lambda: weeks.table(clone("memora"), CachedModel(VECTORS, ENGLISH.model)),
-        "everyday": everyday,
+        "everyday": lambda: everyday.table(
+            load_users(clone("prefeval"), clone("locomo-plus")), CachedModel(VECTORS, ENGLISH.model)
+        ),
     }
     names = options.only.replace(",", " ").split() or list(measures)
     if not set(names) <= measures.keys():
