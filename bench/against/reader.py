@@ -11,12 +11,12 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 import memoradb
+from bench.memory.sessions import REPOSITORY, Session
 from bench.parts import part
 from memoradb.exchange.capturing import Capture
 from memoradb.exchange.transcripts import read_turns
 
-PROJECT: Final = "/project"
-_SETTING: Final = {"current_project": PROJECT, "branch": "main"}
+PROJECT: Final = str(REPOSITORY.project)
 
 
 class Reader:
@@ -24,6 +24,7 @@ class Reader:
 
     def __init__(self, database: memoradb.Database) -> None:
         self._database = database
+        self._session = Session(database, REPOSITORY)
 
     def store(self, items: list[dict[str, Any]]) -> None:
         self._database.memory.store_all(items)
@@ -36,13 +37,14 @@ class Reader:
     def recall(self, question: str) -> object:
         return self._database.memory.recall(question)
 
-    def reminder(self, prompt: str) -> object:
-        parameters = {"prompt": prompt, "setting": _SETTING}
-        return self._database.execute("CALL memory.remind($prompt, $setting) YIELD text", parameters).value()
+    def briefing(self) -> object:
+        """Begin a new session."""
+        self._session = Session(self._database, REPOSITORY)
+        return self._session.brief()
 
-    def briefing(self, session: str) -> object:
-        parameters = {"setting": {**_SETTING, "session": session}}
-        return self._database.execute("CALL memory.briefing($setting) YIELD text", parameters).value()
+    def reminder(self, prompt: str) -> object:
+        """Send a prompt in the latest session."""
+        return self._session.remind(prompt)
 
 
 @part

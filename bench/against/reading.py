@@ -2,6 +2,7 @@
 
 Recall searches LoCoMo's 5,882 messages, stored as notes. The others read a real team's sessions and 47 rules. Both
 versions get each request in turn, and no question or prompt comes twice. The first half of them is the warm-up.
+Each prompt is the first of a session, and follows its briefing.
 """
 
 from __future__ import annotations
@@ -66,7 +67,6 @@ def build(source: Path, root: Path) -> dict[str, list[Any]]:
     return {
         "recall": chance.sample(questions, QUESTIONS + CAPTURES),
         "reminder": list(dict.fromkeys(prompts_in(later)))[: PROMPTS + CAPTURES],
-        "briefing": [f"session-{number}" for number in range(BRIEFINGS + CAPTURES)],
         "capture": list(islice(turns, CAPTURES)),
     }
 
@@ -80,17 +80,25 @@ def rows(section: str, commit: str, other: Path) -> Iterator[Row]:
         saved.write_text(json.dumps(build(other, root)))
     requests = json.loads(saved.read_text())
     stores = [shutil.copytree(root / SECTIONS[section], home(f"reading-{side}")) for side in range(2)]
-    arguments = requests[section]
+    if section == "briefing":
+        asked = [[section]] * (BRIEFINGS + CAPTURES)
+    else:
+        asked = [[section, argument] for argument in requests[section]]
     with reading(SOURCE, stores[0]) as ours, reading(other, stores[1]) as theirs:
 
         def times(*request: object) -> tuple[float, float]:
             return ours(*request)[0], theirs(*request)[0]
 
-        plain = [times(section, argument) for argument in arguments[:-CAPTURES]]
-        after_capture: list[tuple[float, float]] = []
-        for turn, argument in zip(requests["capture"], arguments[-CAPTURES:], strict=True):
-            times("capture", *turn)
-            after_capture.append(times(section, argument))
+        def times_in_session(request: list[str], turn: list[object] | None = None) -> tuple[float, float]:
+            if section == "reminder":
+                times("briefing")
+            if turn:  # after the briefing, which would otherwise pay for the write
+                times("capture", *turn)
+            return times(*request)
+
+        plain = [times_in_session(request) for request in asked[:-CAPTURES]]
+        pending = zip(asked[-CAPTURES:], requests["capture"], strict=True)
+        after_capture = [times_in_session(request, turn) for request, turn in pending]
     phases = {"first of a process": plain[:1], "warm": plain[len(plain) // 2 :], "after a captured turn": after_capture}
     for name, pairs in phases.items():
         measured, reference = map(statistics.fmean, zip(*pairs, strict=True))

@@ -65,6 +65,7 @@ def rows(entire_clone: str | None, packmind_clone: str | None) -> Iterator[Row]:
 
 def _replay(steps: list[Step], folder: Path) -> Counter[str]:
     counts, store = Counter[str](), str(folder.with_name("store"))
+    briefed = set[str]()
     with memoradb.open(store, durability="relaxed") as database:
         reading = Reading(project=place_of(str(folder)).project)
         Import(database, reading, lambda *_: None).run(folder / "CLAUDE.md")
@@ -73,6 +74,9 @@ def _replay(steps: list[Step], folder: Path) -> Counter[str]:
                 Capture(database, step.session, str(folder)).store([step.turn])
                 continue
             place = {"session_id": step.session, "cwd": str(folder)}
+            if step.session not in briefed:
+                briefed.add(step.session)
+                _text(store, {"hook_event_name": "SessionStart", "source": "startup"} | place)
             answered = [event["hook_event_name"] for event in step.events if _text(store, event | place)]
             counts.update(["calls", *answered])
             counts["any"] += bool(answered)

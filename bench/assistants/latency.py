@@ -23,6 +23,7 @@ from bench.memory.run import sentences
 from bench.parts import SOURCE, compile_source
 from bench.report import Row
 from memoradb.sharing.holder import holder_of
+from memoradb.sharing.knock import knock
 from memoradb.sharing.leaving import dismiss
 
 SCRIPT = "from memoradb.__main__ import main; main()"
@@ -54,7 +55,7 @@ def start_ms(arguments: list[str], given: bytes = b"") -> tuple[float, bytes]:
 
 
 def rows(memories: int = 10_000, prompts: int = 300) -> Iterator[Row]:
-    """Time sessions' first prompts and tool calls, which each get a reminder from this process."""
+    """Time the first prompts and tool calls of briefed sessions, which each get a reminder from this process."""
     compile_source(SOURCE)
     chance, times = random.Random(7), {name: [] for name in (*STARTS, *TOOL_CALLS)}
     texts = sentences(chance, memories, 30)
@@ -67,6 +68,7 @@ def rows(memories: int = 10_000, prompts: int = 300) -> Iterator[Row]:
                 start = STARTS.get(name, STARTS["hook"])
                 fields = TOOL_CALLS.get(name, {"hook_event_name": "UserPromptSubmit", "prompt": prompt})
                 session = f"{name} {len(times[name])}"  # a session gets each memory once
+                _brief(folder, session)
                 event = json.dumps({"session_id": session, **fields})
                 took_ms, printed = start_ms([*start, "memory", "hook", "--data", folder], event.encode())
                 times[name].append(took_ms)
@@ -76,6 +78,13 @@ def rows(memories: int = 10_000, prompts: int = 300) -> Iterator[Row]:
         for rank in (50, 99):
             ours, reference = np.percentile([took[1:], bare[1:]], rank, axis=1).tolist()  # the first warms up
             yield Row(f"{name}, p{rank}, {memories:,} memories", ours, reference, "bare Python", "ms")
+
+
+def _brief(store: str, session: str) -> None:
+    """Start a session, without the cost of a hook's process."""
+    event = {"hook_event_name": "SessionStart", "source": "startup", "session_id": session}
+    reply = knock(store, "hook", json.dumps(event).encode(), 60)
+    assert reply, "the holder did not answer"
 
 
 def first_rows(entire_clone: str | None, kept: str | None = None, starts: int = 20) -> Iterator[Row]:

@@ -14,6 +14,7 @@ from typing import Any, Final, NamedTuple
 from msgspec.structs import replace
 
 import memoradb
+from bench.memory.sessions import BRIEFING_BYTES
 from bench.parts import part
 from memoradb.clients.reading.records import text_at
 from memoradb.core.clock import ManualClock
@@ -26,8 +27,6 @@ from memoradb.memory.reminding.asking import AT_START
 from .sessions import records
 
 PROJECT: Final = "example.org/team/project"
-BRIEFING_BYTES: Final = 8_600
-"""The budget that the hook passes for Claude Code."""
 
 
 class Transcript(NamedTuple):

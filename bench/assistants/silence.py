@@ -1,7 +1,7 @@
 """How often a reminder has some of a question's evidence, against its silence on the next conversation's questions.
 
-The reference is the first five of ``recall``, cut off by its ``fit``. The weights were chosen on the first, third, ...
-conversation; the other half is reported apart.
+Each question is the first prompt of a session, and follows its briefing. The reference is the first five of ``recall``,
+cut off by its ``fit``. The weights were chosen on the first, third, ... conversation; the other half is reported apart.
 """
 
 from __future__ import annotations
@@ -12,8 +12,8 @@ import numpy as np
 
 from bench.memory.data import Conversation, beam, locomo
 from bench.memory.run import Store, renamed, speakers
+from bench.memory.sessions import HOME, begin
 from bench.report import Row
-from memoradb.memory.operations.remind import remind
 from memoradb.memory.schema import CLEAR_FIT
 
 
@@ -25,10 +25,11 @@ def outcomes(conversations: list[Conversation]) -> np.ndarray:
         store, names = Store(one.messages), dict(zip(speakers(other), speakers(one), strict=False))
         asked = [(question.text, question.evidence) for question in one.questions]
         for text, evidence in asked + [(renamed(question.text, names), frozenset()) for question in other.questions]:
-            reminder = store.database.memory.run(remind, {"prompt": text, "min_fit": 0})
+            session = begin(store.database, HOME)
+            session.remind(text, min_fit=0)
             found = store.database.memory.recall(text, limit=5)
             recalled = found[0].fit if found else 0, [memory.id for memory in found]
-            for table, fit, ids in ((ours, reminder.fit, reminder.ids), (plain, *recalled)):
+            for table, fit, ids in ((ours, session.fit, session.ids), (plain, *recalled)):
                 table.append((number % 2, bool(evidence), fit, any(store.messages[id] in evidence for id in ids)))
     return np.array([ours, plain])
 

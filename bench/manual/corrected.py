@@ -18,6 +18,7 @@ import memoradb
 from bench.against.reader import PROJECT, Reader
 from bench.assistants.mixed import prompts_in
 from bench.assistants.sessions import teams
+from bench.memory.sessions import REPOSITORY, begin
 
 from .pages import Table
 
@@ -61,12 +62,12 @@ def build(clone: str, root: Path) -> list[str]:
 
 
 def remind(database: memoradb.Database, prompt: str) -> tuple[str, float]:
-    """Return a reminder that follows an unrelated commit, and its processor time in milliseconds."""
+    """Return a reminder that follows the briefing and an unrelated commit, and its processor time in milliseconds."""
+    session = begin(database, REPOSITORY)
     database.execute("CREATE (:Unrelated)")
-    parameters = {"prompt": prompt, "options": {"current_project": PROJECT, "branch": "main"}}
     began = time.thread_time()
-    text = database.execute("CALL memory.remind($prompt, $options) YIELD text", parameters).value()
-    return str(text), 1e3 * (time.thread_time() - began)
+    text = session.remind(prompt)
+    return text, 1e3 * (time.thread_time() - began)
 
 
 def compare(root: Path, count: int, prompts: Sequence[str]) -> Table:

@@ -19,13 +19,13 @@ import memoradb
 from bench.against.runner import Run, Stores, Workload
 from bench.datasets import clone
 from bench.years import stores as years
-from memoradb.memory.operations.remind import remind
 
 from .data import locomo
 from .recalls import messages_of
+from .sessions import Place, begin
 
 SIZES: Final = 30_000, 1_000
-_HERE: Final = {"current_project": years.PROJECTS[0], "branch": "main"}
+_HERE: Final = Place(years.PROJECTS[0])
 _FIRST_RECALL: Final = """\
 import sys
 sys.path.insert(0, sys.argv[1])
@@ -42,8 +42,7 @@ def _in_transaction(isolation: Any, db: memoradb.Database, text: str) -> object:
 READS: Final[dict[str, Callable[[memoradb.Database, str], object]]] = {
     "recall": lambda db, text: db.memory.recall(text),
     "context": lambda db, text: db.memory.context(text),
-    "reminder": lambda db, text: db.memory.run(remind, {"prompt": text, **_HERE}),
-    "briefing": lambda db, _: db.memory.briefing(**_HERE),
+    "briefing": lambda db, _: db.memory.briefing(**_HERE.setting),
 }
 OTHERS: Final[dict[str, Callable[[memoradb.Database, str], object]]] = {
     "store": lambda db, text: db.memory.store(f"I like {text}"),
@@ -57,6 +56,11 @@ def _fill(size: int, folder: Path) -> None:
     years.fill(folder, (size - chats) // (2 * years.TURNS_A_SESSION), years.turns(clone("beam")))
     with memoradb.open(folder) as db:
         db.memory.store_all(list(islice(messages_of(locomo(clone("locomo"))), chats)))
+
+
+def _add_turn(db: memoradb.Database, texts: Iterator[str]) -> None:
+    turn = [{"role": "user", "content": next(texts)}, {"role": "assistant", "content": next(texts)}]
+    db.memory.add(turn, project=_HERE.project)
 
 
 def _processor_seconds() -> float:
@@ -80,9 +84,17 @@ def workload(stores: Stores, scale: float, **_: object) -> Workload:
     def reading(size: int, read: Callable[..., object], asked: Iterator[str], writes: bool) -> Generator[Run]:
         db, text = stores.opened(f"reads-{size}", partial(_fill, size)), next(asked)
         if writes:
-            turn = [{"role": "user", "content": next(asked)}, {"role": "assistant", "content": next(asked)}]
-            db.memory.add(turn, project=years.PROJECTS[0])
+            _add_turn(db, asked)
         yield lambda: [read(db, text)]
+
+    @contextmanager
+    def reminding(size: int, asked: Iterator[str], writes: bool) -> Generator[Run]:
+        db = stores.opened(f"reads-{size}", partial(_fill, size))
+        text = next(asked)
+        session = begin(db, _HERE)
+        if writes:  # after the briefing, which would otherwise pay for the write
+            _add_turn(db, asked)
+        yield lambda: [session.remind(text)]
 
     @contextmanager
     def starting(size: int, asked: Iterator[str]) -> Generator[Run]:
@@ -96,6 +108,8 @@ def workload(stores: Stores, scale: float, **_: object) -> Workload:
             statements[f"{size} messages, {name}"] = partial(reading, size, read, texts(), False)
         for name, read in READS.items():
             statements[f"{size} messages, {name} after a write"] = partial(reading, size, read, texts(), True)
+        statements[f"{size} messages, reminder"] = partial(reminding, size, texts(), False)
+        statements[f"{size} messages, reminder after a write"] = partial(reminding, size, texts(), True)
     statements["a first recall in a new process"] = partial(starting, round(SIZES[0] * scale), texts())
     return Workload(
         statements, float("inf"), sample_runs_max=4, samples_a_round=3, compares_rows=False, clock=_processor_seconds

@@ -17,7 +17,6 @@ import subprocess
 import sys
 import tempfile
 import time
-import uuid
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ProcessPoolExecutor
@@ -27,6 +26,7 @@ from pathlib import Path
 from typing import Final
 
 import memoradb
+from bench.memory.sessions import HOME, Place, begin, write_transcript
 from bench.report import ROUNDS, Row, publish
 from bench.retrieval.stores import copied
 from memoradb.database import Database
@@ -37,6 +37,7 @@ SMALL, LARGE = 3_000, 150_000
 REFERENCE: Final = f"{SMALL:,} memories"
 PROBES: Final = 5
 """The prompts, and the captured turns, of one round."""
+PLACE: Final = Place(PROJECTS[0])
 COMMAND: Final = (sys.executable, "-m", "memoradb")
 _WATCH: Final = """\
 import resource, subprocess, sys
@@ -52,11 +53,6 @@ def processor_ms(job: Callable[..., object], *arguments: object) -> float:
     return 1e3 * (time.process_time() - started)
 
 
-def remind(database: Database, prompt: str, is_first: bool = False) -> None:
-    options = {"current_project": PROJECTS[:1], "branch": "main", "session": str(uuid.uuid4()), "brief": is_first}
-    database.execute("CALL memory.remind($prompt, $options)", {"prompt": prompt, "options": options})
-
-
 def count_for_window(database: Database) -> None:
     database.memory.review(limit=0)
     database.memory.stale(all_spaces=True, limit=100)
@@ -64,14 +60,9 @@ def count_for_window(database: Database) -> None:
 
 def capture(store: Path, turn: Turn) -> None:
     """End a session's first turn as Claude Code does, and wait until another process has captured it."""
-    session, at = str(uuid.uuid4()), (datetime.now(UTC) - timedelta(minutes=1)).isoformat()
-    transcript = store.with_name(f"{session}.jsonl")
-    with transcript.open("w") as file:
-        for role, content in (("user", turn.prompt), ("assistant", [{"type": "text", "text": turn.reply}])):
-            record = {"type": role, "uuid": str(uuid.uuid4()), "sessionId": session, "timestamp": at}
-            message = {"role": role, "content": content, "stop_reason": "end_turn"}
-            print(json.dumps(record | {"message": message}), file=file)
-    event = {"hook_event_name": "Stop", "session_id": session, "transcript_path": str(transcript)}
+    start = datetime.now(UTC) - timedelta(minutes=1)
+    transcript = write_transcript(store.parent, HOME, turn, start)
+    event = {"hook_event_name": "Stop", "session_id": transcript.stem, "transcript_path": str(transcript)}
     hook = [*COMMAND, "memory", "hook", "--capture", "--client", "claude-code", "--data", str(store)]
     # With this variable, the hook captures before it ends.
     environment = os.environ | {"MEMORADB_HOOK_DEBUG": "1"}
@@ -83,12 +74,14 @@ def daily_round(store: Path, probes: Sequence[Turn]) -> dict[str, float]:
     with copied(store) as copy:
         started = time.process_time()
         with memoradb.open(copy) as database:
-            remind(database, probes[0].prompt, is_first=True)
+            begin(database, PLACE).remind(probes[0].prompt)
             times = defaultdict[str, list[float]](list)
             times["a new process, until its first reminder"].append(1e3 * (time.process_time() - started))
             before = database.execute("MATCH (m:Memory) RETURN count(*)").value()
-            for turn in probes:
-                times["a later reminder"].append(processor_ms(remind, database, turn.prompt))
+            # All begin before the captures, so that the timed prompts pay for those writes.
+            sessions = [begin(database, PLACE, is_later=True) for _ in probes]
+            for session, turn in zip(sessions, probes, strict=True):
+                times["a later reminder"].append(processor_ms(session.remind, turn.prompt))
                 times["the holder's share of capturing a turn"].append(processor_ms(capture, copy, turn))
                 times["the window's counters"].append(processor_ms(count_for_window, database))
             assert database.execute("MATCH (m:Memory) RETURN count(*)").value() != before, "nothing was captured"
