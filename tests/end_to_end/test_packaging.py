@@ -57,9 +57,9 @@ def pip(environment: Environment, *arguments: str | Path, cwd: Path) -> None:
 
 
 def run_main_job(environment: Environment, cwd: Path) -> None:
-    """Store, correct and recall memories over three MCP sessions, outside the checkout."""
+    """Install the hook, and capture and recall over three sessions, outside the checkout."""
     example = shutil.copy(ROOT / "examples/three_sessions.py", cwd)
-    assert "A month later" in run(environment.python, example, cwd=cwd).stdout
+    assert 'is told: "Ines is no longer allergic' in run(environment.python, example, cwd=cwd).stdout
 
 
 @pytest.fixture(scope="module")
