@@ -71,7 +71,7 @@ demo-cluster: $(VENV)/.base ## Kill the leader of three processes while a client
 demo-gossip: $(VENV)/.fleet ## Kill one of five servers, and add one, while a client writes
 	@$(BIN)/python examples/gossip.py
 
-demo-memory: $(VENV)/.base ## Show what an assistant is told over three sessions: said once, corrected once
+demo-memory: $(VENV)/.base ## Show what an assistant is told over three sessions: said once, changed once
 	@$(BIN)/python examples/three_sessions.py
 
 ##@ Test
@@ -231,7 +231,8 @@ test-memory-kit: $(VENV)/.all ## Run the agent-memory kit; KIT is a clone of git
 	AGENT_MEMORY_KIT='$(KIT)' $(BIN)/python -m pytest -q -n 0 tests/memory/kit
 
 test-embed: $(VENV)/.all ## Test two sentence models, a download of 570 MB
-	MEMORADB_TEST_MODELS=1 $(BIN)/python -m pytest tests/memory/embed tests/server/test_models.py
+	MEMORADB_TEST_MODELS=1 $(BIN)/python -m pytest tests/memory/embed tests/server/test_models.py \
+		tests/assistants/test_first_example.py
 
 test-model: GGUF := $(VENV)/model/small.gguf
 test-model: $(VENV)/.all ## Distil with a real model, a download of 720 MB; needs llama.cpp's llama-server
