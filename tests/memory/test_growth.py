@@ -13,6 +13,7 @@ import pytest
 from memoradb.core.errors import MemoraDBError
 from memoradb.memory import layer
 from memoradb.memory.memory import OPERATIONS
+from memoradb.storage.background.supervisor import Supervisor
 from memoradb.storage.properties.column import PropertyColumn
 from tests.docs.doc_memory import EXAMPLES
 from tests.docs.doc_runner import steady_database
@@ -107,6 +108,7 @@ def work_of_examples(count, work):
         last = None
         for name in (*OPERATIONS, "remind", "capture"):
             statement = re.sub(r"(?<=memory\.undo\()\d+", str(last), STATEMENTS[name])
+            db.storage.supervisor.run_due()
             for _ in range(2):  # these fill the caches
                 in_transaction(db, operator.call, statement)
             for isolation in ("snapshot", "serializable"):
@@ -124,6 +126,8 @@ def work_of_examples(count, work):
 def growth():
     """The further work for each further memory, by operation and way."""
     with pytest.MonkeyPatch.context() as patch:
+        # A job that ends during a measurement would outdate the caches that were just filled.
+        patch.setattr(Supervisor, "uses_threads", False)
         work = Work(patch)
         few, many = (work_of_examples(count, work) for count in (FEW, MANY))
     return {key: (many[key] - few[key]) / (MANY - FEW) for key in few}
