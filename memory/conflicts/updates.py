@@ -67,6 +67,13 @@ class Claim(Struct, frozen=True, gc=False):
         value = _ONE_VALUE.match(" ".join(self.words))
         return value[0].count(" ") + 1 if value else 0
 
+    @property
+    def has_subject_and_verb(self) -> bool:
+        """Whether it begins with the speaker, or has a verb soon after its first word. An order does neither."""
+        is_speaker = self.words[0] == "user" or self.words[0].startswith("we/")
+        is_verb_second = self.words[1] == self.written[1].lower() and _is_verb(self.words[1], self)
+        return is_speaker or is_verb_second or not _VERBS.isdisjoint(self.words[1:_VALUE_MAX])
+
     def is_name(self, word: str) -> bool:
         """Return whether one of its words was written with a capital."""
         return word in map(str.lower, filterfalse(str.islower, self.written))

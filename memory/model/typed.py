@@ -102,6 +102,11 @@ def _short_code_or_mark(found: re.Match[str]) -> str:
     return f"`{code}`" if is_inline else f" {PASTED}\n"
 
 
+def is_question(text: str) -> bool:
+    """Return whether a text ends with a question mark."""
+    return text.rstrip().endswith(QUESTION_MARKS)
+
+
 def statements(text: str) -> str:
     """Return the sentences of a text that are no questions."""
-    return "".join(part for part in SENTENCE_END.split(text) if not part.rstrip().endswith(QUESTION_MARKS))
+    return "".join(part for part in SENTENCE_END.split(text) if not is_question(part))

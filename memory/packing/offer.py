@@ -225,6 +225,13 @@ class Offer(Packer):
             entries = self._without_repeats(reason, lines)
         return is_new and self.add_entries(reason, entries, until_bytes)
 
+    def add_new_sentences(self, reason: Reason, lines: Sequence[Line], until_bytes: float) -> bool:
+        """Like ``add_new``, but the model may have had another part of the first line's message."""
+        keys = sentence_keys(lines[0])
+        if all(key in self._conversation.given or key in self._given for key in keys):
+            return False
+        return self.add_entries(reason, self._without_repeats(reason, lines), until_bytes)
+
     def _without_repeats(self, reason: Reason, part: Sequence[Line]) -> list[Line]:
         """Cut out what an earlier text or another heading has. Under one heading, a message's lines are joined."""
 

@@ -16,7 +16,6 @@ from memoradb.core.array_sets import is_in, union_of
 from memoradb.core.arrays import distinct
 from memoradb.core.columns import BoolArray, IntArray
 
-from ..model.conversation import Kind
 from ..selecting.corpus import Corpus, among, sessions_of
 from ..selecting.filters import Filter, passing
 from ..selecting.turns import days_said
@@ -96,7 +95,7 @@ class EqualTexts:
 
     def _are_in_chats(self, rows: IntArray) -> BoolArray:
         messages = self._corpus.messages(rows)
-        return messages.are() & ~messages.are_in(Kind.CODING)  # there, each prompt stands for its own reply
+        return messages.are() & ~messages.are_work()  # there, each prompt stands for its own reply
 
     def _groups(self, rows: IntArray) -> Iterator[IntArray]:
         """Split some rows into those that are copies of each other, each from the oldest to the newest."""

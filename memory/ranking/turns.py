@@ -3,6 +3,8 @@
 A chatbot's user states facts, so there each message is a result of its own. A coder gives orders, and a question
 resembles those more than their replies. So in a coding session a matching prompt stands for its reply. It is the result
 itself only if it states something about the question that the reply does not, as a correction does.
+
+A coding session that is no work (``Messages.are_work``) counts as a chat.
 """
 
 from __future__ import annotations
@@ -20,6 +22,7 @@ from memoradb.core.lazy_patterns import lazy_pattern
 from memoradb.core.pieces import checked
 from memoradb.storage.text.corpus import Postings
 
+from ..cache import stamp_of
 from ..model.conversation import DIALOGUES, Kind, Part
 from ..model.restrictions import have
 from ..selecting.corpus import Corpus, Passage
@@ -51,7 +54,21 @@ def coding_turns(corpus: Corpus) -> CodingTurns | None:
         return np.select(is_each, [_OTHER, _PROMPT, _REPLY, _NOT_FINAL], _OTHER).astype(np.int8)
 
     parts = corpus.by_row("coding parts", ("message", "branch"), read)
-    return CodingTurns(corpus, parts) if np.count_nonzero(parts) else None
+    return CodingTurns(corpus, _without_chats(corpus, parts)) if np.count_nonzero(parts) else None
+
+
+def _without_chats(corpus: Corpus, parts: NDArray[np.int8]) -> NDArray[np.int8]:
+    """Give the prompts and replies of the coding sessions that are no work the part of a chat's messages."""
+    stamp = stamp_of(corpus.view, ("changed", "project"))
+    known = corpus.masks.get("captured chats")
+    if stamp is None or known is None or known[0] != stamp:
+        rows = corpus.index.rows((parts == _PROMPT) | (parts == _REPLY))
+        rows = rows.compress(corpus.in_projects(rows, [None]))
+        known = stamp, rows.compress(~corpus.messages(rows).are_work())
+        corpus.masks["captured chats"] = known
+    parts = parts.copy()
+    parts[known[1]] = _OTHER
+    return parts
 
 
 class CodingTurns:

@@ -18,6 +18,7 @@ from ..ranking.later import marked_if_outdated
 from ..reminding.asking import ask_for_rule
 from ..reminding.commits import current_commits
 from ..reminding.earlier import EarlierThreads
+from ..reminding.later import add_later_words
 from ..reminding.prompts import errors, mentions, searches, without_errors, without_pastes
 from ..reminding.stored import Stored
 from ..schema import CLEAR_FIT
@@ -28,6 +29,7 @@ from ..threads.finding import UNDER_WAY, UNPREPARED, Matches
 from ..threads.matching import is_informative
 from ..threads.quoting import SHORT_CHARACTERS, Thread
 from ..threads.reading import OPENING_CHARACTERS
+from ..threads.remarks import Remark
 from ..writing.excerpts import plan_heading
 from ..writing.lines import RECALL_THEM, Line, missing_line
 from .briefing import STOPPED
@@ -36,6 +38,7 @@ MEMORIES_MAX, PERHAPS_MAX = 5, 4
 """The most stored memories with a clear match, and without one."""
 LINES_MAX: Final = 3
 """The most threads that are given as one line each."""
+REMARKS_MAX: Final = PERHAPS_MAX
 COMMITS_MAX: Final = 2
 FIXES_MAX: Final = 2
 """The most memories, and the most threads, for errors."""
@@ -61,8 +64,8 @@ _THREAD: Final = Reason(_RECORD, "an earlier session on this subject")
 _THREAD_OF_FIX: Final = Reason(_RECORD, "an earlier session with this error")
 _THREAD_OF_DAY: Final = Reason(_RECORD, "a session of the time that was asked about")
 _RECENT: Final = Reason(_RECORD, "a session of the last day, probably on this subject")
-_RETURN: Final = Reason(
-    "later words that perhaps return to the above; ignore them if not", "perhaps returns to an earlier session"
+_REMARK: Final = Reason(
+    "remarks of the user that perhaps bear on this; ignore what does not", "a remark with a rare word of the prompt"
 )
 _PERHAPS: Final = Reason(
     "earlier threads that perhaps concern this; recall an id to read one", "an earlier session, perhaps on this subject"
@@ -91,7 +94,9 @@ class _Read:
     budget = TEXT_BYTES_MAX
 
     def __init__(self, offer: Offer, prompt: str, fit_min: float | None, is_first: bool) -> None:
-        self.packer, self.stored, self.earlier = offer, Stored(offer), EarlierThreads(offer)
+        self.packer = offer
+        self.earlier = EarlierThreads(offer)
+        self.stored = Stored(offer, self.earlier)
         self._prompt, self._is_first = prompt, is_first
         self._words, self._errors = without_pastes(prompt), errors(prompt)
         self._links = _bare_links(offer.corpus, prompt)
@@ -101,6 +106,8 @@ class _Read:
         )
         self._briefed, self._hinted = set(offer.told), set[str]()
         """The memories that the text had before this recipe, and those that only weak threads have added."""
+        self._remarks: list[Remark] = []
+        """The remarks that bear on the prompt, also those that the model has had."""
         self._thresholds = UNPREPARED if is_first else UNDER_WAY
         self._rank_stored(fit_min)
 
@@ -162,6 +169,9 @@ class _Read:
     def takes_hints(self) -> bool:
         return self.asks_about_subject() and not self._is_plan  # of 15 hints for plans, none helped
 
+    def takes_remarks(self) -> bool:
+        return self.takes_hints() and self._links is None
+
     # --- steps
 
     def sure_memories(self, until: float) -> None:
@@ -217,6 +227,14 @@ class _Read:
         for reason, lines in zip((_COMMIT, _COMMIT_PERHAPS), next(filter(any, of_texts), ([], [])), strict=True):
             self.packer.add_each(reason, ([masked(line)] for line in lines), COMMITS_MAX, until)
 
+    def remarks(self, until: float) -> None:
+        self._remarks = self.earlier.remarks(self._searched[0])
+        count = 0
+        for remark in self._remarks:
+            if count == REMARKS_MAX:
+                break
+            count += self.packer.add_new_sentences(_REMARK, self.earlier.finder.lines_of(remark), until)
+
     def weak_threads(self, until: float) -> None:
         offer, before = self.packer, set(self.packer.told)
         topics = (thread.topic() for found in self._matches for thread in found.weak)
@@ -228,23 +246,32 @@ class _Read:
         offer, count = self.packer, 0
         if self._missing and any(offer.has_line_of(memory.id) for memory in self._fitting):
             count = self._missing.count(offer.known_ids, may_get=self.stored.may_give)
+        if any(offer.has_line_of(remark.prompt.id) for remark in self._remarks):
+            count += sum(not offer.has_given(remark.prompt) for remark in self._remarks)
         if self.stored.dates and offer.told.keys() != self._briefed:
             count = max(count, self.earlier.sessions_within(self.stored.dates) - LINES_MAX)
         if count:
             offer.add_own_line(missing_line(count, RECALL_THEM), until)
 
     def later_words(self, until: float) -> None:
-        """Add the later turns that return to the best messages which matched the prompt."""
-        offer, finder = self.packer, self.earlier.finder
-        has_quotes = offer.told.keys() != self._briefed | self._hinted
-        matched = [id for id, opened_by in offer.told.items() if opened_by is None and id not in self._briefed]
-        words = finder.later_words(self._searched[0], (id for id in matched if not offer.was_asked_about({id})))
-        for later in words.chosen(lambda hit: offer.has_line_of(hit.passage.id)):
-            # Among several mere topics, none is the best turn, so likeness alone would only add further weak matches.
-            if has_quotes or len(matched) == 1 or later.is_news:
-                line = finder.line_of(later)
-                if not offer.is_corrected(line.memory):  # these would double the needless corrections
-                    offer.add_new(_RETURN, [line], until)
+        """Add the later turns that return to the best matches of the prompt, also to those that the model has had."""
+        offer = self.packer
+        quoted = [id for id, opened_by in offer.told.items() if opened_by is None and id not in self._briefed]
+        anchors = [thread.anchor for found in self._matches for thread in found.clear]
+        remarks = [remark for remark in self._remarks if remark.prompt.id not in anchors]
+        matches = [*self._fitting, *(remark.prompt for remark in remarks)]
+        had = [memory.id for memory in matches if offer.has_given(memory)]
+        had += (id for id in anchors if id in offer.known_ids)
+        had = [id for id in had if id in self._briefed or id not in offer.told]
+        best = [memory.id for memory in self._fitting[:1] if memory.id in had]
+        matched = [id for id in dict.fromkeys((*best, *quoted, *had)) if not offer.was_asked_about({id})]
+        if not matched:  # what a request for a rule quotes has been repeated, so only a change adds to it
+            add_later_words(offer, self.earlier.finder, self._searched[0], quoted, until, only_news=True)
+            return
+        # Among several mere topics, none is the best turn, so likeness alone would only add further weak matches.
+        has_only_topics = not had and offer.told.keys() == self._briefed | self._hinted
+        only_news = has_only_topics and len(quoted) != 1
+        add_later_words(offer, self.earlier.finder, self._searched[0], matched, until, remarks, only_news=only_news)
 
 
 def _sessions(reason: Reason, found: Callable[[_Read], Iterable[list[Line]]]) -> Callable[[_Read, float], None]:
@@ -276,9 +303,11 @@ REMINDER: Final[Recipe[_Read]] = Recipe(
     Step("sessions of dates", _OF_DATES, when=attrgetter("stored.dates")),
     # "Where did we leave off?"
     Step("where work stopped", _sessions(STOPPED, lambda read: read.earlier.latest()), when=_Read.asks_where_stopped),
+    # One shared name is too little for a thread, but enough for one sentence of the user's.
+    Step("remarks", _Read.remarks, when=_Read.takes_remarks),
     # One line for each, whose id the model can open.
     Step("weak threads", _Read.weak_threads, when=_Read.takes_hints),
-    # Late, because they follow whatever was quoted, and may overrule it.
+    # Late, because they follow whatever has matched, and may overrule it.
     Step("later words", _Read.later_words, when=_Read.asks_about_subject),
     # A model cannot know what it was not given, and would add up what it has.
     Step("notice", _Read.notice),
@@ -300,7 +329,8 @@ def _has_link(links: set[str], text: str) -> bool:
 
 def add_fixes(offer: Offer, failures: list[str]) -> None:
     """Add the stored memories and the earlier threads that are about some error lines."""
-    stored, earlier = Stored(offer), EarlierThreads(offer)
+    earlier = EarlierThreads(offer)
+    stored = Stored(offer, earlier)
     for error in failures:
         part_for = partial(earlier.finder.part_for, text=error)
         fixes = marked_if_outdated(offer.call, offer.corpus, _fixes(stored, error))

@@ -31,6 +31,8 @@ from ..ranking.later import overruling
 from ..selecting.corpus import Corpus
 from ..selecting.filters import Filter
 from ..text.everyday import COMMON, FILLER
+from .earlier import EarlierThreads
+from .later import add_later_words
 
 RULES_MAX: Final = 2
 RULES_BYTES: Final = 1_300
@@ -82,7 +84,7 @@ def add_named_rules(offer: Offer, action: Trigger, had: set[str], until_bytes: i
     """Add the rules that name a shell command or edited files. Return the words and files that they name.
 
     A rule from the user's prompts does not come again if the session ``had`` its id, in the briefing or with a prompt.
-    With 30 such rules, one tool call in seven would get a text.
+    With 30 such rules, one tool call in seven would get a text. The user's later words on a rule come in either case.
     """
     call, corpus, workspace = offer.call, offer.corpus, offer.workspace
     commands, files = list(_simple_commands(action.command)), action.files
@@ -101,9 +103,8 @@ def add_named_rules(offer: Offer, action: Trigger, had: set[str], until_bytes: i
     nodes = corpus.view.ids(Element.NODE, np.array(list(slots)[:CANDIDATES_MAX], np.int64)).tolist()
     statement = _CANDIDATES.format(active=has_status(call, ["active"]), approved=_IS_APPROVED, hit=HIT)
     chosen, named_commands, named_files = [], list[str](), list[str]()
+    known_ids: list[str] = []
     for is_standing, is_decision, own_cues, learned_id, content, *row in call.rows(statement, nodes=nodes):
-        if learned_id in had:
-            continue
         sentences = re.split(r"(?<=[.!?])\s+|\n", str(content)[:READ_MAX])
         rule = "\n".join(filter(_DIRECTIVE.search, sentences))
         is_literal = not rule  # its grammar is unknown, so any mention counts
@@ -116,7 +117,9 @@ def add_named_rules(offer: Offer, action: Trigger, had: set[str], until_bytes: i
         for cue in _bare_cues(own_cues) if rule or is_decision else ():
             its_commands += filter(None, (_cued_command(cue, words) for words in commands))
             its_files += (path for path in files if _is_path(cue) and _names_file(cue, path))
-        if its_commands or its_files:
+        if (its_commands or its_files) and learned_id in had:
+            known_ids.append(str(learned_id))
+        elif its_commands or its_files:
             chosen.append(row)
             named_commands += its_commands
             named_files += its_files
@@ -135,6 +138,9 @@ def add_named_rules(offer: Offer, action: Trigger, had: set[str], until_bytes: i
     for rule in sorted(rules, key=lambda rule: rule.id in later):
         if rule.id not in following:
             offer.add_rule(_RULES, rule, later, rules_bytes, list_bytes=until_bytes)
+    matched_ids = [*(rule.id for rule in rules), *known_ids]
+    if matched_ids:
+        add_later_words(offer, EarlierThreads(offer).finder, "", matched_ids, until_bytes)
     return "; ".join(dict.fromkeys(named_commands)), list(dict.fromkeys(named_files))
 
 

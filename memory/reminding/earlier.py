@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from functools import partial
+from itertools import compress
 from typing import Final
 
 import numpy as np
@@ -15,21 +17,25 @@ from memoradb.core.columns import BoolArray, IntArray
 from memoradb.core.repository import SHARED_BRANCHES
 from memoradb.storage.view import Element
 
-from ..model.conversation import Kind
+from ..correcting.corrector import slot_of
+from ..model.access import Audience
 from ..packing.offer import Offer
 from ..ranking.times import Calendar
 from ..selecting.filters import Filter
+from ..selecting.gate import Gate
 from ..selecting.own_session import outside_session
 from ..selecting.turns import Turns
 from ..text.dates import Days
 from ..threads.finding import Finder
 from ..threads.quoting import Thread
-from ..upgrading import module_of
+from ..threads.remarks import Remark
 from ..writing.lines import Line
 from .prompts import mentions
 
 RECENT_DAYS: Final = 14
 """The briefing reaches this far back from the project's latest turn."""
+ANSWER_SHARE_MIN: Final = 0.5
+"""The share of a prompt's terms that a remark from a chat needs. Without it, PrefEval's silence falls by a tenth."""
 
 
 class EarlierThreads:
@@ -41,11 +47,16 @@ class EarlierThreads:
     @cached_property
     def finder(self) -> Finder:
         """Made on first use, since a briefing on a shared branch needs none."""
-        call, corpus, workspace = self._call, self._corpus, self._workspace
-        filters: list[Filter] = [self._hold_here]
+        return Finder(Turns(self._call, self._corpus, self.filters), self._workspace.projects)
+
+    @cached_property
+    def filters(self) -> list[Filter]:
+        """What a message must pass to be quoted from an earlier conversation."""
+        workspace = self._workspace
+        filters: list[Filter] = [partial(workspace.offers_conversations, self._corpus)]
         if workspace.session:
-            filters += outside_session(call, corpus, workspace.session, workspace.compacted_ns)
-        return Finder(Turns(call, corpus, filters), workspace.projects)
+            filters += outside_session(self._call, self._corpus, workspace.session, workspace.compacted_ns)
+        return filters
 
     @cached_property
     def are_own(self) -> BoolArray:
@@ -103,26 +114,33 @@ class EarlierThreads:
         calendar = Calendar(self._corpus, self._call.now, turns.of_row >= 0)
         return is_in(np.arange(turns.count), turns.of_row.take(calendar.within(dates)))
 
+    def remarks(self, text: str) -> list[Remark]:
+        """Return the remarks that bear on a text: those from a project's work, and several answers from chats.
+
+        Chats are ranked with the stored memories, where a word counts for less with each further answer that has it.
+        Work outside a project gets no remarks, which would add a fifth to its reminders.
+        """
+        remarks = [remark for remark in self.finder.remarks(text) if self._may_give(remark)]
+        if not remarks:
+            return []
+        prompts = self.finder.turns.prompts.take([remark.turn.number for remark in remarks])
+        is_work = self._corpus.messages_in(prompts).are_work()
+        is_answer = ~is_work & [remark.share >= ANSWER_SHARE_MIN for remark in remarks]
+        is_given = is_work & bool(self._workspace.projects)
+        if np.count_nonzero(is_answer) > 1:
+            is_given |= is_answer
+        return list(compress(remarks, is_given))
+
+    def _may_give(self, remark: Remark) -> bool:
+        """Return False for a personal remark in a repository, since one shared word is no clear match."""
+        if not self._workspace.is_repository:
+            return True
+        slots = [slot_of(self._corpus.view, line.memory.id) for line in self.finder.lines_of(remark)]
+        return bool(Gate(self._call, Audience.REPOSITORY_REMINDER).admits(np.array(slots)).all())
+
     def solving(self, error: str) -> Iterator[Thread]:
         """Yield the threads in which an error was met."""
         return self.finder.saying(error, lambda said: mentions(said, error))
-
-    def _hold_here(self, rows: IntArray) -> BoolArray:
-        """Return a mask of the passages whose threads are offered. What was captured in no project stays there."""
-        corpus, workspace = self._corpus, self._workspace
-        holds = workspace.offers(corpus, rows)
-        if not workspace.projects:
-            return holds
-        general = (holds & corpus.in_projects(rows, [None])).nonzero()[0]
-        if not len(general):
-            return holds
-        messages = corpus.messages(rows.take(general))
-        captured = general.compress(messages.are_in(Kind.CODING))
-        holds[captured] = False
-        if len(captured) and not workspace.is_repository:
-            here = module_of("folders").were_captured_in
-            holds[captured] = here(corpus, rows.take(captured), workspace.projects, workspace.branch or "")
-        return holds
 
     def _branches(self, slots: IntArray) -> NDArray[np.object_]:
         branches = np.full(len(slots), None, np.object_)

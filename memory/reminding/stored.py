@@ -1,21 +1,25 @@
-"""Decide which of the memories that were stored on purpose fit a prompt that did not ask for any."""
+"""Decide which memories fit a prompt that did not ask for any: those stored on purpose, and those of chats."""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Sequence
-from typing import Final
+from functools import partial
+from typing import Any, Final
 
 import numpy as np
 from msgspec.structs import replace
+from numpy.typing import NDArray
 
 from memoradb.core.array_sets import is_in
 from memoradb.core.columns import IntArray
 
+from ..cache import Cache
+from ..call import Call
 from ..correcting.corrector import slot_of
 from ..local_time import local
 from ..model.access import Audience
-from ..model.conversation import Kind
+from ..model.conversation import Author, Kind, Part
 from ..packing.offer import Offer
 from ..ranking.baseline import Searched
 from ..ranking.equal_texts import EqualTexts
@@ -28,13 +32,14 @@ from ..ranking.times import WITHIN, Calendar
 from ..ranking.top import Hit
 from ..schema import CLEAR_FIT, KNOWN_FIT
 from ..selecting.corpus import Corpus
-from ..selecting.filters import Filter
+from ..selecting.filters import Filter, passing
 from ..selecting.gate import Gate
 from ..selecting.workspace import Workspace
 from ..text.dates import Days
 from ..text.everyday import COMMON_TERMS, without_filler
 from ..threads.finding import Thresholds, are_given
 from ..threads.matching import Matcher, Singles, is_informative
+from .earlier import EarlierThreads
 
 SHARE_OF_BEST: Final = 0.3
 """Memories with less than this share of the best fit are left out. They would add 7 % to the text."""
@@ -43,16 +48,19 @@ PERHAPS_BY_WORDS: Final = 0.5
 
 A weaker memory is still offered if a thread with its words would be."""
 
+_ORIGIN: Final = np.dtype([(name, "?") for name in ("is_message", "is_commit", "is_captured", "is_typed")])
+_Origins: Final = partial(Cache, ("message", "kind", "source"), ("IN_SESSION",))
+"""Keeps how each memory came in, which later memories do not change."""
 _WHAT: Final = re.compile(r"\b(?:what|which|any|summar|recap|wa[st]\b|qu[eé']|cosa|что)", re.IGNORECASE)
 
 
 class Stored:
     """The memories that may be offered in a workspace. The others do not even count towards how rare a word is."""
 
-    def __init__(self, offer: Offer) -> None:
+    def __init__(self, offer: Offer, earlier: EarlierThreads) -> None:
         self._call, self._corpus, self._workspace = offer.call, offer.corpus, offer.workspace
         self._corrector = offer.footer.corrector
-        self._offered, self.commit_rows, self._purposeful = _offered(offer.corpus, offer.workspace)
+        self._offered, self.commit_rows, self._purposeful = _offered(offer.call, offer.corpus, offer.workspace, earlier)
         """The first is None if that is the whole corpus. Commits are searched apart. The last has no messages."""
         self.missing: dict[str, Missing] = {}
         """For each prompt that ``fitting`` has searched, what counts the good matches beyond its results."""
@@ -136,22 +144,40 @@ class Stored:
         return is_asked
 
 
-def _offered(corpus: Corpus, workspace: Workspace) -> tuple[Searched | None, IntArray, IntArray]:
+def _offered(
+    call: Call, corpus: Corpus, workspace: Workspace, earlier: EarlierThreads
+) -> tuple[Searched | None, IntArray, IntArray]:
     every = corpus.index.rows()
     if not (corpus.has_projects or workspace.left_out or "Session" in corpus.view.labels()):
         return None, np.zeros(0, np.int64), every
     rows = every.compress(workspace.offers(corpus, every))
-    messages = corpus.messages(rows)
-    is_current = corpus.admits(Audience.SEARCH, rows)
-    commits = rows.compress(messages.are_in(Kind.COMMIT) & is_current)
-    is_offered = ~messages.are_in(Kind.CODING, Kind.COMMIT) & is_current  # the first come as threads
-    rows, purposeful = rows.compress(is_offered), rows.compress(is_offered & ~messages.are())
-    if len(rows) == len(every) and not corpus.has_projects:
-        return None, commits, purposeful
+    rows = rows.compress(corpus.admits(Audience.SEARCH, rows))
+    origins = corpus.taken(call.state.cache(_Origins), rows, partial(_origins, corpus))
+    commits = rows.compress(origins["is_commit"])
+    purposeful = rows.compress(~(origins["is_message"] | origins["is_commit"] | origins["is_captured"]))
     offered = np.zeros(corpus.version.count, np.bool_)
-    offered[rows] = True
+    offered[rows.compress(~(origins["is_captured"] | origins["is_commit"]))] = True
+
+    # Captured work comes as threads. What the user typed in other captured sessions counts as a chat.
+    typed = rows.compress(origins["is_captured"] & origins["is_typed"])
+    typed = typed.compress(corpus.in_projects(typed, [None]))
+    if len(typed):
+        offered[passing(typed.compress(~corpus.messages(typed).are_work()), earlier.filters)] = True
+
+    if np.count_nonzero(offered) == len(every) and not corpus.has_projects:
+        return None, commits, purposeful
     name = "stored", workspace.is_repository, len(workspace.left_out), *workspace.projects
     return Searched(name, offered), commits, purposeful
+
+
+def _origins(corpus: Corpus, rows: IntArray) -> NDArray[Any]:
+    messages = corpus.messages(rows)
+    origins = np.empty(len(rows), _ORIGIN)
+    origins["is_message"] = messages.are()
+    origins["is_commit"] = messages.are_in(Kind.COMMIT)
+    origins["is_captured"] = messages.are_in(Kind.CODING)
+    origins["is_typed"] = messages.are(Part.PROMPT) & messages.are_by(Author.USER)
+    return origins
 
 
 def _topic(asked: Question) -> Question:

@@ -11,6 +11,8 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
+from memoradb.core.array_sets import is_in
+from memoradb.core.arrays import distinct
 from memoradb.core.attributes import cached_property
 from memoradb.core.columns import BoolArray, Column, IntArray, StringColumn
 from memoradb.storage.view import Direction, Element, GraphView
@@ -82,6 +84,27 @@ class Messages:
     def are_by(self, author: Author) -> BoolArray:
         """Return a mask of the memories that have this author's words."""
         return _AUTHORS[_codes(self._view, self.slots, "source", _SOURCES), self._parts, self._kinds] == author
+
+    def are_work(self) -> BoolArray:
+        """Return a mask of the captured messages that have a project, or whose session has changed a file.
+
+        Outside a project, people also use a coding assistant as a chatbot. Such a session is ranked like a chat.
+        """
+        is_work = self.are_in(Kind.CODING)
+        captured = is_work.nonzero()[0]
+        without_project = captured.compress(~have(self._view, self.slots.take(captured), "project"))
+        if len(without_project):
+            is_work[without_project] = self._have_changed_files(self.sessions.take(without_project))
+        return is_work
+
+    def _have_changed_files(self, sessions: IntArray) -> BoolArray:
+        """Return a mask of the sessions in which a turn has changed a file, also if that turn is hidden."""
+        whole = _whole(self._call, self._view)
+        if "changed" not in whole.property_keys():
+            return np.zeros(len(sessions), np.bool_)
+        members = whole.far_ends(distinct(sessions.compress(sessions >= 0)), ("IN_SESSION",), Direction.IN)
+        changing = members.compress(have(whole, members, "changed"))
+        return is_in(sessions, neighbours(whole, changing, "IN_SESSION", Direction.OUT))
 
     def are_in_turns(self) -> BoolArray:
         """Return a mask of the prompts and replies between one person and an assistant."""

@@ -63,6 +63,10 @@ class Turns:
             return self._are_coding.item(found[0])
         return self.corpus.messages_in(np.array([slot])).are_in(Kind.CODING).item()
 
+    def is_work(self, slot: int) -> bool:
+        """Return whether a memory is in a coding session that is not read as a chat; see ``Messages.are_work``."""
+        return self.is_coding(slot) and self.corpus.messages_in(np.array([slot])).are_work().item()
+
     def was_answered(self, turn: int) -> bool:
         """Return whether a turn's prompt had a reply, even if that has been removed since."""
         whole = self.call.unguarded

@@ -14,6 +14,8 @@ from memoradb.storage.view import Element
 
 from ..call import Call
 from ..model.access import Audience
+from ..model.conversation import Kind
+from ..upgrading import module_of
 from .corpus import Corpus
 from .gate import Gate
 
@@ -59,6 +61,21 @@ class Workspace(NamedTuple):
         if self.left_out:
             slots = corpus.view.slots_of_ids(Element.NODE, np.array(self.left_out, np.int64))
             holds &= ~is_in(corpus.version.slots.take(rows), slots)
+        return holds
+
+    def offers_conversations(self, corpus: Corpus, rows: IntArray) -> BoolArray:
+        """Like ``offers``, but what was captured in no project stays where it was said."""
+        holds = self.offers(corpus, rows)
+        if not self.projects:
+            return holds
+        general = (holds & corpus.in_projects(rows, [None])).nonzero()[0]
+        if not len(general):
+            return holds
+        captured = general.compress(corpus.messages(rows.take(general)).are_in(Kind.CODING))
+        holds[captured] = False
+        if len(captured) and not self.is_repository:
+            were_captured_in = module_of("folders").were_captured_in
+            holds[captured] = were_captured_in(corpus, rows.take(captured), self.projects, self.branch or "")
         return holds
 
     def standing(self, corpus: Corpus, rows: IntArray) -> IntArray:

@@ -28,6 +28,7 @@ from .later_words import QUOTED_MAX, Later, LaterWords
 from .matching import CANDIDATES_MAX, TERMS_MAX, Match, Units, best_first, is_informative
 from .quoting import Quoter, Thread, branch_marks
 from .reading import Reader, messages_of
+from .remarks import Remark, remarks_on
 
 CLEAR_LEAD: Final = 2.5
 """How many times the baseline a clear match reaches."""
@@ -134,11 +135,22 @@ class Finder:
             work = best.compress(turns.corpus.messages_in(turns.replies.take(best)).are_in(Kind.CODING))
             yield from self.threads(self._without_chores(work.tolist()), match.weights, taken)
 
-    def later_words(self, text: str, memory_ids: Iterable[str]) -> LaterWords:
-        """Find the later words on some memories that are quoted for a text, the best first."""
+    def remarks(self, text: str) -> list[Remark]:
+        """Return the remarks that share a rare word with a text. A routine order has none."""
+        if not self.turns.count or self._reader.is_order(text):
+            return []
+        return remarks_on(self._reader, text)
+
+    def lines_of(self, remark: Remark) -> list[Line]:
+        """Return the lines that are given for a remark."""
+        return Quoter(self._reader, {}).remark(remark)
+
+    def later_words(self, text: str, memory_ids: Iterable[str], remarks: Iterable[Remark] = ()) -> LaterWords:
+        """Find the later words on some memories that are quoted for a text, the best first. Some may be ``remarks``."""
         turns = self.turns
         slots = (slot_of(turns.corpus.view, id) for id in islice(memory_ids, QUOTED_MAX))
-        return LaterWords(turns.call, turns.corpus, turns.filters, self._projects, text, slots)
+        by_slot = {turns.prompts.item(remark.turn.number): remark for remark in remarks}
+        return LaterWords(turns.call, turns.corpus, turns.filters, self._projects, text, slots, by_slot)
 
     def line_of(self, later: Later, *marks: str) -> Line:
         """Return the line of some later words, with their branch."""
@@ -168,8 +180,6 @@ class Finder:
         if they are no routine or open order. The match that ``is_needed`` is given even so.
         """
         reader, id = self._reader, line.memory.id
-        if not self.turns.count:
-            return [line]
         slot = slot_of(self.turns.corpus.view, id)
         number, is_coding = self.turns.of_slot(slot), self.turns.is_coding(slot)
         if number is None:
@@ -179,9 +189,11 @@ class Finder:
             return quoter.answered(turn, quoter.placed(turn, line), is_needed)
         if not (turn.prompt and turn.prompt.id == id):
             return []
-        if is_coding and PASTED in turn.words:
+        has_client_text = turn.prompt.content != self.turns.corpus.text(slot, "content")
+        if is_coding and (PASTED in turn.words or has_client_text):
             line = replace(line, memory=turn.prompt, text=turn.words, marks=())
-        is_empty = is_coding and (turn.is_routine or not turn.words.replace(PASTED, "").strip())
+        is_routine = turn.is_routine and self.turns.is_work(slot)
+        is_empty = is_routine or (is_coding and not turn.words.replace(PASTED, "").strip())
         if is_empty or ((turn.is_open_order or turn.is_unanswered) and not (is_needed or turn.objects)):
             return []
         line = quoter.placed(turn, line)

@@ -7,7 +7,7 @@ turn, so later words follow it, and it follows a message. Only the text index an
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Container, Iterable, Sequence
+from collections.abc import Callable, Collection, Container, Iterable, Mapping, Sequence
 from itertools import chain
 from typing import Final, NamedTuple
 
@@ -18,15 +18,16 @@ from memoradb.core.arrays import distinct
 from memoradb.core.attributes import cached_property
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.core.temporal import DAY_NS
+from memoradb.storage.view import Element
 
 from ..call import Call
 from ..conflicts.outlines import glance_at
 from ..model.access import Audience
 from ..model.conversation import Author, Kind, Part
-from ..model.former import FORMER
+from ..model.former import FORMER, former_in
 from ..model.restrictions import have
 from ..model.typed import PASTED, typed, without_context
-from ..ranking.meaning import meaning_of
+from ..ranking.meaning import Meaning, meaning_of
 from ..ranking.top import Hit
 from ..schema import PERHAPS_LATER
 from ..selecting.corpus import Corpus, Passage
@@ -37,6 +38,7 @@ from ..text.everyday import COMMON_TERMS
 from ..writing.excerpts import around
 from .matching import COMMON_WEIGHT, PROMPT_PASSAGES, best_first, is_informative, terms_in
 from .reading import PAUSE_NS
+from .remarks import Remark
 
 LINES: Final = (2, 1)
 """The most later turns for the best quoted turn, and for all others together."""
@@ -81,6 +83,8 @@ class LaterWords:
 
     A later turn passes the ``filters``, and has the speaker and the space of the quoted one. It is in the same project
     or in none. If the quoted turn is in none, it may also be in the reader's ``projects``.
+
+    ``remarks`` has those that are quoted for one sentence, by their slots. The work around it is not compared.
     """
 
     def __init__(
@@ -91,9 +95,11 @@ class LaterWords:
         projects: Collection[str],
         question: str,
         quoted: Iterable[int],
+        remarks: Mapping[int, Remark] | None = None,
     ) -> None:
         self._call, self._corpus, self._projects, self._question = call, corpus, projects, question
         self._filters = filters
+        self._remarks = remarks or {}
         self._weights: dict[str, float] = {}
         self._places: dict[tuple[int, str], BoolArray] = {}
         self._nearest: list[list[Later]] = []
@@ -135,8 +141,8 @@ class LaterWords:
         is_stored = self._are_stored(later, is_soon) & quoted.are()[:, None]
         may_follow = (later.are() & later.are_by(Author.USER)) | is_stored
         likeness *= is_later[:, heads] & may_follow & (likeness >= LIKENESS_MIN)
-        # A coding session's own sitting is quoted as a thread, and an order without a reply was not carried out.
-        likeness *= ~(later.are_in(Kind.CODING) & (in_sitting | (replies < 0)))
+        # The own sitting of work is quoted as a thread, and an order without a reply was not carried out.
+        likeness *= ~(later.are_work() & (in_sitting | (replies < 0)))
         likeness[in_sitting] *= SITTING_WEIGHT
         said = {self._question, *map(self._typed, quoted.slots.tolist())}
         is_event = _is_event(self._typed(quoted.slots.item(0)))
@@ -181,7 +187,7 @@ class LaterWords:
         turns = [[prompt, reply] if reply in quotable else [prompt] for prompt, reply in pairs]
         scores = self._by_words([self._emphasis(*turn) for turn in turns], is_later)
         # Only for the best turn: a second search by meaning found no further change.
-        meaning = meaning_of(self._call, corpus, np.array(turns[0]))
+        meaning = self._meaning_of(turns[0])
         wanted, passes = scores.max(axis=0) > 0, np.zeros(corpus.version.count, np.bool_)
         passes[self._passing(corpus.index.rows(wanted | is_later[0] if meaning else wanted))] = True
         if meaning and (among := is_later[0] & passes).any():
@@ -190,6 +196,14 @@ class LaterWords:
         scores *= passes
         return scores
 
+    def _meaning_of(self, turn: list[int]) -> Meaning | None:
+        """Return the meaning of a turn's messages. A remark has one only if it is a whole prompt."""
+        if (remark := self._remarks.get(turn[0])) is None:
+            return meaning_of(self._call, self._corpus, np.array(turn))
+        if remark.sentence == remark.turn.words:
+            return meaning_of(self._call, self._corpus, np.array(turn[:1]))
+        return None
+
     def _later_than(self, row: int) -> BoolArray:
         """Return a mask of the passages that the speaker of a prompt or an assistant said later, in its place."""
         corpus, days = self._corpus, self._days
@@ -197,7 +211,11 @@ class LaterWords:
         place = corpus.group_of(np.array([row])).item(), self._text(slots.item(row), "project")
         if place not in self._places:  # the quoted turns mostly share one
             self._places[place] = self._in_place(*place)
-        return self._places[place] & ((days > days[row]) | ((days == days[row]) & (slots > slots[row])))
+        is_later = (days > days[row]) | ((days == days[row]) & (slots > slots[row]))
+        corrected_ns = former_in(corpus.view.item(Element.NODE, slots.item(row), FORMER)).corrected_ns
+        if corrected_ns is not None:  # what was said before the correction is about its former text
+            is_later &= days > corrected_ns / DAY_NS
+        return self._places[place] & is_later
 
     def _in_place(self, own: int, project: str) -> BoolArray:
         """Return a mask of the passages of a group's speaker and of assistants, in its space and a project.
@@ -218,10 +236,12 @@ class LaterWords:
 
     def _emphasis(self, prompt: int, reply: int | None = None) -> dict[str, float]:
         """Weigh the terms of a turn. A change tends to name the old value, which the question lacks."""
-        words = self._typed(prompt).replace(PASTED, "")
-        emphasis = dict.fromkeys(self._terms(words), 1.0)
-        for term in () if reply is None else self._terms(self._text(reply, "content")):
-            emphasis[term] = emphasis.get(term, 0.0) + REPLY_WEIGHT
+        if prompt in self._remarks:
+            emphasis = dict.fromkeys(self._remarks[prompt].rare_terms, 1.0)
+        else:
+            emphasis = dict.fromkeys(self._terms(self._typed(prompt).replace(PASTED, "")), 1.0)
+            for term in () if reply is None else self._terms(self._text(reply, "content")):
+                emphasis[term] = emphasis.get(term, 0.0) + REPLY_WEIGHT
         asked = self._terms(self._question)
         return emphasis | {term: emphasis[term] * ASKED_WEIGHT for term in asked if term in emphasis}
 

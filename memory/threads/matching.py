@@ -2,6 +2,9 @@
 
 Whether a match is clear depends less on its score than on its *lead* over the other sessions, which show what the
 text reaches by chance. A young store has too few sessions for that, so there the match must cover the text.
+
+A turn is an *answer* if a short passage of it has every term of a question. Answers do not count against each
+other: together they make a term no more common than one turn does, and none of them is part of the baseline.
 """
 
 from __future__ import annotations
@@ -23,7 +26,8 @@ from memoradb.storage.text.tokens import tokens
 
 from ..call import Call
 from ..memo import memoized
-from ..selecting.corpus import Corpus
+from ..model.typed import is_question
+from ..selecting.corpus import Corpus, among
 from ..selecting.filters import have_lapsed
 from ..text.everyday import COMMON_TERMS, FILLER_TERMS
 
@@ -38,6 +42,8 @@ CANDIDATES_MAX: Final = 12
 """The best turns whose threads are read."""
 RUNNER_UP: Final = 5
 """The place of the session whose score counts as the baseline."""
+ANSWER_TERMS_MAX: Final = 60
+"""The terms of the longest passage that can be an answer. A report on work has a short question's words by chance."""
 
 _PARTICLE: Final = re.compile(r"[\u3040-\u30ff]|[\u3040-\u309f]{2}")
 """A kana alone, or two hiragana: in Japanese these are mostly grammar."""
@@ -89,6 +95,7 @@ class Matcher:
         self._turns, self._version = turns, turns.corpus.version
         self._analyzer = turns.corpus.reader.settings.analyze
         self._weights: dict[str, float] = {}
+        self._turn_counts: dict[str, int] = {}
 
     def terms(self, text: str) -> list[str]:
         """Return a text's distinct terms in order, without filler."""
@@ -101,27 +108,63 @@ class Matcher:
     def weights(self, terms: Iterable[str]) -> dict[str, float]:
         """Return how much each term tells, as a share of what a term in one turn does."""
         terms = list(terms)
-        for some in slices([term for term in terms if term not in self._weights], TERMS_A_STEP):
-            size = self._turns.count + OTHER_TURNS
-            rarities = np.log(size / (np.maximum(1, self._turns_with(some)) + 0.5)) / np.log(size / 1.5)
-            factors = [COMMON_WEIGHT if term in COMMON_TERMS else 1.0 for term in some]
-            self._weights.update(zip(some, (np.maximum(0.0, rarities) * factors).tolist(), strict=True))
+        if unknown := [term for term in terms if term not in self._weights]:
+            counts = self.turn_counts(unknown)
+            self._weights |= self._weighed(unknown, np.array([counts[term] for term in unknown]))
         return {term: self._weights[term] for term in terms}
+
+    def weights_as_one(self, terms: list[str], merged: BoolArray) -> dict[str, float]:
+        """Return the ``weights`` that some terms would have if the ``merged`` turns were one turn with all of them."""
+        counts = [self._turns_with(some, ~merged) for some in slices(terms, TERMS_A_STEP)]
+        return self._weighed(terms, np.concatenate(counts) + 1)
+
+    def turn_counts(self, terms: list[str]) -> dict[str, int]:
+        """Count the turns that have each term."""
+        for some in slices([term for term in terms if term not in self._turn_counts], TERMS_A_STEP):
+            self._turn_counts.update(zip(some, self._turns_with(some).tolist(), strict=True))
+        return {term: self._turn_counts[term] for term in terms}
+
+    def rarity(self, turn_counts: IntArray) -> FloatArray:
+        """Return the weights of informative terms that these numbers of turns have."""
+        size = self._turns.count + OTHER_TURNS
+        return np.maximum(0.0, np.log(size / (np.maximum(1, turn_counts) + 0.5)) / np.log(size / 1.5))
+
+    def _weighed(self, terms: list[str], turn_counts: IntArray) -> dict[str, float]:
+        factors = [COMMON_WEIGHT if term in COMMON_TERMS else 1.0 for term in terms]
+        return dict(zip(terms, (self.rarity(turn_counts) * factors).tolist(), strict=True))
 
     def match(self, text: str) -> Match:
         """Score all turns."""
         turns = self._turns
-        weights = self.weights(self.terms(text)[:TERMS_MAX])
+        terms = self.terms(text)[:TERMS_MAX]
+        weights = self.weights(terms)
+        is_answer = self._answers(terms) if is_question(text) else np.zeros(turns.count, np.bool_)
+        if np.count_nonzero(is_answer) > 1:
+            weights = self.weights_as_one(terms, is_answer)
         scores, covered = np.zeros((2, turns.count))
-        for some in slices(turns.corpus.index.postings(list(weights)), 1 + LOOKED_UP_CELLS // (1 + turns.count)):
+        for some in slices(turns.corpus.index.postings(terms), 1 + LOOKED_UP_CELLS // (1 + turns.count)):
             counts, own = self._counts(some), np.array([weights[postings.name] for postings in some])[:, None]
             scores += (own * (K1 + 1) * counts / (counts + self._damping)).sum(axis=0)
             covered += (own * (counts > 0)).sum(axis=0)
+        # BM25 compares a turn's length with that of the others, so removing an unrelated turn could silence an answer.
+        np.maximum(scores, covered, out=scores, where=is_answer)
         total = max(1.0, sum(weights.values()))
         scores /= total**0.5
-        bests = np.sort(np.maximum.reduceat(scores, run_starts(turns.sessions))) if turns.count else scores
+        by_chance = np.where(is_answer, 0.0, scores)
+        bests = np.sort(np.maximum.reduceat(by_chance, run_starts(turns.sessions))) if turns.count else by_chance
         baseline = float(bests[-RUNNER_UP]) if len(bests) >= RUNNER_UP else 0.0
         return Match(scores, covered / total, baseline, weights)
+
+    def _answers(self, terms: list[str]) -> BoolArray:
+        """Return a mask of the turns with a short passage that has all terms of a question."""
+        is_answer = np.zeros(self._turns.count + 1, np.bool_)  # the spare entry is for the passages of no turn, -1
+        if any(map(is_informative, terms)) and all(self.turn_counts(terms).values()):
+            each = sorted((postings.rows for postings in self._turns.corpus.index.postings(terms)), key=len)
+            rows = each[0].compress(self._version.lengths[0].take(each[0]) <= ANSWER_TERMS_MAX)
+            for other_rows in each[1:]:
+                rows = rows.compress(among(rows, other_rows))
+            is_answer[self._counted.take(rows)] = True
+        return is_answer[:-1]
 
     def _counts(self, terms: list[Postings]) -> FloatArray:
         """Return how often each turn has each term, in shape (terms, turns)."""
@@ -131,12 +174,16 @@ class Matcher:
         counts = np.bincount(cells, np.concatenate([term.values for term in terms]), width * len(terms))
         return counts.astype(np.float64, copy=False).reshape(len(terms), width)[:, 1:]
 
-    def _turns_with(self, terms: list[str]) -> IntArray:
-        """Count the turns that have each term. The rows of a turn are nearly always together."""
+    def _turns_with(self, terms: list[str], counted: BoolArray | None = None) -> IntArray:
+        """Count the turns that have each term, or only ``counted`` ones. A turn's rows are nearly always together."""
         index = self._turns.corpus.index
         numbers, rows = index.containing(index.bounds(index.tokens(terms)))
         turns = self._turns.of_row.take(rows)
-        numbers, turns = numbers.compress(turns >= 0), turns.compress(turns >= 0)
+        is_counted = turns >= 0
+        if counted is not None:
+            is_counted &= counted.take(turns)
+        numbers = numbers.compress(is_counted)
+        turns = turns.compress(is_counted)
         return np.bincount(numbers.take(run_starts(numbers * self._turns.count + turns)), minlength=len(terms))
 
     @cached_property
@@ -173,8 +220,8 @@ def is_informative(term: str) -> bool:
     return term not in FILLER_TERMS and term not in COMMON_TERMS and not term.isdigit()
 
 
-def best_first(scores: FloatArray, among: BoolArray, count: int = CANDIDATES_MAX) -> list[int]:
+def best_first(scores: FloatArray, wanted: BoolArray, count: int = CANDIDATES_MAX) -> list[int]:
     """Return the places of the greatest of some scores. Of equal ones, the last comes first."""
-    places = among.nonzero()[0]
+    places = wanted.nonzero()[0]
     places = places.take(highest(scores.take(places), count))[::-1]
     return places.take((-scores.take(places)).argsort(kind="stable")[:count]).tolist()

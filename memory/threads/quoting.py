@@ -17,6 +17,7 @@ from memoradb.core.attributes import cached_property
 from ..model.typed import PASTED, statements
 from ..ranking.hits import Found
 from ..ranking.small_talk import content_terms
+from ..text.patterns import objects
 from ..text.secrets import safe_to_quote
 from ..writing.excerpts import (
     PASSAGE_CHARACTERS,
@@ -29,7 +30,8 @@ from ..writing.excerpts import (
     title,
 )
 from ..writing.lines import CUT, Line, Place
-from .reading import Reader, Turn
+from .reading import OPENING_CHARACTERS, Reader, Turn
+from .remarks import Remark
 
 START_CHARACTERS: Final = 160
 """The length of a topic, and of the start of an answer."""
@@ -100,13 +102,33 @@ class Quoter:
         question = self.line(before, before.reply, last_words(before.reply.content), words.opened_by or words.memory.id)
         return [question, _after(question, words)]
 
+    def remark(self, remark: Remark) -> list[Line]:
+        """Return the lines for a sentence that the user said in passing.
+
+        Beside work, it comes alone, since a model might obey the old order around it. Otherwise the rest of a short
+        prompt may qualify it, and so may an objection with which the next prompt begins.
+        """
+        turn = remark.turn
+        sentence = remark.sentence
+        if turn.changed or len(turn.words) > PASSAGE_CHARACTERS:
+            before = "" if turn.words.startswith(sentence) else f"{CUT} "
+            after = "" if turn.words.endswith(sentence) else f" {CUT}"
+            text = f"{before}{sentence}{after}"
+        else:
+            text = turn.words
+        lines = [replace(self.line(turn, remark.prompt, text, remark.prompt.id), opened_by=None)]
+        answer = None if turn.changed else self.reader.answer_to(turn)
+        if answer and answer.prompt and objects(answer.words[:OPENING_CHARACTERS]):
+            lines.append(self.line(answer, answer.prompt, shortened(answer.words, START_CHARACTERS), remark.prompt.id))
+        return lines
+
     def _stands_alone(self, turn: Turn, words: Line) -> bool:
         """Return whether a chatbot's user has stated something that matches, and that needs no question."""
         turns = self.reader.turns
         terms = content_terms(statements(words.text), turns.corpus.reader.settings.analyze)
         if turn.objects or len(terms) < STATEMENT_TERMS_MIN:
             return False
-        return self.weight(words.text) > 0 and not turns.is_coding(turns.prompts.item(turn.number))
+        return self.weight(words.text) > 0 and not turns.is_work(turns.prompts.item(turn.number))
 
 
 class Thread:
@@ -203,7 +225,7 @@ class Thread:
         return "\n".join([*ending, *(turn.words for turn in reversed(self._turns))])
 
     @cached_property
-    def _anchor(self) -> str:
+    def anchor(self) -> str:
         """The id of the message that matched."""
         turn = self._matched
         message = turn.prompt if self._is_quoted(turn) else turn.reply
@@ -233,7 +255,7 @@ class Thread:
         return [named if line is shown else replace(line, opened_by=shown.memory.id) for line in lines]
 
     def _line(self, turn: Turn, message: Found, text: str) -> Line:
-        return self._quoter.line(turn, message, text, self._anchor)
+        return self._quoter.line(turn, message, text, self.anchor)
 
     def _words(self, turn: Turn, length: int | None = None) -> list[Line]:
         """Return the user's words in a turn. Unless cut to a length, short ones follow what they answer."""

@@ -23,7 +23,7 @@ from ..memo import memoized
 from ..model.conversation import Part
 from ..model.deleted import COUNT
 from ..model.restrictions import are_uncorrected, neighbours
-from ..model.typed import typed, without_context
+from ..model.typed import is_question, typed, without_context
 from ..ranking.hits import Found, shown
 from ..ranking.small_talk import SHORT_MAX, amounts_said
 from ..ranking.top import Hit
@@ -129,7 +129,7 @@ class Reader:
     def is_small_talk(self, turn: Turn) -> bool:
         """Return whether both sides of a chat's turn are short and say little, as farewells do."""
         texts = [message.content for message in messages_of([turn])]
-        if max(map(len, texts), default=0) >= SHORT_MAX or self.turns.is_coding(self.turns.prompts.item(turn.number)):
+        if max(map(len, texts), default=0) >= SHORT_MAX or self.turns.is_work(self.turns.prompts.item(turn.number)):
             return False
         return max(amounts_said(self.turns.corpus, [(text, 1) for text in texts]), default=0.0) < SMALL_TALK_MAX
 
@@ -278,8 +278,14 @@ class Reader:
         return self._beside[session]
 
     def is_order(self, prompt: str) -> bool:
-        """Return whether a prompt is short, and other sessions have it too, or have all its words in such prompts."""
-        if len(prompt) >= ORDER_CHARACTERS or not (terms := self.matcher.terms(prompt)) or all(map(str.isdigit, terms)):
+        """Return whether a prompt is short, and other sessions have it too, or have all its words in such prompts.
+
+        A question is no order, however often it is asked.
+        """
+        if len(prompt) >= ORDER_CHARACTERS or is_question(prompt):
+            return False
+        terms = self.matcher.terms(prompt)
+        if all(map(str.isdigit, terms)):
             return False
         prompts, usual_terms = self._orders
         return prompts[_plain(prompt)] > 1 or usual_terms.issuperset(terms)

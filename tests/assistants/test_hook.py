@@ -182,7 +182,7 @@ def test_capture_is_on_request_and_leaves_out_reminders_secrets_and_what_was_for
         database.execute("MATCH (m:Memory) CALL db.history(m) YIELD reason RETURN reason").to_dicts()
     )
     assert not hook(CLAUDE | {"prompt": "chess?"})
-    assert "chess" not in hook(CLAUDE | {"prompt": "chess?", "session_id": "next"})
+    assert "Bob plays chess." in hook(CLAUDE | {"prompt": "chess?", "session_id": "next"})
     database.memory.forget(database.memory.recall("chess")[0].id)
     position = database.storage.position
     assert not hook(end, "--capture") and database.storage.position == position

@@ -24,6 +24,8 @@ GATES = {
     "vectors of old snapshots": "tests/storage/vector/test_versions.py",
     "the count of missing matches": "tests/memory/ranking/test_missing.py",
     "a saved import plan": "tests/cli/test_import_plan.py",
+    "one life story by every way": "tests/assistants/test_life_story.py",
+    "further answers, and what was only said": "tests/memory/threads/test_remarks.py",
 }
 """The subjects of which some tests run every time, and the file that has those."""
 GATE_FILES = {

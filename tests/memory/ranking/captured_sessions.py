@@ -8,7 +8,7 @@ CORRECTION = "No. The ledger rounds half down."
 LINT = f"Use `make tidy`, which checks every package.{MORE}"
 
 
-def captured(db, session, *messages, project=None):
+def captured(db, session, *messages, project="/shop"):
     """Store a session as the last release did: with narration, and with marks only on long final answers."""
     prompt, ids = None, []
     for number, (speaker, text, *is_final) in enumerate(messages):

@@ -100,7 +100,7 @@ def test_an_erasure_is_told_without_a_record(db):
 
 def test_a_quoted_message_is_corrected_although_the_session_never_had_the_memory(db):
     said = [("user", "Where does the staging database listen?"), ("assistant", f"{OLD}, as the compose file says.")]
-    captured(db, "monday", *said)
+    captured(db, "monday", *said, project=None)
     assert "compose" in remind(db, "Where does the staging database listen?")
     db.memory.update(db.memory.store(OLD).id, NEW)
     text = remind(db, "ok")

@@ -161,7 +161,8 @@ def test_where_the_work_stopped_is_for_feature_branches_and_those_who_ask(db):
 
 def test_a_weaker_match_is_one_line_with_an_id(db):
     for place in "north south east west harbour garden".split():
-        captured(db, [f"The {place} printer shows wrong totals in the ledger export.", "Its driver was too old."])
+        # As a question, since a statement would come as a remark.
+        captured(db, [f"The {place} printer shows wrong totals in the ledger export?", "Its driver was too old."])
     captured(db, ROUNDING)
     told = by_hook(db, "The printer shows wrong totals. Is its driver too old?")
     heading, _, *lines = told.splitlines()
@@ -269,7 +270,7 @@ def in_session(db, prompt, **inputs):
 
 
 def test_a_short_prompt_in_a_running_session_gets_a_sentence(db):
-    design = [f"The queue of the draft pipeline needs {number} workers for each tenant." for number in range(9)]
+    design = [f"The queue of the draft pipeline needs {number} workers for each tenant?" for number in range(9)]
     asked = "The queue of the draft pipeline is done. Open a draft pull request upstream."
     captured(db, [text for words in (*design, asked) for text in (words, f"Agreed. {words}")])
     in_session(db, "Hello")
