@@ -69,6 +69,8 @@ class Offer(Packer):
         self.lists = Lists(call, is_discreet=workspace.is_repository, stale=workspace.stale)
         self._conversation = conversation
         self._given: dict[str, str] = {}
+        self._guessed: set[str] = set()
+        """The keys of ``_given`` that the conversation will not count as given."""
         self._why: dict[str, str] = {}
         self._headings: dict[str, str] = {}
         """For the key of each quoted sentence, what its heading is about."""
@@ -225,8 +227,21 @@ class Offer(Packer):
             entries = self._without_repeats(reason, lines)
         return is_new and self.add_entries(reason, entries, until_bytes)
 
+    def add_guess(self, reason: Reason, line: Line, until_bytes: float) -> bool:
+        """Like ``add_new``, for a line that the model is told it may ignore. A better match gives it again."""
+        key = _guess_key(line)
+        if key in self._conversation.given:
+            return False
+        known = set(self._given)
+        if is_added := self.add_new(reason, [line], until_bytes):
+            self._guessed |= self._given.keys() - known
+            self._given[key] = ""
+        return is_added
+
     def add_new_sentences(self, reason: Reason, lines: Sequence[Line], until_bytes: float) -> bool:
         """Like ``add_new``, but the model may have had another part of the first line's message."""
+        if _guess_key(lines[0]) in self._conversation.given:
+            return False
         keys = sentence_keys(lines[0])
         if all(key in self._conversation.given or key in self._given for key in keys):
             return False
@@ -290,7 +305,7 @@ class Offer(Packer):
                 self._why.setdefault(id, "corrects a quotation")
         counted = set[str]()
         for conversation, said in (*self._earlier, (self._conversation, set(self._given))):
-            conversation.given.update(said - counted)
+            conversation.given.update(said - counted - self._guessed)
             counted = said
         given: list[tuple[str, str | None]] = [(id, text) for id, text in self._given.items() if text]
         if self.told:  # other prompts stay unrecorded
@@ -303,6 +318,10 @@ class Offer(Packer):
 def _overruling(rule: Found, later: Mapping[str, Sequence[Found]]) -> list[Line]:
     pairs = pairwise((rule, *later.get(rule.id, ())))
     return [Line(new, new.content, (f"later, may overrule {old.id}",)) for old, new in pairs]
+
+
+def _guess_key(line: Line) -> str:
+    return f"guess\n{line.memory.id}"
 
 
 def _said(memory: Found) -> str:

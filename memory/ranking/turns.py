@@ -22,11 +22,11 @@ from memoradb.core.lazy_patterns import lazy_pattern
 from memoradb.core.pieces import checked
 from memoradb.storage.text.corpus import Postings
 
-from ..cache import stamp_of
 from ..model.conversation import DIALOGUES, Kind, Part
 from ..model.restrictions import have
 from ..selecting.corpus import Corpus, Passage
 from ..selecting.filters import Filter, passing
+from ..selecting.turns import captured_chats
 from ..text.everyday import FILLER_TERMS
 from ..text.patterns import objects
 from .top import Hit
@@ -54,21 +54,12 @@ def coding_turns(corpus: Corpus) -> CodingTurns | None:
         return np.select(is_each, [_OTHER, _PROMPT, _REPLY, _NOT_FINAL], _OTHER).astype(np.int8)
 
     parts = corpus.by_row("coding parts", ("message", "branch"), read)
-    return CodingTurns(corpus, _without_chats(corpus, parts)) if np.count_nonzero(parts) else None
-
-
-def _without_chats(corpus: Corpus, parts: NDArray[np.int8]) -> NDArray[np.int8]:
-    """Give the prompts and replies of the coding sessions that are no work the part of a chat's messages."""
-    stamp = stamp_of(corpus.view, ("changed", "project"))
-    known = corpus.masks.get("captured chats")
-    if stamp is None or known is None or known[0] != stamp:
-        rows = corpus.index.rows((parts == _PROMPT) | (parts == _REPLY))
-        rows = rows.compress(corpus.in_projects(rows, [None]))
-        known = stamp, rows.compress(~corpus.messages(rows).are_work())
-        corpus.masks["captured chats"] = known
-    parts = parts.copy()
-    parts[known[1]] = _OTHER
-    return parts
+    if not np.count_nonzero(parts):
+        return None
+    if len(in_chats := captured_chats(corpus)):
+        parts = parts.copy()
+        parts[in_chats.compress(parts.take(in_chats) != _NOT_FINAL)] = _OTHER
+    return CodingTurns(corpus, parts)
 
 
 class CodingTurns:

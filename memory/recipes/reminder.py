@@ -29,7 +29,7 @@ from ..threads.finding import UNDER_WAY, UNPREPARED, Matches
 from ..threads.matching import is_informative
 from ..threads.quoting import SHORT_CHARACTERS, Thread
 from ..threads.reading import OPENING_CHARACTERS
-from ..threads.remarks import Remark
+from ..threads.remarks import Remark, is_worded_as_fact
 from ..writing.excerpts import plan_heading
 from ..writing.lines import RECALL_THEM, Line, missing_line
 from .briefing import STOPPED
@@ -257,21 +257,32 @@ class _Read:
         """Add the later turns that return to the best matches of the prompt, also to those that the model has had."""
         offer = self.packer
         quoted = [id for id, opened_by in offer.told.items() if opened_by is None and id not in self._briefed]
-        anchors = [thread.anchor for found in self._matches for thread in found.clear]
-        remarks = [remark for remark in self._remarks if remark.prompt.id not in anchors]
-        matches = [*self._fitting, *(remark.prompt for remark in remarks)]
-        had = [memory.id for memory in matches if offer.has_given(memory)]
-        had += (id for id in anchors if id in offer.known_ids)
-        had = [id for id in had if id in self._briefed or id not in offer.told]
+        in_threads = [thread.anchor for found in self._matches for thread in found.clear]
+        remarks = [remark for remark in self._remarks if remark.prompt.id not in in_threads]
+        had = self._had_before([*self._fitting, *(remark.prompt for remark in remarks)], in_threads)
         best = [memory.id for memory in self._fitting[:1] if memory.id in had]
-        matched = [id for id in dict.fromkeys((*best, *quoted, *had)) if not offer.was_asked_about({id})]
-        if not matched:  # what a request for a rule quotes has been repeated, so only a change adds to it
-            add_later_words(offer, self.earlier.finder, self._searched[0], quoted, until, only_news=True)
-            return
+        ranked = dict.fromkeys((*best, *quoted, *had, *self._facts_beside_replies()))
+        matched = [id for id in ranked if not offer.was_asked_about({id})]
         # Among several mere topics, none is the best turn, so likeness alone would only add further weak matches.
         has_only_topics = not had and offer.told.keys() == self._briefed | self._hinted
         only_news = has_only_topics and len(quoted) != 1
+        if not matched:  # what a request for a rule quotes has been repeated, so only a change adds to it
+            matched = quoted
+            only_news = True
         add_later_words(offer, self.earlier.finder, self._searched[0], matched, until, remarks, only_news=only_news)
+
+    def _had_before(self, memories: list[Found], further_ids: list[str]) -> list[str]:
+        """Return the ids of the matches that the model has from the briefing or an earlier prompt."""
+        offer = self.packer
+        ids = [memory.id for memory in memories if offer.has_given(memory)]
+        ids += (id for id in further_ids if id in offer.known_ids)
+        return [id for id in ids if id in self._briefed or id not in offer.told]
+
+    def _facts_beside_replies(self) -> list[str]:
+        """Return the ids of the facts that are quoted because the user said them next. They may be outdated too."""
+        offer = self.packer
+        beside = (memory for memory in offer.memories if offer.told.get(memory.id) and memory.speaker == "user")
+        return [memory.id for memory in beside if is_worded_as_fact(memory.content)]
 
 
 def _sessions(reason: Reason, found: Callable[[_Read], Iterable[list[Line]]]) -> Callable[[_Read, float], None]:

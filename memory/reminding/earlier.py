@@ -35,7 +35,7 @@ from .prompts import mentions
 RECENT_DAYS: Final = 14
 """The briefing reaches this far back from the project's latest turn."""
 ANSWER_SHARE_MIN: Final = 0.5
-"""The share of a prompt's terms that a remark from a chat needs. Without it, PrefEval's silence falls by a tenth."""
+"""The share of a prompt's terms from which a remark answers it. Without it, PrefEval's silence falls by a tenth."""
 
 
 class EarlierThreads:
@@ -115,18 +115,18 @@ class EarlierThreads:
         return is_in(np.arange(turns.count), turns.of_row.take(calendar.within(dates)))
 
     def remarks(self, text: str) -> list[Remark]:
-        """Return the remarks that bear on a text: those from a project's work, and several answers from chats.
+        """Return the remarks that bear on a text: those from work, and several answers from chats.
 
         Chats are ranked with the stored memories, where a word counts for less with each further answer that has it.
-        Work outside a project gets no remarks, which would add a fifth to its reminders.
+        Outside a project, work is on many subjects, so one of its remarks must be an answer too.
         """
         remarks = [remark for remark in self.finder.remarks(text) if self._may_give(remark)]
         if not remarks:
             return []
         prompts = self.finder.turns.prompts.take([remark.turn.number for remark in remarks])
         is_work = self._corpus.messages_in(prompts).are_work()
-        is_answer = ~is_work & [remark.share >= ANSWER_SHARE_MIN for remark in remarks]
-        is_given = is_work & bool(self._workspace.projects)
+        is_answer = np.array([remark.share >= ANSWER_SHARE_MIN and not remark.may_be_order for remark in remarks])
+        is_given = is_work & (is_answer | bool(self._workspace.projects))
         if np.count_nonzero(is_answer) > 1:
             is_given |= is_answer
         return list(compress(remarks, is_given))

@@ -51,7 +51,7 @@ def add_later_words(
             continue
         line = finder.line_of(later)
         if not offer.is_corrected(line.memory):  # these would double the needless corrections
-            offer.add_new(reason, [line], until_bytes)
+            offer.add_guess(reason, line, until_bytes)
 
 
 def _may_follow(offer: Offer, slot: int, matched_ids: Sequence[str]) -> bool:

@@ -34,6 +34,7 @@ from ..schema import CLEAR_FIT, KNOWN_FIT
 from ..selecting.corpus import Corpus
 from ..selecting.filters import Filter, passing
 from ..selecting.gate import Gate
+from ..selecting.turns import captured_chats
 from ..selecting.workspace import Workspace
 from ..text.dates import Days
 from ..text.everyday import COMMON_TERMS, without_filler
@@ -160,9 +161,8 @@ def _offered(
 
     # Captured work comes as threads. What the user typed in other captured sessions counts as a chat.
     typed = rows.compress(origins["is_captured"] & origins["is_typed"])
-    typed = typed.compress(corpus.in_projects(typed, [None]))
-    if len(typed):
-        offered[passing(typed.compress(~corpus.messages(typed).are_work()), earlier.filters)] = True
+    if len(typed) and not workspace.is_repository and len(in_chats := captured_chats(corpus)):
+        offered[passing(typed.compress(is_in(typed, in_chats)), earlier.filters)] = True
 
     if np.count_nonzero(offered) == len(every) and not corpus.has_projects:
         return None, commits, purposeful

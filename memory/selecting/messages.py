@@ -86,7 +86,7 @@ class Messages:
         return _AUTHORS[_codes(self._view, self.slots, "source", _SOURCES), self._parts, self._kinds] == author
 
     def are_work(self) -> BoolArray:
-        """Return a mask of the captured messages that have a project, or whose session has changed a file.
+        """Return a mask of the captured messages that have a project, or whose session may have changed a file.
 
         Outside a project, people also use a coding assistant as a chatbot. Such a session is ranked like a chat.
         """
@@ -94,17 +94,20 @@ class Messages:
         captured = is_work.nonzero()[0]
         without_project = captured.compress(~have(self._view, self.slots.take(captured), "project"))
         if len(without_project):
-            is_work[without_project] = self._have_changed_files(self.sessions.take(without_project))
+            is_work[without_project] = ~self._have_changed_nothing(self.sessions.take(without_project))
         return is_work
 
-    def _have_changed_files(self, sessions: IntArray) -> BoolArray:
-        """Return a mask of the sessions in which a turn has changed a file, also if that turn is hidden."""
+    def _have_changed_nothing(self, sessions: IntArray) -> BoolArray:
+        """Return a mask of the sessions that have replies, of which none changed a file. Hidden ones count too.
+
+        Changed files are recorded with a turn's reply, so nothing is known of a session that has none.
+        """
         whole = _whole(self._call, self._view)
-        if "changed" not in whole.property_keys():
-            return np.zeros(len(sessions), np.bool_)
         members = whole.far_ends(distinct(sessions.compress(sessions >= 0)), ("IN_SESSION",), Direction.IN)
-        changing = members.compress(have(whole, members, "changed"))
-        return is_in(sessions, neighbours(whole, changing, "IN_SESSION", Direction.OUT))
+        messages = Messages(self._call.unguarded, whole, members.astype(np.int64))
+        with_reply = messages.sessions.compress(messages.are(Part.REPLY))
+        with_change = messages.sessions.compress(have(whole, members, "changed"))
+        return is_in(sessions, with_reply) & ~is_in(sessions, with_change)
 
     def are_in_turns(self) -> BoolArray:
         """Return a mask of the prompts and replies between one person and an assistant."""

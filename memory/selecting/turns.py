@@ -113,6 +113,20 @@ def _places(corpus: Corpus, rows: IntArray) -> NDArray[Any]:
     return found
 
 
+def captured_chats(corpus: Corpus) -> IntArray:
+    """Return the passages of the captured messages that are no work, and so count as a chat's. Do not modify them."""
+    stamp = stamp_of(corpus.view, ("changed", "project", "message", "kind"))
+    known = corpus.masks.get("captured chats")
+    if stamp is None or known is None or known[0] != stamp:
+        rows = corpus.rows_in(corpus.groups(lambda speaker, _: speaker in ("user", "assistant")))
+        if corpus.has_projects:
+            rows = rows.compress(corpus.in_projects(rows, [None]))
+        messages = corpus.messages(rows)
+        known = stamp, rows.compress(messages.are_in(Kind.CODING) & ~messages.are_work())
+        corpus.masks["captured chats"] = known
+    return known[1]
+
+
 def days_said(corpus: Corpus) -> FloatArray:
     """Return ``days_of`` for each passage of the index, and 0 without a time. Do not modify the result."""
     return corpus.by_row("days said", ("at",), lambda slots: np.nan_to_num(days_of(corpus.view, slots)))

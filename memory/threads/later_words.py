@@ -62,6 +62,8 @@ ASKED_WEIGHT: Final = 0.5
 """What a term counts if the question has it too."""
 MEANING_WEIGHT: Final = 0.5
 """What closeness in meaning counts beside the cosine of the terms."""
+CLOSENESS_MIN: Final = 0.25
+"""The closeness from which meaning counts. Below it, a small store fills the lines with unrelated turns."""
 NEWS_WEIGHT: Final = 2.0
 """The factor for a prompt that is worded as a change or an event."""
 LIKENESS_MIN: Final = 0.05
@@ -192,7 +194,8 @@ class LaterWords:
         passes[self._passing(corpus.index.rows(wanted | is_later[0] if meaning else wanted))] = True
         if meaning and (among := is_later[0] & passes).any():
             rows = meaning.nearest(CANDIDATES_MAX, [among.take])
-            scores[0, rows] += MEANING_WEIGHT * np.fmax(0.0, meaning.closeness(meaning.scores(rows)))
+            closeness = meaning.closeness(meaning.scores(rows))
+            scores[0, rows] += MEANING_WEIGHT * np.where(closeness >= CLOSENESS_MIN, closeness, 0.0)
         scores *= passes
         return scores
 

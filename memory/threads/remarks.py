@@ -182,9 +182,16 @@ def _is_statement(sentence: str) -> bool:
     return not is_question(sentence) and len(tokens(sentence)) >= WORDS_MIN
 
 
+def is_worded_as_fact(text: str) -> bool:
+    """Return whether a short English text has a clause with a subject and a verb."""
+    if len(text) > CHARACTERS_MAX:
+        return False
+    return any(claim.has_subject_and_verb for claim in statement_of(text, "user").claims)
+
+
 def _may_be_order(reader: Reader, turn: Turn, sentence: _Sentence) -> bool:
     """Return whether the assistant has worked on a sentence, unless that is worded as a fact."""
-    if any(claim.has_subject_and_verb for claim in statement_of(sentence.text, "user").claims):
+    if is_worded_as_fact(sentence.text):
         return False
     if turn.changed and sentence.text == turn.words:
         return True

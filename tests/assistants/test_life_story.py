@@ -56,11 +56,6 @@ EXCEPTIONS: dict[Cell, Documented] = {
     Cell(way_in, "repository", way_out): STORED_IN_BRIEFING
     for way_in, way_out in product(("memory.store", "store_memory"), WAYS_OUT)
 }
-EXCEPTIONS[Cell("within an order", "home", "later prompt")] = Documented(
-    {"lacks peanuts", "lacks shellfish", "lacks penicillin", "lacks courtyard"},
-    "docs/memory/hooks.md",
-    "A session outside a project that changed files comes back only as a thread, which is rare after a first prompt.",
-)
 
 
 def check_cells(desk, way_in, place):

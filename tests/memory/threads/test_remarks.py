@@ -182,7 +182,7 @@ def test_outside_a_project_only_a_session_that_changed_no_file_is_searched_like_
     assert db.memory.recall("car")[0].content == "I don't own a car."
     say(db, "Tidy my notes.", "Tidied.", place="home", session="mine", changed=changed)
     assert (db.memory.recall("car")[0].speaker == "assistant") == bool(changed)
-    assert ("own a car" in Session(db, "home").ask("Which car do I own?")) == (not changed)
+    assert ("remarks" in Session(db, "home").ask("Which car do I own?")) == bool(changed)
     assert db.execute("MATCH (s:Session) RETURN s.kind").value() == "coding"
     assert not db.memory.recall("car", current_session="mine")
 
@@ -207,6 +207,21 @@ def test_later_words_follow_a_remark_and_not_the_work_around_it(db):
     say(db, "The wipe was moved to Fridays.", "Understood.", days_ago=8)
     told = Session(db).ask("Seed some accounts on staging")
     assert "Sundays" in told and "Fridays" in told and "duration" not in told
+
+
+def test_later_words_follow_a_fact_that_is_quoted_only_as_the_next_message(db):
+    say(db, "Add a retry to the order confirmation mail.", f"Added three attempts. {REPORT}", OLD, "Understood.")
+    say(db, CHANGE, "Understood.", days_ago=4)
+    told = Session(db, is_later=False).ask("How many attempts has the order confirmation mail?")
+    assert OLD in told.partition(CHANGE)[0] and CHANGE in told, told
+
+
+def test_what_came_only_as_later_words_comes_again_when_a_prompt_matches_it(db):
+    db.memory.store(OLD, at="2020-01-01")
+    say(db, CHANGE, "Understood.", place="home")
+    session = Session(db, "home")
+    assert CHANGE in session.ask("Restart the staging server")
+    assert CHANGE in session.ask("What is egret?") and CHANGE not in session.ask("Where is egret?")
 
 
 def test_later_words_follow_a_rule_at_a_command(db):
