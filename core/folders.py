@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import os
 import re
+import unicodedata
 from typing import Final
 
 _ABSOLUTE: Final = re.compile(r"[/\\]|[A-Za-z]:[/\\]")
@@ -42,6 +43,24 @@ def is_absolute(path: str) -> bool:
 def is_within(path: str, folder: str) -> bool:
     """Return whether a path is a folder or lies below it."""
     return f"{_plain(path)}/".startswith(f"{_plain(folder)}/")
+
+
+def path_from_home(folder: str, home: str) -> str | None:
+    r"""Return the path of a folder below a home folder, spelled alike on all systems; None for any other text.
+
+    >>> path_from_home("C:\\Users\\Ada\\work\\thesis", "c:\\users\\ada")
+    'work/thesis'
+    """
+    if not is_absolute(folder):
+        return None
+    if not home.startswith("/"):  # on Windows, both slashes separate folders, and the case of a name does not count
+        folder = folder.replace("\\", "/")
+        home = folder[: len(_plain(home))] if is_within(folder, home) else ""
+    home = home.rstrip("/")
+    if not (home and folder.startswith(f"{home}/")):
+        return None
+    # macOS may decompose the accents in a name.
+    return unicodedata.normalize("NFC", folder.removeprefix(home).strip("/")) or None
 
 
 def working_folders(folder: str, home: str, user_directories: str = "") -> list[str]:

@@ -69,7 +69,7 @@ def place_of(folder: str) -> Place:
         top = start = os.path.realpath(os.path.expanduser(folder))
     except OSError:  # it is relative to a working directory that was deleted
         return Place()
-    home = _home()
+    home = home_folder()
     while top != home:
         if git := _git_directory(top):
             return _place_in(git)
@@ -154,7 +154,7 @@ def _branch_in(git: str) -> str:
 
 def place_without_git(folder: str) -> Place:
     """Return the place of a folder that is in no repository. It need not be on this machine."""
-    home = _home()
+    home = home_folder()
     settings = os.environ.get("XDG_CONFIG_HOME") or os.path.join(home, ".config")
     return Place(tuple(working_folders(folder, home, _read(settings, "user-dirs.dirs"))), folder)
 
@@ -170,7 +170,8 @@ def name_of_remote(address: str) -> str | None:
     return f"{found[1] or found[2]}/{found[3].strip('/').removesuffix('.git')}".lower()
 
 
-def _home() -> str:
+def home_folder() -> str:
+    """Return the real path of the user's home folder, as the names of projects have it."""
     return os.path.realpath(os.path.expanduser("~"))
 
 

@@ -17,6 +17,7 @@ The layer keeps these for itself:
 ``holds_with``                          Earlier memories that a person said it does not replace.
 ``held_expiry``                         The expiry that a hold suspends.
 ``sources``, ``removed``                Its imports, and its status before they were removed.
+``reach``                               Where it applies, if its project does not tell; see ``model.reach``.
 ``deleted_sources``                     How many of its sources retention has deleted; see ``model.deleted``.
 ``from_archive``, ``cited_prompt``      What it has inherited from those.
 ``readmitted``                          Whether it was imported with ``--erased``.

@@ -26,6 +26,7 @@ from ..model.cues import OF_CUES, inherited_cues, is_reworded, with_stale_vector
 from ..model.fields import Use
 from ..model.former import FORMER, former_in
 from ..model.headings import kept_heading
+from ..model.reach import REACH
 from ..model.visibility import ADMITTED, is_admitted, no_memory
 from ..provenance.sources import inherit_links, revision_of
 from ..schema import CURRENT, MEDIUM, RESTS_ON, TRUST
@@ -248,7 +249,7 @@ def replace(call: Call, memory: StoredMemory, given: dict[str, Any], withhold: b
     item = fields.taken(old, Use.REPLACE | Use.STORE) | memory.names | inherited_cues(old, given["content"])
     if call.is_by_model:
         item |= foreign_source(call, memory)
-    item |= {"type": memory.type, "supersedes": [memory.id]} | given
+    item |= {"type": memory.type, "supersedes": [memory.id], REACH: old.get(REACH)} | given
     if memory.named_times() is None:
         item["key"] = old["key"]
     settings = fields.taken(old | given, Use.REPLACE, without=Use.STORE)

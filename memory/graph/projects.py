@@ -1,4 +1,4 @@
-"""Projects keep one person's topics apart. A memory without one holds everywhere.
+"""Projects keep one person's topics apart. ``model.reach`` says where a memory applies.
 
 The hook and the MCP server name a project after its repository or folder. A person may rename it, so a
 ``MemoryProject`` node leads from that ``origin`` to the present name, its ``project``. Each space has its own; those of
@@ -8,13 +8,16 @@ the default space serve the others too.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
-from typing import Annotated, Any, Final, cast
+from collections.abc import Hashable, Iterable
+from typing import Annotated, Final, cast
 
 from memoradb.core.errors import ArgumentError
+from memoradb.core.repository import Place
 
 from ..call import Call
 from ..inputs import Item
+from ..model.conversation import is_message
+from ..model.reach import REACH, Extent, Reach, folder_of, place_names
 from .spaces import IN_SPACES, written
 
 LABEL: Final = "MemoryProject"
@@ -26,7 +29,7 @@ PRESENT_NAMES: Final = (
     f"[name IN $origins | coalesce(COLLECT {{ MATCH (p:{LABEL} {{origin: name}}) RETURN p.project }}[0], name)]"
 )
 """``present_names`` as an expression."""
-_PROJECT: Final = "MATCH (m:Memory {id: $id}) RETURN m.project"
+_PLACE: Final = f"MATCH (m:Memory {{id: $id}}) RETURN m.project, m.{REACH}"
 _NAME: Final = f"""\
 MATCH (p:{LABEL} {{origin: $origin}})
 WHERE p.project IS NOT NULL AND ($spaces IS NULL OR coalesce(p.space, '') IN $spaces + '')
@@ -98,18 +101,36 @@ def _path(name: str) -> str:
 
 
 def placed(call: Call, item: Item) -> Item:
-    """Return an item with the space and project that it goes into.
+    """Return an item with the space and project that it goes into, and with its ``reach``.
 
-    Unless a model says otherwise, its correction goes where the outdated memory was, and its preference everywhere.
+    Unless a model says otherwise, its correction applies where the outdated memory did, its preference everywhere, and
+    a personal detail also outside repositories.
     """
     if (space := written(call, item.get("space"))) != item.get("space"):
         item = cast("Item", item | {"space": space})
-    project, everywhere = item.get("project"), item.get("everywhere")
-    if everywhere is None and call.is_by_model:
-        outdated = item.get("supersedes")
-        found = call.rows(_PROJECT, id=outdated[0]) if outdated else []
-        project, everywhere = found[0][0] if found else project, not found and item.get("type") == "preference"
-    if project is None and item.get("project") is None:
+    is_left_to_us = item.get("everywhere") is None and call.is_by_model
+    outdated = item.get("supersedes") if is_left_to_us else None
+    if outdated and (found := call.rows(_PLACE, id=outdated[0])):
+        project, reach = found[0]
+        return cast("Item", item | {"project": project, REACH: reach})
+    if item.get("project") is None:
         return item
-    moved: Any = item | {"project": None if everywhere else present_name(call, project, [space or ""])}
-    return moved
+    if item.get("everywhere") or (is_left_to_us and item.get("type") == "preference"):
+        return cast("Item", item | {"project": None})
+    is_personal = is_left_to_us and item.get("personal") and not is_message(item)
+    reach = reach_in(call, item.get("project"), space, Extent.PERSONAL if is_personal else Extent.PROJECT)
+    return cast("Item", item | {"project": reach.project, REACH: reach.stored()})
+
+
+def reach_in(call: Call, name: str | None, space: str | None, extent: Extent = Extent.PROJECT) -> Reach:
+    """Return the reach of a memory that goes into a project, which may have been renamed since it had this name."""
+    project = present_name(call, name, [space or ""])
+    if space or project is None:
+        return Reach(Extent.PROJECT, project)
+    return Reach(extent, project, folder_of(name, is_local=call.context.caller.is_local))
+
+
+def names_at(call: Call, projects: Iterable[str], branch: str | None) -> set[Hashable]:
+    """Return the names of the place with these present projects; see ``model.reach``."""
+    place = Place(tuple(projects), branch or "")
+    return place_names(place.projects, is_repository=place.is_repository, is_local=call.context.caller.is_local)

@@ -19,12 +19,13 @@ from ..schema import FORGOTTEN
 from .access import MODEL_PIN
 from .cues import without_old_cues
 from .former import FORMER, former_in
+from .reach import REACH
 from .withdrawals import How, withdrawal_by
 
 _STATE: Final = """\
 UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node
 RETURN node, m {.id, .locked, .held, .version, .content, .cues, .cued, .subject, .predicate, .space, .project,
-  .status, .withheld, .hidden, .former}"""
+  .status, .withheld, .hidden, .former, .reach}"""
 _SET: Final = "UNWIND $rows AS row MATCH (m:Memory) WHERE id(m) = row.node SET m += row.values"
 _OF_SUCCESSION: Final = frozenset(("status", "at", "valid_from", "valid_to", "ended_by", "locked"))
 """The properties that decide when a memory ends those that it supersedes, and when it is ended."""
@@ -100,6 +101,8 @@ class Edit:
             _check(memory, overrides_lock, _ends(values))
             if "pinned" in values:
                 values.setdefault(MODEL_PIN, True if values["pinned"] and self._call.is_by_model else None)
+            if memory[REACH] is not None and values.get("project", memory["project"]) != memory["project"]:
+                values.setdefault(REACH, None)  # or it would count again when the memory returns to its project
             if not keeps_version:
                 values["version"] = max(version_of(memory) + 1, version_of(values))
             if "revision" in values or values.get("valid_to"):

@@ -170,6 +170,7 @@ _OTHERS: Final = {
     "refers_to": Use.SHOW | Use.CLAIM,
     "locked": Use.UPDATE | Use.REPLACE,
     "review_by": Use.UPDATE | Use.REPLACE | Use.MERGE,
+    "reach": Use.SPLIT,
     "revision": Use.CLAIM,
     "copy_of": Use.CLAIM,
     "retracted_text": Use.CLAIM,

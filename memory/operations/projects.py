@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Annotated, Any, Final
 
 from msgspec import Struct
+from msgspec.structs import replace
 
 from memoradb.core.errors import ArgumentError
 from memoradb.core.temporal import DateTime
@@ -12,10 +13,12 @@ from memoradb.memql.syntax.suggest import did_you_mean
 
 from ..call import Call
 from ..editing.stored_memory import StoredMemory
-from ..graph.projects import LABEL, lead_to, present_name
+from ..graph.projects import LABEL, lead_to, present_name, reach_in
 from ..graph.spaces import IN_SPACES, around, stored, written
 from ..local_time import local
+from ..model.access import Audience, Restriction
 from ..model.changing import Edit
+from ..model.reach import EVERYWHERE, REACH, Reach, reach_of
 from ..model.status import has_status
 from ..operation import Written, operation
 from ..operation_result import OperationResult
@@ -27,6 +30,9 @@ MATCH (m:Memory) WHERE m.project >= '' AND {IS_MEMORY}
 RETURN m.project AS name, count(CASE WHEN {{current}} THEN 1 END), max(m.at) AS last
 ORDER BY last DESC, name"""
 _ORIGINS: Final = f"MATCH (p:{LABEL}) WHERE p.project <> p.origin RETURN p.project, collect(DISTINCT p.origin)"
+_PLACES: Final = f"RETURN id(m), m.project, m.{REACH}, m.space"
+_IN_PROJECT: Final = f"MATCH (m:Memory) WHERE m.project = $old AND {IN_SPACES} {_PLACES}"
+_WITH_IDS: Final = f"MATCH (m:Memory) WHERE m.id IN $ids {_PLACES}"
 _SPACES: Final = "MATCH (m:Memory) WHERE m.project = $old RETURN DISTINCT coalesce(m.space, '')"
 
 
@@ -78,7 +84,9 @@ def rename_project(
     spaces = [space for space in spaces if rights is None or space in rights.write] or [written(call, str(spaces[0]))]
     for space in dict.fromkeys(around(call, space) for space in spaces):
         lead_to(call, old, new, stored(call, space))
-    return _move(call, f"MATCH (m:Memory) WHERE m.project = $old AND {IN_SPACES}", new, old=old, spaces=spaces)
+    rows: list[Any] = call.rows(_IN_PROJECT, old=old, spaces=spaces) if new != old else []
+    renamed = {node: replace(reach_of(*deciding), project=new) for node, *deciding in rows}
+    return _move(call, renamed, new)
 
 
 @operation(writes=True)
@@ -96,16 +104,42 @@ def move(
     for id in ids:
         StoredMemory(call, id).check(None, overrides_lock=not call.is_by_model)
     to, known = present_name(call, project), [one.name for one in projects.function(call)]
-    moved = _move(call, "MATCH (m:Memory) WHERE m.id IN $ids", to, ids=list(ids))
+    moved = _move(call, _moved_everywhere(call, ids) if everywhere else _moved_to(call, ids, project), to)
     if to and to not in known:
         meant = next((f" Did you mean `{name}`?" for name in known if name.endswith(f"/{to}")), "")
         moved.note = f"`{to}` is a new project, which no repository leads to unless that is its name.{meant}"
     return moved
 
 
-def _move(call: Call, match: str, to: str | None, **parameters: Any) -> Moved:
-    elsewhere = f"{match} AND coalesce(m.project, '') <> coalesce($to, '') RETURN id(m)"
-    rows: list[Any] = call.rows(elsewhere, to=to, **parameters)
+def _moved_to(call: Call, ids: list[str], project: str | None) -> dict[int, Reach]:
+    """Return the new reach of each memory that applies anywhere else than in a project, by its node."""
+    rows: list[Any] = call.rows(_WITH_IDS, ids=list(ids))
+    moved: dict[int, Reach] = {}
+    for node, old_project, value, space in rows:
+        old = reach_of(old_project, value, space)
+        new = reach_in(call, project, space)
+        if (old.extent, old.project) != (new.extent, new.project):
+            moved[node] = new
+    return moved
+
+
+def _moved_everywhere(call: Call, ids: list[str]) -> dict[int, Reach]:
+    """Return the new reach of each memory that some place does not get, by its node."""
+    from memoradb.storage.view import Element  # these load NumPy
+
+    from ..provenance.derivation import slots_of
+    from ..selecting.gate import Gate
+
+    rows: list[Any] = call.rows(_WITH_IDS, ids=list(ids))
+    view = call.context.view
+    slots = slots_of(call, ids)
+    archive = slots.compress(Gate(call, Audience.PERSON).have(Restriction.ARCHIVE, slots))
+    archive_nodes = set(view.ids(Element.NODE, archive).tolist())
+    return {node: EVERYWHERE for node, project, _, _ in rows if project or node in archive_nodes}
+
+
+def _move(call: Call, reaches: dict[int, Reach], to: str | None) -> Moved:
+    changes = {node: {"project": reach.project, REACH: reach.stored()} for node, reach in reaches.items()}
     with Edit(call) as edit:
-        edit.set({node: {"project": to} for (node,) in rows}, overrides_lock=True)
-    return Moved(to, len(rows))
+        edit.set(changes, overrides_lock=True)
+    return Moved(to, len(changes))

@@ -13,12 +13,13 @@ from ..graph.projects import placed
 from ..graph.spaces import written
 from ..ids import time_of_id
 from ..inputs import Item, Options
+from ..model.reach import REACH, Extent, reach_of
 from ..operation import joined_notes, operation
 from ..storing.items import Stored, store_items
 from ..storing.withholding import WAITS_AS_FOREIGN, pins_foreign
 from ..text.secrets import Keep
 
-_PROJECT: Final = "MATCH (m:Memory {id: $id}) RETURN m.project"
+_PLACE: Final = f"MATCH (m:Memory {{id: $id}}) RETURN m.project, m.{REACH}, m.space"
 
 
 @operation(writes=True)
@@ -73,13 +74,20 @@ def _stored(call: Call, items: list[Item], *, with_similar: bool) -> list[Stored
     give_to_repeated(call, [Item(content="") if at in declared else item for at, item in enumerate(items)], all_stored)
     for stored in all_stored if call.is_by_model else ():
         if stored.status != "rejected" and not stored.holds:
-            stored.holds = "in this project" if any(call.rows(_PROJECT, id=stored.id)[0]) else "everywhere"
+            stored.holds = _where_it_holds(call, stored.id)
     if call.is_by_model and items:
         from ..reminding.changes import note_stored  # loads NumPy
 
         spaces = [written(call, items[0].get("space")) or ""]
         note_stored(call, [stored.id for stored in all_stored], spaces, items[0].get("project"))
     return all_stored
+
+
+def _where_it_holds(call: Call, id: str) -> str:
+    reach = reach_of(*call.rows(_PLACE, id=id)[0])
+    if not reach.project:
+        return "everywhere"
+    return "in this project and outside repositories" if reach.extent is Extent.PERSONAL else "in this project"
 
 
 def _declared(call: Call, items: list[Item]) -> dict[int, Stored]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Annotated, Any, Final
 
@@ -20,6 +20,7 @@ from ..local_time import is_announced, local, referred
 from ..model.access import Audience
 from ..model.fields import Use, completed, named
 from ..model.headings import heading_of, is_note
+from ..model.reach import REACH, applies, name_under_this_home, reach_at
 from ..model.status import has_status
 from ..operation import StaleMark
 from ..operation_result import OperationResult
@@ -121,9 +122,7 @@ _SHOWN: Final = (*named(Use.RECALL), "status", "refers_to", "valid_from")
 HIT: Final = "id(m), [(m)-[:IN_SESSION]->(s) | id(s)][-1]"
 """The columns that ``places_of`` expects, for memories bound to ``m``."""
 _PINNED: Final = f"""\
-MATCH (m:Memory) WHERE m.pinned AND {{current}} AND {IN_SPACES}
-  AND ($projects IS NULL OR m.project IS NULL OR m.project IN $projects)
-RETURN {HIT}"""
+MATCH (m:Memory) WHERE m.pinned AND {{current}} AND {IN_SPACES} RETURN {HIT}"""
 
 
 def find(
@@ -155,13 +154,16 @@ def _quoted_ids(hits: list[Hit]) -> set[str]:
     return {quote.id for hit in hits for quote in (hit.passage, hit.in_reply_to, hit.reply, hit.follow_up) if quote}
 
 
-def pinned(call: Call, spaces: list[str], projects: list[str] | None) -> list[Found]:
-    """Return the current pinned memories of some spaces: all, or those of some projects and of none."""
+def pinned(call: Call, spaces: list[str], names: set[Hashable] | None) -> list[Found]:
+    """Return the current pinned memories of some spaces: all, or those that apply in a place with these names."""
     from ..selecting.gate import Gate  # loads NumPy
 
     gate = Gate(call, Audience.LOOKUP)
-    rows = call.rows(_PINNED.format(current=has_status(call)), spaces=spaces, projects=projects)
-    return whole(call, [place for place in places_of(call, rows) if gate.admits_one(place[0])], why="pinned")
+    rows = call.rows(_PINNED.format(current=has_status(call)), spaces=spaces)
+    places = places_of(call, rows)
+    if names is not None:
+        places = (place for place in places if applies(reach_at(call.context.view, place[0]), names))
+    return whole(call, [place for place in places if gate.admits_one(place[0])], why="pinned")
 
 
 def places_of(call: Call, rows: Iterable[Sequence[Any]]) -> Iterator[tuple[int, int]]:
@@ -196,6 +198,8 @@ def shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
     if unknown := [hit for hit in hits if (hit.slot, hit.session) not in known]:
         known.update(_stored(call, unknown))
     known_slots(call).update({hit.passage.id: hit.slot for hit in hits})
+    # To a model, the path under another home would look like another project.
+    renames_folders = call.is_by_model and call.context.caller.is_local and REACH in view.property_keys()
     for hit in checked(hits):
         stored, passage = known[hit.slot, hit.session], hit.passage
         result = replace(
@@ -222,6 +226,8 @@ def shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
             result.times, result.days = hit.times, list(hit.days)
         if result.valid_from and result.valid_from.utc_ns() <= call.context.now_ns:
             result.valid_from = None
+        if renames_folders and result.project:
+            result.project = name_under_this_home(reach_at(view, hit.slot))
         if is_note(result.session):
             content, key, heading = (view.item(Element.NODE, hit.slot, name) for name in ("content", "key", "heading"))
             result.heading = heading_of(content, result.session, key, heading)

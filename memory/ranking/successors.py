@@ -31,6 +31,7 @@ from ..graph.facts import KEY_PREFIX
 from ..graph.names import speaker_of
 from ..local_time import is_announced
 from ..model.conversation import role_of
+from ..model.reach import DECIDING, is_same_project, reach_of
 from ..model.statements import last_statements, repetitions_stamp
 from ..model.status import would_lapse
 from ..schema import CURRENT, MEDIUM, level_of
@@ -244,7 +245,9 @@ class Successors:
                 continue
             if self.certainty(new, old):
                 return new
-            if may_reverse(new.text, old.text, is_rule(new.text)) and self._has_standing(new, old, ("space",)):
+            if may_reverse(new.text, old.text, is_rule(new.text)) and self._has_standing(
+                new, old, across_projects=True
+            ):
                 return new
         return None
 
@@ -307,11 +310,14 @@ class Successors:
                 return Certainty.NONE
         return found if self._has_standing(new, old) else Certainty.NONE
 
-    def _has_standing(self, new: Said, old: Said, place: Sequence[str] = ("space", "project")) -> bool:
+    def _has_standing(self, new: Said, old: Said, *, across_projects: bool = False) -> bool:
         """Return whether both are current in the same place, and the later one's source may overrule the other's."""
         ours, theirs = partial(self._item, new.slot), partial(self._item, old.slot)
-        if any((ours(key) or None) != (theirs(key) or None) for key in place):
+        if (ours("space") or None) != (theirs("space") or None):
             return False
+        if not across_projects and (ours("project") or None) != (theirs("project") or None):
+            if not is_same_project(reach_of(*map(ours, DECIDING)), reach_of(*map(theirs, DECIDING))):
+                return False
         if new.is_reply and not old.is_reply:
             return False
         if level_of(ours("trust")) < min(level_of(theirs("trust")), MEDIUM):

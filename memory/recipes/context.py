@@ -18,7 +18,7 @@ from memoradb.core.attributes import cached_property
 from ..call import Call
 from ..conflicts.outlines import glance_at
 from ..correcting.corrector import Corrector
-from ..graph.projects import present_name, present_names
+from ..graph.projects import names_at, present_name, present_names
 from ..model.typed import QUESTION_MARKS
 from ..packing.footer import Footer
 from ..packing.lists import Lists
@@ -102,7 +102,7 @@ def context_of(
     # A pinned memory comes whole, and keeps what its match has found out about it.
     always = [
         replace(matched.get(memory.id, memory), content=memory.content, passage=[])
-        for memory in pinned(call, spaces, here)
+        for memory in pinned(call, spaces, None if here is None else names_at(call, here, selection.get("branch")))
     ]
     fit = matches[0].fit if matches else 0.0
     if not (matches or always or recent):

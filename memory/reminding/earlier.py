@@ -22,7 +22,7 @@ from ..model.access import Audience
 from ..packing.offer import Offer
 from ..ranking.times import Calendar
 from ..selecting.filters import Filter
-from ..selecting.gate import Gate
+from ..selecting.gate import Gate, are_everywhere
 from ..selecting.own_session import outside_session
 from ..selecting.turns import Turns
 from ..text.dates import Days
@@ -124,7 +124,8 @@ class EarlierThreads:
         if not remarks:
             return []
         prompts = self.finder.turns.prompts.take([remark.turn.number for remark in remarks])
-        is_work = self._corpus.messages_in(prompts).are_work()
+        # A message that was moved everywhere has lost its project, but must still come back there.
+        is_work = self._corpus.messages_in(prompts).are_work() | are_everywhere(self._corpus.view, prompts)
         is_answer = np.array([remark.share >= ANSWER_SHARE_MIN and not remark.may_be_order for remark in remarks])
         is_given = is_work & (is_answer | bool(self._workspace.projects))
         if np.count_nonzero(is_answer) > 1:

@@ -13,6 +13,7 @@ from typing import Final
 from ..activity.conversations import TURN_NS_MAX, Answer, Conversation, Job
 from ..call import Call
 from ..correcting.corrector import Corrector
+from ..model.reach import DECIDING
 from ..packing.offer import TEXT_BYTES_MAX
 from ..provenance.derivation import read, slots_of
 from ..writing.lines import size_bytes
@@ -20,7 +21,7 @@ from .changes import states_of
 
 WAITING_MAX: Final = 16
 """Answers that may wait for one session. Beyond that, only the latest of each kind is computed again."""
-_PLACING: Final = ("id", "project", "space", "personal", "pinned", "importance")
+_PLACING: Final = ("id", *DECIDING, "personal", "pinned", "importance")
 """The properties that decide where a memory may be given."""
 
 

@@ -106,7 +106,7 @@ class Standing:
             np.fmax.at(self._days, repeated.source_position, np.floor(days_of(corpus.view, repeated.node)))
         self._importance = levels(corpus.property(rows, "importance"))
         self._is_important = self._importance > MEDIUM
-        self._is_general = ~self._have("project")
+        self._is_general = ~corpus.in_projects(rows, workspace.projects)
         self._is_imported = self._have("source", "memory_transfer")
         self._is_distilled = self._have("distilled")
         self._is_learned = self._have("learned")

@@ -33,7 +33,7 @@ from ..ranking.top import Hit
 from ..schema import CLEAR_FIT, KNOWN_FIT
 from ..selecting.corpus import Corpus
 from ..selecting.filters import Filter, passing
-from ..selecting.gate import Gate
+from ..selecting.gate import Gate, are_everywhere
 from ..selecting.turns import captured_chats
 from ..selecting.workspace import Workspace
 from ..text.dates import Days
@@ -159,10 +159,13 @@ def _offered(
     offered = np.zeros(corpus.version.count, np.bool_)
     offered[rows.compress(~(origins["is_captured"] | origins["is_commit"]))] = True
 
-    # Captured work comes as threads. What the user typed in other captured sessions counts as a chat.
+    # Captured work comes as threads. What the user typed in other captured sessions, or moved everywhere, is a chat.
     typed = rows.compress(origins["is_captured"] & origins["is_typed"])
+    is_chat = are_everywhere(corpus.view, corpus.version.slots.take(typed))
     if len(typed) and not workspace.is_repository and len(in_chats := captured_chats(corpus)):
-        offered[passing(typed.compress(is_in(typed, in_chats)), earlier.filters)] = True
+        is_chat |= is_in(typed, in_chats)
+    if is_chat.any():
+        offered[passing(typed.compress(is_chat), earlier.filters)] = True
 
     if np.count_nonzero(offered) == len(every) and not corpus.has_projects:
         return None, commits, purposeful

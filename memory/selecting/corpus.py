@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Sequence
-from functools import reduce
+from collections.abc import Callable, Collection, Hashable, Iterable, Sequence
+from functools import lru_cache, reduce
 from typing import Any, Final, cast
 from weakref import ref
 
@@ -26,10 +26,12 @@ from memoradb.storage.view import Direction, Element, GraphView, IndexDefinition
 
 from ..cache import ENTRIES_MAX, Arrays, Cache, snapshot_of
 from ..call import Call
+from ..graph.projects import names_at
 from ..graph.spaces import searched
 from ..memo import memoized
 from ..model.access import Audience
-from ..model.restrictions import neighbours
+from ..model.reach import DECIDING, REACH, names_of, project_names, reach_of
+from ..model.restrictions import have, neighbours
 from ..model.status import may_lapse
 from ..schema import TEXT_INDEX, TEXT_OPTIONS
 from ..state import State
@@ -82,7 +84,7 @@ class Corpus:
         view = call.context.view
         self.view: GraphView = view if noted and isinstance(view, Recorder) else _unwrapped(view)
         self.names = searched(call, None, name) if isinstance(name, list) else searched(call, name or "")
-        self._call, self.caches = call, call.state.cache(Arrays)
+        self.call, self.caches = call, call.state.cache(Arrays)
         self.has_projects = "project" in self.view.property_keys()
         self.may_lapse = not isinstance(self.view, Snapshot) or may_lapse(self.view)
         self.reader = text_reader(self.view, call.state, MEMORY_TEXT)
@@ -98,7 +100,7 @@ class Corpus:
         """A ``table`` of masks and other arrays over all rows, which a user who has few of them does not keep."""
         self.assistants = self.index.group_mask(replying) if replying else None
         """A mask of the groups in which an assistant speaks, if there are any."""
-        self._project_hashes: IntArray | None = None
+        self._name_hashes: list[IntArray] | None = None
         self._first_admitted: dict[tuple[Audience, bool], tuple[IntArray, BoolArray]] = {}
         """A reminder asks about all rows of its project first, and then about parts of them."""
         cache = self.caches.setdefault("passages", Cache(("id", "content")))
@@ -163,10 +165,10 @@ class Corpus:
 
     def entities(self) -> Entities:
         """Return the names of the entities in these spaces."""
-        view, known = _unwrapped(self.view), self._call.state.cache(_KnownEntities)
+        view, known = _unwrapped(self.view), self.call.state.cache(_KnownEntities)
         if not view.nodes_with_label("Entity"):
             return Entities()
-        spaces = None if self._call.shares_nodes else tuple(self.names)
+        spaces = None if self.call.shares_nodes else tuple(self.names)
         found = (known.get(spaces) or Entities()).of(view, self.reader.settings.analyze.phrase, spaces)
         if isinstance(view, Snapshot):
             if spaces not in known and len(known) >= _SEARCHES_MAX:
@@ -189,7 +191,7 @@ class Corpus:
 
     def messages_in(self, slots: IntArray) -> Messages:
         """Read the place of some memories in their conversations."""
-        return Messages(self._call, self.view, slots.astype(np.int64))
+        return Messages(self.call, self.view, slots.astype(np.int64))
 
     def admits(self, audience: Audience, rows: IntArray, *, is_match: bool = False) -> BoolArray:
         """Return a mask of the passages that an audience may read."""
@@ -197,7 +199,7 @@ class Corpus:
             known, admitted = self._first_admitted[audience, is_match]
             if (places := places_in(known, rows)) is not None:
                 return admitted.take(places)
-        admitted = Gate(self._call, audience, is_match=is_match).admits(self.version.slots.take(rows))
+        admitted = Gate(self.call, audience, is_match=is_match).admits(self.version.slots.take(rows))
         if len(rows) and isinstance(self.view, Snapshot):
             self._first_admitted.setdefault((audience, is_match), (rows, admitted.copy()))
         return admitted
@@ -232,23 +234,49 @@ class Corpus:
         return table
 
     def in_projects(self, rows: IntArray, projects: Collection[str | None]) -> BoolArray:
-        """Return a mask of the passages in these projects. None stands for those that hold everywhere."""
-
-        def read(slots: IntArray) -> IntArray:
-            # Hashes of 64 bits stand for the names, since comparing objects took a third of a reminder's time.
-            names = self.view.property(Element.NODE, slots, "project").values()
-            return np.fromiter(map(hash, map(repr, names)), np.int64, len(slots))
-
-        if self._project_hashes is None:
-            self._project_hashes = self.by_row("projects", ("project",), read)
-        hashes, found = self._project_hashes.take(rows), np.zeros(len(rows), np.bool_)
-        for project in projects:
-            found |= hashes == hash(repr(project))
-        return found
+        """Return a mask of the passages in these projects, also under another home. None stands for no project."""
+        return self.apply_under(rows, project_names(projects, is_local=self.call.context.caller.is_local))
 
     def hold_in(self, rows: IntArray, projects: Collection[str]) -> BoolArray:
-        """Return a mask of the passages that are in these projects or hold everywhere."""
-        return self.in_projects(rows, (*projects, None))
+        """Return a mask of the passages that apply in these projects, which may be repositories, or else at home."""
+        return self.apply_under(rows, names_at(self.call, projects, None))
+
+    def apply_under(self, rows: IntArray, names: Collection[Hashable]) -> BoolArray:
+        """Return a mask of the passages that apply under one of some names; see ``model.reach``."""
+        if self._name_hashes is None:
+            self._name_hashes = [self.by_row("projects", ("project",), self._hash_projects)]
+            if REACH in self.view.property_keys():
+                further = self.by_row("reaches", DECIDING, self._hash_further_names)
+                self._name_hashes += (further["folder"], further["further"])
+        # Only a project's own name is a string, or None.
+        columns = self._name_hashes if any(type(name) is tuple for name in names) else self._name_hashes[:1]
+        found = np.zeros(len(rows), np.bool_)
+        for column in columns:
+            hashes = column.take(rows)
+            for name in names:
+                found |= hashes == _hash_of(name)
+        return found
+
+    def _hash_projects(self, slots: IntArray) -> IntArray:
+        names = self.view.property(Element.NODE, slots, "project").values()
+        return np.fromiter(map(hash, map(repr, names)), np.int64, len(slots))
+
+    def _hash_further_names(self, slots: IntArray) -> NDArray[Any]:
+        """Return the names that ``reach`` adds to a project's own, and 0 for a memory without it."""
+
+        @lru_cache(None)  # for this call only
+        def hashes_of(project: str, value: str, has_space: bool) -> tuple[int, int]:
+            names = names_of(reach_of(project, value, has_space))
+            return _hash_of(names.folder), _hash_of(names.further)
+
+        hashes = np.zeros(len(slots), [("folder", np.int64), ("further", np.int64)])
+        places = (have(self.view, slots, REACH) & have(self.view, slots, "project")).nonzero()[0]
+        if len(places):
+            projects, values, spaces = (
+                self.view.property(Element.NODE, slots.take(places), key).values() for key in DECIDING
+            )
+            hashes[places] = list(map(hashes_of, map(str, projects), map(str, values), map(bool, spaces)))
+        return hashes
 
     def passage(self, row: int) -> Passage | None:
         """Read a passage. Return None if its node has the label ``Memory`` but is not a memory."""
@@ -268,6 +296,11 @@ class Corpus:
     def rarities(self, terms: Iterable[Postings]) -> dict[str, float]:
         """Return the ``rarity`` of some terms, by their names."""
         return {term.name: self.rarity(term.documents) for term in terms}
+
+
+def _hash_of(name: Hashable) -> int:
+    """Hashes of 64 bits stand for the names, since comparing objects took a third of a reminder's time."""
+    return hash(repr(name))
 
 
 def sessions_of(corpus: Corpus, rows: IntArray) -> IntArray:

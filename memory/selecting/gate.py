@@ -11,12 +11,13 @@ from memoradb.core.columns import BoolArray, IntArray
 from memoradb.storage.graph.bitmaps import bitmap_of, contained
 from memoradb.storage.guard import Guarded
 from memoradb.storage.overlay.recorder import Recorder
-from memoradb.storage.view import Direction
+from memoradb.storage.view import Direction, GraphView
 
 from ..call import Call
 from ..model.access import INHERITED, TABLE, Access, Audience, Restriction
 from ..model.deleted import FROM_ARCHIVE
 from ..model.denied import Denied
+from ..model.reach import EVERYWHERE, REACH
 from ..model.restrictions import (
     BASED_ON,
     are_lifted,
@@ -66,6 +67,12 @@ class Gate:
 
     def have(self, restriction: Restriction, slots: IntArray) -> BoolArray:
         """Return a mask of the memories that have a restriction or inherit it, whatever the audience."""
+        found = self._have_or_inherit(restriction, slots)
+        if restriction is Restriction.ARCHIVE:
+            found &= ~are_everywhere(self._view, slots)
+        return found
+
+    def _have_or_inherit(self, restriction: Restriction, slots: IntArray) -> BoolArray:
         found = self._have_own(restriction, slots)
         if restriction not in INHERITED or BASED_ON not in self._view.relationship_types():
             return found
@@ -94,6 +101,14 @@ class Gate:
                 found = ~have(view, slots, "project")
                 if len(general := found.nonzero()[0]):
                     found[general] = Messages(self._call, view, slots.take(general)).are_archive()
-                return found | have(view, slots, FROM_ARCHIVE)
+                return (found | have(view, slots, FROM_ARCHIVE)) & ~are_everywhere(view, slots)
             case Restriction.QUOTATION:
                 return ~Messages(self._call, view, slots).may_stand()
+
+
+def are_everywhere(view: GraphView, slots: IntArray) -> BoolArray:
+    """Return a mask of the memories that were moved everywhere, and have not got a project since."""
+    found = have_value(view, slots, REACH, EVERYWHERE.stored())
+    if found.any():
+        found &= ~have(view, slots, "project")
+    return found

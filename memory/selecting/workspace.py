@@ -13,11 +13,13 @@ from memoradb.core.repository import Place
 from memoradb.storage.view import Element
 
 from ..call import Call
+from ..graph.projects import names_at
 from ..model.access import Audience
 from ..model.conversation import Kind
+from ..model.reach import applies, reach_at
 from ..upgrading import module_of
 from .corpus import Corpus
-from .gate import Gate
+from .gate import Gate, are_everywhere
 
 
 class Workspace(NamedTuple):
@@ -47,14 +49,15 @@ class Workspace(NamedTuple):
 
     def may_show(self, call: Call, slot: int) -> bool:
         """Return whether a memory that did not match may be quoted here, because it corrects another text."""
-        project = call.context.view.item(Element.NODE, slot, "project")
-        if project is not None and project not in self.projects:
+        if not applies(reach_at(call.context.view, slot), names_at(call, self.projects, self.branch)):
             return False
         return not self.is_repository or Gate(call, Audience.REPOSITORY_BRIEFING).admits_one(slot)
 
     def offers(self, corpus: Corpus, rows: IntArray) -> BoolArray:
         """Return a mask of the passages that may be offered here unasked, as far as their place decides that."""
-        holds = corpus.hold_in(rows, self.projects) if corpus.has_projects else np.ones(len(rows), np.bool_)
+        holds = np.ones(len(rows), np.bool_)
+        if corpus.has_projects:
+            holds = corpus.apply_under(rows, names_at(corpus.call, self.projects, self.branch))
         if self.is_repository:
             here = holds.nonzero()[0]
             holds[here] = corpus.admits(Audience.REPOSITORY_REMINDER, rows.take(here), is_match=True)
@@ -64,7 +67,7 @@ class Workspace(NamedTuple):
         return holds
 
     def offers_conversations(self, corpus: Corpus, rows: IntArray) -> BoolArray:
-        """Like ``offers``, but what was captured in no project stays where it was said."""
+        """Like ``offers``, but what was captured in no project stays where it was said, unless it was moved."""
         holds = self.offers(corpus, rows)
         if not self.projects:
             return holds
@@ -72,6 +75,7 @@ class Workspace(NamedTuple):
         if not len(general):
             return holds
         captured = general.compress(corpus.messages(rows.take(general)).are_in(Kind.CODING))
+        captured = captured.compress(~are_everywhere(corpus.view, corpus.version.slots.take(rows.take(captured))))
         holds[captured] = False
         if len(captured) and not self.is_repository:
             were_captured_in = module_of("folders").were_captured_in

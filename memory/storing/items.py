@@ -37,6 +37,7 @@ from ..model.access import MODEL_PIN
 from ..model.changing import Edit, check_lock
 from ..model.cues import tidied
 from ..model.fields import Use
+from ..model.reach import REACH, Extent, Reach, folder_of, reach_of
 from ..model.visibility import IS_ADMITTED, WAITING, no_memory, text_of
 from ..model.withdrawals import How, Withdrawal
 from ..operation import Repeats, Written, joined_notes
@@ -93,7 +94,8 @@ class Stored(Written):
     note: Annotated[str | None, "A problem with `metadata` or `cues`, or that `similar` did without the model."] = None
     repeats: Repeats = None
     holds: Annotated[
-        str | None, "For a model: `in this project`, `everywhere`, `outside repositories` or `nowhere`."
+        str | None,
+        "For a model: `in this project`, `outside repositories`, both of these, `everywhere` or `nowhere`.",
     ] = None
 
 
@@ -431,6 +433,14 @@ class _Storing:
 
     # --- new memories
 
+    def _reach_of(self, item: Item) -> str | None:
+        """Return the ``reach`` that an item was given or has inherited, or else that of its project."""
+        project = item.get("project")
+        reach = reach_of(project, item.get(REACH), item.get("space"))
+        if reach.stored() is None and not item.get("space"):
+            reach = Reach(Extent.PROJECT, project, folder_of(project, is_local=self._call.context.caller.is_local))
+        return reach.stored()
+
     def _create(self, stored: Stored, item: Item, key: str) -> None:
         subject = item.get("subject")
         properties = self._new[stored.id] = {"id": stored.id, "key": key, "content": item["content"]}
@@ -443,6 +453,7 @@ class _Storing:
             "importance": int(item.get("importance") or MEDIUM),
             "confidence": int(item.get("confidence") or MEDIUM),
             "client": self._call.client,
+            REACH: self._reach_of(item),
             **{name: item.get(name) or None for name in FLAGS},
             MODEL_PIN: True if item.get("pinned") and self._call.is_by_model else None,
             **basis_of(self._call, item),

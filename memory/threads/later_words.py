@@ -22,9 +22,11 @@ from memoradb.storage.view import Element
 
 from ..call import Call
 from ..conflicts.outlines import glance_at
+from ..graph.projects import names_at
 from ..model.access import Audience
 from ..model.conversation import Author, Kind, Part
 from ..model.former import FORMER, former_in
+from ..model.reach import Extent, Reach, names_of, reach_at
 from ..model.restrictions import have
 from ..model.typed import PASTED, typed, without_context
 from ..ranking.meaning import Meaning, meaning_of
@@ -84,7 +86,7 @@ class LaterWords:
     """The later turns for some quoted memories, which are given by their slots, the best first.
 
     A later turn passes the ``filters``, and has the speaker and the space of the quoted one. It is in the same project
-    or in none. If the quoted turn is in none, it may also be in the reader's ``projects``.
+    or in none. If the quoted turn applies beyond a project, it may also be in the reader's ``projects``.
 
     ``remarks`` has those that are quoted for one sentence, by their slots. The work around it is not compared.
     """
@@ -103,7 +105,7 @@ class LaterWords:
         self._filters = filters
         self._remarks = remarks or {}
         self._weights: dict[str, float] = {}
-        self._places: dict[tuple[int, str], BoolArray] = {}
+        self._places: dict[tuple[int, Reach], BoolArray] = {}
         self._nearest: list[list[Later]] = []
         slots = np.fromiter(quoted, np.int64)
         if not len(slots) or (prompts := prompts_of(corpus, slots)).max() < 0:
@@ -211,7 +213,7 @@ class LaterWords:
         """Return a mask of the passages that the speaker of a prompt or an assistant said later, in its place."""
         corpus, days = self._corpus, self._days
         slots = corpus.version.slots
-        place = corpus.group_of(np.array([row])).item(), self._text(slots.item(row), "project")
+        place = corpus.group_of(np.array([row])).item(), reach_at(corpus.view, slots.item(row))
         if place not in self._places:  # the quoted turns mostly share one
             self._places[place] = self._in_place(*place)
         is_later = (days > days[row]) | ((days == days[row]) & (slots > slots[row]))
@@ -220,8 +222,8 @@ class LaterWords:
             is_later &= days > corrected_ns / DAY_NS
         return self._places[place] & is_later
 
-    def _in_place(self, own: int, project: str) -> BoolArray:
-        """Return a mask of the passages of a group's speaker and of assistants, in its space and a project.
+    def _in_place(self, own: int, reach: Reach) -> BoolArray:
+        """Return a mask of the passages of a group's speaker and of assistants, in its space and within a reach.
 
         What was stored without a speaker goes with every speaker.
         """
@@ -234,7 +236,10 @@ class LaterWords:
         rows = np.arange(corpus.version.count)
         is_placed = (groups & corpus.index.group_mask(in_space)).take(corpus.group_of(rows))
         if corpus.has_projects:
-            is_placed &= corpus.hold_in(rows, [project] if project else self._projects)
+            names = {None, *names_of(reach)}
+            if reach.project is None or reach.extent is Extent.PERSONAL:
+                names |= names_at(self._call, self._projects, None)
+            is_placed &= corpus.apply_under(rows, names)
         return is_placed
 
     def _emphasis(self, prompt: int, reply: int | None = None) -> dict[str, float]:
