@@ -104,7 +104,7 @@ def move(
     for id in ids:
         StoredMemory(call, id).check(None, overrides_lock=not call.is_by_model)
     to, known = present_name(call, project), [one.name for one in projects.function(call)]
-    moved = _move(call, _moved_everywhere(call, ids) if everywhere else _moved_to(call, ids, project), to)
+    moved = _move(call, _moved_everywhere(call, list(ids)) if everywhere else _moved_to(call, list(ids), project), to)
     if to and to not in known:
         meant = next((f" Did you mean `{name}`?" for name in known if name.endswith(f"/{to}")), "")
         moved.note = f"`{to}` is a new project, which no repository leads to unless that is its name.{meant}"
@@ -113,7 +113,7 @@ def move(
 
 def _moved_to(call: Call, ids: list[str], project: str | None) -> dict[int, Reach]:
     """Return the new reach of each memory that applies anywhere else than in a project, by its node."""
-    rows: list[Any] = call.rows(_WITH_IDS, ids=list(ids))
+    rows: list[Any] = call.rows(_WITH_IDS, ids=ids)
     moved: dict[int, Reach] = {}
     for node, old_project, value, space in rows:
         old = reach_of(old_project, value, space)
@@ -130,7 +130,7 @@ def _moved_everywhere(call: Call, ids: list[str]) -> dict[int, Reach]:
     from ..provenance.derivation import slots_of
     from ..selecting.gate import Gate
 
-    rows: list[Any] = call.rows(_WITH_IDS, ids=list(ids))
+    rows: list[Any] = call.rows(_WITH_IDS, ids=ids)
     view = call.context.view
     slots = slots_of(call, ids)
     archive = slots.compress(Gate(call, Audience.PERSON).have(Restriction.ARCHIVE, slots))

@@ -149,7 +149,7 @@ def _greatest_scores(reader: Reader, counts: dict[str, int]) -> FloatArray:
     only_in_replies = np.array(list(counts.values())) - np.bincount(term_numbers, minlength=len(counts))
     weights = reader.matcher.rarity(only_in_replies + 1)
     weights[weights < RARE_MIN] = 0.0
-    return np.bincount(turn_numbers, weights.take(term_numbers), turns.count)
+    return np.bincount(turn_numbers, weights.take(term_numbers), turns.count).astype(np.float64)
 
 
 def _merged(counts: dict[str, int], sentences: list[_Sentence]) -> dict[str, int]:
