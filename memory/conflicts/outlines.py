@@ -24,6 +24,7 @@ from ..graph.names import USER
 from ..memo import memoized
 from ..model.typed import SENTENCE_END
 from ..text.date_tense import IRREGULAR_PAST
+from ..text.secrets import without_marks
 from .contradictions import NEGATION, PRONOUNS
 from .updates import Statement, kind_of, statement_of
 
@@ -162,7 +163,7 @@ def voice_of(speaker: str) -> str:
 
 def terms_of(text: str) -> list[str]:
     """Return the terms of a text, as an ``Outline`` has them."""
-    return list(filter(None, map(_term, _WORD.findall(_UNSAID.sub("", text).lower()))))
+    return list(filter(None, map(_term, _WORD.findall(_UNSAID.sub("", without_marks(text)).lower()))))
 
 
 @memoized
@@ -178,7 +179,7 @@ def _implied(lowered: str) -> frozenset[str]:
 @memoized
 def outline_of(text: str, speaker: str) -> Outline:
     """Analyse a text. ``speaker`` is the name that "I" stands for."""
-    plain = _UNSAID.sub("", text)
+    plain = _UNSAID.sub("", without_marks(text))
     lowered = _padded(plain).replace("\u2019", "'")
     voice = voice_of(speaker)
     written = _WORD.findall(plain)

@@ -27,6 +27,7 @@ from ..model.typed import SENTENCE_END
 from ..selecting.corpus import Corpus
 from ..text.everyday import COMMON_TERMS, FILLER_TERMS, is_foreign_stop_word
 from ..text.patterns import objects
+from ..text.secrets import without_marks
 
 Terms: TypeAlias = frozenset[str]
 
@@ -71,6 +72,7 @@ def terms_in(text: str) -> Terms:
     >>> sorted(terms_in("Up to 1,200MB or 12k on March 3rd")), sorted(terms_in("デプロイは木曜です"))
     (['1200', '12000', '3', 'march', 'mb'], ['デプロイ', '木曜'])
     """
+    text = without_marks(text)
     if not text.isascii():  # hiragana mostly spell grammar, and a run of katakana is one word
         text = _KATAKANA.sub(r" \g<0> ", UNSPACED.sub(r" \g<0> ", _HIRAGANA.sub(" ", normalized(text))))
     return frozenset(chain.from_iterable(map(_terms_of, tokens(_THOUSANDS.sub("", text)))))

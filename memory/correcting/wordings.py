@@ -17,6 +17,7 @@ from ..model.typed import SENTENCE_END
 from ..model.withdrawals import REPEATS
 from ..text.everyday import COMMON_TERMS
 from ..text.normalising import is_same
+from ..text.secrets import without_marks
 from .claims import Claim, ClaimIndex, Rarity, Terms, claim_of, numbers_in, terms_in
 
 _STATEMENT_WORDS_MIN: Final = 3
@@ -87,11 +88,11 @@ def wordings_of(content: str, former: Any) -> list[Wording]:
 
 
 def _is_statement(text: str) -> bool:
-    return len(tokens(text)) >= _STATEMENT_WORDS_MIN
+    return len(tokens(without_marks(text))) >= _STATEMENT_WORDS_MIN
 
 
 def _words_in(text: str) -> Terms:
-    return frozenset(tokens(fold(text)))
+    return frozenset(tokens(fold(without_marks(text))))
 
 
 def _sentences(text: str) -> Iterator[str]:

@@ -11,6 +11,7 @@ from memoradb.storage.text.analyzer import analyzer
 from ..call import Call
 from ..model.cues import tidied
 from ..text.everyday import COMMON_TERMS, FILLER_TERMS
+from ..text.secrets import without_marks
 from .jobs import key_of
 from .permissions import WAITS
 from .prompts import MERGED_MAX
@@ -50,4 +51,4 @@ def why_merge_waits(content: str, parts: Sequence[Any]) -> str | None:
 
 def terms_of(text: str) -> set[str]:
     """Return the terms by which rules are compared."""
-    return set(analyzer("conversation").phrase(text)) - FILLER_TERMS
+    return set(analyzer("conversation").phrase(without_marks(text))) - FILLER_TERMS

@@ -21,6 +21,7 @@ from ..search.similar import TEXT_MAX, Similar
 from ..selecting.corpus import Corpus
 from ..storing.rejection import retraction
 from ..text.contact_details import details_in, pattern_of
+from ..text.secrets import without_marks
 from .changes import forgettable
 
 SAME_MAX: Final = 10
@@ -134,6 +135,7 @@ def _with_same_detail(call: Call, text: str, space: str | None) -> Iterator[Simi
 
 def _with_same_words(call: Call, text: str, space: str | None, limit: int) -> Iterator[Similar]:
     """Unlike ``similar``, this finds a short text within a long one."""
+    text = without_marks(text)
     searched = Corpus(call, space, _STATUSES)
     analyze = searched.reader.settings.analyze
     postings = searched.index.postings(list(dict.fromkeys(analyze(text))))
@@ -141,6 +143,6 @@ def _with_same_words(call: Call, text: str, space: str | None, limit: int) -> It
     rarities = dict(zip((posting.name for posting in postings), weights, strict=True))
     total = sum(rarities.values()) or 1
     for other in find(call, text, limit, {"space": space or "", "statuses": _STATUSES}):
-        share = float(sum(rarities.get(term, 0) for term in set(analyze(other.content))) / total)
+        share = float(sum(rarities.get(term, 0) for term in set(analyze(without_marks(other.content)))) / total)
         if share >= SHARE_MIN:
             yield Similar(other.id, other.content, round(share, 3), other.why, other.source, other.trust)

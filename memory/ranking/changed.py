@@ -16,6 +16,7 @@ from ..selecting.corpus import Corpus, Passage, sessions_of
 from ..selecting.filters import filters_of, passing
 from ..selection import selected_project
 from ..text.dates import day_of
+from ..text.secrets import without_marks
 from .question import Question
 from .top import Hit
 from .why import CHANGED
@@ -61,5 +62,5 @@ def changed_hits(
 
 def _concerns(corpus: Corpus, change: Change, asked: Question) -> bool:
     """Return whether a question names no topic, or one that a memory has or had."""
-    terms = corpus.reader.settings.analyze(" ".join((change.content, *change.texts)))
+    terms = corpus.reader.settings.analyze(without_marks(" ".join((change.content, *change.texts))))
     return not (asked.changed_topic and asked.changed_topic.isdisjoint(terms))

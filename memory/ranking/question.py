@@ -14,6 +14,7 @@ from memoradb.storage.text.tokens import fold, tokens
 from ..selecting.corpus import Corpus
 from ..selecting.speakers import named_in
 from ..text.dates import Days, joined_limits, mentions
+from ..text.secrets import without_marks
 from .times import Calendar
 
 QUESTION_MAX: Final = 50_000
@@ -82,7 +83,7 @@ class Question(Struct, frozen=True):
 
 def understand(text: str, corpus: Corpus, calendar: Calendar) -> Question:
     """Analyse a question about a space."""
-    text = text[:QUESTION_MAX]
+    text = without_marks(text[:QUESTION_MAX])
     dated = list(mentions(text, calendar.today, calendar.years))
     dates, searched = joined_limits(list(dict.fromkeys(one.days for one in dated))), text
     for phrase in dict.fromkeys(one.text for one in dated if one.is_relative):  # in a memory it means another day

@@ -195,6 +195,15 @@ def without_secrets(text: str, found: list[str] | None = None) -> tuple[str, int
     return text, len(own)
 
 
+def without_marks(text: str) -> str:
+    """Return a text for comparing its words. Two texts that each had a secret have nothing in common by that.
+
+    >>> without_marks("The [secret] is a secret").split()
+    ['The', 'is', 'a', 'secret']
+    """
+    return text.replace(MARK, " ")
+
+
 def names_secret(key: str) -> bool:
     """Return whether the name of a property says that it holds a credential.
 
