@@ -6,28 +6,32 @@ Text is matched when it is read, so it does not matter when or where it arrived.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Hashable, Iterator
 from functools import cache, partial
 from itertools import islice
 from typing import Any, Final, NamedTuple
 
 import numpy as np
+from msgspec.structs import replace
 
 from memoradb.core.arrays import slots_of
 from memoradb.core.attributes import cached_property
 from memoradb.core.columns import BoolArray, IntArray
 from memoradb.core.errors import EntityNotFound
+from memoradb.core.folders import is_absolute, is_within
 from memoradb.core.pieces import checked
 from memoradb.core.temporal import at_instant
 from memoradb.storage.view import Direction, Element, GraphView
 
 from ..call import Call
+from ..graph.projects import names_at
 from ..local_time import local
 from ..model.access import Audience
 from ..model.changed import Change, changes, with_metadata
 from ..model.conversation import FOREIGN_SOURCES, RETRACTED
 from ..model.former import Secret, has_secret, secrets_taken_out
 from ..model.headings import listed_heading
+from ..model.reach import Extent, Reach, applies, folder_of, is_same_project, reach_at
 from ..model.restrictions import neighbours
 from ..model.statements import retracting_words
 from ..model.status import status_at
@@ -105,8 +109,19 @@ def latest(call: Call, slot: int) -> int:
     return slot
 
 
+def _applies_in(memory: Reach, place: Reach, *, is_folder: bool) -> bool:
+    """Return whether a memory applies in the project of another, which may be a plain folder."""
+    if memory.project is None or is_same_project(memory, place):
+        return True
+    if not (is_folder and place.project):
+        return False
+    if memory.extent is Extent.PERSONAL or is_within(place.project, memory.project):
+        return True
+    return bool(memory.folder and place.folder and is_within(place.folder, memory.folder))
+
+
 class _Claims:
-    """The claims of some changes, indexed by their space and project."""
+    """The claims of some changes, indexed by their space and reach."""
 
     def __init__(self, call: Call, changed: tuple[Change, ...], earlier: _Claims | None) -> None:
         self.changes, self.by_slot = changed, {change.slot: change for change in changed}
@@ -114,7 +129,7 @@ class _Claims:
         self.secrets = {secret for change in changed for secret in change.secrets}
         self.analysed: dict[tuple[str, str], Claim | None] = {}
         self.taken_out: dict[tuple[str, str], list[Secret]] = {}
-        self.claims = defaultdict[tuple[str, str | None], list[tuple[Change, Claim]]](list)
+        self.claims = defaultdict[tuple[str, Reach], list[tuple[Change, Claim]]](list)
         view = call.unguarded.context.view
         known = earlier.analysed if earlier else {}
         searched = earlier.taken_out if earlier else {}
@@ -128,7 +143,7 @@ class _Claims:
                     self.taken_out[pair] = searched[pair] if pair in searched else secrets_taken_out(*pair)
                     self.secrets.update(self.taken_out[pair])
                 if claim:
-                    self.claims[change.space, change.project].append((change, claim))
+                    self.claims[change.space, change.reach].append((change, claim))
         self.indexes = {place: ClaimIndex([claim for _, claim in own]) for place, own in self.claims.items()}
 
 
@@ -140,6 +155,7 @@ class Corrector:
     """Checks texts for one reader, who asked ``question`` and works in ``projects``.
 
     ``may_show`` tells by its slot whether that reader may be given a memory which the guard lets through.
+    Without it, a text that has no project gets the new text only of a memory that applies in ``projects``.
     Changes without the ``metadata`` that the reader selected are ignored, since they may be somebody else's.
     """
 
@@ -148,7 +164,7 @@ class Corrector:
         call: Call,
         question: str | None = None,
         projects: Collection[str] | None = None,
-        may_show: Callable[[int], bool] = lambda slot: True,
+        may_show: Callable[[int], bool] | None = None,
         metadata: Any = None,
     ) -> None:
         self._call, self._view, self._projects, self._may_show = call, call.unguarded.context.view, projects, may_show
@@ -197,16 +213,32 @@ class Corrector:
         if change is None:  # it has no former text, as after a correction by an early release
             if status_at(self._call.unguarded, slot) not in CURRENT:
                 return None
-            change = Change(slot, str(self._item(slot, "id")), "corrected", "", (), (), None, None, space, None, False)
+            change = self._unknown_change(slot)
         found = self._correction(change)
         if not (found and found.text) or (self._item(found.slot, "space") or "") != space:
             return None
-        if self._projects is not None and self._item(found.slot, "project") not in (None, *self._projects):
+        if not self._applies_here(reach_at(self._view, found.slot)):
             return None
         if self._metadata and not with_metadata(self._call.unguarded, [found.slot], self._metadata):
             return None
         source = self._item(found.slot, "source")
         return found._replace(foreign_source=source) if source in FOREIGN_SOURCES else found
+
+    def _unknown_change(self, slot: int) -> Change:
+        """Stand in for a change of which nothing is known."""
+        id = str(self._item(slot, "id"))
+        space = str(self._item(slot, "space") or "")
+        return Change(slot, id, "corrected", "", (), (), None, None, space, reach_at(self._view, slot), False)
+
+    def _applies_here(self, reach: Reach) -> bool:
+        """Return whether a memory may apply where the reader works. In a plain folder, ``may_show`` knows better."""
+        if self._projects is None or applies(reach, self._names):
+            return True
+        return self._may_show is not None and reach.extent is Extent.PERSONAL
+
+    @cached_property
+    def _names(self) -> set[Hashable]:
+        return names_at(self._call, self._projects or (), None)
 
     def stays_out(self, id: str, text: str, *, only_current: bool = False) -> bool:
         """Return whether a search leaves a text out. What held until it was replaced is history, and can be found."""
@@ -251,18 +283,48 @@ class Corrector:
         matches = list(self._matches(slot, text, is_spoken))
         found: dict[str, Correction] = {}
         stated = [*marked, *(match.change for match in matches if match.is_stated), *citing]
+        foreign = {match.change.slot for match in matches if self._is_foreign(match.change, slot)}
         for change in (*stated, *(match.change for match in matches)):
             correction = self._correction(change)
             if correction and correction.slot != slot:
+                if change.slot in foreign and change not in (*marked, *citing):
+                    correction = Correction(change, change.slot, change.id, OUTDATED, "", "")
                 if change in marked and not correction.text:
                     return Checked(is_denied=True)
                 if correction.text or change not in self._linked(slot, [RETRACTED], Direction.OUT):
                     found.setdefault(correction.id, correction)  # a bare "withdrawn" would deny the retraction itself
-        certain = (match for match in matches if not match.change.is_of_message)
+        certain = (match for match in matches if not (match.change.is_of_message or match.change.slot in foreign))
         claims = [match.claim for match in certain if found and self._correction(match.change)]
         is_bare = is_spoken and any(claim.is_all_of(whole) for claim in claims) and not self._item(slot, "pinned")
         repeated = tuple(correction for correction in found.values() if correction.changed in stated)
         return Checked(tuple(found.values()), is_bare, repeated=repeated)
+
+    def _is_foreign(self, change: Change, slot: int) -> bool:
+        """Return whether a change is in neither the reader's project nor a text's. It then only marks that text."""
+        if self._applies_here(change.reach):
+            return False
+        return not is_same_project(change.reach, self._place_of(slot))
+
+    def _place_of(self, slot: int) -> Reach:
+        """Return the reach of a text, with the path from this machine's home folder if it has recorded none."""
+        reach = reach_at(self._view, slot)
+        if reach.folder is not None or self._item(slot, "space"):
+            return reach
+        return replace(reach, folder=folder_of(reach.project, is_local=self._call.context.caller.is_local))
+
+    def _concerns(self, slot: int) -> Callable[[str, Reach], bool]:
+        """Return a test for the space and reach of the changes that concern a text.
+
+        One without a project may be about any. A repository without a remote has a path as its name, but a branch too.
+        """
+        own_space = str(self._item(slot, "space") or "")
+        place = self._place_of(slot)
+        is_folder = is_absolute(place.project or "") and is_absolute(str(self._item(slot, "branch") or place.project))
+
+        def concerns(space: str, reach: Reach) -> bool:
+            return space == own_space and (place.project is None or _applies_in(reach, place, is_folder=is_folder))
+
+        return concerns
 
     def _linked(self, slot: int, types: list[str], direction: Direction) -> list[Change]:
         ends = self._view.expand(np.array([slot]), types, direction).node.tolist() if types else []
@@ -270,17 +332,16 @@ class Corrector:
 
     def _matches(self, slot: int, text: str, is_spoken: bool) -> Iterator[_Match]:
         """Yield the claims that a text repeats. Of several that share the same words with it, only the best counts."""
-        space, project = str(self._item(slot, "space") or ""), self._item(slot, "project")
-        projects = [project] if project else self._projects
+        concerns = self._concerns(slot)
         for place, index in self._claims.indexes.items():
-            if place[0] != space or (place[1] and projects is not None and place[1] not in projects):
+            if not concerns(*place):
                 continue
             claims = self._claims.claims[place]
             for said, around in sentences_in(text, self._asked):
                 if not (candidates := index.candidates(said, partial(self._is_selected, claims))):
                     continue  # as for most texts, whose turns are then not read
                 prompt, answer = self._turn_terms(slot, text, is_spoken)
-                around, rarity, explained = around | prompt, self._corpus(space)[1], set[str]()
+                around, rarity, explained = around | prompt, self._corpus(place[0])[1], set[str]()
                 for number in candidates:
                     change, claim = claims[number]
                     shared = claim.terms & said
@@ -360,7 +421,9 @@ class Corrector:
         """Return whether the reader may be given a memory that it has not asked for."""
         if not is_visible(self._call, self._view.ids(_NODE, np.array([slot])).item()):
             return False
-        if self.has_removed_secret(str(self._item(slot, "content"))) or not self._may_show(slot):
+        if self.has_removed_secret(str(self._item(slot, "content"))):
+            return False
+        if self._may_show and not self._may_show(slot):
             return False
         return self._is_admitted(slot)
 
@@ -378,7 +441,7 @@ class Corrector:
                 continue
             if is_recorded and (change.kind == "wrong" or not self._item(change.slot, "key")):
                 continue
-            is_here = self._item(slot, "project") in (None, change.project)
+            is_here = _applies_in(reach_at(self._view, slot), change.reach, is_folder=False)
             if is_here and is_same(str(self._item(slot, "content")), change.content):
                 return slot
         return None

@@ -20,9 +20,11 @@ from memoradb.storage.view import Direction, Element
 from ..activity.conversations import TURN_NS_MAX
 from ..call import Call
 from ..ids import first_id_at, time_of_id
+from ..model.reach import names_of, project_names, reach_at
 from ..schema import CAPTURED, CURRENT, RESTS_ON
 from ..selecting.corpus import Corpus
 from ..selection import session_in
+from ..text.secrets import without_marks
 from .claims import SHORT_MAX, Rarity, Terms, claim_of, numbers_in, terms_in
 from .corrector import short_terms, slot_of
 from .wordings import Wording, hidden_texts, wordings_of
@@ -60,11 +62,13 @@ def repeating(call: Call, id: str, old_text: str, new_text: str) -> set[int]:
     if claim is None or "Session" not in view.labels() or (own := slot_of(view, id)) < 0:
         return set()
     corpus = Corpus(call, str(view.item(Element.NODE, own, "space") or ""), CURRENT, noted=False)
-    rows, shares = _sharing(corpus, {*corpus.reader.settings.analyze.phrase(old_text), *claim.terms})
+    rows, shares = _sharing(corpus, _indexed_terms(corpus, old_text) | claim.terms)
     rows = corpus.index.among(np.sort(rows.take(np.argsort(-shares)[:_COUNTED_MAX])))
     rows = rows.compress(corpus.messages(rows).are() & (corpus.version.slots.take(rows) != own))
-    if isinstance(project := view.item(Element.NODE, own, "project"), str):
-        rows = rows.compress(corpus.hold_in(rows, [project]))
+    reach = reach_at(view, own)
+    if reach.project is not None:
+        names = project_names([reach.project, None], is_local=call.context.caller.is_local)
+        rows = rows.compress(corpus.apply_under(rows, {*names, names_of(reach).folder}))
     rarity = Rarity(corpus)
     return {node for node, text, asked in _passages(corpus, rows) if claim.is_stated_in(text, asked, rarity)}
 
@@ -101,7 +105,7 @@ def repetitions(call: Call, id: str, *, to_hide: bool = False, among: IntArray |
 
 def _quoting(corpus: Corpus, wording: Wording, among: IntArray | None) -> list[int]:
     """Return the nodes of the messages of any session that quote a wording."""
-    indexed = frozenset(corpus.reader.settings.analyze.phrase(wording.text))
+    indexed = _indexed_terms(corpus, wording.text)
     rows, shares = _sharing(corpus, indexed & terms_in(wording.text) or indexed)
     rows = corpus.index.among(rows.compress(shares >= _QUOTED_MIN))
     if among is not None:
@@ -175,11 +179,16 @@ def _captured_names(session: str, space: str) -> list[str]:
 def _worth_reading(corpus: Corpus, wording: Wording) -> IntArray:
     """Return the passages that have a value or much of a wording, and the short ones with any of its words."""
     values = numbers_in(terms_in(wording.text)).union(wording.corrected.value if wording.corrected else ())
-    terms = frozenset(corpus.reader.settings.analyze.phrase(wording.text)) | values
+    terms = _indexed_terms(corpus, wording.text) | values
     rows, shares = _sharing(corpus, terms)
     is_short = corpus.version.columns["stop"].take(rows) <= SHORT_MAX
     with_value, _ = _sharing(corpus, values | numbers_in(terms))
     return union_of(rows.compress(is_short | (shares >= _READ_MIN)), with_value)
+
+
+def _indexed_terms(corpus: Corpus, text: str) -> Terms:
+    """Return the terms of a text as the index spells them."""
+    return frozenset(corpus.reader.settings.analyze.phrase(without_marks(text)))
 
 
 def _sharing(corpus: Corpus, terms: Collection[str]) -> tuple[IntArray, FloatArray]:

@@ -20,11 +20,13 @@ from ..graph.metadata import CONDITION, wanted
 from ..schema import CURRENT, FORGOTTEN
 from .conversation import Kind
 from .former import CORRECTS, FORMER, Secret, former_in
+from .reach import REACH, Reach, reach_of
 from .restrictions import have
 from .status import may_lapse, status_then, would_lapse
 
 _DECIDING: Final = ("status", FORMER, "valid_to")
-_READ: Final = (*_DECIDING, "id", "content", "ended_by", "removed", "withheld", "space", "project", "kind", CORRECTS)
+_PLACE: Final = ("project", REACH, "space")
+_READ: Final = (*_DECIDING, *_PLACE, "id", "content", "ended_by", "removed", "withheld", "kind", CORRECTS)
 _SELECTED: Final = f"UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node AND {CONDITION} RETURN m.id"
 
 
@@ -44,7 +46,7 @@ class Change(Struct, frozen=True):
     successor: str | None
     """The id of the memory that replaced or absorbed it, which may have changed too."""
     space: str
-    project: str | None
+    reach: Reach
     is_of_message: bool
     """Whether it corrects a message. Which of its words that takes back is a guess, so no message is left out."""
 
@@ -88,9 +90,9 @@ def _may_have_changed(view: GraphView, slots: IntArray) -> BoolArray:
 
 
 def _change(slot: int, memory: dict[str, Any], now_ns: int) -> Change | None:
-    id, content, space, project, successor = (
+    id, content, space, successor = (
         memory[key] if isinstance(memory[key], str) else None  # plain MemQL may have written anything
-        for key in ("id", "content", "space", "project", "ended_by")
+        for key in ("id", "content", "space", "ended_by")
     )
     if id is None or content is None:
         return None
@@ -121,7 +123,7 @@ def _change(slot: int, memory: dict[str, Any], now_ns: int) -> Change | None:
             texts.append(content)
     if not (texts or former.secrets):
         return None
-    place = space or "", project
+    place = space or "", reach_of(memory["project"], memory[REACH], space)
     return Change(
         slot, id, kind, content, tuple(texts), former.secrets, time_ns, successor, *place, bool(memory[CORRECTS])
     )
