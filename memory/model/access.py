@@ -30,7 +30,9 @@ class Audience(Enum):
     """Who reads, and for what. The last three apply in addition to another."""
 
     PERSON = auto()
-    """The web UI, and the lists and lookups of the terminal and of programs."""
+    """The lists and lookups of the web UI, of the terminal and of programs."""
+    PERSON_SEARCH = auto()
+    """A search in the web UI, or one that names statuses."""
     PROGRAM = auto()
     """A program's search, whose results it may pass on to a model."""
     LOOKUP = auto()
@@ -71,7 +73,8 @@ _UNLESS_PINNED: Final = {
 }
 TABLE: Final[dict[Audience, dict[Restriction, Access]]] = {
     Audience.PERSON: {},
-    Audience.PROGRAM: {Restriction.UNCORRECTED: Access.NO},
+    Audience.PERSON_SEARCH: {Restriction.EXCLUDED: Access.NO},
+    Audience.PROGRAM: {Restriction.EXCLUDED: Access.NO, Restriction.UNCORRECTED: Access.NO},
     Audience.LOOKUP: _UNLESS_PINNED,
     Audience.SEARCH: _FOR_NO_MODEL,
     Audience.DERIVED: _FOR_NO_MODEL,

@@ -16,6 +16,7 @@ from ..activity.waiting_prompts import drop_prompts
 from ..call import Call
 from ..graph.membership import source_in
 from ..inputs import Moment
+from ..model.access import Audience
 from ..model.changing import check_hold
 from ..operation import operation
 from ..operation_result import OperationResult
@@ -209,7 +210,9 @@ def _alike(call: Call, choice: Choice) -> dict[Node, str]:
     """Return the memories in use that resemble a chosen one, such as the message from which it was learned."""
     ids: set[str] = set()
     for node in choice.memories():
-        (similar,) = similar_to_each(call, [(str(node.last("content")), _COMPARED_MAX)], node.space, explains=False)
+        asked = [(str(node.last("content")), _COMPARED_MAX)]
+        # A turn that no search finds is still on disk.
+        (similar,) = similar_to_each(call, asked, node.space, explains=False, audience=Audience.PERSON)
         ids.update(other.id for other in similar if other.score >= SAME_SCORE_MIN)
     found = choice.past.search(choice.staying("Memory") - choice.past.deleted, ids.__contains__, "id")
     return dict.fromkeys(choice.past.in_order(found), "may say the same")

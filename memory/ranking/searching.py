@@ -56,7 +56,7 @@ def recall(
     link passes through a memory of another ``project`` or with other ``metadata``, which may be somebody else's,
     and that a date and meaning are weighted by how much of the question the selected passages cover.
     Without a question, the order is that of ``listing``. With ``as_turns``, messages come with their ``turns``.
-    A model gets none that is excluded, and ``only_current`` leaves out those that only state what was replaced.
+    Only a person's list has excluded messages. ``only_current`` leaves out those that only state what was replaced.
     ``extend`` adds to the ranked turns, as ``threads.later_words.with_later_words`` does.
     """
     check_period(selection)
@@ -88,13 +88,13 @@ class _Search:
         if searched != statuses:
             filters.append(lambda rows: corpus.have_status(rows, statuses) | have_lapsed(corpus, call, rows))
         self._is_lookup = question is None or bool(selection.get("statuses"))
-        audience = _audience(call, only_current, self._is_lookup)
+        audience = _audience(call, question, only_current=only_current, is_lookup=self._is_lookup)
         self._is_for_model = audience is Audience.SEARCH
         filters += Gate(call, audience).filters(corpus.version.slots)
         corrector = self._corrector = Corrector(call, question, metadata=selection.get("metadata"))
         if audience is Audience.PROGRAM and corrector.has_marks:
             filters.append(partial(corrector.are_unmarked, corpus))
-        self._leaves_out = corrector.has_changes and audience is not Audience.PERSON
+        self._leaves_out = corrector.has_changes and audience in (Audience.PROGRAM, Audience.SEARCH)
         self._turns = coding_turns(corpus) if as_turns else None
         if self._turns and selection.get("session") is None:
             here = selection.get("current_project") or ()
@@ -196,10 +196,12 @@ def _joined(first: list[Hit], further: list[Hit]) -> list[Hit]:
     return [*first, *(hit for hit in further if hit.slot not in slots)]
 
 
-def _audience(call: Call, only_current: bool, is_lookup: bool) -> Audience:
+def _audience(call: Call, question: str | None, *, only_current: bool, is_lookup: bool) -> Audience:
     if call.is_by_model or only_current:
         return Audience.SEARCH
-    return Audience.PERSON if is_lookup or call.is_by_window else Audience.PROGRAM
+    if question is None:
+        return Audience.PERSON
+    return Audience.PERSON_SEARCH if is_lookup or call.is_by_window else Audience.PROGRAM
 
 
 def _listed(call: Call, corpus: Corpus, rows: IntArray) -> list[Hit]:

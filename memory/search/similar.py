@@ -75,10 +75,12 @@ def similar_to_each(
     projects: Sequence[str] | None = None,
     on_miss: Callable[[str], object] | None = None,
     wait_seconds: float | None = None,
+    audience: Audience = Audience.PROGRAM,
 ) -> list[list[Similar]]:
     """Return ``similar_to`` for each pair of a text and a limit. Unless it ``explains``, ``why`` is empty.
 
-    If ``projects`` is given, only their memories count, and those that hold everywhere.
+    If ``projects`` is given, only their memories count, and those that hold everywhere. A model's
+    ``audience`` is always that of its searches.
 
     The model is used only with ``on_miss``. Each text then waits for its vector as long as a question does, or for
     ``wait_seconds``. After the first miss, ``on_miss`` gets a note for the reply, and only words are compared.
@@ -110,8 +112,8 @@ def similar_to_each(
                 on_miss(ONLY_WORDS)
                 on_miss = None
             if passages:
-                audience = Audience.SEARCH if call.is_by_model else Audience.PROGRAM
-                are_given = within.admits(audience, np.array([row for row, _ in passages]))
+                reader = Audience.SEARCH if call.is_by_model else audience
+                are_given = within.admits(reader, np.array([row for row, _ in passages]))
                 passages = list(compress(passages, are_given))
             by_term = zip(terms, weights.tolist(), strict=True) if explains else ()
             found.append(_shown(call, within, passages, dict(by_term), limit) if passages else [])

@@ -1,6 +1,9 @@
 """Restrictions hold for each audience and are inherited. ``tests/server/test_withheld_stores.py`` tries every tool."""
 
+import json
 import random
+from contextlib import closing
+from http.client import HTTPConnection
 from pathlib import Path
 
 import pytest
@@ -8,17 +11,24 @@ import pytest
 import memoradb
 from memoradb.core.caller import Caller
 from memoradb.core.errors import ArgumentError
-from memoradb.core.origin import MODEL_TOOL
+from memoradb.core.origin import MODEL_TOOL, WINDOW_TOOL
 from memoradb.core.spaces import Spaces
+from memoradb.exchange.importing import import_source
 from memoradb.memory.model.access import TABLE, Access, Audience, Restriction
 from memoradb.memory.operations.remind import remind
 from memoradb.memory.storing.withholding import needs_guard
 from memoradb.memql.options import Options
+from memoradb.server.app import running
+from memoradb.server.config import ServerConfig
 from memoradb.storage.store.hidden import hidden_in
+from tests.cli.command import memoradb as command
+from tests.exchange.claude_records import Transcript
 from tests.memory.distilling.sessions import typed
 from tests.memory.operations.clients import client
+from tests.ports import free_port
 
 FOR_MODELS = Spaces(hides_withheld=True)
+JSON = {"Content-Type": "application/json"}
 REPOSITORY = {"current_project": "/shop", "branch": "main"}
 SALARY, QUESTION = "My salary is 91000 euros", "What is my salary in euros?"
 
@@ -192,3 +202,73 @@ def test_a_removed_secret_of_several_words_is_read_in_no_other_message(db):
     said(db, "Try plum tree kettle there.")
     db.memory.update(id, "Ask Ada")
     assert "kettle" not in queried(db)
+
+
+def _by_http(db, port, operation, inputs):
+    with closing(HTTPConnection("127.0.0.1", port)) as connection:
+        connection.request("POST", f"/api/v1/memory/{operation}", json.dumps(inputs), JSON)
+        response = connection.getresponse()
+        assert response.status == 200
+        return response.read().decode()
+
+
+def _by_terminal(db, port, operation, inputs):
+    first, *others = inputs.items()
+    options = [word for name, value in others for word in (f"--{name}", value)]
+    ran = command("memory", operation, first[1], *options, "--data", db.path)
+    assert ran.exit_code == 0, ran.output
+    return ran.output
+
+
+WAYS = {
+    "Python": lambda db, port, operation, inputs: str(getattr(db.memory, operation)(**inputs)),
+    "HTTP": _by_http,
+    "terminal": _by_terminal,
+    "web UI": lambda db, port, operation, inputs: str(getattr(client(db, "ada", WINDOW_TOOL), operation)(**inputs)),
+}
+
+
+def test_no_search_by_any_way_has_a_private_or_rewound_turn_and_every_list_has_them(tmp_path):
+    session = Transcript(tmp_path)
+    fork = session.turn("Where does the ferry cache live?", "The ferry cache is on disk.")
+    session.turn("No, put the ferry cache in Redis", "The ferry cache is in Redis.")
+    port = free_port()
+    with memoradb.open(tmp_path / "db") as db, running(db, ServerConfig(http_port=port, bolt_port=0, mcp_port=0)):
+        import_source(db, session.path)
+        session.prompt("Test the ferry cache", parentUuid=fork)
+        session.reply("The ferry cache is tested.")
+        import_source(db, session.path)
+        said(db, "When does the ferry leave?")
+        said(db, "The ferry leaves at nine.", speaker="assistant", source=None)
+        said(db, "Off the record: I take the ferry to Quokka Labs")
+        said(db, "The ferry to Quokka Labs is slow.", speaker="assistant", source=None)
+        excluded = dict(db.execute("MATCH (m:Memory) WHERE m.excluded IS NOT NULL RETURN m.id, m.content").rows)
+        assert len(excluded) == 4
+        # Each of these would be quoted beside a message that is found.
+        said(db, "Is there a lighthouse ferry?", session="first")
+        reply = said(db, "It goes to Quokka.", speaker="assistant", source=None, session="first")
+        prompt = said(db, "Is Quokka far?", session="second")
+        said(db, "Take the lighthouse ferry.", speaker="assistant", source=None, session="second")
+        for id in (reply, prompt):
+            change(db, id, "SET m.excluded = 'private'")
+
+        for way, ask in WAYS.items():
+            for text in ("Where does the ferry cache live?", "When does the ferry leave?", "lighthouse ferry"):
+                searches = [("recall", {"question": text}), ("recall", {"question": text, "statuses": "active"})]
+                searches += [("similar", {"to": text}), ("context", {"task": text})]
+                for operation, inputs in searches:
+                    found = ask(db, port, operation, inputs)
+                    assert "ferry" in found and "Redis" not in found and "Quokka" not in found, (way, inputs)
+            for id, content in excluded.items():
+                assert content in ask(db, port, "get", {"id": id}), way
+        for listed in (
+            db.memory.recent(limit=99),
+            db.memory.recall(limit=99),
+            db.memory.browse(search="ferry").memories,
+        ):
+            assert all(content in str(listed) for content in excluded.values())
+
+
+def test_an_erasure_still_shows_a_private_turn_that_says_the_same(db):
+    private = said(db, f"Off the record: {SALARY}")
+    assert private in str(db.memory.erase(db.memory.store(SALARY).id, dry_run=True))
