@@ -109,7 +109,7 @@ def _erase(call: Call, choice: Choice, nodes: set[int], spaces: set[str], reason
 
 def _as_stored(node: Node) -> dict[str, Any]:
     """Return a memory as its source gave it, before any correction."""
-    return {key: node.first(key) for key in ("content", "speaker", "space")}
+    return {key: node.first(key) for key in ("content", "speaker", "space", "key")}
 
 
 def _marks(choice: Choice) -> Iterator[Mark]:

@@ -12,12 +12,14 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
 from hashlib import blake2b
+from itertools import product
 from typing import Any, Final, NamedTuple, TypeAlias
 
 from memoradb.core.calendar import SECOND_NS
 from memoradb.core.temporal import DateTime
 
 from ..call import Call
+from ..model.keys import KEY_PREFIX
 from ..model.pieces import appended, list_of, words_in
 from ..text.secrets import stored_forms
 
@@ -73,7 +75,8 @@ class Identity(NamedTuple):
     """Where an item stands in its source: at a time, and in some places."""
 
     space: str
-    speaker: object
+    speakers: tuple[object, ...]
+    """Its speaker, in each form that a store may have had. Up to 0.8.0, an import gave a chatbot's user none."""
     lengths: tuple[object, ...]
     """Of its text, in each form that a store may have had."""
     at: DateTime | None
@@ -85,7 +88,10 @@ class Identity(NamedTuple):
         """Return an item's identity in some places and at a time."""
         lengths = tuple(map(len, stored_forms(str(item["content"]))))
         time = at if isinstance(at, DateTime) else None
-        return Identity(item.get("space") or "", item.get("speaker"), lengths, time, tuple(filter(None, places)))
+        speakers = (item.get("speaker"),)
+        if speakers == ("user",) and str(item.get("key")).startswith(KEY_PREFIX):
+            speakers = ("user", None)
+        return Identity(item.get("space") or "", speakers, lengths, time, tuple(filter(None, places)))
 
     @staticmethod
     def of_new(item: Mapping[str, Any], file: str | None = None, documents: Iterable[object] = ()) -> Identity:
@@ -106,22 +112,21 @@ class Identity(NamedTuple):
             yield from marks
 
     def marks_of_places(self) -> Iterator[Mark]:
-        """Yield a mark for each place and length."""
-        for length in self.lengths:
-            for place in self.places:
-                yield source_of(place, self.space, self.speaker), str(length)
+        """Yield a mark for each speaker, length and place."""
+        for speaker, length, place in product(self.speakers, self.lengths, self.places):
+            yield source_of(place, self.space, speaker), str(length)
 
     def marks_of_time(self) -> Iterator[TimeMarks]:
-        """Yield the marks for each length. Forks of a session have the same times, so these name no place."""
+        """Yield the marks for each speaker and length. They name no place, as a session's forks have its times."""
         if self.at is None:
             return
-        for length in self.lengths:
-            detail = self.speaker == "user" if self.has_exact_time else length
+        for speaker, length in product(self.speakers, self.lengths):
+            detail = speaker == "user" if self.has_exact_time else length
             position = f"{self.at.utc_ns()}/{detail}"
             yield TimeMarks(
                 time=(source_of("times", self.space), position),
                 has_details=(source_of("detailed times", self.space), position),
-                details=(source_of("detailed times", self.space, self.speaker), f"{self.at.utc_ns()}/{length}"),
+                details=(source_of("detailed times", self.space, speaker), f"{self.at.utc_ns()}/{length}"),
             )
 
 

@@ -193,7 +193,7 @@ class Dialogue(Struct):
         """Take the next message. If it is a reply, return the id of the prompt that it answers."""
         if part is Part.PROMPT:
             self._prompt = id
-            self._speakers.add(speaker)
+            self._speakers.add(speaker or "user")  # up to 0.8.0, an import gave a chatbot's user no name
             if len(self._speakers) > 1 and self.kind in (None, Kind.CHAT):
                 self.kind = Kind.GROUP
             return None

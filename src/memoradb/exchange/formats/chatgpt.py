@@ -12,7 +12,7 @@ from msgspec import Struct, convert
 
 from memoradb.memory.operations.transfer import Document
 
-from .conversations import MACHINERY, NOT_TEXT, PERSON, Turn, assistant, sessions
+from .conversations import MACHINERY, NOT_TEXT, USER, Turn, assistant, sessions
 from .documents import Reading, digest
 
 _MARKER: Final = re.compile(r"( ?)(?:\ue200([^\ue200\ue201]*)(?:\ue201|\Z)|【[^【】]*†[^【】]*】)|[\ue200-\ue206]")
@@ -74,7 +74,7 @@ def conversation(record: Any, reading: Reading) -> Iterator[Document]:
         if any(standing):  # many conversations repeat these
             yield reading.document(reading.item("chatgpt", text, at, type="context") for text in standing if text)
         elif text := _text(message, content, reading):
-            author = PERSON if message.author.role == "user" else assistant("ChatGPT")
+            author = USER if message.author.role == "user" else assistant("ChatGPT")
             turns[id].said.append({"content": _without_markers(text), "keyed": text, "at": at, **author})
     name = chat.conversation_id or chat.id or digest(chat.title, chat.create_time)
     yield from sessions(reading, f"chatgpt/{name}", chat.title, turns, chat.current_node)

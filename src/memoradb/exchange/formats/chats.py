@@ -9,7 +9,7 @@ from typing import Any, Final, NamedTuple
 
 from memoradb.memory.operations.transfer import Document
 
-from .conversations import PERSON, assistant
+from .conversations import PERSON, USER, assistant
 from .documents import Reading
 
 SILENCE: Final = timedelta(hours=6)
@@ -68,7 +68,8 @@ def sessions(reading: Reading, chat: str, title: str | None, messages: Iterable[
                 session, count = f"{chat}/{message.at:%Y-%m-%dT%H:%M:%S}", 0
             count, last = count + 1, message.at.replace(tzinfo=None)
         is_person = not (message.is_bot or message.is_model)
-        if message.speaker and (message.is_own or (is_person and message.speaker not in reading.speakers)):
+        is_named = not (message.is_own and message.speaker == USER["speaker"])  # that says nothing about --me
+        if message.speaker and is_named and (message.is_own or (is_person and message.speaker not in reading.speakers)):
             reading.speakers[message.speaker] = message.is_own
         options = {"speaker": message.speaker, "session": f"{chat}/{message.thread}" if message.thread else session}
         options |= PERSON if message.is_own else assistant(message.speaker) if message.is_model else _OTHER

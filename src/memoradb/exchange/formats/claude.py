@@ -12,7 +12,7 @@ from memoradb.memory.model.conversation import Kind
 from memoradb.memory.operations.transfer import Document
 from memoradb.memory.text.off_record import kept_out_by, mark_for
 
-from .conversations import MACHINERY, MISREAD, NOT_TEXT, PERSON, Turn, assistant, sessions
+from .conversations import MACHINERY, MISREAD, NOT_TEXT, USER, Turn, assistant, sessions
 from .documents import Reading
 
 _REASONING: Final = re.compile(
@@ -120,7 +120,7 @@ def _said(message: _Message, reading: Reading) -> Iterator[dict[str, Any]]:
     text = "\n\n".join(block.text for block in blocks if block.text) if blocks else message.text or ""
     text = text.strip()
     if message.sender != "assistant":
-        yield {"content": text, **PERSON}
+        yield {"content": text, **USER}
     elif (reply := _without_reasoning(text)) != text:
         skipped.add(MACHINERY)
         yield {"content": reply, MISREAD: text, **assistant("Claude")}

@@ -17,6 +17,8 @@ NOT_TEXT: Final = "images, audio and attached files"
 MISREAD: Final = "misread"
 """The option of a turn with the text that earlier releases stored for it, if that was another."""
 PERSON: Final = {"role": "person", "source": "user_input"}
+USER: Final = PERSON | {"speaker": "user"}
+"""The options for what a chatbot's user said. The speaker is the one that ``add`` gives."""
 
 
 def assistant(name: str | None) -> dict[str, Any]:

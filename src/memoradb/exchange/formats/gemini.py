@@ -15,7 +15,7 @@ from memoradb.core.errors import ArgumentError
 from memoradb.memory.operations.transfer import Document
 
 from .chats import Message, sessions
-from .conversations import NOT_TEXT
+from .conversations import NOT_TEXT, USER
 from .documents import Reading
 from .pages import MARKUP_BYTES_MAX, markdown_of
 from .written_times import CLOCK, DATE, order_of, time_of, with_numeric_date, zone_of
@@ -161,7 +161,7 @@ def _conversations(entries: list[_Entry], reading: Reading) -> Iterator[Document
         second = _seconds(entry)  # entries have no id, and HTML has no fractions of seconds
         seen[second] += 1
         id = "gemini", second, seen[second]
-        conversations[thread].append(Message((id, "prompt"), None, entry.at, prompt, True, thread))
+        conversations[thread].append(Message((id, "prompt"), USER["speaker"], entry.at, prompt, True, thread))
         if answer:
             conversations[thread].append(
                 Message((id, "answer"), "Gemini", entry.at, answer, False, thread, is_model=True)

@@ -16,7 +16,7 @@ from memoradb.memory.model.conversation import Kind
 from memoradb.memory.operations.transfer import Document
 
 from ..typed_text import prompt_words
-from .conversations import MACHINERY, NOT_TEXT, PERSON, assistant
+from .conversations import MACHINERY, NOT_TEXT, USER, assistant
 from .documents import Reading
 
 _SPEAKING_TOOLS: Final = {"send_message": "message", "archival_memory_insert": "content"}
@@ -96,7 +96,7 @@ def agent_file(record: Any, reading: Reading) -> Iterator[Document]:
 def _messages(agent: _Agent, reading: Reading) -> Iterator[dict[str, Any]]:
     for value in agent.messages or ():
         if message := reading.part(value, _Message):
-            author, at = PERSON if message.role == "user" else assistant(agent.name), reading.time(message.created_at)
+            author, at = USER if message.role == "user" else assistant(agent.name), reading.time(message.created_at)
             texts = [text for text in _texts(message, reading) if isinstance(text, str)]
             if any("<system-reminder" in text for text in texts):  # other texts keep their spacing, and so their keys
                 texts = [words for text in texts if (words := prompt_words(text, "letta"))]
