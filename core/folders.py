@@ -63,6 +63,18 @@ def path_from_home(folder: str, home: str) -> str | None:
     return unicodedata.normalize("NFC", folder.removeprefix(home).strip("/")) or None
 
 
+def path_from_any_home(folder: str) -> str | None:
+    r"""Return ``path_from_home`` for a folder whose home is unknown, but is where some system keeps them.
+
+    >>> [path_from_any_home(path) for path in ("/Users/Ada/Thesis", "C:\\Users\\Ada\\a\\b", "/srv/shop", "/home/ada")]
+    ['Thesis', 'a/b', None, None]
+    """
+    if not (home := _HOME.match(_plain(folder))):
+        return None
+    names = folder.replace("\\", "/").split("/")
+    return path_from_home("/".join(names), "/".join(names[: home[0].count("/") + 1]))
+
+
 def working_folders(folder: str, home: str, user_directories: str = "") -> list[str]:
     r"""Return a folder and those above it, nearest first, up to one that holds anything.
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable
 from importlib import import_module
 from typing import TYPE_CHECKING, Any, Final
 
@@ -15,6 +14,7 @@ from .memory_origin import with_origin
 from .options import format_option, project_named, target_options
 
 if TYPE_CHECKING:
+    from memoradb.memory.attribute import HasMemory
     from memoradb.memory.operation import Operation
 
 WRITTEN: Final[dict[str, str]] = {
@@ -102,7 +102,7 @@ def command_of(operation: Operation[..., Any]) -> click.Command:
             if form != "table":
                 show(result, form)
                 return
-            _show_answer(operation, inputs, result.to_dicts(), database.execute)
+            _show_answer(operation, inputs, result.to_dicts(), database)
             show_notes(result)
             if operation.writes and result.summary.transaction and operation.name not in _NOT_UNDONE:
                 say_undo(result.summary.transaction)
@@ -123,13 +123,15 @@ def command_of(operation: Operation[..., Any]) -> click.Command:
 
 
 def _show_answer(
-    operation: Operation[..., Any], inputs: dict[str, Any], rows: list[dict[str, Any]], execute: Callable[..., Any]
+    operation: Operation[..., Any], inputs: dict[str, Any], rows: list[dict[str, Any]], database: HasMemory
 ) -> None:
     """Print an operation's rows for people."""
-    from .memory_output import LISTS, VIEWS, show_added, show_memories
+    from .memory_output import LISTS, VIEWS, show_added, show_memories, show_projects
 
     if operation.name in LISTS:
-        return show_memories(operation.answer(rows), inputs.get("space"), execute)
+        return show_memories(operation.answer(rows), inputs.get("space"), database.execute)
+    if operation.name == "projects":
+        return show_projects(operation.answer(rows), database)
     if operation.name == "add":
         return show_added(operation.answer(rows), inputs.get("project"))
     if operation.name == "retention":

@@ -18,6 +18,7 @@ from memoradb.core.printable import printable
 from .words import origin_word, status_word
 
 if TYPE_CHECKING:
+    from memoradb.memory.attribute import HasMemory
     from memoradb.memory.operations.activity import Activity
     from memoradb.memory.operations.distilling import Distilling, Run, UndoneRun
     from memoradb.memory.operations.messages import Added
@@ -264,14 +265,22 @@ def _show_briefing(briefing: Briefing) -> None:
     say(briefing.text or "An assistant would be told nothing here yet. Pin a memory, or store a preference.")
 
 
-def _show_projects(projects: Sequence[Project]) -> None:
+def show_projects(projects: Sequence[Project], db: HasMemory) -> None:
+    """Print the projects, and say which have no folder here."""
+    from memoradb.exchange.missing_folders import missing_folders
+
+    missing = {folder.project: folder for folder in missing_folders(db)}
     if not projects:
         say("No memory belongs to a project yet.")
     for one in projects:
         earlier = f", earlier {', '.join(one.origins)}" if one.origins else ""
         say(printable(f"{one.name}  (memories: {one.memories:,}, last {str(one.last)[:10]}{earlier})", keep=""))
-        if all(os.path.isabs(name) and not os.path.exists(name) for name in (one.name, *one.origins)):
+        if (folder := missing.get(one.name)) is None:
+            continue
+        if not (folder.counterpart and os.path.isdir(folder.counterpart)):
             say("Its folder is gone. If you moved it, run `memoradb memory rename-project OLD .` there.", "  ")
+        elif folder.needs_repair:
+            say(printable(f"If it is your folder, run: {folder.repair}{same_store()}", keep=""), "  ")
 
 
 def _show_moved(moved: Moved) -> None:
@@ -340,7 +349,6 @@ VIEWS: Final[dict[str, Callable[[Any], None]]] = {
     "splitName": _show_named,
     "briefing": _show_briefing,
     "learn": lambda lesson: say(lesson.text),
-    "projects": _show_projects,
     "renameProject": _show_moved,
     "move": _show_moved,
     "distilling": show_distilling,

@@ -17,6 +17,8 @@ from .target import opened
 if TYPE_CHECKING:
     from memoradb.sync.api import Round, Sync
 
+    from .target import Target
+
 _HAS_UNDECIDED = "MATCH (m:Memory) WHERE m.undecided IS NOT NULL RETURN count(*) > 0"
 
 
@@ -72,7 +74,7 @@ def join(target: str, data: str | None, as_json: bool, **options: Any) -> None:
 
     Join again if the target or the key file has moved.
     """
-    _round(data, as_json, lambda sync: sync.join(target, **options), creates=True)
+    _round(data, as_json, lambda sync: sync.join(target, **options), creates=True, lists_folders=True)
     if options["receive_only"] and not as_json:
         click.echo("This machine follows erasures but cannot confirm them, so only its own receipts speak for it.")
 
@@ -136,7 +138,24 @@ def leave(target: str, data: str | None) -> None:
     click.echo(printable(f"This store no longer syncs with {target}. What the target holds stays there."))
 
 
-def _round(data: str | None, as_json: bool, work: Callable[[Sync], Round], creates: bool = False) -> None:
+def _missing_folders(database: Target) -> str:
+    """Return the lines on the projects whose memories do not apply on this machine."""
+    from memoradb.exchange.missing_folders import MISSING_FOLDERS, repairs
+
+    from .memory_output import same_store
+
+    commands = [f"\n  {printable(command + same_store(), keep='')}" for command in repairs(database)]
+    return f"\n{MISSING_FOLDERS.capitalize()}:{''.join(commands)}" if commands else ""
+
+
+def _round(
+    data: str | None,
+    as_json: bool,
+    work: Callable[[Sync], Round],
+    *,
+    creates: bool = False,
+    lists_folders: bool = False,
+) -> None:
     with opened(data, None, None, creates=creates) as database:
         done = work(database.sync)
         cases = database.memory.review(limit=1).cases if database.execute(_HAS_UNDECIDED).value() else []
@@ -144,6 +163,7 @@ def _round(data: str | None, as_json: bool, work: Callable[[Sync], Round], creat
         if question and sys.stdin.isatty() and click.confirm(f"{question} Delete them here too?", err=True):
             done += database.sync.run(allow_deleting=True)
             question = None
+        folders = _missing_folders(database) if lists_folders and not as_json else ""
     text = f"Changes: {done.sent:,} sent, {done.received:,} received."
     if question:
         text += (
@@ -154,4 +174,4 @@ def _round(data: str | None, as_json: bool, work: Callable[[Sync], Round], creat
     if done.waiting:
         text += f"\nFiles that wait: {done.waiting:,}. They are incomplete, or follow one that has not arrived."
         text += "\nIf that lasts, run `memoradb sync repair` on the other machines."
-    click.echo(msgspec.json.encode(done) if as_json else text)
+    click.echo(msgspec.json.encode(done) if as_json else text + folders)

@@ -42,6 +42,7 @@ from .commits import end_rewritten
 from .files import File
 from .formats.documents import Reading
 from .formats.written_times import ORDERS
+from .missing_folders import MISSING_FOLDERS, repairs
 from .note_files import entry_path
 from .old_notes import OldNotes
 from .origin import SourceOfImport, read_again
@@ -103,6 +104,8 @@ class Import:
         self._db = db
         self._entries: set[str] = set()
         """The ids of the documents that were read from ``Reading.collections``."""
+        self._projects: set[str] = set()
+        """The projects of an export's memories."""
         self._names: dict[bytes, tuple[Node, bool]] = {}
         """The sessions, entities and concepts of an export that are held back, and whether links lead to each."""
 
@@ -136,6 +139,10 @@ class Import:
             self._report.hints.add(_UNPLACED, how, self._unplaced)
         if deleted := sorted(self._reading.unplaced):
             self._report.hints[_DELETED] = Remark(len(deleted), [_MERGE.format(shlex.join(deleted))])
+        if self._projects and (commands := repairs(self._db, self._projects)):
+            earlier = self._report.hints.get(MISSING_FOLDERS, Remark()).examples  # of the import's other paths
+            commands = list(dict.fromkeys((*earlier, *commands)))
+            self._report.hints[MISSING_FOLDERS] = Remark(len(commands), commands)
 
     def add_session(self, name: str, turns: Iterator[Turn], file: File) -> None:
         """Store the turns of an assistant's session."""
@@ -177,7 +184,10 @@ class Import:
     def restore(self, line: dict[str, Any]) -> None:
         """Store a line of MemoraDB's own export."""
         if line["memoradb"] == "node":
-            if not self._holds_back(node := json_lines.read_node(line)):
+            node = json_lines.read_node(line)
+            if isinstance(project := node["properties"].get("project"), str):
+                self._projects.add(project)
+            if not self._holds_back(node):
                 self._batch.add("nodes", node, self._reading.place, 1, len(str(line)))
         elif line["memoradb"] == "links":
             links = json_lines.read_links(line)
