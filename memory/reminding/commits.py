@@ -52,7 +52,7 @@ class Commits(Singles):
 
     def matching(self, text: str, thresholds: Thresholds, projects: tuple[str, ...]) -> tuple[list[Line], list[Line]]:
         """Return the commits that clearly concern a text, and else the one that perhaps does; the best first."""
-        matcher = Matcher(self)
+        matcher = Matcher(self, merges_answers=False)  # of many commits on a subject, only the last holds
         if not any(map(is_informative, matcher.terms(text))):
             return [], []
         match = matcher.match(text)

@@ -89,9 +89,10 @@ class Match(NamedTuple):
 
 
 class Matcher:
-    """Matches texts against some turns."""
+    """Matches texts against some turns. Without ``merges_answers``, a question is scored like any other text."""
 
-    def __init__(self, turns: Units) -> None:
+    def __init__(self, turns: Units, *, merges_answers: bool = True) -> None:
+        self._merges_answers = merges_answers
         self._turns, self._version = turns, turns.corpus.version
         self._analyzer = turns.corpus.reader.settings.analyze
         self._weights: dict[str, float] = {}
@@ -138,7 +139,9 @@ class Matcher:
         turns = self._turns
         terms = self.terms(text)[:TERMS_MAX]
         weights = self.weights(terms)
-        is_answer = self._answers(terms) if is_question(text) else np.zeros(turns.count, np.bool_)
+        is_answer = np.zeros(turns.count, np.bool_)
+        if self._merges_answers and is_question(text):
+            is_answer = self._answers(terms)
         if np.count_nonzero(is_answer) > 1:
             weights = self.weights_as_one(terms, is_answer)
         scores, covered = np.zeros((2, turns.count))

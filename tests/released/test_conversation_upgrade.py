@@ -164,7 +164,8 @@ def test_what_a_client_of_the_release_captures_is_upgraded_at_once(tmp_path):
         old(capturing.format([QUESTION, PLAN]))
         old(capturing.format([REFUSAL, "Changed."]))
         assert [message for _, message, *_ in marks(holder)] == ["prompt", "reply"] * 2
-        assert holder.memory.recall(QUESTION)[0].reply.content == REFUSAL
+        found = holder.memory.recall(QUESTION)[0]  # without a project or a changed file, it counts as a chat
+        assert (found.reply.content, found.follow_up.content) == (PLAN, REFUSAL)
     with memoradb.open(tmp_path / "old") as db:
         assert marks(db)[2:] == [("coding", "prompt", None, []), ("coding", "reply", None, [REFUSAL])]
 
