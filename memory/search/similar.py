@@ -23,6 +23,7 @@ from ..model.status import status_at
 from ..operation import StaleMark
 from ..operation_result import OperationResult
 from ..schema import CURRENT
+from ..text.secrets import without_marks
 
 if TYPE_CHECKING:
     from ..call import Call
@@ -97,7 +98,8 @@ def similar_to_each(
     filters = [partial(within.hold_in, projects=projects or ())] if is_narrow else []
     on_miss, questions = on_miss if within.index.size and has_model(call) else None, questions_of(call.state)
     for some in slices(asked, _TEXTS_A_STEP):
-        texts = [list(dict.fromkeys(within.reader.settings.analyze(text[:TEXT_MAX]))) for text, _ in checked(some)]
+        wordings = [without_marks(text[:TEXT_MAX]) for text, _ in some]
+        texts = [list(dict.fromkeys(within.reader.settings.analyze(text))) for text in checked(wordings)]
         ranked = alike(within, texts, [(_CANDIDATES_IN_PROJECTS if is_narrow else 4) * limit for _, limit in some])
         for (text, limit), terms, (passages, weights) in zip(some, texts, ranked, strict=True):
             if is_narrow and passages:
