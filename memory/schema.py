@@ -11,6 +11,7 @@ The layer keeps these for itself:
 ``corrects``                            The ids of the messages that it corrects; see ``storing.corrections``.
 ``revision``, ``checked``               The latest correction, and the states of its sources that were accepted.
 ``former``                              What it said before its corrections, and when it changed; see ``model.former``.
+``errata``                              What an export has in the place of ``former``; see ``model.errata``.
 ``retracted_text``, ``retracted_fact``  Hashes by which a retracted claim is recognised.
 ``withheld``, ``replaces``              Whether models are denied it, and what it will supersede once it is approved.
 ``reviewed``, ``reviewed_earlier``      Whether a person has seen it, or all memories up to it.

@@ -110,6 +110,29 @@ def sentences_in(text: str, asked: Terms) -> Iterator[tuple[Terms, Terms]]:
                 yield said, frozenset()
 
 
+def sentence_spans(text: str) -> Iterator[tuple[int, int]]:
+    """Yield the start and end of each sentence, without the spaces around it.
+
+    >>> list(sentence_spans("It rains. Stay in.  Go"))
+    [(0, 9), (10, 18), (20, 22)]
+    """
+    stop = 0
+    for line in text.splitlines():
+        for sentence in filter(None, map(str.strip, SENTENCE_END.split(line))):
+            start = text.index(sentence, stop)
+            stop = start + len(sentence)
+            yield start, stop
+
+
+def is_part_quoted(part: str, text: str) -> bool:
+    """Return whether a text has nearly all of a part of a memory, or has a sentence that was cut from that part."""
+    own = terms_in(part)
+    if len(own & terms_in(text)) >= _NEARLY_ALL * len(own):
+        return True
+    sentences = (terms_in(text[start:stop]) for start, stop in sentence_spans(text))
+    return any(len(own & said) >= max(2, _NEARLY_ALL * len(said)) for said in sentences)
+
+
 class Rarity(dict[str, float]):
     """The weight of each term in a corpus, looked up when it is first needed."""
 

@@ -1,12 +1,13 @@
 """Find the corrections that must follow a text, and the texts that stay out.
 
 Text is matched when it is read, so it does not matter when or where it arrived. ``search.marking`` shows the result.
+Only for the former texts that an export has left out, the matches are read from ``model.errata``.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Collection, Hashable, Iterator
+from collections.abc import Callable, Collection, Hashable, Iterator, Sequence
 from functools import cache, partial
 from itertools import islice
 from typing import Any, Final, NamedTuple
@@ -27,8 +28,9 @@ from ..call import Call
 from ..graph.projects import names_at
 from ..local_time import local
 from ..model.access import Audience
-from ..model.changed import Change, changes, with_metadata
+from ..model.changed import Change, changes, may_need_corrections, with_metadata
 from ..model.conversation import FOREIGN_SOURCES, RETRACTED
+from ..model.errata import ELSEWHERE, ERRATA, Repetition, errata_at, former_at, is_denied_at
 from ..model.former import Secret, has_secret, secrets_taken_out
 from ..model.headings import listed_heading
 from ..model.reach import Extent, Reach, applies, folder_of, is_same_project, reach_at
@@ -42,8 +44,20 @@ from ..schema import CURRENT
 from ..selecting.corpus import Corpus
 from ..selecting.gate import Gate
 from ..selecting.messages import Messages
+from ..text.everyday import COMMON_TERMS
 from ..text.normalising import is_same
-from .claims import SHORT_MAX, Claim, ClaimIndex, Rarity, Terms, claim_of, sentences_in, terms_in
+from .claims import (
+    SHORT_MAX,
+    Claim,
+    ClaimIndex,
+    Rarity,
+    Terms,
+    claim_of,
+    is_part_quoted,
+    sentence_spans,
+    sentences_in,
+    terms_in,
+)
 
 NOW_TRUE, WRONG, OUTDATED = "now true", "wrong in whole or in part", "outdated"
 _NODE: Final = Element.NODE
@@ -83,8 +97,18 @@ class Checked(NamedTuple):
 
 class _Match(NamedTuple):
     change: Change
-    claim: Claim
     is_stated: bool
+    is_bare: bool
+    is_former: bool
+    """Whether the claim is from a former text. A replaced or removed memory has its own as a claim too."""
+    said: Terms = frozenset()
+    """The terms of the sentence that matches."""
+
+
+class _Indexed(NamedTuple):
+    change: Change
+    claim: Claim
+    is_former: bool
 
 
 def slot_of(view: GraphView, id: object) -> int:
@@ -129,7 +153,7 @@ class _Claims:
         self.secrets = {secret for change in changed for secret in change.secrets}
         self.analysed: dict[tuple[str, str], Claim | None] = {}
         self.taken_out: dict[tuple[str, str], list[Secret]] = {}
-        self.claims = defaultdict[tuple[str, Reach], list[tuple[Change, Claim]]](list)
+        self.claims = defaultdict[tuple[str, Reach], list[_Indexed]](list)
         view = call.unguarded.context.view
         known = earlier.analysed if earlier else {}
         searched = earlier.taken_out if earlier else {}
@@ -143,8 +167,11 @@ class _Claims:
                     self.taken_out[pair] = searched[pair] if pair in searched else secrets_taken_out(*pair)
                     self.secrets.update(self.taken_out[pair])
                 if claim:
-                    self.claims[change.space, change.reach].append((change, claim))
-        self.indexes = {place: ClaimIndex([claim for _, claim in own]) for place, own in self.claims.items()}
+                    self.claims[change.space, change.reach].append(
+                        _Indexed(change, claim, is_former=old != change.content)
+                    )
+        self.indexes = {place: ClaimIndex([entry.claim for entry in own]) for place, own in self.claims.items()}
+        self.has_former = any(entry.is_former for own in self.claims.values() for entry in own)
 
 
 class _Cached:
@@ -172,7 +199,9 @@ class Corrector:
         claims = cached.claims
         if claims is None or claims.changes is not changed:
             claims = cached.claims = _Claims(call, changed, claims)
-        self._claims, self.has_changes = claims, bool(changed)
+        self._claims = claims
+        self.has_changes = bool(changed) or may_need_corrections(call)
+        self._has_errata = ERRATA in self._view.property_keys()
         self.stamp = claims.stamp
         """Differs after any correction, replacement or removal."""
         self._asked = terms_in(question if changed and question and len(question) <= SHORT_MAX else "")
@@ -272,15 +301,15 @@ class Corrector:
         return self.day_of(change) if change and change.kind == "corrected" else ""
 
     def _check(self, slot: int, text: str) -> Checked:
-        whole, own = str(self._item(slot, "content")), self._claims.by_slot.get(slot)
-        if self.has_removed_secret(whole):
+        own = self._claims.by_slot.get(slot)
+        if self.is_denied(slot):
             return Checked(is_denied=True)
         if own and own.kind != "corrected":  # it was asked for, and its status tells
             return Checked()
         is_spoken = bool(self._item(slot, "speaker") or self._item(slot, "role"))
         marked = self._linked(slot, self._marks, Direction.OUT)
         citing = self._linked(slot, ["BASED_ON"], Direction.IN) if is_spoken and self._has_citations else []
-        matches = list(self._matches(slot, text, is_spoken))
+        matches = [*self._recorded_matches(slot, text), *self._matches(slot, text, is_spoken)]
         found: dict[str, Correction] = {}
         stated = [*marked, *(match.change for match in matches if match.is_stated), *citing]
         foreign = {match.change.slot for match in matches if self._is_foreign(match.change, slot)}
@@ -294,8 +323,11 @@ class Corrector:
                 if correction.text or change not in self._linked(slot, [RETRACTED], Direction.OUT):
                     found.setdefault(correction.id, correction)  # a bare "withdrawn" would deny the retraction itself
         certain = (match for match in matches if not (match.change.is_of_message or match.change.slot in foreign))
-        claims = [match.claim for match in certain if found and self._correction(match.change)]
-        is_bare = is_spoken and any(claim.is_all_of(whole) for claim in claims) and not self._item(slot, "pinned")
+        is_bare = bool(found) and any(match.is_bare and self._correction(match.change) for match in certain)
+        is_bare = is_bare and not self._item(slot, "pinned")
+        if self._has_errata and any(repetition.id == ELSEWHERE for repetition in errata_at(self._view, slot).repeats):
+            change = self._unknown_change(slot)
+            found[change.id] = Correction(change, slot, change.id, OUTDATED, "", "")
         repeated = tuple(correction for correction in found.values() if correction.changed in stated)
         return Checked(tuple(found.values()), is_bare, repeated=repeated)
 
@@ -330,20 +362,93 @@ class Corrector:
         ends = self._view.expand(np.array([slot]), types, direction).node.tolist() if types else []
         return [self._claims.by_slot[end] for end in sorted(ends) if end in self._claims.by_slot]
 
-    def _matches(self, slot: int, text: str, is_spoken: bool) -> Iterator[_Match]:
-        """Yield the claims that a text repeats. Of several that share the same words with it, only the best counts."""
+    def former_claims_in(self, slot: int, content: str) -> Iterator[Repetition]:
+        """Yield a memory's matches with former texts, for an export. Nobody knows yet what its reader will ask."""
+        for repetition in self._repetitions(slot):
+            if repetition.id == ELSEWHERE or self._imported_change(repetition) is not None:
+                yield repetition
+        if not self._claims.has_former:
+            return
+        is_spoken = bool(self._item(slot, "speaker") or self._item(slot, "role"))
+        for span, text in self._parts(slot, content):
+            matches = [match for match in self._matches(slot, text, is_spoken) if match.is_former]
+            for match in matches:
+                spans = [span]
+                if len(text) > SHORT_MAX:
+                    spans = [own for own in sentence_spans(text) if terms_in(text[slice(*own)]) == match.said]
+                for own in spans or [()]:
+                    yield Repetition(match.change.id, own, match.is_stated, match.is_bare)
+            certain = {match.change.id for match in matches}
+            for match in self._matches(slot, text, is_spoken, is_asked=True) if len(text) <= SHORT_MAX else ():
+                if match.is_former and match.change.id not in certain:
+                    yield Repetition(match.change.id, span, match.is_stated, match.is_bare, needs_question=True)
+
+    def _parts(self, slot: int, content: str) -> Iterator[tuple[tuple[int, ...], str]]:
+        """Yield a memory's text, and its short passages with their spans, since a short text matches more easily."""
+        yield (), content
+        if len(content) > SHORT_MAX:
+            corpus, _ = self._corpus(str(self._item(slot, "space") or ""))
+            for passage in map(corpus.passage, corpus.rows_of(np.array([slot]))[1].tolist()):
+                if passage and len(passage.text) <= SHORT_MAX:
+                    start = content.index(passage.text)
+                    yield (start, start + len(passage.text)), passage.text
+
+    def _repetitions(self, slot: int) -> Sequence[Repetition]:
+        """Return the matches in a memory's errata. What an edit has left of them is unknown, so they hide nothing."""
+        if not self._has_errata:
+            return ()
+        errata = errata_at(self._view, slot)
+        if errata.repeats and errata.is_edited(former_at(self._view, slot)):
+            return [replace(repetition, span=(), is_bare=False) for repetition in errata.repeats]
+        return errata.repeats
+
+    def _imported_change(self, repetition: Repetition) -> Change | None:
+        change = self._claims.by_slot.get(slot_of(self._view, repetition.id))
+        return None if change is None or change.kept is None else change
+
+    def _recorded_matches(self, slot: int, text: str) -> Iterator[_Match]:
+        """Yield the matches of a text that the exporting store found, as far as they concern this reader."""
+        for repetition in self._repetitions(slot):
+            change = self._imported_change(repetition)
+            if change is None or not self._concerns(slot)(change.space, change.reach):
+                continue
+            if self._selected is not None and change.id not in self._selected:
+                continue
+            if change.content and self._is_private(change):
+                continue
+            part = str(self._item(slot, "content"))
+            if len(repetition.span) == 2:
+                part = part[slice(*repetition.span)]
+                if not is_part_quoted(part, text):
+                    continue
+            if repetition.needs_question and self._asked.isdisjoint(terms_in(change.content) - COMMON_TERMS):
+                continue
+            later = (entry for entry in self._claims.claims.get((change.space, change.reach), ()) if entry.is_former)
+            if any(entry.change is change and entry.claim.is_put_right(terms_in(part)) for entry in later):
+                continue  # the memory was corrected back to what this text says
+            yield _Match(change, repetition.is_stated, repetition.is_bare, is_former=True)
+
+    def _matches(self, slot: int, text: str, is_spoken: bool, *, is_asked: bool = False) -> Iterator[_Match]:
+        """Yield the claims that a text repeats. Of several that share the same words with it, only the best counts.
+
+        ``is_asked`` assumes for each claim that the question has its subject.
+        """
         concerns = self._concerns(slot)
         for place, index in self._claims.indexes.items():
             if not concerns(*place):
                 continue
             claims = self._claims.claims[place]
-            for said, around in sentences_in(text, self._asked):
+            for said, asked in sentences_in(text, self._asked):
                 if not (candidates := index.candidates(said, partial(self._is_selected, claims))):
                     continue  # as for most texts, whose turns are then not read
                 prompt, answer = self._turn_terms(slot, text, is_spoken)
-                around, rarity, explained = around | prompt, self._corpus(place[0])[1], set[str]()
+                _, rarity = self._corpus(place[0])
+                explained: set[str] = set()
                 for number in candidates:
-                    change, claim = claims[number]
+                    change, claim, is_former = claims[number]
+                    around = asked | prompt
+                    if is_asked:
+                        around |= claim.terms - claim.value
                     shared = claim.terms & said
                     # The corrected memory, or a question that got the new value, needs no line on a look-alike either.
                     if change.slot == slot or (answer and claim.is_put_right(said | answer)):
@@ -354,7 +459,8 @@ class Corrector:
                         if change.content and self._is_private(change):
                             continue  # a line would tell which words a private text has
                         explained |= shared
-                        yield _Match(change, claim, claim.is_stated(said, around))
+                        is_bare = is_spoken and claim.is_all_of(str(self._item(slot, "content")))
+                        yield _Match(change, claim.is_stated(said, around), is_bare, is_former, said)
 
     def _turn_terms(self, slot: int, text: str, is_spoken: bool) -> tuple[Terms, Terms]:
         """Return the terms of a short message's prompt, and those of its reply if it is a question."""
@@ -377,8 +483,8 @@ class Corrector:
         content, *further = (self._item(change.slot, key) for key in ("content", "key", "heading", "sources"))
         return terms_in(listed_heading(content, name, *further) or "")
 
-    def _is_selected(self, claims: list[tuple[Change, Claim]], number: int) -> bool:
-        return self._selected is None or claims[number][0].id in self._selected
+    def _is_selected(self, claims: list[_Indexed], number: int) -> bool:
+        return self._selected is None or claims[number].change.id in self._selected
 
     def _correction(self, change: Change) -> Correction | None:
         if change.slot not in self._corrections:
@@ -417,11 +523,17 @@ class Corrector:
         """Return whether a text has a secret that a correction took out of any memory."""
         return bool(self._claims.secrets) and has_secret(text, self._claims.secrets)
 
+    def is_denied(self, slot: int) -> bool:
+        """Return whether a memory has such a secret, or was denied to models in the store that exported it."""
+        if self._has_errata and is_denied_at(self._view, slot):
+            return True
+        return self.has_removed_secret(str(self._item(slot, "content")))
+
     def is_shown(self, slot: int) -> bool:
         """Return whether the reader may be given a memory that it has not asked for."""
         if not is_visible(self._call, self._view.ids(_NODE, np.array([slot])).item()):
             return False
-        if self.has_removed_secret(str(self._item(slot, "content"))):
+        if self.is_denied(slot):
             return False
         if self._may_show and not self._may_show(slot):
             return False

@@ -20,6 +20,7 @@ from memoradb.storage.view import Direction, Element
 from ..activity.conversations import TURN_NS_MAX
 from ..call import Call
 from ..ids import first_id_at, time_of_id
+from ..model.errata import ERRATA, errata_at
 from ..model.reach import names_of, project_names, reach_at
 from ..schema import CAPTURED, CURRENT, RESTS_ON
 from ..selecting.corpus import Corpus
@@ -51,6 +52,7 @@ WITH m ORDER BY {{rank}} {{order}} LIMIT {NEAREST} MATCH (m)-[:IN_SESSION]->(s) 
 _REPLIES_SINCE: Final = """\
 UNWIND $nodes AS node MATCH (m:Memory)-[:IN_SESSION]->(s)
 WHERE id(m) = node AND m.message IN ['reply', 'unfinished'] AND m.id >= $first_ids[s.id] RETURN node, m.content"""
+_WITH_ERRATA: Final = f"MATCH (m:Memory) WHERE m.{ERRATA} CONTAINS $id RETURN id(m)"
 _ANYBODY: Final = terms_in("user")
 """The subject of most memories, which a small store would take for a rare word."""
 _NAMED: Final = "UNWIND $names AS name MATCH (s:Session {id: name}) RETURN id(s)"
@@ -100,7 +102,27 @@ def repetitions(call: Call, id: str, *, to_hide: bool = False, among: IntArray |
                 nodes.add(other)
         if to_hide and wording.claim:
             nodes.update(_quoting(corpus, wording, among))
+    nodes.update(_recorded(corpus, id, among if to_hide else members))
     return sorted(nodes - {node})
+
+
+def _recorded(corpus: Corpus, id: str, among: IntArray | None) -> list[int]:
+    """Return the nodes of the current messages whose errata say that they state a former text of a memory."""
+    view = corpus.view
+    if ERRATA not in view.property_keys():
+        return []
+    found: list[int] = []
+    named: list[Any] = corpus.call.rows(_WITH_ERRATA, id=id)
+    for (node,) in named:
+        slot = view.slot_of_id(Element.NODE, node)
+        errata = errata_at(view, slot)
+        stated = {one.id for one in errata.repeats if one.is_stated and not one.needs_question}
+        if id in stated or id in errata.denied_by:
+            found.append(slot)
+    slots = np.array(sorted(found), np.int64)
+    _, rows = corpus.rows_of(slots if among is None else intersection_of(slots, among))
+    rows = corpus.index.among(rows)
+    return [node for node, _, _ in _passages(corpus, rows.compress(corpus.messages(rows).are()))]
 
 
 def _quoting(corpus: Corpus, wording: Wording, among: IntArray | None) -> list[int]:

@@ -19,6 +19,7 @@ from ..activity.question_log import ITEMS_MAX, excerpt
 from ..graph.retention import TIME
 from ..model.access import MODEL_PIN
 from ..model.deleted import deleted_by
+from ..model.errata import ERRATA
 from ..model.former import FORMER
 from ..schema import BOOKKEEPING
 from ..storing.rejection import KEYS
@@ -145,7 +146,7 @@ def _digest(view: GraphView, commit: Commit, seen: Seen) -> Digest:
         if (
             put.element is Element.NODE
             and put.key not in BOOKKEEPING
-            and put.key not in ("last", FORMER, MODEL_PIN, *KEYS)
+            and put.key not in ("last", FORMER, ERRATA, MODEL_PIN, *KEYS)
         ):
             touch(put.ids, put.key, put.values)
     for label in changes.labels:

@@ -19,12 +19,13 @@ from ..call import Call
 from ..graph.metadata import CONDITION, wanted
 from ..schema import CURRENT, FORGOTTEN
 from .conversation import Kind
-from .former import CORRECTS, FORMER, Secret, former_in
+from .errata import ERRATA, NONE, errata_in
+from .former import CORRECTS, FORMER, Former, Secret, former_in
 from .reach import REACH, Reach, reach_of
 from .restrictions import have
 from .status import may_lapse, status_then, would_lapse
 
-_DECIDING: Final = ("status", FORMER, "valid_to")
+_DECIDING: Final = ("status", FORMER, ERRATA, "valid_to")
 _PLACE: Final = ("project", REACH, "space")
 _READ: Final = (*_DECIDING, *_PLACE, "id", "content", "ended_by", "removed", "withheld", "kind", CORRECTS)
 _SELECTED: Final = f"UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node AND {CONDITION} RETURN m.id"
@@ -49,6 +50,13 @@ class Change(Struct, frozen=True):
     reach: Reach
     is_of_message: bool
     """Whether it corrects a message. Which of its words that takes back is a guess, so no message is left out."""
+    kept: str | None = None
+    """If an export has left out some of its former texts, the sentences that they share with the present one."""
+
+    @property
+    def earlier_texts(self) -> tuple[str, ...]:
+        """What is known of its earlier texts, to tell which sentences are new."""
+        return self.texts if self.kept is None else (*self.texts, self.kept)
 
 
 class _Known:
@@ -83,10 +91,15 @@ def changes(call: Call) -> tuple[Change, ...]:
     return result
 
 
+def may_need_corrections(call: Call) -> bool:
+    """Return whether any text may need a correction. Errata may also be about a memory that is not in this store."""
+    return bool(changes(call)) or ERRATA in call.unguarded.context.view.property_keys()
+
+
 def _may_have_changed(view: GraphView, slots: IntArray) -> BoolArray:
     statuses = view.property(Element.NODE, slots, "status").values()
     found = np.fromiter(map(("ended", *FORGOTTEN).__contains__, statuses), np.bool_, len(slots))
-    return found | have(view, slots, FORMER) | have(view, slots, "valid_to")
+    return found | have(view, slots, FORMER) | have(view, slots, ERRATA) | have(view, slots, "valid_to")
 
 
 def _change(slot: int, memory: dict[str, Any], now_ns: int) -> Change | None:
@@ -96,20 +109,28 @@ def _change(slot: int, memory: dict[str, Any], now_ns: int) -> Change | None:
     )
     if id is None or content is None:
         return None
-    former, end = former_in(memory[FORMER]), memory["valid_to"]
+    errata = NONE if memory[CORRECTS] == [] else errata_in(memory[ERRATA])  # that correction was undone
+    former = errata.completing(former_in(memory[FORMER]))
+    end = memory["valid_to"]
+    kept = None
+    if errata.is_corrected:
+        kept = "" if errata.is_edited(former) else "\n".join(content[start:stop] for start, stop in errata.kept)
     status = status_then(memory["status"], end, now_ns)
     texts, time_ns = [text for text in former.texts if text != content], former.corrected_ns
     if memory["withheld"]:
         kind, content, successor = "withheld", "", None
         if memory[CORRECTS]:  # until it is approved, the message holds
             texts = []
+            kept = None
+        elif kept:
+            kept = ""
     elif status in CURRENT:
         kind, successor = "corrected", None
     elif status == "retracted":
         kind, successor, time_ns = "wrong", None, former.removed_ns
         if former.is_disputed and memory[CORRECTS] != []:  # an undone correction lacks ``former`` after an export
             texts.append(content)
-    elif status == "ended" and memory["kind"] == Kind.COMMIT and not (successor or memory[FORMER]):
+    elif status == "ended" and memory["kind"] == Kind.COMMIT and not (successor or former != Former()):
         return None  # git has taken it back, and the revert or amended commit that repeats its subject is current
     else:
         kind = "replaced" if successor else "outdated"
@@ -121,11 +142,12 @@ def _change(slot: int, memory: dict[str, Any], now_ns: int) -> Change | None:
         elif not (is_merged or memory["removed"]):  # neither merging nor removing a source disputes a text
             time_ns = former.removed_ns
             texts.append(content)
-    if not (texts or former.secrets):
+    if not (texts or former.secrets or kept is not None):
         return None
     place = space or "", reach_of(memory["project"], memory[REACH], space)
+    is_of_message = bool(memory[CORRECTS])
     return Change(
-        slot, id, kind, content, tuple(texts), former.secrets, time_ns, successor, *place, bool(memory[CORRECTS])
+        slot, id, kind, content, tuple(texts), former.secrets, time_ns, successor, *place, is_of_message, kept
     )
 
 

@@ -25,7 +25,8 @@ from . import lineage
 from .access import MODEL_PIN, TABLE, Audience, Restriction
 from .conversation import Exclusion
 from .deleted import DENIED
-from .former import FORMER
+from .errata import ERRATA, errata_at, errata_in, is_denied_at
+from .former import FORMER, former_in
 from .pieces import words_in
 from .removed_secrets import RemovedSecrets
 from .restrictions import are_lifted, are_old_messages, are_uncorrected, have, may_occur, with_heirs
@@ -38,6 +39,7 @@ if TYPE_CHECKING:
 _DECIDING: Final = (
     WITHHELD,
     FORMER,
+    ERRATA,
     "excluded",
     "message",
     "revision",
@@ -47,6 +49,7 @@ _DECIDING: Final = (
     "locked",
     "held",
 )
+_WITH_ERRATA: Final = ("Memory", "Episode", "Entity", "Concept")
 
 
 class Denied(Struct):
@@ -65,6 +68,8 @@ class Denied(Struct):
     """The messages that have not had their upgrade."""
     old_private: BitMap = field(default_factory=BitMap)
     secrets: RemovedSecrets = field(default_factory=RemovedSecrets)
+    imported: BitMap = field(default_factory=BitMap)
+    """The nodes that were denied in the store that exported them. An edit may have released their present texts."""
     own: dict[Restriction, BitMap] = field(default_factory=dict)
     """The memories that have each restriction without inheriting it."""
     watched: BitMap = field(default_factory=BitMap)
@@ -78,7 +83,7 @@ class Denied(Struct):
     @property
     def is_empty(self) -> bool:
         """Whether a model may read all of this state, and every earlier text of its memories."""
-        return not (self.nodes or self.secrets.by_space or len(self.deleted))
+        return not (self.nodes or self.secrets.by_space or self.imported or len(self.deleted))
 
     @property
     def is_complete(self) -> bool:
@@ -88,7 +93,10 @@ class Denied(Struct):
     def denies(self, properties: Mapping[str, Value], spaces: SpaceSet) -> bool:
         """Return whether values from the history are kept from a model that reads some spaces."""
         is_excluded = "message" in properties and properties.get("excluded") in tuple(Exclusion)
-        return is_excluded or self.secrets.are_among(properties.values(), spaces)
+        if is_excluded or self.secrets.are_among(properties.values(), spaces):
+            return True
+        errata = errata_in(properties.get(ERRATA))
+        return bool(errata.denied_by) and errata.denies(properties.get("content"), former_in(properties.get(FORMER)))
 
 
 class MemoryLineage:
@@ -118,6 +126,7 @@ class MemoryLineage:
             found.secrets = present.secrets.in_past(view)
         else:
             found.secrets = known.secrets.extended(view, found.memories - known.memories)
+        found.imported = kept.imported | _denied_by_errata(view, kept.nodes_top)
         found.own = {
             Restriction.WITHHELD: flagged & found.memories,
             Restriction.EXCLUDED: found.excluded | found.old_private,
@@ -126,7 +135,7 @@ class MemoryLineage:
         if has_only_grown and _hides_the_same(view, known, found):
             return replace(found, nodes=known.nodes, watched=known.watched)
 
-        hidden = found.secrets.holders.copy()
+        hidden = found.secrets.holders | BitMap(slot for slot in found.imported if is_denied_at(view, slot))
         for restriction, access in TABLE[Audience.LOOKUP].items():
             slots = slots_of(with_heirs(view, restriction, found.own[restriction]))
             found.watched |= bitmap_of(slots)
@@ -139,6 +148,16 @@ class MemoryLineage:
         if not old:
             return old
         return module_of("conversations").private_among(view, self._engine.history, slots_of(old))
+
+
+def _denied_by_errata(view: Snapshot, first_slot: int) -> BitMap:
+    if ERRATA not in view.property_keys():
+        return BitMap()
+    nodes = BitMap().union(*map(view.nodes_with_label, _WITH_ERRATA))
+    slots = slots_of(nodes - below(nodes, first_slot))
+    return BitMap(
+        slot for slot in slots.compress(have(view, slots, ERRATA)).tolist() if errata_at(view, slot).denied_by
+    )
 
 
 def _deleted(view: Snapshot) -> IntArray:
@@ -167,7 +186,7 @@ def _uncorrected(view: Snapshot, kept: Denied) -> BitMap:
 
 def _hides_the_same(view: Snapshot, known: Denied, found: Denied) -> bool:
     """Return whether the elements that were added have nothing to do with what is hidden."""
-    if found.own != known.own or found.secrets.holders != known.secrets.holders:
+    if found.own != known.own or found.secrets.holders != known.secrets.holders or found.imported != known.imported:
         return False
     if not known.watched:
         return True

@@ -15,6 +15,7 @@ from memoradb.storage.text.links import newest_neighbours
 from memoradb.storage.view import Direction, Element, GraphView
 
 from .access import MODEL_PIN, Access, Restriction
+from .errata import ERRATA, errata_at
 from .former import CORRECTS, FORMER
 from .withdrawals import REPEATS
 
@@ -106,12 +107,15 @@ def are_lifted(view: GraphView, slots: IntArray, access: Access) -> BoolArray:
 
 
 def are_uncorrected(view: GraphView, slots: IntArray) -> BoolArray:
-    """Return a mask of the messages with a stored mark whose memory is withheld, or lacks its former text."""
+    """Return a mask of the messages with a stored mark whose memory is withheld, or whose correction is unknown."""
     marked = neighbours(view, slots, REPEATS, Direction.OUT)
     found = marked >= 0
     if len(places := found.nonzero()[0]):
         marked = marked.take(places)
         without_former = np.where(have(view, marked, FORMER), -1, marked)
+        for place in have(view, without_former, ERRATA).nonzero()[0].tolist():
+            if errata_at(view, marked.item(place)).is_corrected:
+                without_former[place] = -1
         found[places] = have(view, without_former, "revision") | are_withheld(view, marked)
     return found
 

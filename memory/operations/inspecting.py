@@ -12,6 +12,7 @@ from memoradb.core.temporal import DateTime
 from ..call import Call
 from ..editing.splitting import Wording, wordings_of
 from ..model.deleted import CITED_PROMPT, FROM_ARCHIVE
+from ..model.errata import ERRATA
 from ..model.fields import Use, named
 from ..model.former import FORMER
 from ..model.visibility import no_memory
@@ -43,6 +44,7 @@ _HIDDEN: Final = BOOKKEEPING | {
     CITED_PROMPT,
     FROM_ARCHIVE,
     FORMER,
+    ERRATA,
     *KEYS,
 }
 _DETAILS: Final = (

@@ -6,6 +6,8 @@ from typing import Annotated, Any, Final, TypedDict
 
 from msgspec import Struct
 
+from memoradb.core.errors import ArgumentError
+
 from ..call import Call
 from ..graph.erased import Erased, Identity
 from ..graph.retention import too_old
@@ -257,6 +259,28 @@ def end_documents(
     from ..transfer.importing import end_deleted
 
     return end_deleted(call, ids, keys or (), missing or (), written(call, space))
+
+
+class Exported(Struct):
+    """What an export says about a node in the place of the former texts of corrected memories."""
+
+    node: Annotated[int, "The node's id."]
+    errata: Annotated[str, "The value of its property `errata`."]
+
+
+@operation(writes=False)
+def errata(
+    call: Call,
+    nodes: Annotated[list[int], "The ids of some nodes that are being exported."],
+    *,
+    spaces: Annotated[list[str] | None, "The spaces that are exported; by default all."] = None,
+) -> list[Exported]:
+    """Find which corrections must follow these texts in another store, and which of the texts no model may read."""
+    from ..correcting.recording import errata_of
+
+    if call.is_by_model:
+        raise ArgumentError("Only a person or a program can export memories.")
+    return [Exported(node, found.stored()) for node, found in errata_of(call, nodes, spaces)]
 
 
 @operation(writes=True, rearranges=True)

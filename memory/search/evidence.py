@@ -15,6 +15,7 @@ from memoradb.storage.view import Element
 from ..activity.question_log import EXCERPT_MAX, excerpt
 from ..call import Call
 from ..correcting.corrector import Corrector, latest
+from ..model.errata import errata_at, is_denied_at
 from ..model.former import Former
 from ..model.headings import heading_of, own_text
 from ..model.status import status_at
@@ -59,7 +60,7 @@ class Evidence:
 
     def quote(self, slot: int) -> str:
         """Return the start of a source's stored text, without a secret that its replacement took out."""
-        if self._item(slot, "hidden"):
+        if self._item(slot, "hidden") or is_denied_at(self._view, slot):
             return HIDDEN
         source = {key: self._item(slot, key) for key in ("content", "predicate", "object")}
         masked = Former().corrected(source, str(self._item(latest(self._call, slot), "content")), 0).texts
@@ -68,6 +69,8 @@ class Evidence:
 
     def may_quote_raw(self, slot: int, text: str) -> bool:
         """Return whether to show a raw text or step of a source. Hiding and correcting leave that text as it is."""
+        if errata_at(self._view, slot).lost_secret:  # which one is unknown here
+            return False
         return not (self._item(slot, "hidden") or self._corrector.has_removed_secret(text))
 
     def compare(self, slot: int, dependant: str) -> Comparison:

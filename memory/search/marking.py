@@ -10,7 +10,7 @@ from msgspec.structs import asdict, force_setattr
 
 from ..call import Call
 from ..correcting.corrector import NOW_TRUE, Correction, Corrector, slot_of
-from ..model.changed import changes
+from ..model.changed import may_need_corrections
 from ..provenance.stale_index import StaleIndex
 from ..ranking.hits import Found, Quote, SectionItem
 from ..writing.footnotes import STALE, changed_text, line_of, with_corrections
@@ -25,7 +25,7 @@ def correct_results(call: Call, results: Sequence[Any], inputs: Mapping[str, Any
     They go into ``repeats``, ``successor`` and ``outdated_by``. Without a ``successor``, a model gets them in the text.
     """
     quoting = (result for result in _quoting(results) if call.is_by_model or hasattr(result, "repeats"))
-    if (first := next(quoting, None)) is None or not changes(call):
+    if (first := next(quoting, None)) is None or not may_need_corrections(call):
         return
     corrector = Corrector(call, inputs.get("question"), metadata=inputs.get("metadata"))
     for result in (first, *quoting):

@@ -18,14 +18,14 @@ from memoradb.core.arrays import distinct
 from memoradb.core.attributes import cached_property
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.core.temporal import DAY_NS
-from memoradb.storage.view import Element
 
 from ..call import Call
 from ..conflicts.outlines import glance_at
 from ..graph.projects import names_at
 from ..model.access import Audience
 from ..model.conversation import Author, Kind, Part
-from ..model.former import FORMER, former_in
+from ..model.errata import ERRATA, errata_at, former_at
+from ..model.former import FORMER
 from ..model.reach import Extent, Reach, names_of, reach_at
 from ..model.restrictions import have
 from ..model.typed import PASTED, typed, without_context
@@ -165,7 +165,11 @@ class LaterWords:
             return is_stored
         texts = (self._text(slot, "content")[:WORDS_CHARACTERS] for slot in later.slots.tolist())
         is_news = [glance_at(text, "").is_news for text in texts]
-        return is_stored & ~have(self._corpus.view, later.slots, FORMER) & (~is_soon | is_news)
+        view = self._corpus.view
+        is_corrected = have(view, later.slots, FORMER)
+        for place in have(view, later.slots, ERRATA).nonzero()[0].tolist():
+            is_corrected[place] |= errata_at(view, later.slots.item(place)).is_corrected
+        return is_stored & ~is_corrected & (~is_soon | is_news)
 
     def _ranked(self, prompts: Messages, likeness: FloatArray, said: set[str], is_event: bool) -> list[Later]:
         """Read the nearest prompts, except for thanks, repetitions of what was ``said``, and a further event."""
@@ -217,7 +221,7 @@ class LaterWords:
         if place not in self._places:  # the quoted turns mostly share one
             self._places[place] = self._in_place(*place)
         is_later = (days > days[row]) | ((days == days[row]) & (slots > slots[row]))
-        corrected_ns = former_in(corpus.view.item(Element.NODE, slots.item(row), FORMER)).corrected_ns
+        corrected_ns = former_at(corpus.view, slots.item(row)).corrected_ns
         if corrected_ns is not None:  # what was said before the correction is about its former text
             is_later &= days > corrected_ns / DAY_NS
         return self._places[place] & is_later

@@ -21,11 +21,14 @@ from ..graph.separating import make_schema_of_spaces
 from ..graph.spaces import written
 from ..model.changing import settle
 from ..model.deleted import CITED_PROMPT, DELETED_SOURCES, FROM_ARCHIVE
+from ..model.errata import ERRATA
+from ..model.former import FORMER
 from ..operations.transfer import IDENTITY, Imported, Links, Node, Origin, identity
 from ..schema import CURRENT, FORGOTTEN, RESTS_ON, make_schema
 from ..storing.rejection import Rejections
 from ..upgrading import module_of, upgrade
 from .enlisting import add_entries, bring_back, record_source
+from .errata import add_errata
 from .importing import DOCUMENT_INDEX
 from .revising import revise
 
@@ -48,7 +51,7 @@ UNWIND $nodes AS node MATCH (n:Memory) WHERE id(n) = node AND n.subject IS NOT N
 MATCH (m:Memory {subject: subject}) WHERE m.predicate IS NOT NULL AND m.status <> 'retracted'
 RETURN subject, m.predicate, m.space, m.project, m.ended_by"""
 _WHOLE: Final = "UNWIND $nodes AS node MATCH (n) WHERE id(n) = node RETURN node, labels(n), properties(n)"
-_KEPT_WITH: Final = ("pinned", "locked", "held", "excluded", "personal", "former", "checked_at")
+_KEPT_WITH: Final = ("pinned", "locked", "held", "excluded", "personal", FORMER, ERRATA, "checked_at")
 _WITHOUT_SOURCES: Final = f"""\
 UNWIND $rows AS row MATCH (m:Memory) WHERE id(m) = row[0] AND m.{DELETED_SOURCES} IS NULL
 SET m.{DELETED_SOURCES} = row[1], m.own_trust = null, m.{CITED_PROMPT} = m.was_typed,
@@ -80,6 +83,8 @@ def restore_nodes(call: Call, nodes: Sequence[Node], links: Sequence[Links], sou
     counts, ended, sessions = Imported(erased=0 if links else given - len(nodes)), dict[str, Any](), list[Any]()
     new: dict[tuple[str, ...], list[Any]] = defaultdict(list)
     known: dict[int, Node] = {}
+    exported = {value: node["properties"] for (label, value), node in named.items() if label == "Memory"}
+    stored = {id: theirs for id, theirs in exported.items() if ("Memory", id) in found}
     old = _too_old(call, {name: node for name, node in named.items() if name not in found})
     counts.too_old = len(old)
     for (label, value), node in named.items():
@@ -96,7 +101,9 @@ def restore_nodes(call: Call, nodes: Sequence[Node], links: Sequence[Links], sou
         elif label == "Memory" and (same := ours or _duplicate(node, by_key[str(theirs.get("key"))])):
             counts.forgotten += same["status"] in FORGOTTEN
             counts.known += same["status"] not in FORGOTTEN
-            if ours and ours["status"] not in FORGOTTEN:
+            if ours is None:
+                stored[same["id"]] = theirs
+            elif ours["status"] not in FORGOTTEN:
                 known[ours["node"]] = node
         elif label == "Memory" and dict(rejections.of(_as_told(theirs))).keys() - {*node["same_key"]}:
             counts.forgotten += 1
@@ -112,6 +119,7 @@ def restore_nodes(call: Call, nodes: Sequence[Node], links: Sequence[Links], sou
         first = next(node for (label, _), node in named.items() if label == "Memory")
         record_source(call, source, first["properties"].get("space"))
     hold(call, ended)
+    add_errata(call, stored, revised)
     call.rows(_EXTEND, rows=sessions)
     for labels, rows in new.items():
         if "ImportedDocument" in labels:
@@ -133,7 +141,8 @@ def _enlist(call: Call, source: Origin, named: dict[Any, Node], found: dict[Any,
 
 
 def _differs(theirs: Node, labels: list[str], ours: dict[str, Any]) -> bool:
-    return said(labels, ours | {"sources": None}) != said(theirs["labels"], theirs["properties"])
+    own = dict.fromkeys((FORMER, ERRATA))  # each store has the one or the other
+    return said(labels, ours | own | {"sources": None}) != said(theirs["labels"], theirs["properties"] | own)
 
 
 def _too_old(call: Call, named: dict[Any, Node]) -> set[Any]:

@@ -15,11 +15,13 @@ from memoradb.core.temporal import DateTime
 from memoradb.storage.view import Element
 
 from ..call import Call
+from ..model.errata import ERRATA, errata_in
 from ..model.former import FORMER, former_in
 from ..storing.corrections import taking_back
 
 _READ: Final = f"""\
-UNWIND $nodes AS node MATCH (m) WHERE id(m) = node RETURN node, m {{.content, .revision, .corrects, .{FORMER}}}"""
+UNWIND $nodes AS node MATCH (m) WHERE id(m) = node
+RETURN node, m {{.content, .revision, .corrects, .{FORMER}, .{ERRATA}}}"""
 _SET: Final = f"UNWIND $rows AS row MATCH (m) WHERE id(m) = row[0] SET m.{FORMER} = row[1]"
 _CORRECTED: Final = f"""\
 MATCH (m)-[:BASED_ON]->(said:Memory)
@@ -35,6 +37,7 @@ def upgrade(call: Call, nodes: list[int]) -> None:
         former = known = former_in(memory[FORMER])
         for said, at in call.rows(_CORRECTED, node=node) if memory["corrects"] else ():
             time_ns = at.utc_ns() if isinstance(at, DateTime) else call.context.now_ns
+            time_ns = errata_in(memory[ERRATA]).corrected_ns or time_ns
             former = taking_back(former, str(said), str(memory["content"]), time_ns)
         states = [*_states(call, node), (memory, None, call.context.now_ns)]
         for (old, *_), (new, tool, time_ns) in pairwise(states):

@@ -32,6 +32,8 @@ def line_of(correction: Correction, quoting: str, with_id: bool = True) -> str:
     if not (correction.text or with_id):
         start = quoting if len(quoting) <= _START_MAX else f"{quoting[:_START_MAX]} {CUT}"
         return f"repeats a withdrawn claim: {quoted(start)}"
+    if not correction.text and correction.id == quoting:  # the changed memory was not exported with it
+        return Notice(quoting, "repeats a withdrawn claim").formatted(Form())
     if not correction.text:
         return Notice(correction.id, f"withdrawn; quoted in {quoting}").formatted(Form())
     marks = [mark for mark in (correction.id if with_id else "", correction.day, correction.foreign_source) if mark]
@@ -47,7 +49,8 @@ def changed_text(correction: Correction) -> str:
     if len(text) <= _TEXT_MAX:
         return text
     sentences = [sentence.strip() for line in text.splitlines() for sentence in SENTENCE_END.split(line)]
-    new = [sentence for sentence in sentences if any(sentence not in old for old in correction.changed.texts)]
+    earlier = correction.changed.earlier_texts
+    new = [sentence for sentence in sentences if any(sentence not in old for old in earlier)]
     return f"{(f' {CUT} '.join(new) or text)[:_TEXT_MAX]} {CUT}"
 
 

@@ -67,8 +67,9 @@ def command(
             with (
                 nullcontext(sys.stdout.buffer) if path == "-" else writing(path, 0o600) as file,
                 sealing(file, key) if key else nullcontext(file) as plain,
+                db.begin(isolation="snapshot") as unrestricted,
             ):
-                count = json_lines.write(snapshot, plain, skipped, is_whole=not spaces)
+                count = json_lines.write(snapshot, plain, skipped, is_whole=not spaces, unrestricted=unrestricted)
     click.echo(f"Memories exported: {count:,}", err=True)
     for what, remark in skipped.items():
         click.echo(f"Skipped {what} ({remark.count:,}); `memoradb export` writes the whole graph.", err=True)

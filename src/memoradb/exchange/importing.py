@@ -187,6 +187,8 @@ class Import:
             node = json_lines.read_node(line)
             if isinstance(project := node["properties"].get("project"), str):
                 self._projects.add(project)
+            if json_lines.lacks_errata(node):
+                self._report.warnings.add(json_lines.WITHOUT_ERRATA, json_lines.EXPORT_AGAIN)
             if not self._holds_back(node):
                 self._batch.add("nodes", node, self._reading.place, 1, len(str(line)))
         elif line["memoradb"] == "links":

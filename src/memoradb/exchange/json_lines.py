@@ -1,6 +1,7 @@
 """The lossless export: a header, a line for each node, a line for each node's relationships, and an end line.
 
 Each line names its kind in the member ``memoradb``. Values that JSON lacks are tagged as in ``bulk.typed_json``.
+The former texts of corrected memories stay behind, and the nodes get ``memory.model.errata`` instead.
 """
 
 from __future__ import annotations
@@ -11,9 +12,11 @@ from typing import IO, Any, Final
 from msgspec import convert
 
 from memoradb.bulk.typed_json import dumps, from_json, to_json
+from memoradb.core.errors import ProcedureError
 from memoradb.memory.attribute import HasMemory
 from memoradb.memory.graph.predicates import predicate_name, spellings
-from memoradb.memory.operations.transfer import IDENTITY, Links, Node, identity
+from memoradb.memory.model.errata import ERRATA
+from memoradb.memory.operations.transfer import IDENTITY, Links, Node, errata, identity
 from memoradb.memory.schema import REQUIRED
 from memoradb.memory.storing.rejection import claims
 
@@ -35,21 +38,30 @@ WITH claim, m WHERE claim IS NOT NULL RETURN claim, collect(m.id)"""
 _SHARED_KEYS: Final = """\
 MATCH (m:Memory) WHERE m.key IS NOT NULL WITH m.key AS key, collect(m.id) AS ids WHERE size(ids) > 1 RETURN ids"""
 _PREDICATES: Final = "MATCH (m:Memory) WHERE m.predicate IS NOT NULL RETURN DISTINCT m.predicate"
-_NODES: Final = "UNWIND $ids AS id MATCH (n) WHERE id(n) = id RETURN labels(n), properties(n) ORDER BY id"
+_NODES: Final = "UNWIND $ids AS id MATCH (n) WHERE id(n) = id RETURN id, labels(n), properties(n) ORDER BY id"
 _LINKS: Final = """\
 UNWIND $ids AS id MATCH (n)-[r]->(other) WHERE id(n) = id
 RETURN id, coalesce(n.version, 1), collect([type(r), id(other), properties(r)]) ORDER BY id"""
 _COMPUTED: Final = frozenset(("embedding", "embedder", "next_embedding", "next_embedder"))
 _OF_THIS_STORE: Final = ("synced", "received_from", "sources", "former")
+WITHOUT_ERRATA: Final = "corrected memories whose export does not say which texts repeat their old claims or passwords"
+EXPORT_AGAIN: Final = (
+    "Models here get those texts as they are. To fix that, upgrade the first store, export it again, and import that."
+)
+_OLD_SERVER: Final = "the effects of corrections on other texts, which this server is too old to report"
 
 
-def write(snapshot: HasMemory, file: IO[bytes], skipped: Remarks, is_whole: bool = True) -> int:
+def write(
+    snapshot: HasMemory, file: IO[bytes], skipped: Remarks, is_whole: bool = True, unrestricted: HasMemory | None = None
+) -> int:
     """Write the memories of all spaces and statuses that a transaction sees, and return their number.
 
     Every space sees the policy and the declared predicates. Unless the export ``is_whole``, it gets only the predicates
-    of its own memories, since the rest would tell of other spaces.
+    of its own memories, since the rest would tell of other spaces. ``unrestricted`` is then a later transaction that
+    sees those too, since a correction there may withhold a text here.
     """
     names: dict[int, tuple[str, Any]] = {}
+    spaces: set[str] = set()
     used = None if is_whole else _used_predicates(snapshot)
     for label, key in IDENTITY.items():
         if label == "MemoryPolicy" and not is_whole:
@@ -59,10 +71,28 @@ def write(snapshot: HasMemory, file: IO[bytes], skipped: Remarks, is_whole: bool
                 continue
             if isinstance(value, str | int):
                 names.setdefault(node, (label, identity(label, value, space)))
+                if label == "Memory":
+                    spaces.add(str(space or ""))
             elif label == "Memory":
                 skipped.add("memories without an id")
-    file.writelines(dumps(line) + b"\n" for line in _lines(snapshot, names, skipped))
+    recorded = _errata(unrestricted or snapshot, list(names), None if is_whole else sorted(spaces), skipped)
+    file.writelines(dumps(line) + b"\n" for line in _lines(snapshot, names, recorded, skipped))
     return sum(label == "Memory" for label, _ in names.values())
+
+
+def _errata(snapshot: HasMemory, nodes: list[int], spaces: list[str] | None, skipped: Remarks) -> dict[int, str] | None:
+    """Return the errata of the nodes that need some. A server of an earlier release cannot tell."""
+    recorded: dict[int, str] = {}
+    for start in range(0, len(nodes), PAGE_NODES):
+        try:
+            found = snapshot.memory.run(errata, {"nodes": nodes[start : start + PAGE_NODES], "spaces": spaces})
+        except ProcedureError as error:
+            if not error.code.endswith(".ProcedureNotFound"):
+                raise
+            skipped.add(_OLD_SERVER)
+            return None
+        recorded.update((exported.node, exported.errata) for exported in found)
+    return recorded
 
 
 def _used_predicates(snapshot: HasMemory) -> set[str]:
@@ -72,7 +102,9 @@ def _used_predicates(snapshot: HasMemory) -> set[str]:
     return used
 
 
-def _lines(snapshot: HasMemory, names: dict[int, tuple[str, Any]], skipped: Remarks) -> Iterator[dict[str, Any]]:
+def _lines(
+    snapshot: HasMemory, names: dict[int, tuple[str, Any]], recorded: dict[int, str] | None, skipped: Remarks
+) -> Iterator[dict[str, Any]]:
     def paged(statement: str) -> Iterator[Any]:
         ids = list(names)
         for start in range(0, len(ids), PAGE_NODES):
@@ -81,10 +113,14 @@ def _lines(snapshot: HasMemory, names: dict[int, tuple[str, Any]], skipped: Rema
     yield HEADER
     shared = {id: ids for (ids,) in snapshot.execute(_SHARED_KEYS).rows for id in ids}
     retracted = {row[0]: row[1] for row in snapshot.execute(_RETRACTED).rows}
-    for labels, properties in paged(_NODES):
+    for node, labels, properties in paged(_NODES):
         if "embedder" in properties or "next_embedder" in properties:
             properties = {name: value for name, value in properties.items() if name not in _COMPUTED}
         properties = {name: value for name, value in properties.items() if name not in _OF_THIS_STORE}
+        if recorded is not None:
+            properties.pop(ERRATA, None)
+            if node in recorded:
+                properties[ERRATA] = recorded[node]
         line = {"memoradb": "node", "labels": sorted(labels), "properties": _tagged(properties)}
         same_key = "Memory" in labels and shared.get(properties.get("id"))
         if retracted and "Memory" in labels:  # or the import would reject what was told again on purpose
@@ -103,6 +139,11 @@ def read_node(line: dict[str, Any]) -> Node:
     node = convert({"same_key": []} | line, Node)
     node["properties"] = _untagged(node["properties"])
     return node
+
+
+def lacks_errata(node: Node) -> bool:
+    """Return whether a node is a corrected memory from an export of release 0.8.0 or earlier."""
+    return "Memory" in node["labels"] and "revision" in node["properties"] and ERRATA not in node["properties"]
 
 
 def read_links(line: dict[str, Any]) -> Links:
