@@ -1,8 +1,11 @@
 """One of a person's computers: its store, the ways into that, the changes, and the ways from it to a model."""
 
 import json
+from contextlib import contextmanager
 from datetime import UTC, datetime, timedelta
 from itertools import count
+from pathlib import Path
+from tempfile import TemporaryDirectory
 from zlib import crc32
 
 import memoradb
@@ -107,15 +110,35 @@ class Computer:
             json_lines.write(self.db, file, Remarks())
         self.sources[path] = {}
 
+    @contextmanager
+    def copy(self):
+        """Yield a new computer that has imported an export of this one. Neither keeps a file of it."""
+        with TemporaryDirectory(dir=self.folder) as name:
+            path = Path(name, "export.jsonl")
+            with path.open("wb") as file:
+                json_lines.write(self.db, file, Remarks())
+            copy = Computer(Path(name), self.fact, None)
+            with copy.db:
+                copy.clock.skipped_ns = self.clock.skipped_ns
+                copy.place = self.place
+                copy.read(path)
+                yield copy
+
+    def readable(self):
+        """Return the ids of the memories and raw texts that a model's query finds."""
+        return set(self.db.execute("MATCH (m:Memory|Episode) RETURN m.id AS id", options=QUERY).column("id"))
+
     def write_instructions(self, value):
         self.write("CLAUDE.md", f"{self.fact.stored.format(value)}\n")
 
-    def turn(self, prompt, reply):
+    def turn(self, prompt, reply, folder=None):
+        """Capture a turn in the repository, or in a folder that is in none."""
         session, lines = self.new_name(), []
+        where = {"cwd": folder} if folder else {"cwd": str(self.repository), "gitBranch": "main"}
         for role, text in (("user", prompt), ("assistant", reply)):
-            record = {"type": role, "uuid": f"{session}-{role}", "sessionId": session, "cwd": str(self.repository)}
+            record = {"type": role, "uuid": f"{session}-{role}", "sessionId": session}
             message = {"role": role, "content": [{"type": "text", "text": text}]}
-            lines.append(json.dumps(record | {"gitBranch": "main", "message": message}) + "\n")
+            lines.append(json.dumps(record | where | {"message": message}) + "\n")
         self.write(f"{session}.jsonl", "".join(lines))
 
     def session(self):
@@ -207,6 +230,24 @@ WAYS_IN = {
 }
 WITH_ASIDE = {"prompt", "reply", "chat", "note", "derived fact"}
 """The ways after which the aside is current on every computer. A commit is so only in its own repository."""
+
+FOLDER, OTHER_PROJECT = "/work/thesis", "example.org/blog"
+PLACES = {
+    None: Place(),
+    FOLDER: Place((FOLDER,), FOLDER),
+    PROJECT: Place((PROJECT,), "main"),
+    OTHER_PROJECT: Place((OTHER_PROJECT,), "main"),
+}
+"""By its project: home, a plain folder and two repositories."""
+WAYS_TO_A_PLACE = {
+    "stored in a repository": lambda pc, text: pc.keep(text),
+    "stored without a project": lambda pc, text: pc.memory.store(text),
+    "personal": lambda pc, text: pc.model.store(text, project=FOLDER, personal=True),
+    "captured in a repository": lambda pc, text: pc.turn(text, "I see."),
+    "captured in a folder": lambda pc, text: pc.turn(text, "I see.", FOLDER),
+    "captured in no project": lambda pc, text: pc.turn(text, "I see.", "/home/ada"),
+    "chat without a project": lambda pc, text: pc.memory.add([text], session=pc.new_name()),
+}
 
 CHANGES = {
     "correct": lambda pc, id, text: pc.memory.update(id, text),

@@ -25,7 +25,19 @@ from hypothesis.stateful import (
 from memoradb.core.calendar import DAY_NS
 from memoradb.core.errors import ArgumentError
 from tests import campaigns
-from tests.memory.life.computer import CHANGES, QUERY, REWRITES, WAYS_IN, WITH_ASIDE, Computer
+from tests.memory.life.computer import (
+    CHANGES,
+    FOLDER,
+    OTHER_PROJECT,
+    PLACES,
+    PROJECT,
+    QUERY,
+    REWRITES,
+    WAYS_IN,
+    WAYS_TO_A_PLACE,
+    WITH_ASIDE,
+    Computer,
+)
 from tests.memory.life.facts import FACTS, UNRELATED
 from tests.memory.life.judging import Judge, text_of, unmarked
 from tests.memory.life.private_words import ERASURES, PRIVATE_WAYS, write_earlier_store
@@ -40,6 +52,7 @@ ways, changes = st.sampled_from(list(WAYS_IN)), st.sampled_from(list(CHANGES))
 TWO_CLAIMS = "Feature toggles live in LaunchDarkly, and certificates come from Vault."
 MODELS_WORD = "Unleash"
 """No person says it."""
+TARGETS = (PROJECT, OTHER_PROJECT, FOLDER, "everywhere")
 REPEATING = {
     "prompt": lambda computer, text: computer.turn(text, "I see."),
     "reply": lambda computer, text: computer.turn(f"Sum up {computer.new_name()}.", text),
@@ -67,6 +80,7 @@ class Life(RuleBasedStateMachine):
         self.has_instructions = False
         self.private, self.twins = [], []
         self._answers, self._checked = {}, {}
+        self._copied = set()
 
     def teardown(self):
         for computer in self.computers.values():
@@ -215,6 +229,51 @@ class Life(RuleBasedStateMachine):
         self.twins.append(words)
         self.private += words
 
+    @rule(name=computers, way=st.sampled_from(list(REPEATING)))
+    def take_a_password_out(self, name, way):
+        computer = self.computers[name]
+        password = f"plumtree{len(self.private)}x"
+        REPEATING[way](computer, f"Log in to the printer with {password}, it is on floor two.")
+        stored = computer.keep(f"Log in to the printer with {password}")
+        computer.memory.update(stored.id, f"The password of printer {computer.new_name()} is in the vault")
+        self.private.append(password)
+
+    @rule(
+        name=computers,
+        way=st.sampled_from(list(WAYS_TO_A_PLACE)),
+        moves=st.lists(st.sampled_from(TARGETS), min_size=1, max_size=2),
+        is_undone=st.booleans(),
+    )
+    def move(self, name, way, moves, is_undone):
+        """A move never takes a memory from a place that its target includes, and undoing it restores all places."""
+        computer = self.computers[name]
+        boat = f"Wavedancer{len(self.events)}x"
+        text = f"The sailboat {boat} is moored at Kittiwake."
+        WAYS_TO_A_PLACE[way](computer, text)
+        self.events.append(Event({computer}))
+        ids = computer.db.execute("MATCH (m:Memory {content: $text}) RETURN m.id AS id", {"text": text}).column("id")
+
+        def places():
+            found = set()
+            for project, place in PLACES.items():
+                setting = {"current_project": list(place.projects), "branch": place.branch}
+                if text in computer.hook(f"Where is the sailboat {boat} moored?", **setting):
+                    found.add(project)
+            return found
+
+        before = places()
+        assert before
+        for target in moves:
+            is_global = target == "everywhere"
+            moved = computer.memory.move(ids, **({"everywhere": True} if is_global else {"project": target}))
+            after = places()
+            assert (PLACES.keys() if is_global else {target}) <= after, f"{way}: from {before} to {target}"
+            if is_undone and moved.moved:
+                computer.memory.undo(moved.transaction)
+                assert places() == before
+            else:
+                before = after
+
     @rule()
     def sync(self):
         settle(*(computer.store for computer in self.computers.values()), are_equal=False)
@@ -281,6 +340,24 @@ class Life(RuleBasedStateMachine):
                 judge = Judge(self.fact, value, computer.memories())
                 for way, answer in self.answers(computer).items():
                     assert not (last := judge.uncorrected(answer)), f"{way} on the {name} leaves {last!r} in {answer}"
+
+    @invariant()
+    def no_copy_gives_a_model_a_text_that_the_original_withheld(self):
+        """Nor does it give a withdrawn value without its correction."""
+        computer = self.computers["laptop"]
+        if computer.position in self._copied:
+            return
+        self._copied.add(computer.position)
+        with computer.copy() as copy:
+            assert copy.readable() <= computer.readable()
+            questions = self.fact.question, self.fact.aside.question, "On which floor is the printer?"
+            answers = [copy.hook(question) for question in questions]
+            answers += (copy.tool("recall_memories of core", question=question) for question in questions)
+        assert not [word for word in self.private if word in text_of(answers)]
+        if not _withheld(computer):
+            withdrawn = set().union(*(event.withdrawn for event in self.known_on(computer)))
+            for value in sorted(withdrawn - computer.held()):
+                assert not Judge(self.fact, value, computer.memories()).uncorrected(answers)
 
     @invariant()
     def a_stale_decision_is_never_given_without_its_mark(self):
@@ -388,6 +465,14 @@ def test_one_life_of_each_fact(fact, origin, how, before, life):
     life.a_stale_decision_is_never_given_without_its_mark()
     life.a_withdrawn_value_is_absent_or_followed_by_its_correction()
     life.an_unrelated_fact_is_still_given()
+    life.sync()
+    life.no_copy_gives_a_model_a_text_that_the_original_withheld()
+
+
+def test_one_life_with_each_move(life):
+    life.begin("word", "fact", ["prompt"], None)
+    for number, way in enumerate(WAYS_TO_A_PLACE):
+        life.move("laptop", way, ["everywhere", TARGETS[number % 3]], is_undone=number % 2 == 0)
 
 
 def test_a_memory_that_is_replaced_here_and_archived_there_is_still_corrected(life):
@@ -413,6 +498,7 @@ def test_one_life_with_each_repetition_of_a_hidden_text(life):
     life.begin("word", "fact", ["prompt"], None)
     for way, other in zip(REPEATING, (*NAMES, "laptop"), strict=True):
         life.hide_and_capture_in_both_orders("laptop", other, way)
+        life.take_a_password_out(other, way)
     _keeps_its_secrets(life)
     life.hiding_and_capturing_give_the_same_result_in_either_order()
 
@@ -423,6 +509,7 @@ def _keeps_its_secrets(life):
         life.import_again(name)
     life.sync()
     life.private_text_reaches_no_model()
+    life.no_copy_gives_a_model_a_text_that_the_original_withheld()
     life.erased_text_is_in_no_file()
     life.an_unrelated_fact_is_still_given()
 
