@@ -69,11 +69,23 @@ class Desk(NamedTuple):
         return talk(make_server(ready, Client("all", folder=str(self.folder))), work)
 
 
+def _a_folder(folder: Path) -> Path:
+    folder.mkdir(exist_ok=True)
+    return folder
+
+
+def _a_checkout(folder: Path, remote: str | None) -> Path:
+    return folder if folder.exists() else a_repository(folder, remote)
+
+
 PLACES: dict[str, Callable[[Path], Path]] = {
     "home": lambda home: home,
-    "repository": lambda home: a_repository(home / "code/shop", "https://example.org/shop.git"),
+    "folder": lambda home: _a_folder(home / "thesis"),
+    "repository": lambda home: _a_checkout(home / "code/shop", "https://example.org/shop.git"),
+    "repository without remote": lambda home: _a_checkout(home / "code/garden", None),
 }
-"""Each makes its folder in a home folder."""
+"""Each makes its folder in a home folder, unless it is there."""
+REPOSITORIES = ("repository", "repository without remote")
 
 
 @contextmanager
@@ -157,6 +169,37 @@ class Session:
     def answer(self, reply: str) -> None:
         self.write_message("assistant", reply)
         self.send(self.dialect.stop(self, reply))
+
+
+# --- copies
+
+
+def _succeed(home: Path, *arguments) -> None:
+    """Run a command as the owner of a home folder."""
+    with patch.dict(os.environ, HOME=str(home), USERPROFILE=str(home), MEMORADB_SYNC="manual"):
+        ran = cli(*arguments)
+    assert ran.exit_code == 0, ran.output
+
+
+def by_sync(old: Path, new: Path) -> None:
+    _succeed(old, "sync", "init", new / "target", "--data", old / "store")
+    _succeed(new, "sync", "join", new / "target", "--data", new / "store")
+    for home in (old, new):  # so that no round runs beside the questions
+        _succeed(home, "sync", "leave", new / "target", "--data", home / "store")
+
+
+def by_export(old: Path, new: Path) -> None:
+    _succeed(old, "memory", "export", new / "memories.jsonl", "--data", old / "store")
+    _succeed(new, "memory", "import", new / "memories.jsonl", "--data", new / "store")
+
+
+def by_restore(old: Path, new: Path) -> None:
+    _succeed(old, "backup", new / "vault", "--data", old / "store")
+    _succeed(new, "restore", new / "vault", new / "store")
+
+
+COPIES: dict[str, Callable[[Path, Path], None]] = {"sync": by_sync, "export": by_export, "restore": by_restore}
+"""Each brings the store of one home folder to another."""
 
 
 # --- ways in

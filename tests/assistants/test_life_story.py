@@ -1,8 +1,12 @@
-"""What a model is told does not depend on how the words arrived, or on how it asks.
+"""What a model is told does not depend on how the words arrived, on how it asks, or on whether the store is a copy.
 
-Each test tells one story by one way in, and judges a whole session for each way out and question.
+Each test tells one story by one way in and in one place, and judges a whole session for each way out and question. It
+then asks in other places, and in copies of the store under other home folders.
 """
 
+import difflib
+import json
+import re
 import textwrap
 from itertools import product
 from pathlib import Path
@@ -13,22 +17,63 @@ import pytest
 from tests import campaigns
 
 from .life_story import (
-    CAPTURES,
+    COPIES,
     PLACES,
     QUESTIONS,
+    REPOSITORIES,
     WAYS_IN,
     WAYS_OUT,
     a_store,
+    at_first_prompt,
     faults_in,
     sitting_at,
     tell_story,
 )
 
 ROOT = Path(__file__).parents[2]
-QUICK_CAPTURES = ("captured from claude-code", "captured from hermes")
-"""A client with a transcript, and one whose plugin sends the turn."""
-QUICK_WAYS = [way for way in WAYS_IN if way in QUICK_CAPTURES or way not in CAPTURES]
-OTHER_WAYS = [way for way in WAYS_IN if way not in QUICK_WAYS]
+STORING = ("memory.store", "store_memory")
+STORY_WORDS = (
+    "peanuts",
+    "shellfish",
+    "penicillin",
+    "heron",
+    "egret",
+    "courtyard",
+    "forty",
+    "sixty",
+    "Zephyr",
+    "Quokka",
+)
+
+
+class Run(NamedTuple):
+    """One telling of the story, with the copies and the other places in which it is asked for too."""
+
+    way_in: str
+    place: str
+    copies: tuple[str, ...] = tuple(COPIES)
+    elsewhere: tuple[str, ...] = tuple(PLACES)
+
+    def __str__(self) -> str:
+        return f"{self.way_in}-{self.place}"
+
+
+QUICK_RUNS = [
+    Run("memory.store", "repository without remote", ("restore",), ("folder",)),
+    Run("memory.store", "home", ("export",), ()),
+    Run("store_memory", "folder", ("sync",), ("home",)),
+    Run("store_memory", "repository", ("export",), ("repository without remote",)),
+    Run("memory.add", "home", ("sync",), ("repository",)),
+    Run("memory.add", "folder", ("restore",), ()),
+    Run("within an order", "repository", ("sync",), ("home",)),
+    Run("imported", "repository without remote", ("export",), ("repository",)),
+    Run("captured from claude-code", "home", ("restore",), ("repository without remote",)),
+    Run("captured from claude-code", "folder", ("export",), ("repository",)),
+    Run("captured from claude-code", "repository without remote", ("sync",), ()),
+    Run("captured from hermes", "repository", ("restore",), ("folder",)),
+]
+"""Each place with each copy. Of the clients, one has a transcript, and the plugin of the other sends the turn."""
+ALL_RUNS = [Run(way_in, place) for way_in, place in product(WAYS_IN, PLACES)]
 
 
 class Cell(NamedTuple):
@@ -53,48 +98,104 @@ STORED_IN_BRIEFING = Documented(
 """A session on another subject knows only the stored value. One that asks for it must still get the change."""
 
 EXCEPTIONS: dict[Cell, Documented] = {
-    Cell(way_in, "repository", way_out): STORED_IN_BRIEFING
-    for way_in, way_out in product(("memory.store", "store_memory"), WAYS_OUT)
+    Cell(way_in, place, way_out): STORED_IN_BRIEFING
+    for way_in, place, way_out in product(STORING, ("folder", *REPOSITORIES), WAYS_OUT)
 }
 
 
-def check_cells(desk, way_in, place):
-    """Fail with the texts of all cells whose faults are not exactly the documented ones."""
-    report = []
-    for way_out, play in WAYS_OUT.items():
-        exception = EXCEPTIONS.get(Cell(way_in, place, way_out))
+def ask_all(db, home, place):
+    """Return the sessions of each way out."""
+    with sitting_at(db, home, place) as desk:
+        return {way_out: list(play(desk)) for way_out, play in WAYS_OUT.items()}
+
+
+def wrong_cells(sessions, run):
+    """Yield the texts of all cells whose faults are not exactly the documented ones."""
+    for way_out, answers in sessions.items():
+        exception = EXCEPTIONS.get(Cell(run.way_in, run.place, way_out))
         excused = exception.faults if exception else set()
         found = set()
-        for question, given in zip(QUESTIONS, play(desk), strict=True):
+        for question, given in zip(QUESTIONS, answers, strict=True):
             faults = faults_in(given, question)
             found.update(faults)
             if unexcused := [fault for fault in faults if fault not in excused]:
-                report.append(f"{way_out}, {question!r}: {', '.join(unexcused)}")
-                report.append(textwrap.indent(str(given), "    "))
+                yield f"{way_out}, {question!r}: {', '.join(unexcused)}"
+                yield textwrap.indent(str(given), "    ")
         if needless := excused - found:
-            report.append(f"{way_out}: no exception is needed for {sorted(needless)}")
+            yield f"{way_out}: no exception is needed for {sorted(needless)}"
+
+
+def words_kept_from(other, run):
+    """Return the words that nothing sends to another place. What is told at home has no project."""
+    if run.place != "home":
+        return STORY_WORDS
+    if other in REPOSITORIES and run.way_in not in STORING:
+        return tuple(word for word in STORY_WORDS if word != "sixty")  # the one fact that is always stored
+    return ("Zephyr", "Quokka")
+
+
+def leaks(db, home, run):
+    """Yield what the hook sends in other places. A tool's search covers all projects."""
+    for other in run.elsewhere:
+        if other == run.place:
+            continue
+        with sitting_at(db, home, other) as desk:
+            for question, given in zip(QUESTIONS, at_first_prompt(desk), strict=True):
+                if words := [word for word in words_kept_from(other, run) if word in str(given)]:
+                    yield f"{home.name}, {other}, {question!r}: has {', '.join(words)}"
+                    yield textwrap.indent(str(given), "    ")
+
+
+def comparable(given, homes):
+    """Return the lines of a session, without the ids of sessions and the paths of homes."""
+    text = re.sub(r"\d{8}-0000-0000-0000-0{12}", "SESSION", str(given))
+    for home in homes:
+        text = text.replace(json.dumps(str(home))[1:-1], "~").replace(str(home), "~")
+    return text.replace(', "', ',\n"').splitlines()
+
+
+def differences(original, copied, homes):
+    """Yield how the sessions in a copy differ."""
+    for way_out in WAYS_OUT:
+        for question, *both in zip(QUESTIONS, original[way_out], copied[way_out], strict=True):
+            first, second = (comparable(given, homes) for given in both)
+            if first != second:
+                yield f"{homes[-1].name}, {way_out}, {question!r}: differs"
+                yield from difflib.unified_diff(first, second, n=0, lineterm="")
+
+
+def check_story(folder, run):
+    home = folder / "ada"
+    with a_store(home) as db:
+        with sitting_at(db, home, run.place) as desk:
+            tell_story(WAYS_IN[run.way_in](desk))
+        for copy in run.copies:
+            (folder / copy).mkdir()
+            COPIES[copy](home, folder / copy)
+        original = ask_all(db, home, run.place)
+        report = [*wrong_cells(original, run), *leaks(db, home, run)]
+    for copy in run.copies:
+        with a_store(folder / copy) as db:
+            report += differences(original, ask_all(db, folder / copy, run.place), (home, folder / copy))
+            report += leaks(db, folder / copy, run)
     if report:
         pytest.fail("\n".join(report), pytrace=False)
 
 
-def check_story(home, way_in, place):
-    with a_store(home) as db, sitting_at(db, home, place) as desk:
-        tell_story(WAYS_IN[way_in](desk))
-        check_cells(desk, way_in, place)
-
-
 @pytest.mark.gate
-@pytest.mark.parametrize("place", PLACES)
-@pytest.mark.parametrize("way_in", QUICK_WAYS)
-def test_every_way_gives_the_same_facts_and_corrections(tmp_path, way_in, place):
-    check_story(tmp_path.resolve() / "ada", way_in, place)
+@pytest.mark.parametrize("run", QUICK_RUNS, ids=str)
+def test_every_way_gives_the_same_facts_and_corrections(tmp_path, run):
+    check_story(tmp_path.resolve(), run)
 
 
 @campaigns.SAMPLED
-@pytest.mark.parametrize("place", PLACES)
-@pytest.mark.parametrize("way_in", campaigns.sample(OTHER_WAYS, every=6))
-def test_every_other_client_gives_them_too(tmp_path, way_in, place):
-    check_story(tmp_path.resolve() / "ada", way_in, place)
+@pytest.mark.parametrize("run", campaigns.sample(ALL_RUNS, every=13), ids=str)
+def test_every_client_gives_them_in_every_place_and_copy(tmp_path, run):
+    check_story(tmp_path.resolve(), run)
+
+
+def test_the_quick_runs_have_each_place_with_each_copy():
+    assert {(run.place, copy) for run in QUICK_RUNS for copy in run.copies} == set(product(PLACES, COPIES))
 
 
 def test_each_exception_has_its_sentence_in_the_manual_and_excuses_no_wrong_quote():
