@@ -16,7 +16,7 @@ from ..model.access import Audience, Restriction
 from ..model.changed import Change, changes
 from ..model.errata import ELSEWHERE, ERRATA, NONE, Errata, Repetition, errata_at, former_at, is_denied_at
 from ..model.former import FORMER, has_secret, secrets_taken_out
-from ..model.restrictions import BASED_ON, with_sources
+from ..model.restrictions import BASED_ON, are_withheld, with_sources
 from ..model.withdrawals import REPEATS, STATED
 from ..selecting.gate import Gate
 from .claims import sentence_spans
@@ -103,7 +103,7 @@ class _Recorder:
 
     def _is_restricted_from_outside(self, slot: int) -> bool:
         """Return whether a memory is kept from models by a relationship that leads out of the export."""
-        if self._item(slot, "withheld"):
+        if are_withheld(self._view, np.array([slot])).item():
             return False
         if not all(map(self._is_exported, self._view.neighbours(slot, (REPEATS, STATED), Direction.OUT))):
             return True

@@ -34,6 +34,7 @@ def graph(db, of_source=None):
         if of_source and "Memory" in labels:
             values["sources"] = [of_source]
             values.pop("former", None)  # like other history, it is not exported
+            values.pop("errata", None)  # a copy has this in its place
         return labels, sorted(values.items())
 
     nodes = "a:!MemorySource" if of_source else "a"
