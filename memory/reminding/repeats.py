@@ -15,6 +15,7 @@ from memoradb.storage.text.analyzer import analyzer
 from ..memo import memoized
 from ..ranking.hits import Found
 from ..text.everyday import COMMON_TERMS
+from ..text.secrets import without_marks
 
 READ_MAX: Final = 1_200
 """Characters read of a memory; about what its line shows."""
@@ -91,6 +92,6 @@ def _analysed(text: str, is_loose: bool) -> tuple[tuple[str, ...], list[str], bo
     text = text.replace("\u2019", "'")
     words = (word.strip(_PUNCTUATION) for word in text.casefold().split())
     wording = tuple("not" if word in _DENIALS else word for word in words if word not in _IDLE)
-    every = analyzer("conversation").phrase(text) if is_loose else ()
+    every = analyzer("conversation").phrase(without_marks(text)) if is_loose else ()
     stems = [stem for stem in every if stem not in _WISHING and stem not in _PHRASING]
     return wording, stems, bool(stems) and not _WISHING.isdisjoint(every)

@@ -30,6 +30,7 @@ from ..model.typed import is_question
 from ..selecting.corpus import Corpus, among
 from ..selecting.filters import have_lapsed
 from ..text.everyday import COMMON_TERMS, FILLER_TERMS
+from ..text.secrets import without_marks
 
 PROMPT_PASSAGES: Final = 3
 """The passages of a prompt that count. The rest of a long one was pasted."""
@@ -206,7 +207,7 @@ class Matcher:
 def terms_in(text: str, analyzer: Analyzer) -> list[str]:
     """Return a text's distinct terms in order, without filler."""
     terms: list[str] = []
-    for _, own, variants in analyzer.searched(tokens(text)):
+    for _, own, variants in analyzer.searched(tokens(without_marks(text))):
         terms += own
         if variants:
             terms += (variant for variant in variants if "/" not in variant)  # parts of names

@@ -22,6 +22,7 @@ from ..model.typed import PASTED, typed
 from ..selecting.turns import Turns
 from ..text.everyday import FILLER_TERMS
 from ..text.links import LINK, is_word
+from ..text.secrets import without_marks
 from .matching import PROMPT_PASSAGES
 
 LIKENESS_MIN: Final = 0.87
@@ -117,7 +118,7 @@ class Recurrences:
 
     def _split(self, prompt: str) -> list[_Sentence]:
         sentences: list[_Sentence] = []
-        for text in _BREAK.split(typed(prompt).replace(PASTED, ". ")):
+        for text in _BREAK.split(without_marks(typed(prompt)).replace(PASTED, ". ")):
             if text.rstrip().endswith(": ."):  # it only announces a paste, as a client's line before a plan does
                 continue
             every = self._corpus.reader.settings.analyze.phrase(_PATH.sub(" ", LINK.sub(" ", text)))
