@@ -14,7 +14,7 @@ from memoradb.core.temporal import DateTime
 from .call import Call
 from .fields import to_value
 from .graph import metadata
-from .graph.projects import meant_project, present_name
+from .graph.projects import meant_project, names_under_other_homes, present_name
 from .graph.spaces import IN_SPACES, Further, Searched, searched
 from .inputs import Moment
 from .local_time import bound, local
@@ -142,8 +142,9 @@ def conditions(call: Call, selection: Selection) -> tuple[str, dict[str, Any]]:
     spaces = parameters["spaces"] = spaces_of(call, selection)
     parts.append(condition_of(spaces))
     if "project" in given:
-        parts.append("coalesce(m.project, '') = $project")
-        parameters["project"] = selected_project(call, given["project"], spaces) or ""
+        parts.append("coalesce(m.project, '') IN $project")
+        project = selected_project(call, given["project"], spaces)
+        parameters["project"] = [project or "", *names_under_other_homes(call, project)]
     if given.get("metadata"):
         parts.append(metadata.CONDITION)
         parameters["metadata"] = metadata.wanted(given["metadata"])

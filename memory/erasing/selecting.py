@@ -8,7 +8,7 @@ from memoradb.core.temporal import DateTime
 
 from ..call import Call
 from ..graph.names import key_of
-from ..graph.projects import present_name
+from ..graph.projects import names_under_other_homes, present_name
 from ..graph.separating import log_id
 from ..model.visibility import no_memory
 from ..selection import session_in
@@ -44,7 +44,8 @@ def selected(call: Call, past: Past, conditions: Conditions) -> set[int]:
         nodes &= _in_session(past, conditions.session, space or "")
     if conditions.project:
         project, projects = present_name(call, conditions.project, [space or ""]), past.latest("project")
-        nodes = {id for id in nodes & memories if projects.get(id) == project}
+        names = {project, *names_under_other_homes(call, project)}
+        nodes = {id for id in nodes & memories if projects.get(id) in names}
     if conditions.until:
         ids, times = list(nodes & memories), past.latest("at")
         query = "UNWIND $times AS at RETURN at < $until"

@@ -17,7 +17,7 @@ from memoradb.core.repository import Place
 from ..call import Call
 from ..inputs import Item
 from ..model.conversation import is_message
-from ..model.reach import REACH, Extent, Reach, folder_of, place_names
+from ..model.reach import REACH, Extent, Reach, folder_of, place_names, reach_of
 from .spaces import IN_SPACES, written
 
 LABEL: Final = "MemoryProject"
@@ -37,6 +37,7 @@ RETURN p.project ORDER BY p.space"""
 _USED: Final = f"""\
 MATCH (m:Memory) WHERE m.project >= '' AND {IN_SPACES}
 RETURN m.project AS name, max(m.at) AS last ORDER BY last DESC, name"""
+_REACHES: Final = f"MATCH (m:Memory) WHERE m.{REACH} IS NOT NULL RETURN DISTINCT m.project, m.{REACH}, m.space"
 _ORIGINS: Final = f"MATCH (p:{LABEL}) WHERE p.project IN $names RETURN p.origin, p.project"
 _POINT: Final = f"""\
 OPTIONAL MATCH (p:{LABEL} {{origin: $old}}) WHERE coalesce(p.space, '') = coalesce($space, '')
@@ -60,6 +61,15 @@ def present_names(call: Call, names: Iterable[str] | None, spaces: list[str] | N
     return [now for name in names or () if (now := present_name(call, name, spaces))]
 
 
+def names_under_other_homes(call: Call, project: str | None) -> list[str]:
+    """Return the other names under which the memories of a folder are stored, because they came from another home."""
+    folder = folder_of(project, is_local=call.context.caller.is_local)
+    if folder is None:
+        return []
+    reaches = (reach_of(*row) for row in call.rows(_REACHES))
+    return sorted({str(reach.project) for reach in reaches if reach.folder == folder and reach.project != project})
+
+
 def lead_to(call: Call, old: str, new: str, space: str | None) -> None:
     """Make a name, and those that lead to it, lead to a project."""
     call.rows(_POINT, old=old, new=new, space=space)
@@ -77,7 +87,7 @@ def meant_project(call: Call, name: str, spaces: list[str]) -> str:
         ArgumentError: there is none, or there are several.
     """
     known = used_projects(call, spaces)
-    if name in known:
+    if name in known or not set(known).isdisjoint(names_under_other_homes(call, name)):
         return name
     former = [(str(origin), str(project)) for origin, project in call.rows(_ORIGINS, names=known)]
     meant = projects_called(name, [*zip(known, known, strict=True), *former])

@@ -12,7 +12,7 @@ from memoradb.core.temporal import DateTime
 
 from ..call import Call
 from ..fields import Choice, to_value
-from ..graph.projects import present_name
+from ..graph.projects import names_under_other_homes, present_name
 from ..inputs import Moment
 from ..local_time import bound
 from ..model.headings import HEADING_MAX, SEPARATOR, listed_heading, own_text
@@ -156,11 +156,15 @@ def browse(
         parameters["search"] = text
         if groups := call.rows(counting, **parameters):
             break
-    counts = _counts(groups, {"state": state} | {name: str(given[name]) for name in _FACETS if name in given})
+    chosen = {name: [given[name]] for name in _FACETS if name in given}
+    if given.get("project"):
+        chosen["project"] += names_under_other_homes(call, given["project"])
+    counts = _counts(groups, {"state": [state]} | chosen)
 
+    parameters |= chosen
     for name, null in _FACETS.items():
         if name in given:
-            equal = f"m.{name} = ${name}"
+            equal = f"m.{name} IN ${name}"
             conditions.append(f"(m.{name} IS NULL OR {equal})" if given[name] == null else equal)
     if state in _FLAGS:
         conditions.append(f"m.{state} = true")
@@ -178,7 +182,7 @@ def browse(
     return Page(memories, counts["state"].get(state, 0), counts, with_values(call, text, parameters))
 
 
-def _counts(groups: list[tuple[Any, ...]], chosen: dict[str, str]) -> dict[str, dict[str, int]]:
+def _counts(groups: list[tuple[Any, ...]], chosen: dict[str, list[Any]]) -> dict[str, dict[str, int]]:
     """Count each filter's values among the groups that pass all the other filters."""
     counts = {name: Counter[str]() for name in ("state", *_FACETS)}
     for count, is_lapsed, status, pinned, locked, hidden, *facets in groups:
@@ -187,7 +191,7 @@ def _counts(groups: list[tuple[Any, ...]], chosen: dict[str, str]) -> dict[str, 
         states["hidden"] = hidden
         values = {"state": [state for state, holds in states.items() if holds is True]}
         values |= {name: [str(value or null)] for (name, null), value in zip(_FACETS.items(), facets, strict=True)}
-        failed = {name for name, value in chosen.items() if value not in values[name]}
+        failed = {name for name, wanted in chosen.items() if set(values[name]).isdisjoint(map(str, wanted))}
         for name, counter in counts.items():
             if failed <= {name}:
                 counter.update(dict.fromkeys(values[name], count))

@@ -1,5 +1,6 @@
 """``memoradb memory erase``, and erasing in the review."""
 
+import subprocess
 from pathlib import Path
 
 import pytest
@@ -58,3 +59,10 @@ def test_it_names_a_backup_that_is_pending(db):
 def test_an_empty_space_is_no_error(db):
     done = run("erase", "--space", "silent", "--yes")
     assert done.exit_code == 0 and "is empty" in done.output
+
+
+def test_a_dot_is_the_project_of_this_folder(db, tmp_path):
+    subprocess.run(["git", "init", "--quiet", tmp_path], check=True)
+    run("store", "The shop is deployed on Tuesdays.", "--project", ".")
+    run("store", "The hedge is cut in March.", "--project", "garden")
+    assert "Memories to erase: 1\n" in run("erase", "--project", ".", "--dry-run").output

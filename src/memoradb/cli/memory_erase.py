@@ -14,6 +14,7 @@ from memoradb.storage.erasure.register import Kind
 
 from .memory import command_of
 from .memory_output import say, say_memory
+from .options import project_named
 from .output import show
 from .target import opened
 
@@ -37,6 +38,7 @@ _HOW_TO_FOLLOW: Final = {
 
 def _run(data: str | None, url: str | None, token: str | None, form: str, yes: bool, wait: float, **given: Any) -> None:
     given["ids"] = list(given["ids"]) or None
+    given["project"] = project_named(given["project"])
     with opened(data, url, token, creates=False) as database:
         if form != "table":
             if not (yes or given["dry_run"]):

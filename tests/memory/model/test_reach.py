@@ -178,6 +178,20 @@ def test_a_folder_is_the_same_project_under_another_home(machine, way, place):
     assert set(recalled.column("project")) == {project}
 
 
+def test_every_filter_by_project_finds_a_folder_under_both_homes(machine):
+    old = machine.by_tool("thesis")
+    machine.by_tool("garden", "The hedge is cut in March.")
+    machine.move_to("/Users/ada")
+    memory, project = machine.db.memory, machine.places["thesis"].project
+    statement = "CALL memory.recall($text, {project: $project}) YIELD id"
+    assert machine.db.execute(statement, {"text": QUESTION, "project": project}, options=MODEL).column("id") == [old]
+    new = machine.by_tool("thesis", "The defence is in the small hall.")
+    page = memory.browse(project=project)
+    assert {one.id for one in page.memories} == {old, new} and page.total == 2
+    assert {one.id for one in memory.recent(project=project)} == {old, new}
+    assert {one.id for one in memory.erase(project=project, dry_run=True).memories} == {old, new}
+
+
 def test_later_words_under_another_home_follow_a_memory(machine):
     machine.by_tool("thesis", "The examiner of my thesis is Halloran.", at="2020-01-01")
     machine.move_to("/Users/ada")
