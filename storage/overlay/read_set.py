@@ -33,7 +33,7 @@ from memoradb.core.semantics import equivalence_key, is_equal_to_itself
 from memoradb.core.values import Value
 
 from ..graph.bitmaps import bitmap_of
-from ..view import Direction, Element, Fact, IndexDefinition, LinkShape
+from ..view import Direction, Element, Fact, HasTypes, IndexDefinition, LinkShape
 
 Place: TypeAlias = tuple[Element, tuple[str, ...], tuple[str, ...]]
 """The data that an index covers: (element kind, labels or relationship types, property keys)."""
@@ -282,7 +282,10 @@ class ReadSet:
 
     def fact(self, fact: Fact) -> None:
         """Record that a plan skipped checks because ``fact`` held."""
-        self.facts.add(fact)
+        # Types only let a plan reorder or skip work within its snapshot, and each value that it uses is recorded when
+        # it is read. The other facts stand in for reads that the plan leaves out.
+        if not isinstance(fact, HasTypes):
+            self.facts.add(fact)
 
     def names_of(self, what: Names) -> None:
         """Record a read of the list of labels, relationship types or property keys."""

@@ -7,6 +7,7 @@ import pytest
 import memoradb
 from memoradb.core.errors import ConstraintError, DeleteConnectedNode, UniqueViolation, WriteConflict
 from memoradb.database import Transaction
+from memoradb.storage.view import HasTypes
 
 ISOLATIONS = ("serializable", "snapshot")
 
@@ -240,6 +241,51 @@ def test_reads_through_facts_that_spare_checks_are_validated(db):
     db.execute("MATCH (q:Q {k: 2}) REMOVE q:Q")
     tx.execute("CREATE (:Own)")
     assert not commits(tx)
+
+
+def read_by_types(db, tx, query, **parameters):
+    """Run a query whose plan depends on the types of a property."""
+    facts = db.query_engine.prepare(query, db.snapshot()).plan.facts
+    assert any(isinstance(fact, HasTypes) for fact in facts)
+    return tx.execute(query, parameters).value()
+
+
+@pytest.mark.parametrize(
+    ("change", "conflicts"),
+    [
+        ("CREATE (:Other {name: 7})", False),
+        ("MATCH (p:P {id: 2}) SET p.name = 7", False),
+        ("MATCH (p:P {id: 1}) SET p.name = 7", True),
+    ],
+)
+def test_a_value_of_another_type_conflicts_only_where_it_was_read(db, change, conflicts):
+    db.execute("CREATE CONSTRAINT FOR (p:P) REQUIRE p.id IS UNIQUE")
+    db.execute("UNWIND range(1, 100) AS i CREATE (:P {id: i, name: 'ada'})")
+    tx = db.begin()
+    assert read_by_types(db, tx, "MATCH (p:P {id: 1}) RETURN toUpper(p.name)") == "ADA"
+    tx.execute("MATCH (p:P {id: 3}) SET p.seen = true")
+    db.execute(change)
+    assert commits(tx) != conflicts
+
+
+def test_writers_of_their_own_nodes_do_not_conflict_when_one_changes_a_type(db):
+    db.execute("CREATE CONSTRAINT FOR (p:P) REQUIRE p.id IS UNIQUE")
+    db.execute("UNWIND range(0, 99) AS i CREATE (:P {id: i, price: 1.5})")
+    writers = [db.begin() for _ in range(8)]
+    for i, tx in enumerate(writers):
+        assert read_by_types(db, tx, f"MATCH (p:P {{id: {i}}}) RETURN p.price * 2") == 3
+        tx.execute("MATCH (p:P {id: $id}) SET p.price = $price", {"id": i, "price": 2.5 if i else 2})
+    assert all(map(commits, writers))
+
+
+def test_a_transaction_does_not_rely_on_types_that_its_own_write_has_changed(db):
+    db.execute("CREATE (:P {name: 'ada'})-[:R]->(:Q)")
+    query = "MATCH (p:P)-[:R]->() WHERE toUpper(p.name) = 'ADA' RETURN count(*)"
+    tx = db.begin()
+    assert read_by_types(db, tx, query) == 1
+    tx.execute("CREATE (:P {name: 7})")
+    assert one(tx, query) == 1
+    assert commits(tx)
 
 
 def test_properties_that_were_not_there_to_be_replaced_are_a_read(db):
