@@ -3,6 +3,7 @@
 ``tables`` is like ``stress``, with cases that are made for DuckDB or Spark to judge. ``imports`` compares a batch of
 rows with the same rows one by one. ``paths`` is ``stress`` with only repeated patterns, on forests and cyclic graphs.
 ``sets`` is ``stress`` with only sets of neighbours, on graphs with hubs.
+``guards`` puts values on which an expression fails outside the matches of its pattern and guards.
 ``loads`` checks that subqueries which write run in batches, with the effects of single rows.
 
 A seed determines the cases and, apart from timings, the report. Each finding is announced and saved as a script at
@@ -36,6 +37,7 @@ from .script import Script, read_script, script_of
 from .shrink import ATTEMPTS, Case, neighbours, shrink
 from .strategies.drawing import Draw, RandomDraw
 from .strategies.graphs import GraphSpec, generate_graph, generate_path_graph
+from .strategies.guarded import generate_guarded_graph, generate_guarded_query
 from .strategies.imports import generate_base, generate_import
 from .strategies.loads import generate_load, generate_load_base
 from .strategies.neighbour_sets import generate_hub_graph
@@ -77,7 +79,7 @@ class Settings:
     ``engine`` is the address of a Spark Connect server, which the ``tables`` campaign then uses instead of DuckDB.
     ``interrupts`` gets the report so far before each case, and ends the campaign by returning True.
     ``announce`` gets a line when a finding is made, and another when it is shrunk.
-    With ``varies_thresholds``, every second graph of ``stress``, ``paths`` and ``sets`` has some tiny thresholds.
+    With ``varies_thresholds``, every second graph of ``stress`` and its variants has some tiny thresholds.
     """
 
     iterations: int = 200
@@ -292,6 +294,7 @@ class _Family(NamedTuple):
 _GENERAL: Final = _Family(generate_graph, MIX)
 _PATHS: Final = _Family(generate_path_graph, (generate_path_query,))
 _SETS: Final = _Family(generate_hub_graph, (generate_set_query,), thresholds.FOR_SETS)
+_GUARDS: Final = _Family(generate_guarded_graph, (generate_guarded_query,))
 
 
 def stress(settings: Settings) -> Report:
@@ -307,6 +310,11 @@ def paths(settings: Settings) -> Report:
 def sets(settings: Settings) -> Report:
     """Run the spellings of sets of neighbours on graphs with hubs, by the operators over bitmaps."""
     return _seeded("sets", settings, [_SETS])
+
+
+def guards(settings: Settings) -> Report:
+    """Run statements with one fallible expression behind guards, before and after poisoning what they do not match."""
+    return _seeded("guards", replace(settings, modes=("reference", "poison")), [_GUARDS])
 
 
 def _seeded(name: str, settings: Settings, families: Sequence[_Family]) -> Report:

@@ -17,6 +17,7 @@ from .oracles.engine import Bench, Prepared
 from .oracles.metamorphic import VARIANTS, partitioning
 from .oracles.on_tables import on_tables
 from .oracles.outcomes import contrasted
+from .oracles.poison import poisoned
 from .oracles.reference.run import Exhausted
 from .oracles.round_trip import printed
 from .oracles.spilling import spilling
@@ -39,6 +40,7 @@ MODES: Final = (
     "commit",
     "writes",
     "compiled",
+    "poison",
     "tables",
 )
 """The names of the oracles. ``reference`` compares with the reference interpreter, as do the metamorphic variants."""
@@ -124,6 +126,8 @@ def _examine(bench: Bench, query: Query, modes: Collection[str], tally: Tally) -
     if "writes" in modes and (finding := between_writes(bench, prepared)) is not None:
         return finding
     if "compiled" in modes and (finding := compiled_and_in_batches(bench, query, tally.compiled_runs)) is not None:
+        return finding
+    if "poison" in modes and (finding := poisoned(bench, prepared, comparison.expected, tally.compiled_runs)):
         return finding
     if "spill" in modes:
         has_spilled, finding = spilling(bench, query, comparison)

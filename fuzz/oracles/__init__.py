@@ -5,5 +5,6 @@ both, and ``outcomes`` normalises their results. ``metamorphic`` reruns a query 
 ``round_trip`` checks printing and encoding. ``on_tables`` runs a query as SQL on the exported graph.
 ``one_by_one`` sends the rows of an import at once and singly. ``spilling`` runs a query with little memory.
 ``loads`` runs a subquery that writes in batches and row by row.
+``poison`` puts values on which a query would fail outside its matches.
 ``scoping`` renames variables and adds idle clauses; ``renamings`` chooses the names, and ``declarations`` checks them.
 """

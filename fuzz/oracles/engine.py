@@ -16,7 +16,7 @@ from memoradb.core.clock import ManualClock, SystemClock
 from memoradb.core.errors import MemoraDBError, TransactionError
 from memoradb.core.limits import QUERY_MEMORY_BYTES
 from memoradb.core.rng import SeededRandom
-from memoradb.core.values import Node, Path, Relationship
+from memoradb.core.values import Node, NodeRef, Path, Relationship, RelationshipRef, Value
 from memoradb.memql.exec.runtime.context import Context
 from memoradb.memql.exec.runtime.operator import Frame, Operator
 from memoradb.memql.parameters import normalise_parameters
@@ -129,6 +129,13 @@ class Bench:
             next_node=1 + max(self.known.nodes, default=-1),
             next_relationship=1 + max(self.known.relationships, default=-1),
         )
+
+    def properties(self) -> Iterator[tuple[NodeRef | RelationshipRef, dict[str, Value]]]:
+        """Yield each element of the reference interpreter's graph with its properties."""
+        for number, node in self._plain.nodes.items():
+            yield NodeRef(number), node.properties
+        for number, relationship in self._plain.relationships.items():
+            yield RelationshipRef(number), relationship.properties
 
     def close(self) -> None:
         """Close the database."""
@@ -295,7 +302,7 @@ class Bench:
         _check_size(answer.rows)
         # New elements sort by id, which depends on row order, so after a write rows are compared as a multiset.
         keys = None if query.writes else answer.keys
-        outcome = Outcome(None, answer.columns, self.forms(answer.rows), keys, None, answer.rows)
+        outcome = Outcome(None, answer.columns, self.forms(answer.rows), keys, None, answer.rows, reads=answer.reads)
         if query.writes:
             outcome.elements = whole(reference.graph)
             outcome.graph = self.known.graph(*outcome.elements)
@@ -322,8 +329,6 @@ _WHOLE = ("MATCH (n) RETURN n", "MATCH ()-[r]->() RETURN r")
 
 def whole(graph: PlainGraph) -> tuple[list[Node], list[Relationship]]:
     """Return all nodes and relationships of a graph as result values."""
-    from memoradb.core.values import NodeRef, RelationshipRef
-
     nodes = [graph.value(NodeRef(n)) for n in graph.nodes]
     return nodes, [graph.value(RelationshipRef(r)) for r in graph.relationships]
 

@@ -9,12 +9,14 @@ from __future__ import annotations
 import itertools
 import math
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final
 
 from memoradb.core.values import Node, Path, Relationship, Value
 from memoradb.display.notation import notation
+
+from .reference.graph import PropertyRead
 
 ZERO_MAX: Final = 1e-14
 """Smaller floats count as zero. A difference of equal sums, as in a deviation, leaves such a rest."""
@@ -35,6 +37,8 @@ class Outcome:
     shown: list[tuple[Value, ...]] = field(default_factory=list)
     elements: tuple[Sequence[Node], Sequence[Relationship]] | None = None
     """The graph after writes, for reports."""
+    reads: Collection[PropertyRead] = ()
+    """The properties that the reference interpreter has read by key."""
 
     def text(self, other: Outcome | None = None) -> str:
         """Format the error or the rows. Given the ``other`` outcome, also show a difference that these would hide."""

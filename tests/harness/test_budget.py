@@ -31,6 +31,7 @@ GATES = {
 GATE_FILES = {
     "structures that grow with turnover": "tests/test_turnover.py",
     "reads of the memory that grow with the store": "tests/memory/test_growth.py",
+    "errors from values outside a statement's matches": "tests/fuzz/oracles/test_poison.py",
     "every background job": "tests/storage/background/test_every_job.py",
     "threads and handles": "tests/test_threads_and_handles.py",
     "values shared with the caller": "tests/test_ownership.py",

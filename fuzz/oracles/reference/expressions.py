@@ -152,6 +152,7 @@ class Expressions:
     def property(self, subject: Value, key: str) -> Value:
         """Evaluate ``subject.key`` for a subject of any type."""
         if isinstance(subject, (NodeRef, RelationshipRef)):
+            self._run.reads.add((subject, key))
             return self._run.graph.properties(subject).get(key)
         return property_of(subject, key)
 

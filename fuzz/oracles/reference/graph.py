@@ -10,6 +10,8 @@ from memoradb.core.semantics import check_storable
 from memoradb.core.values import Node, NodeRef, Path, PathRef, Relationship, RelationshipRef, Value
 
 Reference = NodeRef | RelationshipRef
+PropertyRead = tuple[Reference, str]
+"""An element, and the key of a property that was read from it."""
 
 
 @dataclass(slots=True)

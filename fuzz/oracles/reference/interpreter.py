@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import random
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -23,7 +23,7 @@ from memoradb.memql.syntax.parser import parse
 from .checks import Checks
 from .clauses import Clauses, updates_in
 from .expressions import Expressions
-from .graph import PlainGraph
+from .graph import PlainGraph, PropertyRead
 from .matching import Matcher
 from .run import Run, StandIn, read
 
@@ -35,6 +35,7 @@ class Answer:
     columns: tuple[str, ...]
     rows: list[tuple[Value, ...]]
     keys: list[Any] | None = None
+    reads: Collection[PropertyRead] = ()
 
 
 class _Catalog:
@@ -182,7 +183,7 @@ class Reference:
         rows = list(table.rows)
         shown = [tuple(run.graph.value(read(row, name)) for name in columns) for row in rows]
         run.graph.end_statement()
-        return Answer(_titles(body, columns), shown if columns else [], table.keys)
+        return Answer(_titles(body, columns), shown if columns else [], table.keys, run.reads)
 
 
 def _titles(body: a.Query, columns: tuple[str, ...]) -> tuple[str, ...]:

@@ -14,7 +14,7 @@ from memoradb.core.values import Value
 from memoradb.memql.functions.registry import FunctionRegistry
 from memoradb.memql.procedures.registry import ProcedureRegistry
 
-from .graph import PlainGraph
+from .graph import PlainGraph, PropertyRead
 
 if TYPE_CHECKING:
     from .clauses import Clauses
@@ -87,7 +87,7 @@ class Run:
     ``clock``, ``now_ns`` and ``random`` serve as the context of scalar functions. ``columns`` maps the ``id`` of each
     projection's syntax node to its column names. ``shuffle`` randomises unspecified orders, to distinguish legal
     differences from bugs. ``steps_max`` limits the nodes and relationships visited. ``eager`` also evaluates unused
-    projected values, as an engine is allowed to.
+    projected values, as an engine is allowed to. ``reads`` collects the properties that were read by key.
     """
 
     graph: PlainGraph
@@ -104,6 +104,7 @@ class Run:
     stand_in: StandIn = ()
     in_doubt: bool | None = None
     steps: int = 0
+    reads: set[PropertyRead] = field(default_factory=set)
     expressions: Expressions = field(init=False)
     matcher: Matcher = field(init=False)
     clauses: Clauses = field(init=False)

@@ -44,7 +44,7 @@ def _options(iterations: int | None, modes: bool = True, sizes: bool = True) -> 
             "modes",
             multiple=True,
             help="Run only this oracle; may be repeated: reference, batch, rules, kernels, index, partition, print, "
-            "past, reopen, with, rename, spill, commit, writes, compiled, tables.",
+            "past, reopen, with, rename, spill, commit, writes, compiled, poison, tables.",
         ),
         click.option("--timeout", type=click.FloatRange(min=0), metavar="SECONDS", help="Time limit, with shrinking."),
         click.option(
@@ -143,6 +143,19 @@ def paths(**given: Any) -> None:
 def sets(**given: Any) -> None:
     """Run intersections, unions and differences of neighbours in all their spellings, on graphs with hubs."""
     from memoradb.fuzz.campaign import sets as campaign
+
+    _run(campaign, **given)
+
+
+@fuzz.command()
+@_options(2_000, modes=False)
+def guards(**given: Any) -> None:
+    """Check that values outside a statement's matches cannot make it fail.
+
+    Each statement has a pattern, guards and one expression that can fail. It runs again after all elements that these
+    exclude got a value on which the expression fails: with and without indexes, compiled and not.
+    """
+    from memoradb.fuzz.campaign import guards as campaign
 
     _run(campaign, **given)
 
