@@ -26,6 +26,7 @@ from ..strategies.drawing import RandomDraw
 from ..strategies.queries import Query
 from . import forum
 from .conditions import PLAIN, WHOLE_SET, Sample
+from .costly_names import costly_name_spellings
 from .loads import ROW_BY_ROW, SETUP, load_spellings
 from .questions import COLLECTED, Question
 from .stopwatch import Stopwatch, Timing, Way
@@ -41,6 +42,9 @@ MATCHES_MAX: Final = 100_000
 
 SPELLINGS_EVERY, LOADS_EVERY = 4, 40
 """Planning some 25 spellings takes most of the time, so only some statements get them, and fewer still are loads."""
+
+COSTLY_NAMES_EVERY: Final = 19
+"""One statement of this many has a costly name behind a subquery. A prime, so that it rarely displaces the others."""
 
 ACCEPTED: Final = (WHOLE_SET, COLLECTED, ROW_BY_ROW)
 """The spellings that the manual's page on tuning lists as slow. Their cliffs are counted, but are no findings."""
@@ -173,6 +177,9 @@ def _statements(database: memoradb.Database, seed: int, scale: float) -> Iterato
         draw = RandomDraw(f"cost/{seed}/{number}")
         if number % LOADS_EVERY == 0:
             yield load_spellings(draw, scale)
+            continue
+        if number % COSTLY_NAMES_EVERY == 0:
+            yield costly_name_spellings(draw, sample)
             continue
         question = Question(draw, sample)
         size = question.size(MATCHES_MAX)

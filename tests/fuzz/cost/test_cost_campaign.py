@@ -41,6 +41,16 @@ def test_a_load_gives_the_same_graph_in_each_wrapper(number):
     assert others and all(other == first for other in others)
 
 
+def test_a_costly_name_that_is_slow_behind_a_subquery_is_found(monkeypatch):
+    def slow_behind_exists(text, _):
+        return 1.0 if "WHERE EXISTS { (n)" in text else 0.0
+
+    monkeypatch.setattr(campaign, "COSTLY_NAMES_EVERY", 1)
+    report = run_with(monkeypatch, slow_behind_exists, iterations=8)
+    assert [finding.oracle for _, finding in report.findings] == ["cost"]
+    assert {cliff.cause for cliff in report.cliffs} == {"a costly name behind EXISTS"}
+
+
 def test_a_slow_spelling_is_saved_once_as_a_script_with_both_plans(monkeypatch, tmp_path):
     report = run_with(monkeypatch, lambda text, _: 1.0 if "CALL () {" in text else 0.0, 10, save_dir=tmp_path)
     assert len(report.cliffs) > 1 and {cliff.cause for cliff in report.cliffs} == {"all in CALL"}
@@ -77,3 +87,5 @@ def test_no_rule_loses_ten_times_and_no_spelling_thirty(seeds):
     report = campaign.cost(Settings(iterations=len(seeds), seed=seeds.start))
     assert all(finding.oracle == "cost" for _, finding in report.findings), report.text()
     assert all(cliff.ratio < 30 and not cliff.quick.startswith("without") for cliff in report.cliffs), report.text()
+    # The forum's texts are short, so a costly name that is computed for every node loses less than thirty times.
+    assert not any(cliff.cause.startswith("a costly name") for cliff in report.cliffs), report.text()
