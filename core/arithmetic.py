@@ -18,9 +18,14 @@ from .values import INTEGER_MAX, INTEGER_MIN, Value
 
 _TEMPORALS = (Date, LocalTime, Time, LocalDateTime, DateTime)
 
+BETWEEN_HINT = "Write duration.between(earlier, later), or duration.inDays(earlier, later).days for a number of days."
+"""What to write instead of subtracting one date or time from another."""
+
 
 def _wrong(operator: str, a: Value, b: Value) -> NoReturn:
-    raise TypeMismatch(f"Cannot apply {operator} to {type_name(a)} and {type_name(b)}.")
+    is_difference = operator == "-" and isinstance(a, _TEMPORALS) and isinstance(b, _TEMPORALS)
+    hint = BETWEEN_HINT if is_difference else None
+    raise TypeMismatch(f"Cannot apply {operator} to {type_name(a)} and {type_name(b)}.", hint=hint)
 
 
 def checked(value: int) -> int:

@@ -10,6 +10,7 @@ from memoradb.storage.view import Element, IndexDefinition, IndexKind, grouping_
 
 from ..syntax import ast as a
 from ..syntax import ast_expr as e
+from ..syntax.suggest import instead_of_type
 from .index_options import index_options
 
 _INDEX_KINDS: Final = {
@@ -26,6 +27,7 @@ _CONSTRAINT_KINDS: Final = {
     a.ConstraintKind.NOT_NULL: IndexKind.EXISTENCE,
     a.ConstraintKind.TYPED: IndexKind.TYPE,
 }
+_PROPERTY_TYPES: Final = "INTEGER, FLOAT, STRING, BOOLEAN, DATE, POINT, LIST<STRING NOT NULL>, ... are types."
 _SEVERAL_KEYS: Final = (IndexKind.RANGE, IndexKind.UNIQUE, IndexKind.KEY, IndexKind.FULLTEXT)
 
 
@@ -48,9 +50,8 @@ def index_definition(command: a.CreateIndex) -> IndexDefinition:
             f"A {kind.value} index is on a label or type.", span=command.span, hint="FOR (n:Label) ON (n.key)"
         )
     if len(command.labels) > 1 and kind is not IndexKind.FULLTEXT:
-        raise SemanticError(
-            f"A {kind.value} index has one label or type.", span=command.span, hint="FULLTEXT ones may have several."
-        )
+        hint = "Create an index for each, or use a common label. FULLTEXT ones may have several."
+        raise SemanticError(f"A {kind.value} index has one label or type.", span=command.span, hint=hint)
     if len(keys) > 1 and kind not in _SEVERAL_KEYS:
         raise SemanticError(
             f"A {kind.value} index has one property.", span=command.span, hint="RANGE ones may have several."
@@ -93,7 +94,7 @@ def constraint_definition(command: a.CreateConstraint) -> IndexDefinition:
             raise SemanticError(
                 f"No property can have the type {command.type}: {error}.",
                 span=command.span,
-                hint="INTEGER, FLOAT, STRING, BOOLEAN, DATE, POINT, LIST<STRING NOT NULL>, ... are types.",
+                hint=instead_of_type(command.type or "") or _PROPERTY_TYPES,
             ) from None
     return IndexDefinition(name, kind, element, (command.label,), keys, options)
 

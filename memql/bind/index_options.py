@@ -175,7 +175,8 @@ def _not_taken(name: str, value: Value, setting: _Setting, command: Command) -> 
     shown = repr(value) if type(value) in (str, int, float) else type_name(value)
     hint = None
     if setting.option == "analyzer":
-        hint = did_you_mean(str(value), _analyzers()) or "CALL db.index.fulltext.listAvailableAnalyzers() lists them."
+        hint = did_you_mean(str(value), _analyzers())
+        hint = hint or "Write 'standard', or another that CALL db.index.fulltext.listAvailableAnalyzers() lists."
     return SemanticError(f"`{name}` is {setting.takes}, not {shown}.", span=command.span, hint=hint)
 
 

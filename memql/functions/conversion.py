@@ -84,8 +84,18 @@ for _name, _convert, _result, _text in (
     _declare(_name, _convert, _result, _text)
 
 
+def _item_to_string(value: Value) -> Value:
+    """Evaluate ``toString`` of a loop's variable."""
+    try:
+        return coercion.to_string(value)
+    except TypeMismatch as error:
+        if type(value) in (list, dict):
+            error.hint = "UNWIND the list first: outside a loop, toString() converts lists and maps."
+        raise
+
+
 # openCypher's kit demands an error for a list or map that a loop meets among other values.
-declare_operator(TO_STRING_OF_ITEM, coercion.to_string, (Type.ANY,), Type.STRING)
+declare_operator(TO_STRING_OF_ITEM, _item_to_string, (Type.ANY,), Type.STRING)
 
 _TYPE_ORDER = (
     "BOOLEAN",

@@ -136,7 +136,7 @@ def instead(name: str) -> str | None:
     if name.lower().startswith("coll.") and lookup(f"apoc.{name}"):
         return f"Write `apoc.{name}`."
     if name.lower().startswith("db.cdc."):
-        return "CALL db.changes lists the changes after a transaction."
+        return "Follow the change feed: CALL db.changes lists the changes after a transaction."
     family = family_of(name)
     return family and load_family(family).instead(name.lower())
 

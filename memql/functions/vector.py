@@ -39,7 +39,10 @@ def _vector(context: Any, x: Value, dimension: Value = None, coordinate_type: Va
     if dimension is not None and (type(dimension) is not int or dimension != len(elements)):
         raise ArgumentError(f"vector() was given {len(elements)} numbers for a dimension of {reprlib.repr(dimension)}.")
     if coordinate_type not in ("FLOAT32", "FLOAT"):
-        raise ArgumentError(f"vector() makes vectors of FLOAT32, not of {reprlib.repr(coordinate_type)}.")
+        raise ArgumentError(
+            f"vector() makes vectors of FLOAT32, not of {reprlib.repr(coordinate_type)}.",
+            hint="Write FLOAT32, or keep the exact values in a list of numbers.",
+        )
     vector = Vector(tuple(elements))
     # FLOAT means 64 bits everywhere else.
     if coordinate_type == "FLOAT" and vector.elements != tuple(elements):

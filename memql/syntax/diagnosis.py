@@ -70,6 +70,13 @@ _SEARCH_FORM: Final = (
     "MATCH (n:Label) SEARCH n IN (FULLTEXT INDEX name FOR 'words' LIMIT 5) SCORE AS score, "
     "or with VECTOR INDEX name FOR a vector."
 )
+_COMMANDS: Final = ("SHOW", "TERMINATE")
+_TWO_STATEMENTS: Final = (
+    "SHOW and TERMINATE stand alone, with YIELD, WHERE and RETURN. "
+    "Write two statements, and pass the result of the first as a parameter."
+)
+_MAP_COMPREHENSION: Final = ["LBRACE", "IDENT", "COLON", "IDENT", "IN"]
+"""The tokens that start ``{k: v IN m | k: v}``."""
 _FOREIGN: Final = {
     "SELECT": "MemQL reads with MATCH and answers with RETURN: MATCH (n:Person) RETURN n.name.",
     "UPDATE": "MemQL changes what MATCH found with SET: MATCH (n:Person) SET n.age = 30.",
@@ -82,6 +89,8 @@ _FOREIGN: Final = {
     "FROM": "MemQL reads with MATCH: MATCH (n:Person).",
     "INTO": "MemQL writes with CREATE: CREATE (:Person {name: 'Ada'}).",
     "VALUES": "MemQL writes with CREATE: CREATE (:Person {name: 'Ada'}).",
+    "EXCEPT": "Exclude the rows of the second query with WHERE NOT EXISTS { ... }.",
+    "INTERSECT": "Require the rows of the second query with WHERE EXISTS { ... }.",
     "START": "START is gone from Cypher: MATCH with a condition finds the first nodes.",
 }
 
@@ -191,6 +200,61 @@ def _in_relationship(tokens: Sequence[Token], place: int) -> bool:
     return before == "MINUS" and tokens[place - 2].type in ("MINUS", "RSQB", "RPAR") and tokens[place].type != "LPAR"
 
 
+def _opening(tokens: Sequence[Token], place: int) -> int | None:
+    """Return the position of the innermost bracket of any kind that is still open at a token."""
+    depth = 0
+    for i in range(place - 1, -1, -1):
+        if tokens[i].value in (")", "]", "}"):
+            depth += 1
+        elif tokens[i].value in ("(", "[", "{"):
+            if not depth:
+                return i
+            depth -= 1
+    return None
+
+
+def _unsupported(tokens: Sequence[Token], place: int) -> str | None:
+    """Return what to write instead, if the unexpected token belongs to syntax of Cypher or SQL that MemQL lacks."""
+    token = tokens[place]
+    kinds = [other.type for other in tokens]
+    if token.type == "STRING" and place and _is_string_prefix(tokens[place - 1], token):
+        return "Strings are not interpolated. Join the parts with +, as in 'Hello ' + name."
+    opening = _opening(tokens, place)
+    if opening is None:
+        return _TWO_STATEMENTS if _combines_commands(tokens, place) else None
+    if token.value.upper() in ("WHERE", "|") and kinds[opening : opening + 5] == _MAP_COMPREHENSION:
+        return (
+            "There are no map comprehensions. Build the map from pairs: "
+            "apoc.map.fromPairs([k IN keys(m) WHERE m[k] IS NOT NULL | [k, m[k]]])."
+        )
+    if token.type == "ORDER" and opening and kinds[opening - 1] == "FNAME":
+        return "Sort the rows before the aggregate: WITH x ORDER BY y RETURN collect(x)."
+    if token.type == "WHERE" and place == opening + 1 and _is_aggregate_filter(tokens, opening):
+        return "Aggregates skip null, so put the condition in a CASE: count(CASE WHEN x > 1 THEN x END)."
+    return None
+
+
+def _is_string_prefix(prefix: Token, string: Token) -> bool:
+    """Return whether a token marks an interpolated string, as ``s`` does in Cypher and ``f`` in Python."""
+    return prefix.type == "IDENT" and prefix.value.lower() in ("s", "f") and prefix.end_pos == string.start_pos
+
+
+def _is_aggregate_filter(tokens: Sequence[Token], opening: int) -> bool:
+    """Return whether the bracket at ``opening`` follows a call and the word FILTER."""
+    return opening > 1 and tokens[opening - 1].value.upper() == "FILTER" and tokens[opening - 2].type == "RPAR"
+
+
+def _combines_commands(tokens: Sequence[Token], place: int) -> bool:
+    """Return whether a token starts a SHOW or TERMINATE after another clause, or a clause after one of them."""
+    if not place:
+        return False
+    word = tokens[place].value.upper()
+    if word in _COMMANDS:
+        return place + 1 < len(tokens) and tokens[place + 1].value.isalpha()
+    follows_command = any(token.type in _COMMANDS for token in tokens[:place])
+    return follows_command and word in _CLAUSES and word != "RETURN"  # RETURN may end a command
+
+
 def _is_in_call(tokens: Sequence[Token], place: int, name: str) -> bool:
     """Return whether the innermost open parenthesis before a token follows the word ``name``."""
     depth = 0
@@ -209,6 +273,8 @@ def _habit(text: str, tokens: Sequence[Token], place: int, expected: set[str]) -
     adjacent = before is not None and before.end_pos == token.start_pos
     if _SQL_COMMENT.search(text, text.rfind("\n", 0, token.start_pos) + 1, token.start_pos + 1):
         return "A comment begins with //."
+    if hint := _unsupported(tokens, place):
+        return hint
     if kind == "BANG" and text.startswith("!=", token.start_pos):
         return "Write <> for not equal."
     if kind == "EQ" and adjacent and before is not None and before.type == "EQ":

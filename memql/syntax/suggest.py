@@ -7,6 +7,8 @@ from typing import Final
 
 from memoradb.core.cancellation import check_cancelled
 
+from .tokens import tokenize
+
 _CANDIDATES_MAX: Final = 2_000
 """Maximum number of names to compare; bounds the time spent on very large, generated schemas."""
 
@@ -32,6 +34,23 @@ _FOREIGN_FUNCTIONS: Final = {
     "uuid": "randomUUID",
 }
 """MemQL's names for functions of SQL and Python."""
+
+
+_FOREIGN_TYPES: Final = {
+    "INT64": "Write INTEGER, which has 64 bits.",
+    "UUID": "Write STRING: randomUUID() gives a string.",
+}
+"""Advice for the names of Cypher's types that MemQL lacks."""
+
+
+def instead_of_type(written: str) -> str | None:
+    """Return a hint if a type, as the parser spells it, has a part that only Cypher knows.
+
+    >>> instead_of_type("LIST<INT64 NOT NULL>")
+    'Write INTEGER, which has 64 bits.'
+    """
+    words = (token.value.upper() for token in tokenize(written))
+    return next((_FOREIGN_TYPES[word] for word in words if word in _FOREIGN_TYPES), None)
 
 
 def closest(name: str, candidates: Iterable[str]) -> str | None:
@@ -102,6 +121,8 @@ def did_you_mean_function(name: str, candidates: Iterable[str]) -> str | None:
         return f"Write x.{name.lower()}."
     if name.lower() == "median":
         return "Write percentileCont(x, 0.5)."
+    if name.lower() == "cardinality":
+        return "Write size(x), or size(keys(x)) for a map."
     namespace, _, last = name.lower().rpartition(".")
     candidates = list(candidates)
     plain = (known for known in candidates if namespace in ("string", "coll") and known.lower() == last)
