@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import random
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass
 from tempfile import TemporaryDirectory
@@ -25,6 +25,7 @@ from memoradb.memql.syntax import ast as a
 from memoradb.memql.syntax.parser import parse
 from memoradb.result import Result
 from memoradb.storage.transactions.transaction import Transaction
+from memoradb.storage.view import Element
 
 from ..strategies.queries import Query
 from .outcomes import Known, Outcome
@@ -136,6 +137,16 @@ class Bench:
             yield NodeRef(number), node.properties
         for number, relationship in self._plain.relationships.items():
             yield RelationshipRef(number), relationship.properties
+
+    def assign(self, values: Mapping[NodeRef | RelationshipRef, Mapping[str, Value]]) -> None:
+        """Set properties in both graphs, and commit them. Planning a statement for that would take far longer."""
+        transaction = self.database.storage.begin()
+        for element, properties in values.items():
+            kind = Element.NODE if isinstance(element, NodeRef) else Element.RELATIONSHIP
+            for key, value in properties.items():
+                transaction.overlay.set_item(kind, element.slot, key, value)
+            self._plain.properties(element).update(properties)
+        transaction.commit()
 
     def close(self) -> None:
         """Close the database."""

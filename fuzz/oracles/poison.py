@@ -14,7 +14,6 @@ from typing import Any, Final, NamedTuple
 
 from memoradb.core.values import NodeRef
 from memoradb.memql.cost.constants import Costs
-from memoradb.storage.view import Element
 
 from ..strategies.guarded import POISON, SOUGHT_KEYS
 from ..strategies.queries import Query
@@ -56,18 +55,11 @@ def poisoned(bench: Bench, prepared: Prepared, clean: Outcome, compiled_runs: Co
             if same(clean, outcome):
                 continue
             # The result may show a poisoned value, as the graph after a write does. Or it is another legal result.
-            if comparison is None:
-                bench.load_graph()
-                comparison = Comparison(bench, prepared)
+            comparison = comparison or Comparison(bench, prepared)
             if comparison.judge(outcome) is Verdict.WRONG:
                 message = f"The answer {what} differs after these writes: {'; '.join(_as_statements(unread))}."
-                finding = Finding("poison", message, *contrasted(comparison.expected, outcome), steps)
-                break
-        else:
-            finding = None
-    if comparison is not None:
-        bench.load_graph()
-    return finding
+                return Finding("poison", message, *contrasted(comparison.expected, outcome), steps)
+    return None
 
 
 def _unread(bench: Bench, query: Query, clean: Outcome) -> _Values:
@@ -92,8 +84,8 @@ def _runs(bench: Bench, query: Query, unread: _Values, compiled_runs: Counter[st
         with _indexed(bench, indexes):
             if indexes:
                 bench.engine(query)  # caches a plan, as the caller's run without indexes has done
-            _assign(bench, _poison_for(unread))
-            undoing.callback(_assign, bench, unread)
+            bench.assign(_poison_for(unread))
+            undoing.callback(bench.assign, unread)
             if indexes:
                 yield Variant("with indexes", bench.engine(query))
                 yield Variant("with indexes, compiled", _compiled(bench, query, compiled_runs))
@@ -113,16 +105,6 @@ def _poison_for(values: _Values) -> _Values:
     for element, properties in values.items():
         poison[element] = {key: POISON[key] for key in properties}
     return poison
-
-
-def _assign(bench: Bench, values: _Values) -> None:
-    """Commit new values. A statement would take longer than the query, since each new index drops its plan."""
-    transaction = bench.database.storage.begin()
-    for element, properties in values.items():
-        kind = Element.NODE if isinstance(element, NodeRef) else Element.RELATIONSHIP
-        for key, value in properties.items():
-            transaction.overlay.set_item(kind, element.slot, key, value)
-    transaction.commit()
 
 
 def _as_statements(unread: _Values) -> tuple[str, ...]:

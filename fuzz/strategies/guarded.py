@@ -314,6 +314,8 @@ class _Statement:
             (3, self._named_before_match),
             (4, self._in_later_match),
             (1, self._in_property_map),
+            (1, self._in_node_pattern),
+            (2, self._in_aggregation),
             (1, self._in_case),
             (1, self._in_or),
             (1, self._in_call),
@@ -373,6 +375,18 @@ class _Statement:
     def _in_property_map(self, element: str) -> None:
         entry = self._draw.choice(("rank: 6 / {}.votes", "opened: date({}.raw)", "slug: toLower({}.code)"))
         self._clause(f"MATCH ({self._node()}){self._hop()}(:B {{{entry.format(element)}}})")
+
+    def _in_node_pattern(self, element: str) -> None:
+        test = self._test(self._value(self._draw.choice((element, "inner"))), [])
+        self._clause(f"MATCH ({self._node()}){self._hop()}(inner:B WHERE {test}){self._hop()}()")
+
+    def _in_aggregation(self, element: str) -> None:
+        """Aggregate a fallible value or group by it. The planner may aggregate before the pattern is whole."""
+        test = self._test(self._value(element), [])
+        self._nodes = [self._draw.choice(self._nodes)]
+        self._relationships = []
+        columns = (f"sum(CASE WHEN {test} THEN 1 ELSE 0 END) AS n", f"max({test}) AS n", f"{test} AS n, count(*) AS m")
+        self._clause(f"WITH {self._scope}, {self._draw.choice(columns)}", "toInteger(n) > 0")
 
     def _in_case(self, element: str) -> None:
         self._terms.append(f"CASE WHEN {self._condition(self._node())} THEN {self._test_of(element)} ELSE false END")
