@@ -125,7 +125,8 @@ def _integers(operator: str, a: Term, b: Term) -> Term:
     if operator in "/%" and b.value in (UNSET, 0):
         error = s.failure(DivisionByZero("Division by zero." if operator == "/" else "Modulo by zero."))
         divisor = s.case((s.op(b.sql, "<>", 0), b.sql), (s.op(s.op(b.sql, "=", 0), "and", a.present()), error))
-    return Term("INTEGER", s.op(a.sql, "//" if operator == "/" else operator, divisor))
+    result = s.op(a.sql, "//" if operator == "/" else operator, divisor)
+    return Term("INTEGER", s.overflowing(result) if operator in "+-*" else result)
 
 
 def _floats(operator: str, a: Term, b: Term) -> Term:
@@ -190,9 +191,16 @@ for _names, _name, _least in (
     lowers(_names, NUMBERS)(partial(_real, _name, _least))
 lowers("floor", NUMBERS)(lambda a: _float(_floor(as_float(a))))
 lowers("ceil,ceiling", NUMBERS)(lambda a: _float(_floor(as_float(a), "ceil")))
-lowers("abs", NUMBERS)(lambda a: a.mapped(lambda _: s.call("abs", a.sql)))
+
+
+def _with_other_sign(a: Term, result: Sql) -> Term:
+    """Return the term of a number whose sign may have changed. The least integer has no positive counterpart."""
+    return a.mapped(lambda _: s.overflowing(result) if a.kind == "INTEGER" and a.large else result)
+
+
+lowers("abs", NUMBERS)(lambda a: _with_other_sign(a, s.call("abs", a.sql)))
 lowers("unary +", NUMBERS)(lambda a: a)
-lowers("unary -", NUMBERS)(lambda a: a.mapped(lambda _: s.op(a.sql, "*", -1)))
+lowers("unary -", NUMBERS)(lambda a: _with_other_sign(a, s.op(a.sql, "*", -1)))
 lowers("isnan", NUMBERS)(lambda a: boolean(s.op(as_float(a), "=", math.nan)))
 lowers("sign", NUMBERS)(
     lambda a: integer(s.case((s.op(as_float(a), "=", math.nan), 0), otherwise=s.call("sign", as_float(a))))

@@ -6,7 +6,8 @@ and is joined back by them (Neumann and Kemper 2015). A single relationship betw
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
+from itertools import chain
 from typing import Final
 
 from msgspec import UNSET
@@ -28,6 +29,7 @@ from .comparison import equivalence_keys, is_mixed_number, sort_keys
 from .expressions import subquery_column
 from .functions import applied, search_score
 from .grouping import Aggregate, grouped
+from .guards import guarded_subqueries
 from .patterns import Matcher
 from .relations import Builder, Relation
 from .sql import Sql, refusal
@@ -137,24 +139,46 @@ class Operators:
         return replace(closed, columns=columns)
 
     def _selected(self, rows: Relation, tests: Iterable[e.Expr]) -> Relation:
-        tests = [term for test in tests for term in e.conjuncts(test)]
-        for test in sorted(tests, key=lambda test: bool(e.subqueries_in(test))):
-            match test:
-                case e.Subquery(SubqueryKind.EXISTS) as exists:
-                    kind = "SEMI"
-                case e.Call("NOT", (e.Subquery(SubqueryKind.EXISTS) as exists,)):
-                    kind = "ANTI"
-                case _:
-                    rows = self._with_subqueries(rows, [test])
-                    sql = self._expressions.test(test, rows.columns)
-                    if rows.conditions and s.can_fail(sql):  # the engines reorder conditions
-                        sql = s.case((s.all_of(rows.conditions), sql))
-                    rows = rows.filtered(sql)
-                    continue
-            rows, found, keys, operator = self._subquery(rows, exists.plan)  # pyright: ignore[reportArgumentType]
-            found = self._builder.closed(replace(found, columns={}, order=()))
-            rows = rows.joined(found, _same(keys, found, operator), kind)
+        """Filter by conditions. One that may fail sees only whole matches that have passed all earlier ones."""
+        waiting: list[e.Expr] = []
+        for test in chain.from_iterable(map(e.conjuncts, tests)):
+            if e.subqueries_in(test):
+                waiting.append(test)
+                continue
+            sql = self._expressions.test(test, rows.columns)
+            # The engine may test these anywhere, which also keeps the domains of the subqueries small.
+            if not self._builder.may_fail(sql) or self._stays_join_key(test, sql, bool(waiting or rows.conditions)):
+                rows = rows.filtered(sql)
+            else:
+                waiting.append(test)
+        for test in waiting:
+            rows = self._filtered(rows, test)
         return rows
+
+    def _stays_join_key(self, test: e.Expr, sql: Sql, has_guard: bool) -> bool:
+        """Return whether the engine may join by a test that may fail. Otherwise it would list all pairs of rows."""
+        match test:
+            case e.Call("=", (left, right)) if self._builder.has_product:
+                ours, theirs = e.free_variables(left), e.free_variables(right)
+                return bool(ours and theirs) and ours.isdisjoint(theirs) and not (has_guard and s.can_fail(sql))
+            case _:
+                return False
+
+    def _filtered(self, rows: Relation, test: e.Expr) -> Relation:
+        """Filter by one condition, after all that ``rows`` has."""
+        builder = self._builder
+        match test:
+            case e.Subquery(SubqueryKind.EXISTS) as exists:
+                kind = "SEMI"
+            case e.Call("NOT", (e.Subquery(SubqueryKind.EXISTS) as exists,)):
+                kind = "ANTI"
+            case _:
+                rows = self._with_subqueries(rows, [test])
+                sql = self._expressions.test(test, rows.columns)
+                return builder.filtered_last(rows, sql) if builder.may_fail(sql) else rows.filtered(sql)
+        rows, found, keys, operator = self._subquery(rows, exists.plan)  # pyright: ignore[reportArgumentType]
+        found = builder.closed(replace(found, columns={}, order=()))
+        return rows.joined(found, _same(keys, found, operator), kind)
 
     def _sorted(self, rows: Relation, keys: tuple[n.SortKey, ...]) -> Relation:
         items = {f" key {i}": key.expression for i, key in enumerate(keys)}
@@ -241,24 +265,40 @@ class Operators:
 
     # --- subqueries
 
-    def _subquery(self, rows: Relation, plan: n.LogicalNode) -> tuple[Relation, Relation, tuple[Term, ...], str]:
-        """Return the outer rows, the inner rows, and the outer keys and the operator by which the domain is joined."""
+    def _subquery(
+        self, rows: Relation, plan: n.LogicalNode, guards: Sequence[e.Expr] = ()
+    ) -> tuple[Relation, Relation, tuple[Term, ...], str]:
+        """Return the outer rows, the inner rows, and the outer keys and the operator by which the domain is joined.
+
+        ``guards`` hold for the outer rows that need the result. A subquery that may fail runs for no others.
+        """
         builder, names = self._builder, argument_variables(plan)
-        if not names:
-            return rows, self.relation(plan, Relation()), (), "="
-        if (found := self._single_step(rows, plan, names)) is not None:
+        failing_before = len(builder.failing_columns)
+        found = self._single_step(rows, plan, names) if names else self.relation(plan, Relation())
+        # Without a domain the subquery also runs where no outer row needs it, so it must not fail there.
+        is_always_needed = not (names or guards or rows.conditions) and rows.source is None
+        if found is not None and (is_always_needed or len(builder.failing_columns) == failing_before):
             return rows, found, tuple(rows.columns[name] for name in names), "="
         if builder.dialect == "spark" and any(rows.columns[name].has(lambda t: t.summed) for name in names):
             raise refusal("On Spark, a subquery that reads a sum or mean of floats")
         builder.require_repeatable()
         keys = [Term("INTEGER", key) for name in names for key in equivalence_keys(rows.columns[name], exact=True)]
+        keys = keys or [integer(1)]  # without arguments, the domain has one row if there is any outer row
         outer = len(rows.domain)
         rows = builder.closed(replace(rows, domain=(*rows.domain, *keys)), materialized=builder.dialect == "duckdb")
-        keys, rows = rows.domain[outer:], replace(rows, domain=rows.domain[:outer])
+        failing_before = len(builder.failing_columns)
+        found = self.relation(plan, self._domain(rows, names, outer))
+        if guards and len(builder.failing_columns) > failing_before:
+            guarded = builder.closed(self._selected(rows, guards))
+            found = self.relation(plan, self._domain(guarded, names, outer))
+        return replace(rows, domain=rows.domain[:outer]), found, rows.domain[outer:], "same"
+
+    def _domain(self, rows: Relation, names: tuple[str, ...], outer: int) -> Relation:
+        """Return the distinct arguments of closed rows, whose keys follow the first ``outer`` terms of their domain."""
+        builder, keys = self._builder, rows.domain[outer:]
         by = [leaf.sql for term in (*keys, *(rows.columns[name] for name in names)) for leaf in term.leaves()]
         domain = Relation({name: builder.grouping_key(rows.columns[name]) for name in names}, rows.source, domain=keys)
-        domain = builder.closed(domain, group=s.grouping(by)) if by else Relation(domain.columns)
-        return rows, self.relation(plan, domain), keys, "same"
+        return builder.closed(domain, group=s.grouping(by)) if by else Relation(domain.columns)
 
     def _single_step(self, rows: Relation, plan: n.LogicalNode, names: tuple[str, ...]) -> Relation | None:
         """Return all matches of a subquery that is one relationship from its arguments, or None for any other."""
@@ -277,10 +317,11 @@ class Operators:
     def _with_subqueries(self, rows: Relation, expressions: Iterable[e.Expr]) -> Relation:
         """Add a column for each subquery in ``expressions`` whose arguments are columns."""
         builder = self._builder
-        for subquery in e.subqueries_in(tuple(expressions)):
-            if not rows.columns.keys() >= set(subquery.arguments):
+        for subquery, guards in chain.from_iterable(map(guarded_subqueries, expressions)):
+            if not rows.columns.keys() >= set(subquery.arguments) or subquery_column(subquery) in rows.columns:
                 continue
-            rows, found, keys, operator = self._subquery(rows, subquery.plan)  # pyright: ignore[reportArgumentType]
+            guards = [guard for guard in guards if rows.columns.keys() >= e.free_variables(guard)]  # not a loop's
+            rows, found, keys, operator = self._subquery(rows, subquery.plan, guards)  # pyright: ignore[reportArgumentType]
             collects = subquery.kind is SubqueryKind.COLLECT
             item = found.columns[subquery.result or ""] if collects else boolean(True)
             found = builder.closed(replace(found, columns={"value": item}, order=found.order if collects else ()))

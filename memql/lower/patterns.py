@@ -70,7 +70,14 @@ class Matcher:
             if name not in self._nodes:
                 self._reach(name, None)
         self._rows = self._rows.with_columns(self._nodes)
-        return self._rows.filtered(*self._hop_conditions())
+        self._builder.has_product |= self._rows.has_product
+        rows, failing = self._rows, []
+        for test in self._hop_conditions():
+            if self._builder.may_fail(test):
+                failing.append(test)
+            else:
+                rows = rows.filtered(test)
+        return self._builder.filtered_last(rows, s.in_turn(failing, decisive=False)) if failing else rows
 
     def _priority(self, r: PatternRelationship, filtered: set[str]) -> tuple[int, bool, int]:
         ends = {r.source, r.target}

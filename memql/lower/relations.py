@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial
-from typing import Self
+from itertools import islice
+from typing import Final, Self
 
 from msgspec import Struct, field
 from msgspec.structs import replace
@@ -19,6 +20,8 @@ from .terms import ELEMENTS, Origin, Term, common, converted, integer
 
 Order = tuple[tuple[Term, bool], ...]
 """The terms by which rows are sorted, each with whether it descends."""
+
+_PASSED: Final = " passed"
 
 
 class Relation(Struct, frozen=True):
@@ -49,6 +52,11 @@ class Relation(Struct, frozen=True):
         how = {"side" if kind == "LEFT" else "kind": kind}
         join = exp.Join(this=other.source, on=s.all_of(on), **how)
         return replace(self, source=self.source or _one_row(), joins=(*self.joins, join))
+
+    @property
+    def has_product(self) -> bool:
+        """Whether a join has no condition of its own, so that the engine must find one in WHERE."""
+        return any(join.args["on"] == exp.true() for join in self.joins)
 
     def select(self, items: Iterable[Sql], **clauses: Sql) -> Sql:
         """Return the SELECT of ``items`` from these rows."""
@@ -102,6 +110,31 @@ class Builder(Struct):
     reads_files: bool = False
     is_reduced: bool = False
     """Whether a step so far groups or limits rows."""
+    has_product: bool = False
+    """Whether a pattern so far has parts that no relationship connects."""
+    failing_columns: set[str] = field(default_factory=set)
+    """The names of the columns whose computation may fail. An engine copies it into a filter that it pushes down."""
+
+    def may_fail(self, value: Sql) -> bool:
+        """Return whether an expression may raise an error, in itself or in a column that it reads."""
+        if s.can_fail(value) or s.can_overflow(value):
+            return True
+        if not self.failing_columns:
+            return False
+        parts = islice(value.walk(), s.NODES_MAX)
+        return any(type(part) is exp.Column and part.name in self.failing_columns for part in parts)
+
+    def filtered_last(self, rows: Relation, test: Sql) -> Relation:
+        """Filter by a test that may fail, and evaluate it only on rows that have passed all joins and conditions.
+
+        The engines reorder conditions, and push them below joins and into common table expressions. They cannot push
+        one below the UNNEST that makes its column. Unlike a LIMIT or a materialized table, that step streams.
+        """
+        passed = s.call("unnest", s.array([s.cast(test, "BOOLEAN")]))
+        rows = self.closed(rows.with_columns({_PASSED: Term("BOOLEAN", passed)}))
+        columns = dict(rows.columns)
+        condition = columns.pop(_PASSED).sql
+        return replace(rows, columns=columns).filtered(condition)
 
     def origin(self, name: object) -> Origin:
         return self.origins.setdefault(name, Origin())
@@ -120,6 +153,8 @@ class Builder(Struct):
             if id(leaf.sql) not in items:
                 alias = exp.Alias(this=leaf.sql, alias=s.fresh("c"))
                 items[id(leaf.sql)] = alias, s.column(alias.args["alias"])
+                if self.may_fail(leaf.sql):
+                    self.failing_columns.add(alias.alias)
             return items[id(leaf.sql)][1]
 
         terms = [replace(term.mapped(column), value=term.value, matched=term.matched) for term in rows.terms()]
@@ -144,7 +179,8 @@ class Builder(Struct):
         queries = []
         for part in parts:
             terms = map(converted, part.terms(), shapes)
-            leaves = zip((leaf for term in terms for leaf in term.leaves()), names, strict=True)
+            leaves = list(zip((leaf for term in terms for leaf in term.leaves()), names, strict=True))
+            self.failing_columns.update(name.name for leaf, name in leaves if self.may_fail(leaf.sql))
             queries.append(part.select(exp.Alias(this=leaf.sql, alias=name) for leaf, name in leaves))
         query = queries[0]
         for other in queries[1:]:

@@ -195,6 +195,17 @@ def can_fail(value: Sql) -> bool:
     return any(type(part) is exp.Anonymous and part.this == "error" for part in islice(value.walk(), NODES_MAX))
 
 
+def overflowing(value: Sql) -> Sql:
+    """Mark arithmetic on which the engine raises its own error if the result does not fit 64 bits."""
+    value.meta["can_overflow"] = True
+    return value
+
+
+def can_overflow(value: Sql) -> bool:
+    """Return whether ``overflowing`` arithmetic is within an expression."""
+    return any(part.meta_get("can_overflow") for part in islice(value.walk(), NODES_MAX))
+
+
 def is_long(value: Sql) -> bool:
     """Return whether an expression is too long to be repeated."""
     return any(True for _ in islice(value.walk(), REPEATED_NODES_MAX, None))
@@ -204,7 +215,7 @@ def in_turn(tests: Iterable[Sql], decisive: bool) -> Sql:
     """Return AND, or OR if ``decisive`` is true. A test that can fail runs only if no earlier one has decided."""
     connect, made = any_of if decisive else all_of, []
     for test in tests:
-        if made and can_fail(test):
+        if made and (can_fail(test) or can_overflow(test)):
             test = case((op(connect(made), "=", decisive), decisive), otherwise=test)
         made.append(test)
     return connect(made)
