@@ -95,7 +95,8 @@ def _cheaper(
     if any(map(e.free_variables, source.failing)) or e.subqueries_in(tuple(source.failing)) or plan_is_volatile(input):
         return unordered
     (variable, index), costs, graph = indexed, catalog.costs, source.graph
-    whole = _estimate(_without_ranges(input, source, catalog, plan) or unordered)
+    other = _without_ranges(input, source, catalog, plan) or unordered
+    whole = _estimate(other)
     unordered_ns = whole.cost + whole.rows * wanted.row_ns
     start_ns = START_OPERATORS * costs.operator_ns * len(wanted.descending)
     if unordered_ns <= start_ns:
@@ -111,6 +112,10 @@ def _cheaper(
     if estimate.cost + rows * wanted.row_ns >= unordered_ns:
         return unordered
 
+    # An estimate expects EXISTS to stop at an early match. The budget is for runs in which the estimates are wrong, so
+    # it charges subqueries in full. The scan repeats them for each element, where the other plan may run them once.
+    subqueries_ns = _subqueries_ns(inner)
+    scanned_max = (unordered_ns + _subqueries_ns(other)) / (element_ns + subqueries_ns / scanned)
     catalog.adopt(trial)
     catalog.use(SWITCH)
     return OrderedIndexScan(
@@ -122,13 +127,21 @@ def _cheaper(
         wanted.with_ties,
         compile_bounds(e.And(graph.predicates), source.key) if graph.predicates else None,
         tuple(map(compile_expression, source.failing)),
-        unordered_ns / element_ns,
+        scanned_max,
+        has_subqueries=subqueries_ns > 0,
         estimate=estimate,
     )
 
 
 def _estimate(operator: Operator) -> Estimate:
     return operator.estimate or Estimate(1.0)
+
+
+def _subqueries_ns(operator: Operator) -> float:
+    """Estimate the cost of running a plan's subqueries to their end, once for each row that their operator keeps."""
+    plans = [subquery.plan for subquery in operator.subqueries]
+    row_ns = sum(_estimate(plan).cost for plan in plans if isinstance(plan, Operator))
+    return _estimate(operator).rows * row_ns + sum(map(_subqueries_ns, operator.children))
 
 
 def _least_count(count: e.Expr) -> int:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Generator, Iterator
+from math import ceil
 
 import numpy as np
 
@@ -42,6 +43,8 @@ class OrderedIndexScan(Operator):
     constants: tuple[Evaluator, ...]
     """Expressions without variables that may fail. If one does, ``fallback`` decides whether that is an error."""
     scanned_max: float
+    has_subqueries: bool = False
+    """Whether ``inner`` runs subqueries. Unlike its other work, they cost as much for each row of a large page."""
 
     @property
     def switches(self) -> tuple[str, ...]:
@@ -70,8 +73,11 @@ class OrderedIndexScan(Operator):
         """Yield the rows of the first elements and return True, or yield nothing and return False."""
         held: list[Batch] = []
         scanned = 0
+        page_rows_max = context.rows_max
+        if self.has_subqueries:  # the last page must not be many times the budget
+            page_rows_max = min(page_rows_max, ceil(self.scanned_max))
         with context.held() as memory:
-            for page in order.pages(context.view, interval, wanted, context.rows_max):
+            for page in order.pages(context.view, interval, wanted, page_rows_max):
                 if scanned > self.scanned_max:
                     return False
                 scanned += len(page)

@@ -9,6 +9,7 @@ import memoradb
 from memoradb.core.errors import MemQLError, WriteConflict
 from memoradb.fuzz import thresholds
 from memoradb.fuzz.oracles.metamorphic import SLOW_SORTS
+from memoradb.memql.exec.scans.ordered_scan import OrderedIndexScan
 from memoradb.memql.session import Options
 from memoradb.storage.store.snapshot import Snapshot
 from tests import campaigns
@@ -170,3 +171,56 @@ def test_a_limit_beyond_the_index_falls_back_to_the_other_plan(jobs):
 def test_a_second_sort_key_fails_also_for_a_row_beyond_the_limit(jobs):
     with pytest.raises(MemQLError, match="zero"):
         jobs.execute("MATCH (j:Job) RETURN j.at ORDER BY j.at, 1 / (j.at - 5000) LIMIT 1")
+
+
+@pytest.fixture(scope="module")
+def tagged():
+    """Tag 0 has every second post. Only its newest post has the word "rare"."""
+    with memoradb.open() as db:
+        db.execute("CREATE CONSTRAINT FOR (t:Tag) REQUIRE t.id IS UNIQUE")
+        db.execute("CREATE INDEX FOR (p:Post) ON (p.at)")
+        db.execute("UNWIND range(0, 999) AS i CREATE (:Tag {id: i})")
+        db.execute(
+            "UNWIND range(0, 23999) AS i MATCH (t:Tag {id: CASE WHEN i % 2 = 0 THEN 0 ELSE i % 1000 END}) "
+            "CREATE (:Post {at: i, text: CASE WHEN i = 23998 THEN 'Rare' ELSE 'Post ' + i END})-[:TAGGED]->(t)"
+        )
+        db.execute("CALL db.awaitIndexes()")
+        yield db
+
+
+def test_a_subquery_that_rejects_every_element_is_not_repeated_for_many_of_them(tagged, monkeypatch):
+    query = (
+        "MATCH (t:Tag)<-[:TAGGED]-(p:Post) WHERE t.id = 0 "
+        "AND NOT EXISTS { (t)<-[:TAGGED]-(y:Post) WHERE toLower(y.text) CONTAINS 'rare' } RETURN max(p.at)"
+    )
+    assert "OrderedIndexScan" in tagged.execute(f"EXPLAIN {query}").summary.plan
+    texts_read, read = [], Snapshot.property
+
+    def counted(view, element, slots, key):
+        if key == "text":
+            texts_read.append(len(slots))
+        return read(view, element, slots, key)
+
+    monkeypatch.setattr(Snapshot, "property", counted)
+    work = []
+    for disabled in ((), ("ordered_index_scan",)):
+        texts_read.clear()
+        assert tagged.execute(query, options=Options(disabled_rules=frozenset(disabled))).value() is None
+        work.append(sum(texts_read))
+    assert 0 < work[0] <= 8 * work[1]
+
+
+def test_a_subquery_that_most_elements_pass_leaves_the_scan_short(tagged, monkeypatch):
+    query = (
+        "MATCH (t:Tag)<-[:TAGGED]-(p:Post) WHERE EXISTS { (t)<-[:TAGGED]-(y:Post) WHERE y.text CONTAINS 'Post' } "
+        "RETURN p.at ORDER BY p.at DESC LIMIT 3"
+    )
+    outcomes, scan = [], OrderedIndexScan._scan
+
+    def recorded(*arguments):
+        outcomes.append((yield from scan(*arguments)))
+        return outcomes[-1]
+
+    monkeypatch.setattr(OrderedIndexScan, "_scan", recorded)
+    assert [row[0] for row in tagged.execute(query).rows] == [23999, 23998, 23997]
+    assert outcomes == [True]
