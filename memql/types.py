@@ -55,6 +55,9 @@ class Type(Flag):
         __or__, __and__ = cache(Flag.__or__), cache(Flag.__and__)
 
 
+WITH_KEYS: Final = Type.ELEMENT | Type.MAP | Type.TEMPORAL | Type.POINT
+"""What has no ``.key`` that fails. A component of a duration can overflow."""
+
 TYPES: Final[dict[type, Type]] = {
     type(None): Type.NULL,
     bool: Type.BOOLEAN,
@@ -99,12 +102,14 @@ class Domain(Struct, frozen=True):
     """A lower bound for integers."""
     dimensions: int | None = None
     """If given, only vectors and lists of that many finite numbers that are not all zero."""
+    items: Type | None = None
+    """If given, only lists whose items are null or of this type."""
 
     def includes(self, kind: Type) -> bool:
         """Return whether every value of a type is in the domain."""
         if kind is Type.NULL:
             return True
-        return self.least is None and self.dimensions is None and not kind._value_ & ~(self.type | Type.NULL)._value_
+        return self.least is None and self.dimensions is None and self.items is None and is_within(kind, self.type)
 
     def __contains__(self, value: Value) -> bool:
         if value is None:
@@ -113,7 +118,14 @@ class Domain(Struct, frozen=True):
             return self.type is Type.ANY
         if self.dimensions is not None:
             return len(value) == self.dimensions and _has_direction(value)
+        if self.items is not None:
+            return set(map(type, value)).issubset((*classes_of(self.items), type(None)))
         return self.least is None or value >= self.least
+
+
+def is_within(kind: Type, allowed: Type) -> bool:
+    """Return whether every value of ``kind`` is null or of a type in ``allowed``."""
+    return not kind._value_ & ~(allowed | Type.NULL)._value_
 
 
 def _has_direction(numbers: Value) -> bool:

@@ -146,12 +146,19 @@ class ValueSummary:
     def matching_share(self, test: Callable[[Value], bool]) -> float:
         """Estimate the selectivity of ``test`` by applying it to frequent values and bucket boundaries."""
         share = sum(part for value, part in self.frequent if test(value))
-        if self.dictionary is not None and self.rest_codes:
-            samples = [(self.rest_share, self.dictionary.decode(list(self.rest_codes)))]
-        else:
-            samples = [(histogram.share, histogram.samples) for _, histogram in self.histograms]
-        share += sum(part * max(sum(map(test, values)), 0.5) / len(values) for part, values in samples)
+        share += sum(part * max(sum(map(test, values)), 0.5) / len(values) for part, values in self._samples())
         return min(1.0, max(share, 0.5 / max(1, self.rows)))
+
+    def mean_characters(self) -> float:
+        """Estimate the number of characters in a row. Values other than strings have none."""
+        groups = [*((part, (value,)) for value, part in self.frequent), *self._samples()]
+        return sum(part * len(value) / len(values) for part, values in groups for value in values if type(value) is str)
+
+    def _samples(self) -> Sequence[tuple[float, Sequence[Value]]]:
+        """Return samples of the values that are not frequent, each with the share of rows that it stands for."""
+        if self.dictionary is not None and self.rest_codes:
+            return [(self.rest_share, self.dictionary.decode(list(self.rest_codes)))]
+        return [(histogram.share, histogram.samples) for _, histogram in self.histograms]
 
 
 class DegreeSummary(Struct, frozen=True):

@@ -10,8 +10,11 @@ from hypothesis import HealthCheck, settings
 from hypothesis.internal import conjecture
 
 from memoradb.clients.registry import ASSISTANT_VARIABLES
+from memoradb.memql.optimize.patterns.guard_check import check_every_plan
 
 pytest_plugins = ["tests.harness.plugin"]
+
+check_every_plan()
 
 settings.register_profile("default", deadline=None, derandomize=True, suppress_health_check=[HealthCheck.too_slow])
 settings.register_profile("thorough", settings.get_profile("default"), derandomize=False, max_examples=1000)

@@ -19,7 +19,7 @@ from ..plan import expr as b
 from ..plan.properties import is_small, is_volatile
 from ..syntax import ast_expr as e
 from ..syntax.ast_pattern import LabelExpression
-from ..types import Type, literal_type, require
+from ..types import WITH_KEYS, Type, is_within, literal_type, require
 from .aggregation import Aggregation, contains_aggregate, regrouping_hint
 from .catalog import Catalog
 from .functions import FunctionBinder
@@ -122,7 +122,8 @@ class ExpressionBinder:
                 subject, kind = self.bind(operand, scope, aggregation)
                 require(kind, Type.ELEMENT, "have labels", expr.span)
                 bind = partial(self.bind, scope=scope, aggregation=aggregation)
-                return label_condition(subject, labels, bind, expr.span), Type.BOOLEAN | Type.NULL
+                condition = label_condition(subject, labels, bind, expr.span, not is_within(kind, Type.ELEMENT))
+                return condition, Type.BOOLEAN | Type.NULL
             case e.FunctionCall():
                 return self._functions.call(expr, scope, aggregation, predicate)
             case e.Case(subject, branches, otherwise):
@@ -185,7 +186,7 @@ class ExpressionBinder:
         allowed = Type.ELEMENT | Type.MAP | Type.TEMPORAL | Type.DURATION | Type.POINT
         require(kind, allowed, "have properties", subject.span, "SyntaxError" if kind & Type.PATH else "TypeError")
         self.uses.note_read(expr.span, target, kind)
-        return b.Property(target, key, expr.span), Type.ANY
+        return b.Property(target, key, expr.span, may_mismatch=not is_within(kind, WITH_KEYS)), Type.ANY
 
     def _slice(
         self,
@@ -208,15 +209,16 @@ class ExpressionBinder:
     def _map_projection(self, expr: e.MapProjection, scope: Scope, aggregation: Aggregation | None) -> Bound:
         subject, kind = self.bind(expr.subject, scope, aggregation)
         require(kind, Type.ELEMENT | Type.MAP, "be projected as a map", expr.subject.span)
+        may_mismatch = not is_within(kind, Type.ELEMENT | Type.MAP)
         parts: list[b.Expr] = [b.Case(((b.IsNull(subject), b.NULL),), b.MapOf(()))]
         entries: list[tuple[str, b.Expr]] = []
         for item in expr.items:
             match item.kind:
                 case e.ProjectionItemKind.ALL:
-                    parts.append(b.Case(((b.IsNull(subject), b.MapOf(())),), b.AllProperties(subject)))
+                    parts.append(b.Case(((b.IsNull(subject), b.MapOf(())),), b.AllProperties(subject, may_mismatch)))
                 case e.ProjectionItemKind.PROPERTY:
                     self.uses.note_read(item.span, subject, kind)
-                    entries.append((item.key, b.Property(subject, item.key)))
+                    entries.append((item.key, b.Property(subject, item.key, may_mismatch=may_mismatch)))
                 case e.ProjectionItemKind.VARIABLE:
                     entries.append((item.key, self.bind(e.Variable(item.key, span=item.span), scope, aggregation)[0]))
                 case e.ProjectionItemKind.LITERAL:

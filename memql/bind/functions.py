@@ -17,7 +17,7 @@ from ..plan.properties import is_volatile
 from ..syntax import ast_expr as e
 from ..syntax.ast_pattern import PathPattern
 from ..syntax.suggest import did_you_mean_function
-from ..types import Type, require
+from ..types import Type, is_within, require
 from .aggregation import Aggregation, contains_aggregate, is_aggregate
 from .iteration import is_local
 from .resolved import resolve
@@ -72,6 +72,7 @@ class FunctionBinder:
                 detail="InvalidArgumentPassingMode",
             )
         arguments = []
+        may_mismatch = False
         for i, argument in enumerate(expr.arguments):
             if (pattern := counted_pattern(expr)) is not None:
                 assert self._expressions.patterns is not None
@@ -84,13 +85,14 @@ class FunctionBinder:
                 return bound, Type.BOOLEAN
             allowed = definition.parameters[min(i, most - 1)]
             require(kind, allowed, f"be an argument of {definition.name}()", argument.span)
+            may_mismatch |= not is_within(kind, allowed)
             arguments.append(bound)
             if name == "tostring" and isinstance(argument, e.Variable) and is_local(scope, argument.name):
                 name = TO_STRING_OF_ITEM
         if name.startswith("apoc.cypher."):  # its statement may call procedures, so the caller must not be restarted
             self._expressions.actions = frozenset((Action.READ,))
         self._expressions.calls_external |= definition.external
-        return b.Call(name, tuple(arguments), expr.span), definition.result
+        return b.Call(name, tuple(arguments), expr.span, may_mismatch=may_mismatch), definition.result
 
     def aggregate(self, expr: e.FunctionCall, name: str, aggregation: Aggregation | None) -> Bound:
         if aggregation is None:

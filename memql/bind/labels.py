@@ -15,18 +15,20 @@ from ..types import Type, require
 Bind = Callable[[Expression], tuple[b.Expr, Type]]
 
 
-def label_condition(subject: b.Expr, labels: p.LabelExpression, bind: Bind, span: Span) -> b.Expr:
+def label_condition(
+    subject: b.Expr, labels: p.LabelExpression, bind: Bind, span: Span, may_mismatch: bool = False
+) -> b.Expr:
     """Return the condition that ``subject`` satisfies a label expression."""
     match labels:
         case p.DynamicLabel(_, any_of):
             return has_names(subject, _names([labels], bind), any_of)
         case p.LabelNot(operand) if _is_dynamic(labels):
-            return b.Call("NOT", (label_condition(subject, operand, bind, span),), span)
+            return b.Call("NOT", (label_condition(subject, operand, bind, span, may_mismatch),), span)
         case p.LabelAnd(operands) | p.LabelOr(operands) if _is_dynamic(labels):
-            terms = tuple(label_condition(subject, operand, bind, span) for operand in operands)
+            terms = tuple(label_condition(subject, operand, bind, span, may_mismatch) for operand in operands)
             return b.And(terms) if isinstance(labels, p.LabelAnd) else b.Or(terms)
         case _:
-            return b.HasLabels(subject, label_test(labels), span)
+            return b.HasLabels(subject, label_test(labels), span, may_mismatch)
 
 
 def has_names(subject: b.Expr, names: b.Expr, any_of: bool = False) -> b.Expr:

@@ -13,6 +13,7 @@ from memoradb.storage.view import Direction
 
 from ..plan import expr as b
 from ..plan import nodes
+from ..plan.failure import cannot_fail, without_errors
 from ..plan.nodes import LogicalNode, SearchedPath
 from ..plan.pattern import Length, PatternGraph, PatternNode, PatternRelationship
 from ..plan.properties import (
@@ -23,6 +24,7 @@ from ..plan.properties import (
     graph_variables,
     output_columns,
 )
+from ..plan.transform import filtered, map_children
 from ..syntax import ast_expr as e
 from ..syntax import ast_pattern as p
 from ..syntax.ast_expr import QuantifierKind, SubqueryKind
@@ -96,14 +98,15 @@ class GraphBuilder(Struct):
         rest = replace(
             self,
             relationships=[r for r in self.relationships if r.variable not in late],
-            predicates=[term for term in self.predicates if not b.free_variables(term) & late],
+            predicates=[without_errors(term) for term in self.predicates if not b.free_variables(term) & late],
             paths=[(name, path) for name, path in self.paths if name not in late],
         )
-        early = tuple(term for term in b.conjuncts(where) if not b.free_variables(term) & late)
+        early = tuple(without_errors(term) for term in b.conjuncts(where) if not b.free_variables(term) & late)
         inside = [r.hop_predicate for r in self.relationships if r.hop_predicate is not None]
         inside += [condition for path in self.searches for condition in expressions_of(path)]
         plan = match(rest, b.conjunction(early) if early else None)
-        return with_searches(plan, searches, [term for term in terms if b.free_variables(term) & late], inside)
+        plan = with_searches(plan, searches, [term for term in terms if b.free_variables(term) & late], inside)
+        return filtered(plan, [term for term in terms if not b.free_variables(term) & late and not cannot_fail(term)])
 
     def searched(self, plan: LogicalNode, where: b.Expr | None) -> LogicalNode:
         """Extend ``plan`` by a MATCH that has ``searches``."""
@@ -453,8 +456,6 @@ class PatternBinder:
 
 def with_arguments(plan: nodes.LogicalNode, columns: frozenset[str]) -> nodes.LogicalNode:
     """Return ``plan`` with ``columns`` added to its Argument."""
-    from ..plan.transform import map_children
-
     if isinstance(plan, nodes.Argument):
         return nodes.Argument(tuple(dict.fromkeys((*plan.variables, *sorted(columns)))))
     if isinstance(plan, nodes.Apply):

@@ -1,7 +1,8 @@
 """Build the plan of a MATCH with searched paths: choose where each search starts, and place the conditions.
 
 A selector chooses among the paths between the same two nodes. A term of the clause's WHERE that reads only those ends
-keeps or drops all of them, so it may run before the search. Other terms must wait for the selection.
+keeps or drops all of them, so it may run before the search. Other terms must wait for the selection, and so must
+the errors of all terms: an end without a path is part of no match.
 """
 
 from __future__ import annotations
@@ -14,6 +15,7 @@ from memoradb.core.pieces import checked
 
 from ..plan import expr as b
 from ..plan import nodes
+from ..plan.failure import cannot_fail, without_errors
 from ..plan.nodes import LogicalNode, SearchedPath
 from ..plan.pattern import PatternGraph, PatternNode
 from ..plan.properties import expressions_of, graph_variables, is_volatile
@@ -39,6 +41,8 @@ class SearchOrder:
 
     def __init__(self, plan: LogicalNode, unbound: set[str], terms: Iterable[b.Expr]) -> None:
         self._plan, self._unbound, self._terms = plan, unbound, list(terms)
+        self._written = list(self._terms)
+        """All terms in their order, while ``_terms`` has those that have not been placed yet."""
 
     def planned(
         self, graph: PatternGraph, paths: Sequence[tuple[str, b.PathOf]], searches: Sequence[SearchedPath]
@@ -53,12 +57,14 @@ class SearchOrder:
             self._search(path)
         if graph.nodes and not first:
             self._match(graph, paths)
-        return nodes.Selection(self._plan, b.conjunction(tuple(self._terms))) if self._terms else self._plan
+        unplaced = set(map(id, self._terms))
+        last = tuple(term for term in self._written if id(term) in unplaced or not cannot_fail(term))
+        return nodes.Selection(self._plan, b.conjunction(last)) if last else self._plan
 
     def _match(self, graph: PatternGraph, paths: Sequence[tuple[str, b.PathOf]] = ()) -> None:
         variables = graph_variables(graph)
         ready, self._terms = self._split(self._terms, variables)
-        graph = replace(graph, predicates=tuple(ready), arguments=variables - self._unbound)
+        graph = replace(graph, predicates=tuple(map(without_errors, ready)), arguments=variables - self._unbound)
         self._plan = nodes.Match(self._plan, graph)
         if paths:
             self._plan = nodes.Projection(self._plan, tuple(paths), True)
@@ -86,6 +92,7 @@ class SearchOrder:
         ends = frozenset(path.ends)
         of_ends, inside = self._split(b.conjuncts(path.predicate), ends)
         self._terms = of_ends + self._terms
+        self._written = of_ends + self._written
         near, far = sorted(path.ends, key=self._narrowness, reverse=True)
         both = near == far or self._narrowness(far) >= (_BOUND if path.count is None else _PINNED)
         both = both or any(far in b.free_variables(step.predicate) for step in path.steps)
@@ -93,7 +100,7 @@ class SearchOrder:
         self._match(PatternGraph(tuple(map(PatternNode, dict.fromkeys(bound))), ()))
         of_ends, self._terms = self._split(self._terms, ends)
         placed: dict[int | None, list[b.Expr]] = {}
-        for term in checked(of_ends + inside):
+        for term in checked([*map(without_errors, of_ends), *inside]):
             at = None if is_volatile(term) else path.step_with(b.free_variables(term) & self._unbound)
             placed.setdefault(at, []).append(term)
         steps = tuple(

@@ -47,7 +47,8 @@ if TYPE_CHECKING:
 @piece("Filter")
 def _where(source: Source, filter: Filter, scope: Scope) -> Row:
     row = produce(source, filter.input, scope)
-    keep_if(source, filter.predicate, row)
+    if not filter.repeats:  # compiled code gives up at the first error, so every attempt here is conclusive
+        keep_if(source, filter.predicate, row)
     return row
 
 

@@ -27,7 +27,7 @@ from ..plan.failure import cannot_fail
 from ..plan.properties import is_volatile
 from .constants import DEFAULT_COSTS, Costs
 
-_COMPARISONS: Final = frozenset(("=", "<>", "<", "<=", ">", ">=", "NOT", "XOR", "+", "-", "*", "id", "IN"))
+_COMPARISONS: Final = frozenset(("=", "<>", "<", "<=", ">", ">=", "NOT", "XOR", "+", "-", "*", "/", "%", "id", "IN"))
 _TEXT: Final = frozenset(("STARTS WITH", "ENDS WITH", "CONTAINS", "tolower", "toupper", "lower", "upper"))
 
 

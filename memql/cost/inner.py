@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from math import exp
+from collections.abc import Iterator, Mapping
+from itertools import accumulate
+from math import exp, prod
+from operator import mul
 from typing import TYPE_CHECKING
 
 from memoradb.storage.view import Direction, Statistics
@@ -42,30 +44,50 @@ def pattern_rows(
     graph: PatternGraph, outer: Mapping[str, tuple[str, ...]], statistics: Statistics, inner: Selectivity
 ) -> tuple[float, int]:
     """Return the estimated matches per outer row and the number of relationships in the pattern."""
+    rows = prod(_fan_outs(graph, outer, statistics))
+    return rows * inner.together(graph.predicates), len(graph.relationships)
+
+
+def visited_rows(graph: PatternGraph, outer: Mapping[str, tuple[str, ...]], statistics: Statistics) -> float:
+    """Return a high estimate of the partial matches that are made for one outer row, ignoring the predicates."""
+    return sum(accumulate(_fan_outs(graph, outer, statistics, meets_hubs=True), mul))
+
+
+def _fan_outs(
+    graph: PatternGraph, outer: Mapping[str, tuple[str, ...]], statistics: Statistics, meets_hubs: bool = False
+) -> Iterator[float]:
+    """Yield the rows that each scan or expand makes of one. With ``meets_hubs``, inner nodes tend to be hubs."""
     labels = {n.variable: tuple(dict.fromkeys((*outer.get(n.variable, ()), *n.labels))) for n in graph.nodes}
     bound = set(graph.arguments)
-    rows = 1.0
     left = list(graph.relationships)
     while left:
         ready = next((r for r in left if r.source in bound or r.target in bound), None)
         if ready is None:
             start = left[0].source
-            rows *= label_rows(statistics, labels.get(start, ()))
+            yield label_rows(statistics, labels.get(start, ()))
             bound.add(start)
             continue
         left.remove(ready)
         forwards = ready.source in bound
         near, far = (ready.source, ready.target) if forwards else (ready.target, ready.source)
         direction = ready.direction if forwards else ready.direction.reversed
-        rows *= _followed(ready.types, labels.get(near, ()), labels.get(far, ()), direction, far in bound, statistics)
+        rows = _followed(ready.types, labels.get(near, ()), labels.get(far, ()), direction, far in bound, statistics)
         if ready.length is not None:
             ends = (labels.get(near, ()), ready.types, labels.get(far, ()), direction)
             rows *= max(1.0, TrailEstimator(statistics).rows(*ends, ready.length.low, ready.length.high)[0])
+        if meets_hubs and near not in graph.arguments and far not in bound:
+            rows = max(rows, _hub_degree(ready.types, direction, statistics))
+        yield rows
         bound |= {near, far}
     for node in graph.nodes:
         if node.variable not in bound:
-            rows *= label_rows(statistics, node.labels)
-    return rows * inner.together(graph.predicates), len(graph.relationships)
+            yield label_rows(statistics, node.labels)
+
+
+def _hub_degree(types: tuple[str, ...], direction: Direction, statistics: Statistics) -> float:
+    """Return the mean degree if each node counts as often as it has such relationships."""
+    summaries = [statistics.degrees(None, type, direction) for type in types or (None,)]
+    return sum(summary.squares / max(1, summary.relationships) for summary in summaries)
 
 
 def _followed(

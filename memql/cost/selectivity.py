@@ -49,8 +49,10 @@ from ..plan.expr import LabelOperator as Op
 from ..plan.membership import as_membership
 from ..plan.memo import remembered
 from ..syntax.ast_expr import SubqueryKind
+from .constants import Costs
 from .corrections import Applied, part_of_predicate
-from .inner import exists_share
+from .evaluation import evaluation_ns
+from .inner import exists_share, visited_rows
 
 EQUALITY_GUESS: Final = 0.1
 RANGE_GUESS: Final = 1 / 3
@@ -204,6 +206,19 @@ class Selectivity:
             return self.of(predicate)
         share = self._damped(same)
         return min(1.0, self._damped([*same, predicate]) / share) if share else 0.0
+
+    def work_ns(self, expr: Expr, costs: Costs) -> float:
+        """Estimate the nanoseconds for one row, given the lengths of stored texts and the sizes of subqueries."""
+        match expr:
+            case Subquery(_, nodes.Match(nodes.Argument(), graph)):
+                row_ns = costs.expand_row_ns + sum(evaluation_ns(predicate, costs) for predicate in graph.predicates)
+                return costs.apply_row_ns + visited_rows(graph, self._labels, self._statistics) * row_ns
+            case Property(Variable(name), key) if (summary := self._summary(name, key)) is not None:
+                return costs.property_ns + summary.mean_characters() * costs.character_ns
+            case _:
+                parts = children(expr)
+                own = evaluation_ns(expr, costs) - sum(evaluation_ns(part, costs) for part in parts)
+                return own + sum(self.work_ns(part, costs) for part in parts)
 
     def part(self, predicate: Expr) -> str:
         """Return the name under which corrections for ``predicate`` are stored."""

@@ -28,8 +28,8 @@ from ..exec.rows.filter import Filter
 from ..exec.rows.hash_join import HashJoin
 from ..exec.runtime.operator import Alternative, Estimate, Operator
 from ..exec.scans.node_scan import ArgumentScan
-from ..plan.expr import Expr, Lenient, conjunction, conjuncts, free_variables, subqueries_in
-from ..plan.failure import cannot_fail
+from ..plan.expr import Expr, conjunction, conjuncts, free_variables, subqueries_in
+from ..plan.failure import cannot_fail, without_errors
 from ..plan.nodes import LogicalNode, Projection, Selection
 from ..plan.pattern import PatternGraph
 from ..plan.properties import asserts, is_volatile
@@ -105,7 +105,7 @@ def split_predicates(graph: PatternGraph, bound: frozenset[str]) -> tuple[tuple[
     for term in graph.predicates:
         is_early = free_variables(term) <= bound and not subqueries_in(term)
         if is_early:
-            early.append(term if cannot_fail(term) else Lenient(term))
+            early.append(without_errors(term))
         if not is_early or not cannot_fail(term):
             late.append(term)
     return tuple(early), tuple(late)

@@ -7,13 +7,16 @@ the operator multiplies row weights instead of producing rows.
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from itertools import takewhile
 
 from msgspec.structs import replace
 
 from ..exec.paths.expand import Expand, ExpandInto, ProjectEndpoints
-from ..exec.rows.filter import Attempt, BoundNodes, Filter, Untried
+from ..exec.rows.filter import BoundNodes, Filter
 from ..exec.rows.weights import ExpandWeights
+from ..exec.runtime.attempt import Attempt
 from ..exec.runtime.operator import Estimate, Operator
+from ..exec.scans.fallback import Fallback
 from ..exec.scans.index_lookup import Scan
 from ..exec.scans.index_search import RelationshipIndexSearch
 from ..exec.scans.node_scan import ArgumentScan
@@ -27,8 +30,8 @@ from ..plan.expr import (
     Variable,
     conjunction,
     free_variables,
-    subqueries_in,
 )
+from ..plan.failure import cannot_fail, without_errors
 from ..plan.nodes import ApplyKind
 from ..plan.pattern import PatternGraph, PatternNode, PatternRelationship
 from ..plan.properties import expressions_of, graph_variables, is_volatile
@@ -47,7 +50,9 @@ from .on_demand import (
     union,
     value_join,
 )
+from .patterns.access_path import AccessPath
 from .patterns.bitsets import FEW
+from .patterns.guards import guarded, unwrapped
 from .patterns.parts import name_of, parts_of
 from .patterns.steps import (
     BindNode,
@@ -64,6 +69,9 @@ from .patterns.steps import (
 )
 from .split_or import split_patterns
 from .uniqueness import Uniqueness
+
+plan_check: Callable[[Sequence[Costed], PatternGraph, Sequence[Expr]], None] | None = None
+"""Is given the finished steps of each pattern. Only tests and the fuzzer set it; see ``patterns.guard_check``."""
 
 
 def label_test(labels: Sequence[str]) -> LabelTest:
@@ -101,16 +109,18 @@ def plan_match(
     all matches or building a hash table would be wasted. ``as_set`` allows dropping duplicates (``distinct_rows``).
     ``is_stable`` tells whether a value join may keep its table for the whole statement.
     """
-    # Volatile predicates must be evaluated exactly once per complete match.
-    volatile = tuple(p for p in graph.predicates if is_volatile(p))
-    if volatile:
-        required |= frozenset().union(*map(free_variables, volatile))
-        graph = replace(graph, predicates=tuple(p for p in graph.predicates if p not in volatile))
+    # Volatile predicates must be evaluated exactly once per complete match, and they guard those that follow.
+    before = tuple(takewhile(lambda p: not is_volatile(p), graph.predicates))
+    if after := graph.predicates[len(before) :]:
+        last = tuple(p for p in after if is_volatile(p) or not cannot_fail(p))
+        required |= frozenset().union(*map(free_variables, last))
+        graph = replace(graph, predicates=(*before, *(without_errors(p) for p in after if not is_volatile(p))))
         matched = plan_match(
             graph, input, catalog, required, available, physical_expression, fold, False, joins, is_stable
         )
         rows = ExpandWeights(matched, estimate=matched.estimate)
-        return Filter(rows, physical_expression(conjunction(volatile)), estimate=matched.estimate)
+        return Filter(rows, physical_expression(conjunction(last)), estimate=matched.estimate)
+    graph, deferred = unwrapped(graph)
     rows = 1.0 if input.estimate is None else input.estimate.rows
     base = 0.0 if input.estimate is None else input.estimate.cost
     # A build side is evaluated eagerly: wasteful if the consumer stops early, and wrong if the input writes.
@@ -132,8 +142,9 @@ def plan_match(
         start = _tested_arguments(pattern, ArgumentScan(tuple(sorted(reads)), estimate=Estimate(1.0)), Estimate(1.0))
         return _Match(pattern, catalog, inputs, physical_expression, is_stable).whole(steps, start, outputs, 0.0)
 
-    input = with_error_checks(input, graph, costed, catalog, available, is_stable, variant)
-    for patterns in split_patterns(graph, catalog):
+    if not deferred:
+        input = with_error_checks(input, graph, costed, catalog, available, is_stable, variant)
+    for patterns in () if deferred else split_patterns(graph, catalog):
         made = tuple(sorted((required - available) & graph_variables(graph)))
         arms = tuple(variant(pattern, frozenset(made), available) for pattern in patterns)
         estimates = [arm.estimate for arm in arms if arm.estimate is not None]
@@ -146,7 +157,7 @@ def plan_match(
                 input, union.Union(arms, made, True, estimate=each), ApplyKind.CROSS, made, arguments, estimate=estimate
             )
     graph = planned
-    match = _Match(graph, catalog, available, physical_expression, is_stable)
+    match = _Match(graph, catalog, available, physical_expression, is_stable, deferred)
     if not isinstance(input, ArgumentScan) and _is_correlated(costed):
         # Both join sides start from the input rows, so an Apply passes them in as the argument.
         outer = _tested_arguments(graph, input, Estimate(rows, base))
@@ -199,7 +210,9 @@ class _Match:
         available: frozenset[str],
         physical_expression: Callable[[Expr], Expr],
         is_stable: Callable[[], bool],
+        deferred: Sequence[Expr] = (),
     ) -> None:
+        self._deferred = deferred
         self._is_stable = is_stable
         self._graph = graph
         self._catalog = catalog
@@ -211,13 +224,16 @@ class _Match:
         self._uniqueness = Uniqueness(graph, catalog)
         self._selectivity = catalog.selectivity(graph)
         self._name = name_of(graph)
-        self._attempts: dict[int, Attempt] = {}
-        """Maps the ``id`` of a predicate to the lenient filter that evaluates it."""
+        self._attempts: dict[int, list[Attempt]] = {}
+        """Maps the ``id`` of a predicate to the lenient filters and lookups that evaluate it."""
         self.variables = frozenset(self._nodes) | frozenset(self._relationships)
 
     def whole(self, costed: Sequence[Costed], input: Operator, required: frozenset[str], base: float) -> Operator:
         """Build all steps over ``input``, whose cost is ``base``, producing at least the columns ``required``."""
         solved = {r.variable for r in self._graph.relationships if r.variable in self._graph.arguments}
+        costed = guarded(costed, self._graph, self._deferred)
+        if plan_check is not None:
+            plan_check(costed, self._graph, self._deferred)
         return self._operator(costed, input, required, base, solved)
 
     def _operator(
@@ -238,16 +254,18 @@ class _Match:
                     terms = [step.predicate]
                     while position + 1 < len(costed):
                         following = costed[position + 1].step
-                        if not isinstance(following, Test) or following.lenient != step.lenient:
+                        if not isinstance(following, Test) or not self._share_a_filter(step, following):
                             break
                         position += 1
                         item = costed[position]
                         terms.append(following.predicate)
                         parts += parts_of(following, self._labels, self._selectivity, self._name)
+                    if not step.lenient and id(step.predicate) in self._attempts:
+                        parts = ()  # a repetition drops no rows, which feedback must not take for a wrong estimate
                     operator = self._filter(operator, terms, step.lenient, later[position])
                 case BindNode(path):
                     bind = path.physical(self._expression)
-                    operator = bind.operator(operator, path.variable not in live)
+                    operator = bind.operator(operator, path.variable not in live, self._fallback(path))
                 case BindRelationship() as step:
                     if isinstance(step.path.search, Scan):
                         self._catalog.use("type_scan")
@@ -288,19 +306,27 @@ class _Match:
             position += 1
         return operator
 
+    def _share_a_filter(self, first: Test, second: Test) -> bool:
+        """Return whether both tests are lenient, both repeat an attempt, or neither is involved in one."""
+        if first.lenient or second.lenient:
+            return first.lenient == second.lenient
+        return (id(first.predicate) in self._attempts) == (id(second.predicate) in self._attempts)
+
     def _filter(self, input: Operator, terms: Sequence[Expr], lenient: bool, live: frozenset[str]) -> Filter:
-        """Build a filter. It skips terms that an earlier lenient filter has evaluated without an error."""
         test = self._expression(conjunction(tuple(terms)))
         if lenient:
-            attempt = Attempt()
-            self._attempts.update((id(term), attempt) for term in terms)
-            return Filter(input, test, lenient, live, attempt)
-        attempts = frozenset(self._attempts[id(term)] for term in terms if id(term) in self._attempts)
-        rest = tuple(term for term in terms if id(term) not in self._attempts)
-        untried = None
-        if attempts and not subqueries_in(rest):  # a subquery must not be planned twice
-            untried = Untried.of(attempts, self._expression(conjunction(rest)) if rest else None)
-        return Filter(input, test, lenient, live, untried=untried)
+            return Filter(input, test, lenient, live, self._attempt(terms))
+        repeats = dict.fromkeys(attempt for term in terms for attempt in self._attempts.get(id(term), ()))
+        return Filter(input, test, lenient, live, repeats=tuple(repeats))
+
+    def _fallback(self, path: AccessPath) -> Fallback | None:
+        return None if path.fallback is None else Fallback(path.fallback, self._attempt(path.answers))
+
+    def _attempt(self, terms: Sequence[Expr]) -> Attempt:
+        attempt = Attempt()
+        for term in terms:
+            self._attempts.setdefault(id(term), []).append(attempt)
+        return attempt
 
     def reads(self, costed: Sequence[Costed]) -> frozenset[str]:
         """Return a superset of the input columns that the steps read."""
@@ -380,6 +406,7 @@ class _Match:
             path.search,
             path.values,
             source == target,
+            self._fallback(step.path),
         )
         tests = [_labels_hold(node) for node in labelled]
         tests += [differs(relationship.variable, self._relationship(other)) for other in apart]

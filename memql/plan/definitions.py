@@ -21,6 +21,8 @@ class Definitions:
         """The columns that a pattern or a search fills with stored elements."""
         self.collected: dict[str, Expr] = {}
         """The argument of each ``collect``."""
+        self.unwound: dict[str, Expr] = {}
+        """The list of each UNWIND that does not just undo a ``collect``."""
         self._add(root)
         if writes(root):
             self.elements.clear()  # reading a deleted element fails
@@ -52,6 +54,8 @@ class Definitions:
                 self.collected.update((a.variable, a.arguments[0]) for a in aggregates if a.function == "collect")
             case nodes.Unwind(_, Variable(source), variable) if source in self.collected:
                 self._define(((variable, self.collected[source]),))
+            case nodes.Unwind(_, source, variable):
+                self.unwound[variable] = source
             case _:
                 pass
 

@@ -55,13 +55,15 @@ class Variable(Struct, frozen=True):
 class Property(Located, frozen=True):
     """``subject.key`` of a node, relationship, map, temporal value or point."""
 
-    IGNORED: ClassVar[int] = 2
+    IGNORED: ClassVar[int] = 3
 
     subject: Expr
     key: str
     span: Span = NOWHERE
     safe_type: Type | None = None
     """As in ``Call``."""
+    may_mismatch: bool = False
+    """The subject is not known to have properties. The binder sets this, and ``rewrite.mark_safe`` may clear it."""
 
 
 class Call(Located, frozen=True):
@@ -73,13 +75,15 @@ class Call(Located, frozen=True):
     ``tolower``, ``vector.similarity.cosine``.
     """
 
-    IGNORED: ClassVar[int] = 2
+    IGNORED: ClassVar[int] = 3
 
     function: str
     arguments: tuple[Expr, ...]
     span: Span = NOWHERE
     safe_type: Type | None = None
     """The type of the result, once ``rewrite.mark_safe`` has shown that the call succeeds if its arguments do."""
+    may_mismatch: bool = False
+    """As in ``Property``: an argument is not known to have a type that the function takes."""
 
 
 class And(Struct, frozen=True):
@@ -141,9 +145,13 @@ class LabelTest(Struct, frozen=True):
 class HasLabels(Located, frozen=True):
     """Tests a node's labels or a relationship's type; a null operand gives null."""
 
+    IGNORED: ClassVar[int] = 2
+
     operand: Expr
     test: LabelTest
     span: Span = NOWHERE
+    may_mismatch: bool = False
+    """As in ``Property``: the operand is not known to be an element."""
 
 
 class ListOf(Struct, frozen=True):
@@ -162,6 +170,8 @@ class AllProperties(Struct, frozen=True):
     """All properties of a node, relationship or map, as a map: ``n {.*}`` and ``properties(n)``."""
 
     subject: Expr
+    may_mismatch: bool = False
+    """As in ``Property``."""
 
 
 class MergedMap(Struct, frozen=True):

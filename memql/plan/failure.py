@@ -20,7 +20,7 @@ from .transform import children, is_logical
 
 COMPARISONS: Final = frozenset(("=", "<>", "<", "<=", ">", ">=", "STARTS WITH", "ENDS WITH", "CONTAINS"))
 OF_ELEMENTS: Final = {"id": Type.INTEGER, "elementid": Type.STRING, "type": Type.STRING}
-"""The functions whose argument is assumed to be an element, with their results."""
+"""The functions that cannot fail on the elements that they take, with their results."""
 SAFE_AGGREGATES: Final = frozenset(("count", "collect", "min", "max"))
 """The aggregates that accept values of any type."""
 
@@ -52,7 +52,7 @@ def cannot_fail(predicate: e.Expr) -> bool:
             return cannot_fail(otherwise) and all(cannot_fail(test) and cannot_fail(then) for test, then in branches)
         case e.IsNull(operand):
             return is_safe(operand)
-        case e.HasLabels(e.Variable()) | e.Lenient():
+        case e.HasLabels(e.Variable(), may_mismatch=False) | e.Lenient():
             return True
         case e.Subquery(SubqueryKind.EXISTS, plan) if is_logical(plan):
             return plan_is_safe(plan)  # pyright: ignore[reportArgumentType]
@@ -61,16 +61,16 @@ def cannot_fail(predicate: e.Expr) -> bool:
 
 
 def is_safe(value: e.Expr) -> bool:
-    """Return whether ``value`` evaluates without an error. In ``x.key``, x is assumed to be an element or a map."""
+    """Return whether ``value`` evaluates without an error."""
     check_cancelled()
     match value:
         case e.Literal() | e.Parameter() | e.Variable() | e.PathOf():
             return True
-        case e.Property(e.Variable()) | e.AllProperties(e.Variable()):
+        case e.Property(e.Variable(), may_mismatch=False) | e.AllProperties(e.Variable(), may_mismatch=False):
             return True
         case e.Call() | e.Property() if value.safe_type is not None:
             return all(map(is_safe, e.children(value)))
-        case e.Call(function, (e.Variable(),)) if function in OF_ELEMENTS:
+        case e.Call(function, (e.Variable(),), may_mismatch=False) if function in OF_ELEMENTS:
             return True
         case e.ListOf(items) | e.Coalesce(items) | e.MergedMap(items):
             return all(map(is_safe, items))
@@ -84,6 +84,11 @@ def is_safe(value: e.Expr) -> bool:
             return all(is_safe(item) for _, item in entries)
         case _:
             return cannot_fail(value)
+
+
+def without_errors(predicate: e.Expr) -> e.Expr:
+    """Return a form of ``predicate`` that may run before its guards. If that is another one, the caller repeats it."""
+    return predicate if cannot_fail(predicate) else e.Lenient(predicate)
 
 
 def failing_parts(predicate: e.Expr) -> list[e.Expr]:

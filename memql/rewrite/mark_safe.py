@@ -25,19 +25,19 @@ from ..functions.registry import DIRECTION, Safe, lookup
 from ..plan import expr as e
 from ..plan import nodes
 from ..plan.assumptions import Assumption, Needs, can_be_tried, has_parameters, value_of
-from ..plan.failure import COMPARISONS, OF_ELEMENTS, may_filter_early
+from ..plan.failure import COMPARISONS, OF_ELEMENTS, cannot_fail, may_filter_early, without_errors
 from ..plan.nodes import LogicalNode
 from ..plan.properties import is_small
 from ..syntax.ast_expr import SubqueryKind
 from ..syntax.fingerprint import lifted_type
-from ..types import TYPES, Domain, Type, classes_of, type_of
+from ..types import TYPES, WITH_KEYS, Domain, Type, classes_of, type_of
 from .expressions import map_expressions
 from .rule import RuleCatalog, rule
 
 _NOTHING: Final[Needs] = frozenset()
 _BOOLEAN, _LIST = Domain(Type.BOOLEAN), Domain(Type.LIST)
 _WITH_COMPONENTS: Final = (Domain(Type.MAP), Domain(Type.TEMPORAL | Type.POINT))
-"""What has no ``.key`` that fails. A component of a duration can overflow."""
+"""The parts of ``WITH_KEYS`` that a computed subject may have."""
 
 _MOVED: Final = frozenset(
     (nodes.Match, nodes.Selection, nodes.Projection, nodes.Aggregation, nodes.Sort, nodes.Top, nodes.Unwind)
@@ -57,7 +57,7 @@ _SUBQUERIES: Final = {
 _ELEMENTS: Final = {Element.NODE: Type.NODE, Element.RELATIONSHIP: Type.RELATIONSHIP}
 
 
-@rule(on=(e.Call, e.Property, e.Quantifier, e.ListComprehension))
+@rule(on=(e.Call, e.Property, e.HasLabels, e.AllProperties, e.Quantifier, e.ListComprehension))
 def mark_safe(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
     """Mark the operations that cannot fail on the types of their operands."""
     if type(node) not in _MOVED:
@@ -72,11 +72,16 @@ class _Marking:
     def __init__(self, catalog: RuleCatalog) -> None:
         self._catalog = catalog
         self._of_columns = catalog.column_needs
+        self._lists: dict[str, e.Expr] = {}
+        """The list of each loop variable that has been met."""
 
     # --- marks
 
     def predicate(self, expr: e.Expr) -> e.Expr:
         """Mark an expression whose value must be a boolean."""
+        if type(expr) is e.Lenient:
+            marked = self.predicate(expr.predicate)
+            return expr if marked is expr.predicate and not cannot_fail(marked) else without_errors(marked)
         expr = self.value(expr)
         if type(expr) is e.Coalesce:
             return e.map_children(expr, self._flag)
@@ -90,8 +95,18 @@ class _Marking:
     def value(self, expr: e.Expr) -> e.Expr:
         """Mark an expression and its parts."""
         match expr:
+            case e.Property(e.Variable() as subject, may_mismatch=True):
+                return self._matching(expr, subject, WITH_KEYS)
+            case e.AllProperties(e.Variable() as subject, may_mismatch=True):
+                return self._matching(expr, subject, Type.ELEMENT | Type.MAP)
+            case e.HasLabels(e.Variable() as subject, may_mismatch=True):
+                return self._matching(expr, subject, Type.ELEMENT)
+            case e.Call(name, (e.Variable() as subject,), may_mismatch=True) if name in OF_ELEMENTS:
+                return self._matching(expr, subject, Type.RELATIONSHIP if name == "type" else Type.ELEMENT)
             case e.Variable() | e.Literal() | e.Parameter() | e.Property(e.Variable()):
                 return expr
+            case e.Quantifier() | e.ListComprehension():
+                self._lists[expr.variable] = expr.source
             case e.And() | e.Or() | e.Call("NOT" | "XOR"):
                 return e.map_children(expr, self.predicate)
         expr = e.map_children(expr, self.value)
@@ -105,6 +120,10 @@ class _Marking:
                 return replace(expr, has_list=True)
             case _:
                 return expr
+
+    def _matching(self, expr: e.Expr, subject: e.Variable, allowed: Type) -> e.Expr:
+        """Clear ``may_mismatch`` if the definition of a variable shows what the binder could not."""
+        return replace(expr, may_mismatch=False) if self._is_in(subject, Domain(allowed)) else expr
 
     def _result(self, call: e.Call) -> Type | None:
         """Return the type of the call's result, if its operands are among those on which it cannot fail."""
@@ -161,6 +180,8 @@ class _Marking:
                 if element is None or domain.least is not None:
                     return None
                 return frozenset((HasTypes(element, key, classes_of(domain.type), domain.dimensions),))
+            case e.Call("head" | "last" | "index", (source, *_)):
+                return self._of_items(source, domain)
             case e.Coalesce(operands):
                 return _all_of([self._needs(operand, domain) for operand in operands])
             case e.Case(branches, otherwise):
@@ -175,9 +196,29 @@ class _Marking:
             return _NOTHING if domain.includes(_ELEMENTS[element]) else None
         if name in definitions.collected:
             return _NOTHING if domain.includes(Type.LIST) else None
+        if (source := self._lists.get(name) or definitions.unwound.get(name)) is not None:
+            return self._of_items(source, domain)
         if name not in definitions.expressions:
             return None
         return _all_of([self._needs(self.value(expr), domain) for expr in definitions.expressions[name]])
+
+    def _of_items(self, source: e.Expr, domain: Domain) -> Needs | None:
+        """Return what would keep the items of a list in ``domain``."""
+        definitions = self._catalog.definitions
+        match source:
+            case e.Call("nodes" | "relationships" as name):
+                return _NOTHING if domain.includes(Type.NODE if name == "nodes" else Type.RELATIONSHIP) else None
+            case e.Call("tail" | "reverse" | "slice" | "slice from" | "slice to", (whole, *_)):
+                return self._of_items(whole, domain)
+            case e.Variable(name) if name in definitions.collected:
+                return self._needs(definitions.collected[name], domain)
+            case e.Variable(name) if name in definitions.expressions:
+                return _all_of([self._of_items(expr, domain) for expr in definitions.expressions[name]])
+            case e.ListOf(items) if is_small(source):
+                return _all_of([self._needs(item, domain) for item in items])
+            case _:
+                is_plain = domain == Domain(domain.type)
+                return self._of_constant(source, Domain(Type.LIST, items=domain.type)) if is_plain else None
 
     def _of_constant(self, expr: e.Expr, domain: Domain) -> Needs | None:
         if not can_be_tried(expr) or not is_small(expr):

@@ -5,8 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import Final
 
-from msgspec import Struct
-
 from memoradb.core.batch import Batch
 from memoradb.core.columns import IntArray
 
@@ -14,6 +12,7 @@ from ...kernels.boolean import kept_or_failing
 from ...kernels.compile import compile_count, compile_predicate
 from ...plan.expr import Call, Expr, Literal, Parameter, Property, Variable, conjuncts, free_variables
 from ...plan.printer import show, show_variable
+from ..runtime.attempt import Attempt
 from ..runtime.context import Context
 from ..runtime.deferred_errors import prefixed
 from ..runtime.operator import ColumnUse, Frame, Operator
@@ -35,38 +34,12 @@ def _compares_property(test: Expr) -> bool:
             return False
 
 
-class Untried(Struct, frozen=True, eq=False):
-    """The residual predicate of a filter whose other conjuncts were already tested by lenient filters below it.
-
-    ``attempts`` identifies those filters. ``Context.memo`` records whether each has run and whether it hit an error.
-    """
-
-    attempts: frozenset[Attempt]
-    positions: Callable[[Batch, Context], IntArray] | None
-    count: Callable[[Batch, Context], int] | None
-
-    @staticmethod
-    def of(attempts: frozenset[Attempt], rest: Expr | None) -> Untried:
-        """Compile ``rest``, the part of the predicate that no lenient filter tests."""
-        if rest is None:
-            return Untried(attempts, None, None)
-        return Untried(attempts, compile_predicate(rest), compile_count(rest))
-
-    def suffices(self, context: Context) -> bool:
-        """Return whether the residual is enough: the statement is read-only and no lenient filter hit an error."""
-        return context.unchanging and all(context.memo.get(attempt) is False for attempt in self.attempts)
-
-
-class Attempt:
-    """A token that identifies a lenient filter in ``Context.memo``."""
-
-
 class Filter(Operator):
     """Keep the rows for which ``predicate`` is true.
 
-    A ``lenient`` filter also keeps rows whose evaluation raises, because a later filter tests them again. It records
-    errors under ``attempt``; if there were none, the later filter evaluates only its ``untried`` residual. ``live``
-    names the columns that later operators read; None keeps all columns.
+    A ``lenient`` filter also keeps rows whose evaluation raises, and records that under ``attempt``. A later filter
+    ``repeats`` such attempts, and evaluates nothing unless one has failed. ``live`` names the columns that later
+    operators read; None keeps all columns.
     """
 
     input: Operator
@@ -74,7 +47,7 @@ class Filter(Operator):
     lenient: bool = False
     live: frozenset[str] | None = None
     attempt: Attempt | None = None
-    untried: Untried | None = None
+    repeats: tuple[Attempt, ...] = ()
     _positions: Callable[[Batch, Context], IntArray] | None = None
     _count: Callable[[Batch, Context], int] | None = None
     _is_cheap: bool = False
@@ -99,16 +72,13 @@ class Filter(Operator):
         return (self.predicate,)
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
-        untried = self.untried
         if self.attempt is not None:
-            context.memo.setdefault(self.attempt, False)
+            self.attempt.begin(context)
 
         def kept(batch: Batch) -> Batch | None:
+            if self.repeats and all(attempt.is_conclusive(context) for attempt in self.repeats):
+                return batch.narrowed(self.live)
             positions, count = self._positions, self._count
-            if untried is not None and untried.suffices(context):
-                if untried.positions is None:
-                    return batch.narrowed(self.live)
-                positions, count = untried.positions, None if count is None else untried.count
             assert positions is not None
             if count is not None and batch.row is None and batch.weight is None:
                 rows = count(batch, context)  # no column is live, so only the row count matters
@@ -137,11 +107,13 @@ class Filter(Operator):
         """Return the positions of the rows for which the predicate is true or raises."""
         assert self._positions is not None
         found, has_failed = kept_or_failing(self._positions, batch, context)
-        if has_failed:
-            context.memo[self.attempt] = True
+        if has_failed and self.attempt is not None:
+            self.attempt.fail(context)
         return found
 
     def describe(self) -> str:
+        if self.repeats:
+            return f"{show(self.predicate)} (if it has failed)"
         return show(self.predicate) + (" (or fails)" if self.lenient else "")
 
 

@@ -27,11 +27,11 @@ from memoradb.core.weights import summed
 
 from ...kernels.grouping import column_codes, combined_codes, firsts, numbered
 from ...plan.printer import show_variable
+from ..runtime.attempt import Attempt
 from ..runtime.context import Context, batch_bytes
 from ..runtime.deferred_errors import error_last
 from ..runtime.operator import ColumnUse, Frame, Operator
 from ..runtime.traversal import is_plain
-from .filter import Attempt
 
 WINDOW_BATCHES: Final = 16
 """The number of full batches that are merged together. It bounds memory, and the time between cancellation checks."""
@@ -43,8 +43,8 @@ Groups: TypeAlias = tuple[IntArray, IntArray]
 class Merging(Struct, frozen=True):
     """Rows merge if they have the same ``keys``. With ``as_set``, their weights do not matter.
 
-    ``keys`` omits the columns that are only read to repeat the lenient filters ``attempts``. Rows therefore stop
-    merging once such a filter has let an error pass.
+    ``keys`` omits the columns that are only read to repeat ``attempts``. Rows therefore stop merging once one of
+    them has let an error pass.
     """
 
     keys: tuple[str, ...]
@@ -64,7 +64,7 @@ class Merging(Struct, frozen=True):
                 yield window, self._groups(window, context)
 
     def _groups(self, window: Batch, context: Context) -> Groups | None:
-        if any(context.memo.get(attempt) for attempt in self.attempts):
+        if any(attempt.has_failed(context) for attempt in self.attempts):
             return None
         codes = [] if window.row is None else [window.row]
         for name in self.keys:

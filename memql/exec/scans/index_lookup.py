@@ -380,8 +380,6 @@ class AnyOf(Search, frozen=True):
     """The union of several searches; each arm is (search, start, stop), with the range of its operands."""
 
     arms: tuple[tuple[Search, int, int], ...]
-    fallback: Scan | None = None
-    """The candidates of a row whose operands fail. The filter that follows raises the error only if it reaches it."""
 
     @property
     def name(self) -> str:

@@ -9,6 +9,7 @@ import numpy as np
 from memoradb.core.arrays import distinct, distinct_pairs
 from memoradb.core.batch import Batch
 from memoradb.core.columns import Column, ConstantColumn, IntArray, node_column
+from memoradb.core.errors import MemQLError
 from memoradb.core.semantics import is_equal_to_itself
 from memoradb.core.values import Value
 from memoradb.storage.view import Element, RangeBound
@@ -17,12 +18,10 @@ from ...kernels.compile import Evaluator, compile_expression
 from ...plan.expr import Expr
 from ...plan.printer import show
 from ..runtime.context import Context
-from ..runtime.deferred_errors import prefixed
 from ..runtime.operator import Demand, Frame, Operator
+from .fallback import Fallback
 from .index_lookup import ById, list_items, spread
 from .node_scan import cross, growing
-
-_VALUE = " value"
 
 
 def with_nodes(batch: Batch, positions: IntArray, variable: str, slots: IntArray) -> Batch:
@@ -42,14 +41,24 @@ def keep_labelled(
     return positions, slots
 
 
-def evaluated(batch: Batch, evaluate: Evaluator, context: Context) -> Iterator[tuple[Batch, Column]]:
-    """Yield (rows, evaluated column). If a row fails, yield the preceding rows before raising."""
-    if batch.length == 1:
-        yield batch, evaluate(batch, context)
-        return
-    for piece in prefixed(batch, lambda b: b.with_columns({_VALUE: evaluate(b, context)})):
-        column = piece.columns.pop(_VALUE)
-        yield piece, column
+def evaluated(
+    batch: Batch, evaluate: Evaluator, context: Context, fallback: Fallback | None = None
+) -> Iterator[tuple[Batch, Column | Fallback]]:
+    """Yield (rows, evaluated column) in order. A row that fails gets ``fallback`` instead, or raises without one."""
+    if fallback is not None:
+        fallback.attempt.begin(context)
+    try:
+        column = evaluate(batch, context)
+    except MemQLError:
+        if batch.length > 1:
+            middle = batch.length // 2
+            yield from evaluated(batch.slice(0, middle), evaluate, context, fallback)
+            yield from evaluated(batch.slice(middle, batch.length), evaluate, context, fallback)
+            return
+        if fallback is None:
+            raise
+        column = fallback
+    yield batch, column
 
 
 def pieces(batch: Batch, positions: IntArray, variable: str, slots: IntArray, context: Context) -> Iterator[Batch]:
@@ -85,6 +94,7 @@ class NodeIndexSeek(Operator):
     labels: tuple[str, ...] = ()
     unique: bool = False
     """Whether each value has at most one node, so that a LIMIT can save nothing."""
+    fallback: Fallback | None = None
     _value: Evaluator | None = None
 
     def __post_init__(self) -> None:
@@ -93,7 +103,10 @@ class NodeIndexSeek(Operator):
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         assert self._value is not None
         for batch in context.batches(self.input, frame):
-            for piece, column in evaluated(batch, self._value, context):
+            for piece, column in evaluated(batch, self._value, context, self.fallback):
+                if isinstance(column, Fallback):
+                    yield from cross(piece, self.variable, column.slots(context), context.rows_max)
+                    continue
                 if frame.demand is not None and piece.length == 1 and not self.many and not self.unique:
                     for slots in sought_on_demand(self.index, column.values(), frame.demand, context):
                         yield from _for_all(piece, self.variable, slots, self.labels, context)
@@ -191,6 +204,7 @@ class NodeIndexPrefix(Operator):
         assert self._prefix is not None
         for batch in context.batches(self.input, frame):
             for piece, column in evaluated(batch, self._prefix, context):
+                assert not isinstance(column, Fallback)
                 if isinstance(column, ConstantColumn):
                     if type(column.value) is str:
                         slots = context.view.index_prefix(self.index, column.value)
@@ -218,6 +232,7 @@ class NodeById(Operator):
     labels: tuple[str, ...] = ()
     text: bool = False
     """Whether the ids are element ids."""
+    fallback: Fallback | None = None
     _value: Evaluator | None = None
 
     def __post_init__(self) -> None:
@@ -231,7 +246,10 @@ class NodeById(Operator):
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         assert self._value is not None
         for batch in context.batches(self.input, frame):
-            for piece, column in evaluated(batch, self._value, context):
+            for piece, column in evaluated(batch, self._value, context, self.fallback):
+                if isinstance(column, Fallback):
+                    yield from cross(piece, self.variable, column.slots(context), context.rows_max)
+                    continue
                 if isinstance(column, ConstantColumn):
                     slots = self.search.slots([column.value], context.view)
                     yield from _for_all(piece, self.variable, slots, self.labels, context)

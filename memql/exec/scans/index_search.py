@@ -17,6 +17,7 @@ from ...plan.expr import Expr
 from ..runtime.context import Context
 from ..runtime.operator import Demand, Frame, Operator
 from ..runtime.traversal import arrow
+from .fallback import Fallback
 from .index_lookup import AnyOf, ById, Lookup, Scan, Search
 from .index_scan import keep_labelled, sought_on_demand
 from .node_scan import cross
@@ -34,14 +35,26 @@ GROWTH_MAX: Final = 128
 
 
 def found(
-    batch: Batch, lookup: Search, evaluators: tuple[Evaluator, ...], kind: Kind, context: Context, demand: Demand | None
+    batch: Batch,
+    lookup: Search,
+    evaluators: tuple[Evaluator, ...],
+    kind: Kind,
+    context: Context,
+    demand: Demand | None,
+    fallback: Fallback | None = None,
 ) -> Iterator[tuple[Batch, IntArray]]:
     """Run the lookup for each row and yield bounded chunks of (repeated input rows, matching slots)."""
+    if fallback is not None:
+        fallback.attempt.begin(context)
     if demand is not None and batch.length == 1 and isinstance(lookup, Lookup) and lookup.is_one_value:
-        values = [evaluate(batch, context).item(0) for evaluate in evaluators]
-        for slots in sought_on_demand(lookup.index, values, demand, context):
-            yield batch.take(np.zeros(len(slots), np.int64)), slots
-        return
+        try:
+            values = [evaluate(batch, context).item(0) for evaluate in evaluators]
+        except MemQLError:
+            pass  # it fails again below
+        else:
+            for slots in sought_on_demand(lookup.index, values, demand, context):
+                yield batch.take(np.zeros(len(slots), np.int64)), slots
+            return
     is_keyed = isinstance(lookup, ById) or (isinstance(lookup, Lookup) and lookup.is_seek)
     start, size, rows_max = 0, FIRST_KEYS if is_keyed else FIRST_ROWS, context.rows_max
     while start < batch.length:
@@ -53,9 +66,9 @@ def found(
             if rows.length > 1:  # the rows before the failing one come first
                 size = rows.length // 2
                 continue
-            if not isinstance(lookup, AnyOf) or lookup.fallback is None:
+            if fallback is None:
                 raise
-            positions, slots = None, lookup.fallback.slots((), context.view)
+            positions, slots = None, fallback.slots(context)
         if positions is None:
             for piece in cross(rows, _SLOTS, slots, rows_max, kind):
                 column = piece.columns.pop(_SLOTS)
@@ -124,6 +137,7 @@ class NodeIndexSearch(Operator):
     lookup: Search
     values: tuple[Expr, ...]
     labels: tuple[str, ...] = ()
+    fallback: Fallback | None = None
     _values: tuple[Evaluator, ...] = ()
 
     def __post_init__(self) -> None:
@@ -131,7 +145,8 @@ class NodeIndexSearch(Operator):
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         for batch in context.batches(self.input, frame):
-            for piece, slots in found(batch, self.lookup, self._values, Kind.NODE, context, frame.demand):
+            chunks = found(batch, self.lookup, self._values, Kind.NODE, context, frame.demand, self.fallback)
+            for piece, slots in chunks:
                 rows, kept = keep_labelled(np.arange(len(slots)), slots, self.labels, context)
                 if len(kept):
                     piece = piece if len(kept) == len(slots) else piece.take(rows)
@@ -158,6 +173,7 @@ class RelationshipIndexSearch(Operator):
     values: tuple[Expr, ...]
     closed: bool = False
     """Whether only self-loops match."""
+    fallback: Fallback | None = None
     _values: tuple[Evaluator, ...] = ()
 
     def __post_init__(self) -> None:
@@ -165,7 +181,8 @@ class RelationshipIndexSearch(Operator):
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         for batch in context.batches(self.input, frame):
-            for piece, slots in found(batch, self.lookup, self._values, Kind.RELATIONSHIP, context, frame.demand):
+            chunks = found(batch, self.lookup, self._values, Kind.RELATIONSHIP, context, frame.demand, self.fallback)
+            for piece, slots in chunks:
                 if self.closed:
                     starts, ends = context.view.endpoints(slots)
                     rows = np.flatnonzero(starts == ends)

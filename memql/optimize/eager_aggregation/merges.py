@@ -25,12 +25,12 @@ from ...exec.rows.distinct import Distinct
 from ...exec.rows.filter import BoundNodes, Filter
 from ...exec.rows.merge_rows import MergeRows, Merging
 from ...exec.rows.project import Project
+from ...exec.runtime.attempt import Attempt
 from ...exec.runtime.operator import Estimate, Operator
 from ...exec.subqueries.apply import Apply
 from ...exec.trees.merged_expand import MergedExpand
-from ...plan.expr import Variable, conjuncts, free_variables
+from ...plan.expr import Variable
 from ...plan.nodes import ApplyKind
-from ...plan.printer import show
 from ..catalog import PlanningCatalog
 from ..group_keys import combinations_max
 from .pipeline import Consumer, Stage, chained, estimate_of, inner_plan, pipeline_of, remaining_ns, source_rows
@@ -108,15 +108,9 @@ class _Merges:
         return isinstance(self._source, Distinct) and names.issuperset(self._source.columns)
 
     def _reads(self, position: int) -> frozenset[str]:
-        """Return what a stage reads, apart from the terms that a lenient filter has tested (see ``Merging``)."""
+        """Return what a stage reads, unless it only repeats lenient attempts (see ``Merging``)."""
         stage = self._stages[position]
-        if not isinstance(stage.operator, Filter):
-            return stage.use.reads
-        earlier = _lenient_filters(self._stages[:position])
-        # Equality alone would take the literal 2 for 2.0.
-        tested = [(term, show(term)) for test in earlier for term in conjuncts(test.predicate)]
-        terms = (term for term in conjuncts(stage.operator.predicate) if (term, show(term)) not in tested)
-        return frozenset().union(*map(free_variables, terms))
+        return frozenset() if _repeated([stage]) else stage.use.reads
 
     def _best(self, position: int, rows: float, telling: frozenset[str]) -> tuple[_Merge, float, float] | None:
         """Return the merge that saves most before a stage, if any does, with the rows that it leaves and its cost."""
@@ -188,7 +182,7 @@ class _Merges:
             most *= combinations_max(input, merge.keys - {hop.source}, self._values)
             if most < rows * stage.fan_out:
                 stage = replace(stage, fan_out=most / rows, row_ns=stage.row_ns * most / (rows * stage.fan_out))
-        attempts = tuple(test.attempt for test in _lenient_filters(self._stages[:position]) if test.attempt)
+        attempts = _repeated(self._stages[position:])
         merging = Merging(tuple(sorted(merge.keys)), self._consumer.as_set, attempts)
         if merge.in_expand:
             expand = MergedExpand(**asdict(stage.operator), merging=merging)
@@ -217,5 +211,6 @@ class _Merges:
         return replace(stage, operator=operator.with_fields(inner=inner), fan_out=fan_out, row_ns=row_ns)
 
 
-def _lenient_filters(stages: Sequence[Stage]) -> list[Filter]:
-    return [stage.operator for stage in stages if isinstance(stage.operator, Filter) and stage.operator.lenient]
+def _repeated(stages: Sequence[Stage]) -> tuple[Attempt, ...]:
+    filters = (stage.operator for stage in stages if isinstance(stage.operator, Filter))
+    return tuple(attempt for filter in filters for attempt in filter.repeats)

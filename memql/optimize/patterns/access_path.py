@@ -12,7 +12,8 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from ...exec.runtime.operator import Operator
-from ...exec.scans.index_lookup import AnyOf, ById, Incident, Lookup, Search, Tuples
+from ...exec.scans.fallback import Fallback
+from ...exec.scans.index_lookup import AnyOf, ById, Incident, Lookup, Scan, Search, Tuples
 from ...exec.scans.index_scan import NodeById, NodeIndexPrefix, NodeIndexRange, NodeIndexSeek
 from ...exec.scans.index_search import NodeIndexSearch
 from ...exec.scans.node_scan import NodeScan
@@ -35,6 +36,8 @@ class AccessPath(Struct, frozen=True):
     values: tuple[Expr, ...] = ()
     narrows: tuple[Expr, ...] = ()
     """The predicates that ``rows`` accounts for, although they still need a filter."""
+    fallback: Scan | None = None
+    """The candidates of a row whose ``values`` fail. If there is one, a filter repeats ``answers``."""
 
     @property
     def is_union(self) -> bool:
@@ -53,23 +56,23 @@ class AccessPath(Struct, frozen=True):
         """Return this path with the subqueries in its lookup values planned by ``expression``."""
         return replace(self, values=tuple(map(expression, self.values)))
 
-    def operator(self, input: Operator, dead: bool = False) -> Operator:
+    def operator(self, input: Operator, dead: bool = False, fallback: Fallback | None = None) -> Operator:
         """Build the operator for this path. ``dead`` means that the node is never read, only counted."""
         variable, values, labels = self.variable, self.values, self.labels
         match self.search:
             case None:
                 return NodeScan(input, None if dead else variable, labels)
-            case Lookup(index, (_,), (many,), unique=unique):
-                return NodeIndexSeek(input, variable, index, values[0], many, labels, unique)
-            case Lookup(index, (_,), prefix=True):
+            case Lookup(index, (_,), (many,), unique=unique) if not (many and fallback):
+                return NodeIndexSeek(input, variable, index, values[0], many, labels, unique, fallback)
+            case Lookup(index, (_,), prefix=True) if not fallback:
                 return NodeIndexPrefix(input, variable, index, values[0], labels)
-            case Lookup(index, (_,), (), low, high) if max(len(low), len(high)) == 1:
+            case Lookup(index, (_,), (), low, high) if max(len(low), len(high)) == 1 and not fallback:
                 first, last = (values[0], low[0]) if low else None, (values[-1], high[0]) if high else None
                 return NodeIndexRange(input, variable, index, first, last, labels)
-            case ById(_, text, many):
-                return NodeById(input, variable, values[0], many, labels, text)
+            case ById(_, text, many) if not (many and fallback):
+                return NodeById(input, variable, values[0], many, labels, text, fallback)
             case search:
-                return NodeIndexSearch(input, variable, search, values, labels)
+                return NodeIndexSearch(input, variable, search, values, labels, fallback)
 
 
 def list_operands(search: Search | None, values: tuple[Expr, ...]) -> list[Expr]:

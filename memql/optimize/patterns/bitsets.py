@@ -7,7 +7,8 @@ from typing import Final
 
 from memoradb.storage.view import Follows
 
-from ...cost.evaluation import cheap_first, filter_ns
+from ...cost.evaluation import filter_ns
+from ...cost.predicate_order import predicate_order
 from ...plan.expr import Expr, Or, Subquery, children, free_variables
 from ...plan.pattern import PatternGraph, PatternNode, PatternRelationship
 from ..catalog import PlanningCatalog
@@ -81,7 +82,8 @@ class PatternIndex:
         for number, mask in enumerate(self.reads):
             self.alike[mask] = self.alike.get(mask, 0) | 1 << number
         self.has_subquery = [_has_subquery(p) for p in graph.predicates]
-        ranks = {id(p): rank for rank, p in enumerate(cheap_first(graph.predicates, self.catalog.costs))}
+        order = predicate_order(graph.predicates, self.selectivity, self.catalog.costs)
+        ranks = {id(p): rank for rank, p in enumerate(order)}
         self.filter_ns = [filter_ns(p, self.catalog.costs) for p in graph.predicates]
         """The cost of each predicate for one row."""
         self.rank = [ranks[id(p)] for p in graph.predicates]

@@ -59,7 +59,7 @@ class Estimates:
         """Estimate the fan-out of ``step`` per row, before and after checking the target's labels."""
         relationships, predicates = self._near[step.source]
         number = self._number[step.relationship.variable]
-        key = (number, step.backwards, state.solved & relationships, (state.done | state.tested) & predicates)
+        key = (number, step.backwards, state.solved & relationships, (state.done | state.keyed) & predicates)
         found = self._known_means.get(key)
         if found is None:
             found = self._known_means[key] = self._means(state, step)
@@ -98,7 +98,7 @@ class Estimates:
         for reached_by in self._reached_by(state, step) or (None,):
             mean = max(mean, self._degree(source, reached_by, relationship.types, (), step.direction))
             kept = max(kept, self._degree(source, reached_by, relationship.types, target, step.direction))
-        tested = self._pattern.about.get(step.source, 0) & (state.done | state.tested)
+        tested = self._pattern.about.get(step.source, 0) & (state.done | state.keyed)
         if tested and len(relationship.types) == 1 and relationship.length is None:
             # Filtered nodes may have atypical degrees: scale by the selectivity among relationship endpoints.
             met_by = Follows(relationship.types, step.direction)
@@ -117,7 +117,7 @@ class Estimates:
             # A correction of this step has the target's true degree in it already.
             degrees = self._means if self._corrects and self.correction(step) != 1.0 else self.degrees
             return degrees(state, back)[1] / mean if mean else 1.0
-        tested = self._pattern.about.get(step.target, 0) & (state.done | state.tested)
+        tested = self._pattern.about.get(step.target, 0) & (state.done | state.keyed)
         if not tested or len(step.relationship.types) != 1:
             return 1.0
         met_by = Follows(step.relationship.types, step.direction.reversed)
@@ -176,7 +176,7 @@ class Estimates:
         """Estimate the selectivity of predicate ``number``, given those already applied to the same variables."""
         if not self._counted >> number & 1:
             return 1.0
-        same = self._pattern.alike[self._pattern.reads[number]] & self._counted & (state.done | state.tested)
+        same = self._pattern.alike[self._pattern.reads[number]] & self._counted & (state.done | state.keyed)
         subject = self._pattern.subject[number]
         if subject is not None:
             met_by = self._met_by(state, subject)

@@ -21,8 +21,6 @@ from .estimates import Estimates
 from .extensions import Extensions
 from .partial_plan import State
 from .steps import (
-    BindNode,
-    BindRelationship,
     Follow,
     Join,
 )
@@ -112,9 +110,6 @@ class Joins:
     def _may_step_run_early(self, item: State) -> bool:
         assert item.last is not None
         match item.last.step:
-            case BindNode(path) | BindRelationship(path, _):
-                if path.may_fail:
-                    return False
             case Follow(relationship) if relationship.hop_predicate is not None:
                 if not cannot_fail(relationship.hop_predicate):
                     return False
@@ -221,7 +216,7 @@ class Joins:
                 bound=left.bound | item.bound,
                 solved=left.solved | item.solved,
                 done=left.done | item.done,
-                tested=left.tested | item.tested,
+                keyed=left.keyed | item.keyed,
                 rows=rows,
                 cost=cost,
                 last=replace(item.last, rows=rows, cost=cost),
@@ -274,12 +269,12 @@ class Joins:
         step = Join((), (), False, tuple(equal.values()), max(1.0, build / scan), listed)
         joined = self._after(left, step, part, rows, min(hashed, max(1.0, left.rows) * scan))
         for number in equal:
-            joined.tested |= 1 << number  # rechecked later, because hashes can collide and keys can fail
+            joined.keyed |= 1 << number  # a filter follows, because hashes can collide and keys can fail
         return joined
 
     def _equalities(self, left: State, part: State) -> dict[int, tuple[Expr, Expr]]:
         """Return the equi-join conditions between both plans, as (left, right) values by predicate number."""
-        applied, own = left.done | part.done | left.tested | part.tested, part.bound & ~self._pattern.input
+        applied, own = left.done | part.done | left.keyed | part.keyed, part.bound & ~self._pattern.input
         return {
             number: sides
             for number, mine, its, sides in checked(self._sides)
@@ -290,5 +285,5 @@ class Joins:
         """Append the join ``step`` to ``probe``, and record its build side."""
         self.halves[id(step)] = (step, build)
         joined = probe.after(step, rows, work, build.bound, build.solved, build.done)
-        joined.tested |= build.tested
+        joined.keyed |= build.keyed
         return joined

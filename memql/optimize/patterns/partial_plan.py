@@ -16,9 +16,9 @@ class State(Struct):
     bound: int
     solved: int
     done: int
-    """The bitset of the predicates that are fully applied."""
-    tested: int
-    """The bitset of the predicates that were applied provisionally and must be rechecked."""
+    """The bitset of the predicates that are applied."""
+    keyed: int
+    """The bitset of the predicates that are the keys of a value join. ``rows`` accounts for them."""
     rows: float
     cost: float
     last: Costed | None = None
@@ -42,7 +42,7 @@ class State(Struct):
             self.bound | bound,
             self.solved | solved,
             self.done | done,
-            self.tested,
+            self.keyed,
             rows,
             total,
             Costed(step, rows, total),

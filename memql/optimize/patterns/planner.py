@@ -114,7 +114,7 @@ class PatternPlanner:
                 continue
             for anchor in bits(left.bound & self._forks):
                 right = search.around(pattern.vertices[anchor], rest)
-                if right is not None and _are_apart(left, right):
+                if right is not None and not left.solved & right.solved:
                     joins = (states[0] for states in self._joining.joined(left, right, False, best.cost))
                     best = min((best, *filter(pattern.is_whole, joins)), key=lambda state: state.cost)
         return best
@@ -231,7 +231,8 @@ class PatternPlanner:
             if first & self._pattern.input and first != self._pattern.input and self._may_correlate(best):
                 rights += [(right, True) for right in best.get(second | self._pattern.input, ())]
             for anchor in bits(first & self._forks):
-                rights += [(right, False) for right in best.get(second | 1 << anchor, ()) if _are_apart(left, right)]
+                forks = best.get(second | 1 << anchor, ())
+                rights += [(right, False) for right in forks if not left.solved & right.solved]
             # Prune joins whose inputs alone cost more than the known plans.
             bound = max((state.cost for state in best.get(key, ())), default=float("inf"))
             for right, correlated in rights:
@@ -336,11 +337,6 @@ class PatternPlanner:
 
     def _greedy(self, state: State) -> State:
         return GreedySearch(self._pattern, self._estimates, self._extensions, self._joining).complete(state)
-
-
-def _are_apart(left: State, right: State) -> bool:
-    """Return whether two plans from one anchor share no relationship, and no predicate that awaits its recheck."""
-    return not left.solved & right.solved and not left.tested & right.tested
 
 
 def _shown_chain(chain: Sequence[State]) -> str:

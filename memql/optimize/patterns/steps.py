@@ -88,8 +88,7 @@ class Project(Struct, frozen=True):
 class Test(Struct, frozen=True):
     """Filter by a predicate whose variables are bound.
 
-    A ``lenient`` test runs a predicate that may fail on incomplete matches. It keeps the rows that raise an error, and
-    the predicate is evaluated again on the complete matches.
+    A ``lenient`` test keeps the rows that raise an error, and a strict one repeats it later; see ``guards``.
     """
 
     predicate: Expr

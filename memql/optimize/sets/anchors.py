@@ -52,7 +52,8 @@ def _known_lookups(
             if node.labels or node.variable not in followed:
                 return None
             continue
-        exact = [path for path in catalog.lookups.get(node, ()) if path.answers and not path.narrows]
+        known = catalog.lookups.get(node, ())
+        exact = [path for path in known if path.answers and not path.narrows and not path.may_fail]
         usable = [path for path in exact if path.needs <= available and unanswered.issuperset(map(id, path.answers))]
         if not usable:
             return None

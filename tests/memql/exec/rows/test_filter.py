@@ -33,11 +33,11 @@ def database():
 
 
 def test_what_was_tested_and_never_failed_is_not_tested_again(database, monkeypatch):
-    last, *_, early = filters(database, TEXT)
-    assert early.lenient and last.untried is not None and early.attempt in last.untried.attempts
+    *later, early = filters(database, TEXT)
+    assert early.lenient and any(filter.repeats == (early.attempt,) for filter in later)
     expected = [(age,) for age in range(4, 51) for _ in range(2)]
     assert database.execute(TEXT).rows == expected
-    monkeypatch.setattr(type(last.untried), "suffices", lambda *_: False)
+    monkeypatch.setattr(type(early.attempt), "is_conclusive", lambda *_: False)
     assert database.execute(TEXT).rows == expected
 
 

@@ -257,7 +257,8 @@ def test_two_matches_of_existing_nodes_after_unwind_have_the_plan_of_one(social)
     two = rows + "MATCH (a:Person {id: r.a}) MATCH (b:Person {id: r.b}) CREATE (a)-[:KNOWS]->(b)"
 
     def lines(text: str) -> list[str]:
-        plan = social.query_engine.prepare(text, social.storage.snapshot()).plan
+        given = {"rows": [{"a": 1, "b": 2}]}
+        plan = social.query_engine.preparation.prepare(text, social.storage.snapshot(), given=given).plan
         return [f"{x.depth} {x.name} {x.details}" for x in physical_lines(plan.root)]
 
     assert lines(one) == lines(two)
