@@ -150,6 +150,7 @@ class Operators:
             if not self._builder.may_fail(sql) or self._stays_join_key(test, sql, bool(waiting or rows.conditions)):
                 rows = rows.filtered(sql)
             else:
+                rows = self._builder.prefiltered(rows, sql)
                 waiting.append(test)
         for test in waiting:
             rows = self._filtered(rows, test)

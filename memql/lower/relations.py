@@ -117,12 +117,22 @@ class Builder(Struct):
 
     def may_fail(self, value: Sql) -> bool:
         """Return whether an expression may raise an error, in itself or in a column that it reads."""
-        if s.can_fail(value) or s.can_overflow(value):
-            return True
+        return s.can_fail(value) or s.can_overflow(value) or self._reads_failing_column(value)
+
+    def _reads_failing_column(self, value: Sql) -> bool:
         if not self.failing_columns:
             return False
         parts = islice(value.walk(), s.NODES_MAX)
         return any(type(part) is exp.Column and part.name in self.failing_columns for part in parts)
+
+    def prefiltered(self, rows: Relation, test: Sql) -> Relation:
+        """Drop the rows for which a test that may fail is false, where the engine can find them without an error.
+
+        The engine may push this filter below the joins. Only DuckDB has TRY, and it takes no call of ``error``.
+        """
+        if self.dialect != "duckdb" or not rows.joins or s.can_fail(test) or self._reads_failing_column(test):
+            return rows
+        return rows.filtered(s.coalesce(s.call("try", test), True))
 
     def filtered_last(self, rows: Relation, test: Sql) -> Relation:
         """Filter by a test that may fail, and evaluate it only on rows that have passed all joins and conditions.

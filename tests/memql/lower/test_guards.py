@@ -96,6 +96,12 @@ def test_a_subquery_without_arguments_that_may_fail_serves_every_outer_row(schem
     assert duck().execute(schema, text).rows == [[0, 11], [1, 11]]
 
 
+def test_arithmetic_still_filters_before_the_joins_on_duckdb(schema):
+    text = "MATCH (f:Film)<-[:RATED]-() WHERE any(i IN [1, 2] WHERE f.big * i = 2) RETURN f.title"
+    assert "TRY(" in lower(text, {}, schema, "duckdb").sql.upper()
+    assert duck().execute(schema, text).rows == [["Seen"]]
+
+
 def test_the_condition_of_a_hop_does_not_fail_on_a_relationship_outside_the_matches(schema):
     text = "MATCH (:User)-[r:RATED*1..2 WHERE 1 / r.w > 0]->(f:Film) RETURN f.title"
     assert duck().execute(schema, text).rows == [["Seen"]]
