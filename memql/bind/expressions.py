@@ -10,6 +10,7 @@ from collections.abc import Callable, Mapping
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
+from memoradb.core.arithmetic import BETWEEN_HINT
 from memoradb.core.caller import Action
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.errors import AmbiguousAggregation, SemanticError
@@ -19,6 +20,7 @@ from ..plan import expr as b
 from ..plan.properties import is_small, is_volatile
 from ..syntax import ast_expr as e
 from ..syntax.ast_pattern import LabelExpression
+from ..syntax.suggest import instead_of_type
 from ..types import WITH_KEYS, Type, is_within, literal_type, require
 from .aggregation import Aggregation, contains_aggregate, regrouping_hint
 from .catalog import Catalog
@@ -267,6 +269,12 @@ class ExpressionBinder:
         y, kind_y = self.bind(right, scope, aggregation)
         definition = self.catalog.function(operator)
         assert definition is not None, operator
+        if operator == "-" and kind_x & Type.TEMPORAL and kind_y & Type.TEMPORAL:
+            try:
+                require(kind_y, definition.parameters[1], "be an operand of -", right.span)
+            except SemanticError as error:
+                error.hint = BETWEEN_HINT
+                raise
         for kind, allowed, side in (
             (kind_x, definition.parameters[0], left),
             (kind_y, definition.parameters[1], right),
@@ -351,7 +359,8 @@ def _tested(expr: e.IsTyped | e.IsNormalized, operand: b.Expr) -> Bound:
         try:
             predicate_for(text := expr.type + " NOT NULL" * expr.not_null)
         except (ValueError, RecursionError) as error:
-            hint = "INTEGER, FLOAT, STRING, BOOLEAN, DATE, NODE, MAP, LIST<STRING NOT NULL>, ... are types."
+            hint = instead_of_type(expr.type)
+            hint = hint or "INTEGER, FLOAT, STRING, BOOLEAN, DATE, NODE, MAP, LIST<STRING NOT NULL>, ... are types."
             raise SemanticError(f"This is no type: {error}.", span=expr.span, hint=hint) from None
         test = b.Call("is typed", (operand, b.Literal(text)), expr.span)
     return b.Call("NOT", (test,), expr.span) if expr.negated else test, Type.BOOLEAN | Type.NULL

@@ -49,6 +49,7 @@ LISTED = {
     "`uuid()`": [
         refusal(
             "RETURN uuid()",
+            "RETURN 'a' IS :: UUID",
             "CREATE CONSTRAINT FOR (n:A) REQUIRE n.id IS :: UUID",
             advice="randomUUID",
             replacement="RETURN randomUUID() IS :: STRING",
@@ -62,6 +63,7 @@ LISTED = {
         refusal(
             "CREATE CONSTRAINT FOR (n:A) REQUIRE n.ids IS :: LIST<int64 NOT NULL>",
             "CREATE CONSTRAINT FOR (n:A) REQUIRE n.id IS :: INT64",
+            "RETURN 1 IS :: INT64",
             advice="INTEGER",
             replacement="RETURN 1 IS :: INTEGER",
         )
@@ -153,6 +155,8 @@ IN_OTHER_WORDS = ("parts of [APOC]", "several graphs")
 HABITS = [
     refusal(
         "MATCH (p:P) RETURN date() - p.born",
+        "MATCH (p:P) RETURN p.born - date('1990-01-01')",
+        "RETURN datetime() - datetime('2020-01-01T00:00Z')",
         advice="duration.between",
         replacement="MATCH (p:P) RETURN duration.between(p.born, date()), duration.inDays(p.born, date()).days",
     ),
