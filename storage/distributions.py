@@ -9,7 +9,7 @@ extrapolated from samples with the estimator of Haas and Stokes (1998).
 from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence, Sized
 from dataclasses import dataclass, field, replace
 from functools import lru_cache
 from itertools import accumulate, groupby
@@ -149,10 +149,12 @@ class ValueSummary:
         share += sum(part * max(sum(map(test, values)), 0.5) / len(values) for part, values in self._samples())
         return min(1.0, max(share, 0.5 / max(1, self.rows)))
 
-    def mean_characters(self) -> float:
-        """Estimate the number of characters in a row. Values other than strings have none."""
-        groups = [*((part, (value,)) for value, part in self.frequent), *self._samples()]
-        return sum(part * len(value) / len(values) for part, values in groups for value in values if type(value) is str)
+    def mean_length(self) -> float:
+        """Estimate the number of characters or items in a row. Other values have none."""
+        total = 0.0
+        for part, values in (*((part, (value,)) for value, part in self.frequent), *self._samples()):
+            total += part * sum(len(value) for value in values if isinstance(value, Sized)) / len(values)
+        return total
 
     def _samples(self) -> Sequence[tuple[float, Sequence[Value]]]:
         """Return samples of the values that are not frequent, each with the share of rows that it stands for."""

@@ -19,6 +19,7 @@ from memoradb.core.rng import SeededRandom
 from memoradb.core.values import Node, NodeRef, Path, Relationship, RelationshipRef, Value
 from memoradb.memql.exec.runtime.context import Context
 from memoradb.memql.exec.runtime.operator import Frame, Operator
+from memoradb.memql.optimize.patterns.guard_check import check_every_plan
 from memoradb.memql.parameters import normalise_parameters
 from memoradb.memql.session import Options
 from memoradb.memql.syntax import ast as a
@@ -100,6 +101,7 @@ class Bench:
 
         ``sql_engine`` is the address of the Spark that ``tables`` uses instead of DuckDB.
         """
+        check_every_plan()
         self.graph = graph
         self.sql_engine = sql_engine
         self._resources = ExitStack()

@@ -34,12 +34,14 @@ from ..plan.expr import (
     IsNull,
     LabelTest,
     Lenient,
+    ListComprehension,
     ListOf,
     Literal,
     Or,
     Parameter,
     Property,
     Quantifier,
+    Reduce,
     Subquery,
     Variable,
     children,
@@ -208,17 +210,29 @@ class Selectivity:
         return min(1.0, self._damped([*same, predicate]) / share) if share else 0.0
 
     def work_ns(self, expr: Expr, costs: Costs) -> float:
-        """Estimate the nanoseconds for one row, given the lengths of stored texts and the sizes of subqueries."""
+        """Estimate the nanoseconds for one row, given the lengths of stored values and the sizes of subqueries."""
         match expr:
             case Subquery(_, nodes.Match(nodes.Argument(), graph)):
                 row_ns = costs.expand_row_ns + sum(evaluation_ns(predicate, costs) for predicate in graph.predicates)
                 return costs.apply_row_ns + visited_rows(graph, self._labels, self._statistics) * row_ns
-            case Property(Variable(name), key) if (summary := self._summary(name, key)) is not None:
-                return costs.property_ns + summary.mean_characters() * costs.character_ns
+            case Property():
+                return costs.property_ns + self._mean_length(expr) * costs.character_ns
+            case Reduce(source=source) | Quantifier(source=source) | ListComprehension(source=source):
+                item_ns = sum(evaluation_ns(part, costs) for part in children(expr) if part is not source)
+                length = self._mean_length(source) or self.length(source)
+                return self.work_ns(source, costs) + length * (costs.call_ns + item_ns)
             case _:
                 parts = children(expr)
                 own = evaluation_ns(expr, costs) - sum(evaluation_ns(part, costs) for part in parts)
                 return own + sum(self.work_ns(part, costs) for part in parts)
+
+    def _mean_length(self, expr: Expr) -> float:
+        """Estimate the length of a stored text or list; return 0 for anything else."""
+        match expr:
+            case Property(Variable(name), key) if (summary := self._summary(name, key)) is not None:
+                return summary.mean_length()
+            case _:
+                return 0.0
 
     def part(self, predicate: Expr) -> str:
         """Return the name under which corrections for ``predicate`` are stored."""

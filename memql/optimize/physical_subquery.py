@@ -19,6 +19,7 @@ from ..exec.trees.semijoin import Semijoin
 from ..plan import nodes
 from ..plan.expr import TRUE, Expr, free_variables
 from ..plan.failure import cannot_fail, plan_is_safe
+from ..plan.hop_errors import is_rechecked
 from ..plan.nodes import LogicalNode
 from ..plan.pattern import PatternGraph
 from ..plan.properties import graph_variables
@@ -85,7 +86,7 @@ def _probes_min(node: TreeNode, labels: Mapping[str, Sequence[str]], catalog: Pl
 def _leads_to_anchor(graph: PatternGraph, source: str) -> bool:
     """Return whether a breadth-first search from the nodes that the predicates select finds all matching sources."""
     repeated = [r for r in graph.relationships if r.length is not None]
-    if not repeated or any(graph.rivals(r) or r.hop_reads or r.rechecks or r.shortest for r in repeated):
+    if not repeated or any(graph.rivals(r) or r.hop_reads or is_rechecked(r) or r.shortest for r in repeated):
         return False
     reads = frozenset[str]().union(*map(free_variables, graph.predicates))
     return bool(reads - {source}) and reads <= graph_variables(graph) - {r.variable for r in repeated}

@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from memoradb.storage.view import Direction
 
 from ..plan.expr import free_variables
+from ..plan.hop_errors import with_lenient_hops
 from ..plan.pattern import LISTED_HOPS_MAX, SEARCHED_LOW_MAX, Length, PatternGraph, PatternNode, PatternRelationship
 from .catalog import PlanningCatalog
 
@@ -25,6 +26,7 @@ def spellings(
 
     ``as_set``: duplicates do not matter. ``is_whole``: the consumer reads more than the first match.
     """
+    graph = with_lenient_hops(graph)
     read = required.union(graph.arguments, *map(free_variables, graph.predicates))
     read = read.union(*(r.hop_reads for r in graph.relationships))
     as_set = as_set and catalog.enabled("reachability")

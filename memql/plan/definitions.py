@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from memoradb.storage.view import Element
 
 from . import nodes
 from .expr import Expr, Variable, subqueries_in
 from .nodes import LogicalNode
+from .pattern import hop_ends, hop_of
 from .properties import expressions_of, writes
 from .transform import children
 
@@ -45,6 +48,9 @@ class Definitions:
                 found = {pattern.variable: Element.NODE for pattern in graph.nodes}
                 found |= {hop.variable: Element.RELATIONSHIP for hop in graph.relationships if hop.length is None}
                 self.elements.update(item for item in found.items() if item[0] not in graph.arguments)
+                self._define_hops(hop.hop_variable for hop in graph.relationships if hop.hop_variable is not None)
+            case nodes.PathSearch(_, path):
+                self._define_hops(hop_of(hop.variable) for step in path.steps for hop in step.hops)
             case nodes.Search(_, variable, ranking):
                 self.elements[variable] = ranking.element
             case nodes.Projection(_, items):
@@ -58,6 +64,11 @@ class Definitions:
                 self.unwound[variable] = source
             case _:
                 pass
+
+    def _define_hops(self, variables: Iterable[str]) -> None:
+        for variable in variables:
+            self.elements[variable] = Element.RELATIONSHIP
+            self.elements.update(dict.fromkeys(hop_ends(variable), Element.NODE))
 
     def _define(self, items: tuple[tuple[str, Expr], ...]) -> None:
         for name, expression in items:

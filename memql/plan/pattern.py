@@ -22,6 +22,11 @@ SEARCHED_LOW_MAX: Final = 32
 """The greatest least length of a breadth-first search, which stores that many hops for each node that it visits."""
 
 
+def hop_of(variable: str) -> str:
+    """Return the variable for one hop, once the relationship ``variable`` of a quantified path is a repeated one."""
+    return f"{variable}@hop"
+
+
 def hop_ends(hop_variable: str) -> tuple[str, str]:
     """Return the variables for the nodes before and after one hop, in written order."""
     return f"{hop_variable}_from", f"{hop_variable}_to"

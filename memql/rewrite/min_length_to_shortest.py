@@ -13,6 +13,7 @@ from msgspec.structs import replace
 
 from ..plan import nodes
 from ..plan.expr import Expr, free_variables
+from ..plan.hop_errors import is_rechecked
 from ..plan.nodes import Aggregation, LogicalNode, Match, Projection
 from ..plan.pattern import SEARCHED_LOW_MAX, PatternRelationship
 from ..plan.properties import expressions_of, plan_is_volatile, writes
@@ -27,7 +28,7 @@ def min_length_to_shortest(node: LogicalNode, catalog: RuleCatalog) -> LogicalNo
         return node
     for chain, match, relationship in repetitions_below(node.input):
         assert relationship.length is not None
-        low_max = 1 if relationship.rechecks else SEARCHED_LOW_MAX
+        low_max = 1 if is_rechecked(relationship) else SEARCHED_LOW_MAX
         if relationship.shortest is not None or relationship.length.low > low_max or match.graph.rivals(relationship):
             continue
         others = [

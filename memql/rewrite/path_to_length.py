@@ -13,6 +13,7 @@ from msgspec.structs import replace
 
 from ..plan import expr as e
 from ..plan.expr import Call, Expr, Literal, PathOf, Variable
+from ..plan.hop_errors import is_rechecked
 from ..plan.nodes import Aggregation, LogicalNode, Match, Projection
 from ..plan.path_terms import Part, length_of
 from ..plan.pattern import SEARCHED_LOW_MAX, PatternRelationship
@@ -28,7 +29,7 @@ def path_to_length(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
     if isinstance(node, Aggregation) or (isinstance(node, Projection) and not node.keep):
         for chain, match, relationship in repetitions_below(node.input, (node,)):
             assert relationship.length is not None
-            if relationship.length_only or relationship.rechecks or match.graph.rivals(relationship):
+            if relationship.length_only or is_rechecked(relationship) or match.graph.rivals(relationship):
                 continue
             if relationship.shortest == "all" or relationship.length.low > SEARCHED_LOW_MAX:
                 continue

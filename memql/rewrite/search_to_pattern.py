@@ -16,7 +16,7 @@ from memoradb.storage.view import Direction
 from ..plan.expr import ONE, Call, Expr, Literal, PathOf, conjunction, conjuncts
 from ..plan.nodes import LogicalNode, Match, PathSearch, PathStep, Projection, SearchedPath
 from ..plan.path_terms import renamed
-from ..plan.pattern import PatternGraph, PatternNode, PatternRelationship, hop_ends
+from ..plan.pattern import PatternGraph, PatternNode, PatternRelationship, hop_ends, hop_of
 from ..plan.properties import asserts, expressions_of, is_volatile
 from ..plan.transform import filtered
 from ..syntax.ast_pattern import PathMode
@@ -77,7 +77,7 @@ def _relationship(step: PathStep, left: str, right: str, shortest: str | None) -
     direction = Direction.OUT if is_reversed else hop.direction
     hop_variable = hop_predicate = None
     if step.length is not None:
-        hop_variable = f"{hop.variable}@hop"
+        hop_variable = hop_of(hop.variable)
         names = dict(zip((hop.variable, *step.nodes), (hop_variable, *hop_ends(hop_variable)), strict=True))
         if terms := conjuncts(step.predicate):
             hop_predicate = conjunction(tuple(renamed(term, names) for term in terms))

@@ -18,6 +18,7 @@ from ...exec.runtime.operator import Operator
 from ...exec.sets.expression import Combined, Hop, Label, Not, Quantified, SetExpression, Star
 from ...kernels.compile import compile_expression
 from ...plan import expr as e
+from ...plan.hop_errors import is_rechecked
 from ...plan.membership import as_membership
 from ...plan.nodes import Argument, LogicalNode, Match
 from ...plan.pattern import PatternGraph, PatternNode, PatternRelationship
@@ -39,7 +40,7 @@ class Split(Struct, frozen=True):
 def split_at(graph: PatternGraph, centre: PatternNode) -> Split | None:
     """Split a pattern, or return None if its parts depend on each other's relationships."""
     name = centre.variable
-    if any(r.variable in graph.arguments or r.hop_reads or r.rechecks or r.shortest for r in graph.relationships):
+    if any(r.variable in graph.arguments or r.hop_reads or is_rechecked(r) or r.shortest for r in graph.relationships):
         return None
     anchors = _anchored_nodes(graph, name)
     inner = [r for r in graph.relationships if {r.source, r.target} <= anchors]

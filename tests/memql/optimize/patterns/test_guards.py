@@ -126,6 +126,28 @@ def test_a_row_that_is_no_map_raises_if_its_label_has_nodes(plans):
         plans.execute(text.format("Day"), rows)
 
 
+@pytest.mark.parametrize(
+    "repeated",
+    [
+        "-[r:R WHERE 6 / r.votes > 1]->{}",
+        "<-[r:R WHERE 6 / r.votes > 1]-{}",
+        "((x)-[:R]->(y) WHERE 6 / y.votes > 1){}",
+        "((x)<-[:R]-(y) WHERE 6 / x.votes > 1){}",
+        "((x)-[r:R]-(y) WHERE 6 / (x.votes * y.votes * r.votes) > 1){}",
+    ],
+)
+@pytest.mark.parametrize("end", ["RETURN count(*)", "RETURN count(DISTINCT a)"])
+def test_the_condition_of_a_repetition_raises_only_on_a_whole_path(repeated, end):
+    with memoradb.open(None) as db:
+        db.execute("CREATE (:A {votes: 1})-[:R {votes: 1}]->(:B {votes: 1})-[:R {votes: 1}]->(:A {votes: 1})")
+        db.execute("CREATE (:A {votes: 1})-[:R {votes: 0}]->(:Lone {votes: 0})")
+        for quantifier in ("{2}", "{1,2}", "+"):
+            [(count,)] = in_all_ways(db, f"MATCH (a:A){repeated.format(quantifier)}(b:A) {end}")
+            assert count in (1, 2)
+        with pytest.raises(DivisionByZero):
+            db.execute(f"MATCH (a){repeated.format('+')}(b) {end}")
+
+
 def test_the_check_finds_a_plan_without_guards(films, plans, monkeypatch):
     monkeypatch.setattr(physical_match, "guarded", lambda steps, *_: steps)
     with pytest.raises(AssertionError, match="before an earlier condition"):
