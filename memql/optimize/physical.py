@@ -37,11 +37,13 @@ from ..plan.expr import (
     Property,
     Subquery,
     Variable,
+    conjunction,
     free_variables,
     is_expression,
     map_children,
     subqueries_in,
 )
+from ..plan.hop_errors import with_lenient_steps
 from ..plan.nodes import ApplyKind, LogicalNode
 from ..plan.pattern import LISTED_HOPS_MAX, PatternGraph
 from ..plan.properties import (
@@ -332,13 +334,18 @@ class PhysicalPlanner:
         expressions = expressions_of(node)
         below = ((required | _read(expressions)) - node.path.variables).union(node.path.bound)
         source = _unweighted_for(expressions, self.plan(node.input, below, context))
-        (path,) = self._items((replace(node.path, steps=self._items(node.path.steps, context)),), context)
+        path, rechecks = with_lenient_steps(node.path)
+        (path,) = self._items((replace(path, steps=self._items(path.steps, context)),), context)
         if as_set:
             path = physical_paths.for_distinct_ends(path, required, _rows(source), self._catalog)
         walked = _rows(source) * PATHS_GUESS
         rows = _rows(source) if len(path.bound) == 2 else walked
         estimate = Estimate(rows, _cost(source) + walked * self._costs.var_expand_row_ns)
-        return physical_paths.path_search(source, path, required, self._catalog).with_fields(estimate=estimate)
+        live = required | _read(rechecks)
+        search = physical_paths.path_search(source, path, live, self._catalog).with_fields(estimate=estimate)
+        if not rechecks:
+            return search
+        return Filter(search, self._expression(conjunction(rechecks), context), estimate=estimate)
 
     def _search(self, node: nodes.Search, required: frozenset[str], context: PlanContext) -> Operator:
         expressions = expressions_of(node)

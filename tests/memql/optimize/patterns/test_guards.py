@@ -148,6 +148,24 @@ def test_the_condition_of_a_repetition_raises_only_on_a_whole_path(repeated, end
             db.execute(f"MATCH (a){repeated.format('+')}(b) {end}")
 
 
+@pytest.mark.parametrize("selector", ["", "ANY SHORTEST", "SHORTEST 2", "ACYCLIC"])
+@pytest.mark.parametrize(
+    "middle",
+    [
+        "((x)-[r:R]->(y)-[:R]->(z) WHERE 6 / (y.votes * r.votes) > 1)+",
+        "((x)-[r:R]->(y) WHERE 6 / y.votes > 1 AND (x)--()){1,3}",
+        "-[:R]->(y WHERE 6 / y.votes > 1)-[:R]->+",
+    ],
+)
+def test_a_condition_inside_a_searched_path_raises_only_on_a_whole_path(selector, middle):
+    with memoradb.open(None) as db:
+        db.execute("CREATE (:A)-[:R {votes: 1}]->({votes: 1})-[:R]->(:B {votes: 1})")
+        db.execute("CREATE (:A)-[:R {votes: 1}]->({votes: 0})-[:R]->(:C {votes: 1})")
+        assert in_all_ways(db, f"MATCH {selector} (a:A){middle}(b:B) RETURN count(*)") == [(1,)]
+        with pytest.raises(DivisionByZero):
+            db.execute(f"MATCH {selector} (a:A){middle}(b:C) RETURN count(*)")
+
+
 def test_the_check_finds_a_plan_without_guards(films, plans, monkeypatch):
     monkeypatch.setattr(physical_match, "guarded", lambda steps, *_: steps)
     with pytest.raises(AssertionError, match="before an earlier condition"):
