@@ -10,7 +10,7 @@ from memoradb.core.columns import IntArray
 
 from ...kernels.boolean import kept_or_failing
 from ...kernels.compile import compile_count, compile_predicate
-from ...plan.expr import Call, Expr, Literal, Parameter, Property, Variable, conjuncts, free_variables
+from ...plan.expr import Call, Expr, Literal, Parameter, Property, Subquery, Variable, conjuncts, free_variables
 from ...plan.printer import show, show_variable
 from ..runtime.attempt import Attempt
 from ..runtime.context import Context
@@ -70,6 +70,11 @@ class Filter(Operator):
     @property
     def row_expressions(self) -> tuple[Expr, ...]:
         return (self.predicate,)
+
+    @property
+    def subqueries(self) -> tuple[Subquery, ...]:
+        """None in a repetition, which shares the plans of its attempts. Nested, they would double at each level."""
+        return () if self.repeats else super().subqueries
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         if self.attempt is not None:
