@@ -19,6 +19,7 @@ from memoradb.storage.view import Element, GraphView
 
 from ..call import Call
 from ..graph.said import said
+from ..model.deleted import deleted_by
 from ..schema import BOOKKEEPING
 from ..upgrading import is_upgrade
 from .nodes import KINDS, NAMED, name_of
@@ -33,7 +34,7 @@ class Earlier:
         assert call.context.past is not None, "memories are in a database"
         history = call.context.past.history
         self.lost_names: set[Name] = set()
-        """Of the nodes that were deleted, or have moved to another space."""
+        """Of the nodes that were deleted, or have moved to another space. What a rule deleted last is left out."""
         self._replaced = defaultdict[int, Counter[int]](Counter)
         self._unrecorded = defaultdict[int, Counter[int]](Counter)
         """The values that were replaced after a node's record was last written."""
@@ -115,8 +116,11 @@ class Earlier:
         for put in changes.labels:
             for id in self._labels.keys() & put.ids.tolist():
                 (self._labels[id].discard if put.remove else self._labels[id].add)(put.label)
-        self._apply_links(changes)
         deleted = set(changes.delete_nodes.tolist())
+        if deleted_by(changes) is not None:  # a rule of retention applies only to this store
+            self.lost_names -= {name for id, (name, _) in before.items() if id in deleted}
+            return
+        self._apply_links(changes)
         for id, (name, fingerprints) in checked(before.items()):
             if name and (id in deleted or name != self._name(id)):
                 self.lost_names.add(name)

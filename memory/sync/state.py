@@ -13,6 +13,7 @@ from memoradb.core.values import Value
 from ..call import Call
 from ..graph.retention import rules_in
 from ..graph.validity import guess_given_ends
+from ..model.deleted import COUNT
 
 PREFIX: Final = "memory.sync."
 RENAMED: Final = "renamed"
@@ -96,6 +97,9 @@ def start(call: Call, group: str, store: str, machine: str, spaces: list[str] | 
                 old, store=store, machine=machine, settings=settings, has_left=False, position=None
             )
             new.confirmed.setdefault(old.store, {})[RENAMED] = old.seen.get(old.store, 0)
+            if _may_have_lost_to_rule(call, old):
+                # The others take a node that a store has seen, but lacks, for deleted. So it must be new to them.
+                new = msgspec.structs.replace(new, member=store, seen={}, count=0, digest=0)
     for other in states:
         if other.group != group:
             _divide_spaces(call, new, other)
@@ -109,6 +113,16 @@ def start(call: Call, group: str, store: str, machine: str, spaces: list[str] | 
             )
     write(call, new)
     guess_given_ends(call)
+
+
+def _may_have_lost_to_rule(call: Call, old: State) -> bool:
+    """Return whether a rule of retention may have deleted nodes that the store had when it left a group.
+
+    The history may no longer tell who deleted them, so any lost node counts once a rule has deleted something.
+    """
+    from .nodes import Survey  # which imports this module
+
+    return COUNT in call.notes and len(Survey(call, old).names) != old.count
 
 
 def _divide_spaces(call: Call, new: State, other: State) -> None:
