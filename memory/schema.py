@@ -21,6 +21,7 @@ The layer keeps these for itself:
 ``reach``                               Where it applies, if its project does not tell; see ``model.reach``.
 ``deleted_sources``                     How many of its sources retention has deleted; see ``model.deleted``.
 ``from_archive``, ``cited_prompt``      What it has inherited from those.
+``later_deleted``                       When the last of its later words that retention has deleted was said.
 ``readmitted``                          Whether it was imported with ``--erased``.
 ``kept``                                Whether a machine kept it when another had erased it.
 ``position``, ``heading``               Its place in a note, and its heading path if a correction left that out.

@@ -13,6 +13,7 @@ from msgspec import Struct
 
 from memoradb.core.calendar import DAY_NS
 from memoradb.core.temporal import DateTime
+from memoradb.storage.history.setbacks import READING_US, recorded
 
 from ..model.conversation import is_message, role_of
 from ..operation_result import OperationResult
@@ -26,11 +27,15 @@ RULES: Final = "memory.retention"
 """Name of the graph note with the rules."""
 TIME: Final = "memory.retention.time"
 """Name of the graph note with the last ``Reading`` that was stored."""
+LAGS: Final = "memory.retention.lags"
+"""Name of the graph note with the time by which each setback of the clock had ended, in the order of the setbacks."""
 MESSAGE: Final = "message"
 """Stands among a rule's types for the observations that somebody said in a session."""
 JUMP_NS: Final = 3 * DAY_NS
 """A longer step of the clock is a jump, unless a process has run through it. A jump counts once it has lasted this
 long. A computer that is off over a weekend makes none."""
+_STATEMENT_US: Final = 3_600 * 10**6
+"""How long a statement may run. Its memories have the time of its start, and the log that of its commit."""
 
 
 class Profile(NamedTuple):
@@ -45,7 +50,7 @@ class Profile(NamedTuple):
 class Rule(OperationResult, Struct):
     """A rule of retention."""
 
-    days: Annotated[int, "Days for which a memory is kept after its last statement, edit or confirmation."]
+    days: Annotated[int, "Days for which a memory is kept after it was stored or last stated."]
     importance_below: Annotated[int | None, "It applies only to memories of less importance."] = None
     types: Annotated[list[str] | None, "It applies only to these types."] = None
     space: Annotated[str | None, "It applies only in this space."] = None
@@ -183,6 +188,14 @@ class Reading(NamedTuple):
         return Reading(time_ns, jump_ns, self.jumped_at_ns)
 
 
+class Lag(NamedTuple):
+    """The times that the clock showed while it was behind the log, and a time that is not before the true ones."""
+
+    earliest_ns: int
+    latest_ns: int
+    ended_ns: int
+
+
 class TrustedTime:
     """The time without the jumps that have not lasted yet. A wrong clock must not delete what is young."""
 
@@ -208,16 +221,39 @@ class TrustedTime:
         reading = self.read()
         return reading.time_ns - reading.jump_ns
 
+    def lags(self) -> list[Lag]:
+        """Return the periods in which the clock was behind the log. Usually there are none."""
+        ends, lags = self._stored_ends(), list[Lag]()
+        for place, setback in enumerate(recorded(self._storage.store.notes)):
+            # The log's time may be long before the true one, if the store was closed in between.
+            ended_ns = ends[place] if place < len(ends) else max(setback.log_us * 1_000, self.now_ns())
+            earliest_us, latest_us = setback.earliest_us - _STATEMENT_US, setback.latest_us + READING_US
+            lags.append(Lag(earliest_us * 1_000, latest_us * 1_000, ended_ns))
+        return lags
+
     def is_stored(self) -> bool:
         """Return whether the stored reading is recent enough for the next process to go on from."""
         reading, stored = self.read(), self._stored()
         if stored is None or abs(reading.jump_ns - stored.jump_ns) >= DAY_NS:
             return False
-        return abs(reading.time_ns - stored.time_ns) < DAY_NS
+        return abs(reading.time_ns - stored.time_ns) < DAY_NS and not self._new_ends()
 
     def store(self, call: Call) -> None:
         """Store a reading in the caller's transaction."""
         call.context.writer.put_note(TIME, list(self.read()))
+        if ends := self._new_ends():
+            call.context.writer.put_note(LAGS, [*self._stored_ends(), *ends])
+
+    def _new_ends(self) -> list[int]:
+        """Return the present time for each setback that has ended since the last reading was stored."""
+        if (reading := self.read()).jump_ns >= DAY_NS:  # the present time is in doubt
+            return []
+        setbacks = recorded(self._storage.store.notes)[len(self._stored_ends()) :]
+        return [reading.time_ns for setback in setbacks if setback.log_us * 1_000 <= reading.time_ns]
+
+    def _stored_ends(self) -> list[int]:
+        note: Any = self._storage.store.notes.get(LAGS)
+        return note or []
 
     def _stored(self) -> Reading | None:
         note: Any = self._storage.store.notes.get(TIME)

@@ -16,7 +16,7 @@ from memoradb.memql.changes import seen_changes
 from memoradb.storage.view import ERASURES, Element, GraphView
 
 from ..activity.question_log import ITEMS_MAX, excerpt
-from ..graph.retention import TIME
+from ..graph.retention import LAGS, TIME
 from ..model.access import MODEL_PIN
 from ..model.deleted import deleted_by
 from ..model.errata import ERRATA
@@ -121,7 +121,7 @@ def _digest(view: GraphView, commit: Commit, seen: Seen) -> Digest:
     if (deleted := deleted_by(changes)) is not None:  # the number is that of all spaces
         total = deleted if seen is None else 0
         return Digest(commit.position, commit.transaction, commit.time_us, origin, "changed", [], total, ["aged"], [])
-    if is_upgrade(changes) or (not changes.size and dict(changes.notes).keys() == {TIME}):
+    if is_upgrade(changes) or (not changes.size and dict(changes.notes).keys() - {LAGS} == {TIME}):
         return Digest(commit.position, commit.transaction, commit.time_us, Origin(), None, [], 0, [], [])
     texts: dict[Any, Any] = {}
     effects: list[str] = []

@@ -13,6 +13,8 @@ FROM_ARCHIVE: Final = "from_archive"
 """The property of a derived text that has inherited ``Restriction.ARCHIVE`` from a deleted source."""
 CITED_PROMPT: Final = "cited_prompt"
 """The property of a preference or decision that rested on a deleted prompt, and so is still the user's."""
+LATER_DELETED: Final = "later_deleted"
+"""The property with the time of the latest deleted memory that may have updated this one."""
 
 DENIED: Final = "memory.retention.denied"
 """Name of the list of ``pieces`` with the ids of the deleted nodes that no model could read. The history has them."""

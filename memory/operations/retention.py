@@ -10,7 +10,7 @@ from msgspec import Struct
 from memoradb.core.calendar import DAY_NS
 from memoradb.core.caller import Action
 from memoradb.core.errors import ArgumentError
-from memoradb.core.temporal import DateTime
+from memoradb.core.temporal import DateTime, at_instant
 
 from ..activity.question_log import excerpt
 from ..call import Call
@@ -46,9 +46,10 @@ class RetentionPreview(OperationResult, Struct):
 
     rules: Annotated[list[Rule], "All rules after the change."]
     due: Annotated[int, "Number of memories that these rules delete now."]
-    examples: Annotated[list[Example], "Five of them, from the oldest to the newest."]
+    examples: Annotated[list[Example], "Five of them, or of the newly due ones, from the oldest to the newest."]
     spared: Annotated[dict[str, int], "Number of memories that are as old but stay, by reason."]
     warnings: Annotated[list[str], "What outlasts the rule, and the other rules that it overlaps."]
+    newly_due: Annotated[int, "Number of the due memories that the rules before the change would keep."] = 0
 
 
 class RetentionRun(OperationResult, Struct):
@@ -77,7 +78,7 @@ def set_retention(
     remove: Annotated[bool, "Remove the rule with these limits instead."] = False,
     dry_run: Annotated[bool, "Only show what would go."] = False,
 ) -> RetentionPreview:
-    """Set a rule that deletes memories some days after their last statement, edit or confirmation.
+    """Set a rule that deletes memories some days after they were stored or last stated.
 
     It replaces the rule with the same limits. Deleting begins in the background within a minute, and cannot be undone.
     """
@@ -98,7 +99,7 @@ def set_retention(
     rules = others if remove else [*others, rule]
     if not remove:
         _check_allowed(call, rule, len(rules))
-    preview = _preview(call, rules, with_texts=dry_run)
+    preview = _preview(call, rules, before, with_texts=dry_run)
     preview.warnings = [] if remove else list(_warnings(call, rule, others))
     if not dry_run:
         store_rules(call, rules)
@@ -146,7 +147,7 @@ def _check_allowed(call: Call, rule: Rule, count: int) -> None:
         )
 
 
-def _preview(call: Call, rules: list[Rule], with_texts: bool) -> RetentionPreview:
+def _preview(call: Call, rules: list[Rule], before: list[Rule], with_texts: bool) -> RetentionPreview:
     """Count what some rules delete. The log keeps the answer to a request, so only a dry run may have texts."""
     import numpy as np
 
@@ -157,14 +158,17 @@ def _preview(call: Call, rules: list[Rule], with_texts: bool) -> RetentionPrevie
     from ..selecting.turns import days_of
 
     choice = choose_all(call, rules, with_changes=True)
-    slots = slots_of(choice.going)
+    newly_due = choice.going
+    if before and newly_due:
+        newly_due = newly_due - choose_all(call, before, with_changes=True).going
+    slots = slots_of(newly_due or choice.going)
     slots = slots.take(days_of(call.context.view, slots).argsort(kind="stable"))
     shown = slots.take(np.linspace(0, len(slots) - 1, min(EXAMPLES, len(slots))).round().astype(np.int64))
     examples: list[Example] = []
     for _, id, at, content, space in read(call, shown, "id", "at", "content", "space"):
         examples.append(Example(str(id), at, excerpt(str(content)), space) if with_texts else Example(str(id), at))
     spared = {why.value: len(memories) for why, memories in choice.spared.items() if memories}
-    return RetentionPreview(rules, len(slots), examples, spared, [])
+    return RetentionPreview(rules, len(choice.going), examples, spared, [], len(newly_due))
 
 
 def _warnings(call: Call, rule: Rule, others: list[Rule]) -> Iterator[str]:
@@ -189,3 +193,6 @@ def _warnings(call: Call, rule: Rule, others: list[Rule]) -> Iterator[str]:
             yield f"A backup keeps deleted memories for as long as it keeps their history: {names}."
     if call.state.service(TrustedTime).read().jump_ns >= DAY_NS:
         yield "The clock has jumped ahead. More memories become due once that has lasted for three days."
+    if (lags := call.state.service(TrustedTime).lags()) and lags[-1].ended_ns > call.context.now_ns + DAY_NS:
+        day = str(at_instant(lags[-1].ended_ns, 0))[:10]
+        yield f"The clock is behind a commit of {day}. What is stored meanwhile ages only from that day."

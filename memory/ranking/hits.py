@@ -18,6 +18,7 @@ from ..graph.metadata import fields_of
 from ..graph.spaces import IN_SPACES
 from ..local_time import is_announced, local, referred
 from ..model.access import Audience
+from ..model.deleted import LATER_DELETED
 from ..model.fields import Use, completed, named
 from ..model.headings import heading_of, is_note
 from ..model.reach import REACH, applies, name_under_this_home, reach_at
@@ -100,6 +101,9 @@ class Found(OperationResult, msgspec.Struct):
     times: Annotated[int, "How often this text was said. Only for a model are equal messages one result."] = 1
     days: Annotated[list[str], "The days of those messages, or of many the first and the last, with a slash."] = []
     ended_on: Annotated[str | None, "If changes were asked for, the day on which it was replaced or removed."] = None
+    later_deleted: Annotated[
+        str | None, "The day of later words that may have updated it, and that a rule of retention has deleted."
+    ] = None
 
 
 class Context(OperationResult, msgspec.Struct):
@@ -118,7 +122,7 @@ STANDARD_HITS: Final = 10
 
 _COLUMNS_MIN: Final = 12
 """The hits from which their properties are read faster as columns than one by one."""
-_SHOWN: Final = (*named(Use.RECALL), "status", "refers_to", "valid_from")
+_SHOWN: Final = (*named(Use.RECALL), "status", "refers_to", "valid_from", LATER_DELETED, "checked_at")
 HIT: Final = "id(m), [(m)-[:IN_SESSION]->(s) | id(s)][-1]"
 """The columns that ``places_of`` expects, for memories bound to ``m``."""
 _PINNED: Final = f"""\
@@ -253,6 +257,7 @@ def _stored(call: Call, hits: Sequence[Hit]) -> Iterator[tuple[tuple[int, int], 
         values: dict[str, Any] = dict.fromkeys(_SHOWN) | dict(zip(keys, row, strict=True))
         values["valid_from"] = local(values["valid_from"], call.zone) if is_announced(values, 0) else None
         values["at"] = local(last_stated(hit.slot, values["at"]), call.zone)
+        values[LATER_DELETED] = _day_if_last(values[LATER_DELETED], (values["at"], values.pop("checked_at")), call.zone)
         values["status"] = values["status"] or "active"
         values["trust"] = values["trust"] or 3
         values["metadata"] = fields_of(values["metadata"])
@@ -262,6 +267,14 @@ def _stored(call: Call, hits: Sequence[Hit]) -> Iterator[tuple[tuple[int, int], 
             if not isinstance(values[name], str):
                 values[name] = None
         yield (hit.slot, hit.session), Found("", "", 0.0, 0.0, "", {}, "", **values)
+
+
+def _day_if_last(time: object, renewals: Iterable[object], zone: str | None) -> str | None:
+    """Return the day of a time, unless the memory was stated, edited or confirmed after it."""
+    if not isinstance(time, DateTime):
+        return None
+    is_settled = any(isinstance(other, DateTime) and other.utc_ns() > time.utc_ns() for other in renewals)
+    return None if is_settled else str(local(time, zone))[:10]
 
 
 def _quote(passage: Passage) -> Quote:

@@ -193,6 +193,18 @@ class Successors:
                 self.search([said])
         return chain
 
+    def candidates(self, old: Said) -> tuple[list[int], list[int]]:
+        """Return the slots of a memory's sure chain, and of all that a question could make follow it, closest first."""
+        self._closeness.search({old.slot: old.text})
+        if self._closeness.may_widen:
+            self._closeness.widen(old.slot, old.glance.terms)
+        later = [new for new in self.read(self._close[old.slot]) if _is_later(new, old)]
+        to_old = self._how_close(old, later)
+        close = [new for new in later if to_old[new.slot] >= LINKED or self.certainty(new, old)]
+        guesses = [new for new in close if new.glance.is_claim and self._has_standing(new, old)]
+        guesses.sort(key=lambda new: (new.glance.is_change, to_old[new.slot], _order(new)), reverse=True)
+        return [link.said.slot for link in self.chain(old, later)], [new.slot for new in guesses]
+
     def _successor(self, old: Said, others: Collection[Said], least: Certainty) -> Successor | None:
         """Return the latest sure successor of a memory, or else the closest."""
         if close := self._close.get(old.slot):

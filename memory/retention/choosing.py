@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from enum import StrEnum
 from functools import cache
-from typing import Final
+from typing import Final, NamedTuple
 
 import numpy as np
 from pyroaring import BitMap
@@ -13,7 +13,7 @@ from pyroaring import BitMap
 from memoradb.core.arrays import slots_of
 from memoradb.core.attributes import cached_property
 from memoradb.core.calendar import DAY_NS
-from memoradb.core.columns import BoolArray, FloatArray, IntArray
+from memoradb.core.columns import BoolArray, IntArray
 from memoradb.core.pieces import paced, slices
 from memoradb.core.spaces import Spaces
 from memoradb.storage.graph.bitmaps import bitmap_of, contained
@@ -28,12 +28,13 @@ from ..model.restrictions import have, have_value
 from ..model.visibility import has_denied
 from ..model.withdrawals import REPEATS, STATED
 from ..provenance.staleness import Staleness, have_passed
-from ..ranking.fading import renewed_days
 from ..reminding.actions import is_strict
 from ..schema import CURRENT, FORGOTTEN, MEDIUM, RESTS_ON, MemoryType
 from ..selecting.filters import levels
 from ..selecting.messages import Messages
 from ..selecting.turns import days_of
+from .ageing import starting_days, stated_days
+from .later_words import Search, said_before
 
 _NODE: Final = Element.NODE
 _OF_CHANGES: Final = (FORMER, CORRECTS, "revision", "retracted_text", "retracted_fact", "ended_by", "replaces")
@@ -49,6 +50,22 @@ class Spared(StrEnum):
     CHANGE = "corrections and removals"
     COMPANION = "in a turn or conflict that stays"
     SOURCE = "restricted or changed sources of what stays"
+    NEW = "stored lately, or with a later date"
+    PROPOSED = "proposed, and not yet reviewed"
+    UPDATE = "later words that may update what stays"
+
+
+class _Settled(NamedTuple):
+    """The result of a search for later words in one space. The sets have ids of nodes, which outlast slots."""
+
+    claims: frozenset[int]
+    """The claims that keep some."""
+    kept: frozenset[int]
+    """What they keep, with its companions."""
+
+
+class _SettledSpaces(dict[str, _Settled]):
+    """Kept words are due again at each run. This saves the search while nothing else in their space is due."""
 
 
 class Choice:
@@ -69,6 +86,8 @@ class Choice:
         """Pairs of memories, the first of which keeps the second for as long as it stays."""
         self._changes = BitMap()
         """The corrections and removals that go if all else in their spaces does."""
+        self.doubts: dict[int, list[int]] = {}
+        """For a memory, the claims that stay and that it may update. See ``keep_later_words``."""
         judged, frontier = BitMap(), bitmap_of(slots) & self._memories
         while frontier:
             judged |= frontier
@@ -89,12 +108,14 @@ class Choice:
 
     def _judge(self, slots: IntArray) -> BitMap:
         """Choose those of some memories that are due, and return the memories that would keep them."""
-        slots = self._due(slots)
+        slots, is_new = self._due(slots)
         if not len(slots):
             return BitMap()
         self.going |= bitmap_of(slots)
         self._spare(Spared.PROTECTED, bitmap_of(slots.compress(self._are_protected(slots))))
         self._spare(Spared.RULE, bitmap_of(slots.compress(self._are_rules(slots))))
+        self._spare(Spared.NEW, bitmap_of(slots.compress(is_new)))
+        self._spare(Spared.PROPOSED, bitmap_of(slots.compress(self._have_status(slots, ("proposed",)))))
         changes = slots.compress(self._are_changes(slots))
         self._spare(Spared.CHANGE, self._lasting(changes) if self._with_changes else bitmap_of(changes))
         self._changes |= bitmap_of(changes) & self.going
@@ -127,27 +148,69 @@ class Choice:
                 in_use = self._spaces(self._in_spaces(self._spaces(changes)) - self.going)
                 self._spare(Spared.CHANGE, changes & self._in_spaces(in_use))
 
+    # --- later words
+
+    def keep_later_words(self) -> None:
+        """Spare the later words that the memories which stay need, and record the others in ``doubts``.
+
+        The choice must have judged all memories. What stays only as a later word keeps no further ones, or else a
+        chat on one topic would keep itself.
+        """
+        settled, view = self._call.state.cache(_SettledSpaces), self._view
+        searches: dict[str, tuple[Search, BitMap, set[int]]] = {}
+        for space in sorted(self._spaces(self.going)):
+            due = self._by_space[space] & self.going
+            claims = self._claims(self._by_space[space] - due, due)
+            known = settled.get(space)
+            if known and self._ids(due) <= known.kept and known.claims <= self._ids(bitmap_of(claims)):
+                self._spare(Spared.UPDATE, due)
+            elif len(claims):
+                search, keepers = Search(self._call, space, due), set[int]()
+                for claim, needed, found in search.updates(claims, bitmap_of(claims.compress(self._are_rules(claims)))):
+                    if kept := BitMap(needed) & due:
+                        self._spare(Spared.UPDATE, kept)
+                        keepers.add(view.id_of(_NODE, claim))
+                    self._doubt(claim, found)
+                searches[space] = search, due, keepers
+        self._spare_the_kept()
+        for space, (search, due, keepers) in searches.items():
+            for claim, _, found in search.updates(self._claims(due - self.going, due & self.going), BitMap()):
+                self._doubt(claim, found)
+            settled[space] = _Settled(frozenset(keepers), self._ids(due - self.going))
+        for space, known in list(settled.items()):
+            if not known.kept or space not in self._by_space:
+                settled.pop(space, None)
+
+    def _claims(self, staying: BitMap, due: BitMap) -> IntArray:
+        slots = said_before(self._view, staying, due)
+        return slots.compress(self._have_status(slots, CURRENT))
+
+    def _doubt(self, claim: int, later: set[int]) -> None:
+        for slot in later:
+            self.doubts.setdefault(slot, []).append(claim)
+
+    def _ids(self, slots: BitMap) -> frozenset[int]:
+        return frozenset(self._view.ids(_NODE, slots_of(slots)).tolist())
+
     # --- age
 
-    def _due(self, slots: IntArray) -> IntArray:
+    def _due(self, slots: IntArray) -> tuple[IntArray, BoolArray]:
+        """Return the memories whose last statement is too old, and a mask of those that are new or still to come."""
         view, shortest = self._view, min((rule.days for rule in self._rules), default=np.inf)
         slots = slots.compress(days_of(view, slots) + shortest < self._today)  # also leaves out those without a time
         slots = slots.compress(have(view, slots, "key") & have(view, slots, "id") & have(view, slots, "content"))
         if not len(slots):
-            return slots
+            return slots, np.zeros(0, np.bool_)
         days = cache(lambda *profile: days_for(self._rules, Profile(*profile)) or np.inf)
         importances = levels(view.property(_NODE, slots, "importance")).tolist()
         kept_days = np.array(list(map(days, self._space_names(slots), self._types(slots), importances)))
-        return slots.compress(self._last_days(slots) + kept_days < self._today)
-
-    def _last_days(self, slots: IntArray) -> FloatArray:
-        """Return when each memory was last stated, edited, confirmed or removed, in days since 1970."""
-        days = renewed_days(self._view, slots)
-        places = have(self._view, slots, FORMER).nonzero()[0]
-        for place, value in zip(places, self._view.property(_NODE, slots.take(places), FORMER).values(), strict=True):
-            former = former_in(value)
-            days[place] = max(days[place], (former.corrected_ns or 0) / DAY_NS, (former.removed_ns or 0) / DAY_NS)
-        return days
+        stated = stated_days(view, slots)
+        is_old = stated + kept_days < self._today
+        slots, stated, kept_days = slots.compress(is_old), stated.compress(is_old), kept_days.compress(is_old)
+        messages = Messages(self._call, view, slots)
+        is_message = messages.are() & have(view, slots, "source")  # what a speaker has stored on purpose has none
+        starts = starting_days(self._call, slots, stated, is_message)
+        return slots, starts + kept_days >= self._today
 
     def _types(self, slots: IntArray) -> list[str]:
         types = np.full(len(slots), "observation", object)
@@ -246,4 +309,6 @@ class Choice:
 
 def choose_all(call: Call, rules: Sequence[Rule], *, with_changes: bool) -> Choice:
     """Judge all memories."""
-    return Choice(call, rules, slots_of(call.context.view.nodes_with_label("Memory")), with_changes=with_changes)
+    choice = Choice(call, rules, slots_of(call.context.view.nodes_with_label("Memory")), with_changes=with_changes)
+    choice.keep_later_words()
+    return choice

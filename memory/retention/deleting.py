@@ -9,6 +9,7 @@ from pyroaring import BitMap
 
 from memoradb.core.arrays import slots_of
 from memoradb.core.columns import IntArray
+from memoradb.core.temporal import DateTime
 from memoradb.storage.graph.bitmaps import bitmap_of, contained
 from memoradb.storage.view import Direction, Element, GraphView
 
@@ -16,10 +17,11 @@ from ..call import Call
 from ..graph.retention import TrustedTime
 from ..graph.separating import log_id
 from ..model.access import Audience, Restriction
-from ..model.deleted import CITED_PROMPT, COUNT, DELETED_SOURCES, DENIED, FROM_ARCHIVE
+from ..model.deleted import CITED_PROMPT, COUNT, DELETED_SOURCES, DENIED, FROM_ARCHIVE, LATER_DELETED
 from ..model.lineage import RUNS, surroundings
 from ..model.pieces import appended
 from ..model.restrictions import have, have_value, with_heirs
+from ..model.statements import last_statements
 from ..provenance.derivation import read
 from ..schema import RESTS_ON, level_of
 from ..selecting.gate import Gate
@@ -46,6 +48,8 @@ def delete(call: Call, choice: Choice) -> int:
     slots = view.slots_of_ids(_NODE, np.array(nodes))
     denied = np.array(nodes).compress(contained(slots, choice.denial.nodes)).tolist()
     if rows := _left_to_dependants(call, memories):
+        call.rows(_SET, rows=rows)
+    if rows := _left_to_claims(view, choice):
         call.rows(_SET, rows=rows)
     call.rows(_DELETE, nodes=nodes)
     notes: dict[str, Any] = appended(call.written_notes, DENIED, map(str, denied))
@@ -86,6 +90,21 @@ def _records_of(call: Call, sessions: BitMap) -> list[Any]:
     if named and RUNS in labels:
         rows += call.rows(_RUNS, sessions=list(map(list, named)))
     return [node for (node,) in rows]
+
+
+def _left_to_claims(view: GraphView, choice: Choice) -> list[list[Any]]:
+    """Return the id and the mark of each claim that stays and loses some of its later words."""
+    times: dict[int, list[Any]] = {}
+    last_stated = last_statements(view)
+    for slot in choice.going & BitMap(choice.doubts):
+        for claim in choice.doubts[slot]:
+            times.setdefault(claim, [view.item(_NODE, claim, LATER_DELETED)])
+            times[claim] += last_stated(slot, view.item(_NODE, slot, "at")), view.item(_NODE, slot, "valid_from")
+    rows: list[list[Any]] = []
+    for claim, found in times.items():
+        latest = max((time for time in found if isinstance(time, DateTime)), key=DateTime.utc_ns)
+        rows.append([view.id_of(_NODE, claim), {LATER_DELETED: latest}])
+    return rows
 
 
 def _left_to_dependants(call: Call, sources: BitMap) -> list[list[Any]]:

@@ -2,13 +2,17 @@
 
 A snapshot tells what is due. Each batch judges its memories again in its own transaction, so a memory that was pinned
 meanwhile stays, and so does one whose rule was removed. Nothing records the progress, since the rest is still due.
+
+The search for later words needs whole spaces, so only the snapshot has it. The oldest memories go first. So a claim
+that stays unexpectedly is noticed before its later words go, and the run then starts again from a new snapshot.
 """
 
 from __future__ import annotations
 
 import time
-from collections.abc import Generator, Iterator
+from collections.abc import Generator, Iterator, Mapping
 from contextlib import contextmanager
+from functools import partial
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from memoradb.core.arrays import slots_of
@@ -35,6 +39,8 @@ FIRST_SECONDS: Final = 60.0
 """The pause after opening a store or setting a rule. It leaves time to take a wrong rule back."""
 RUN_SECONDS: Final = 3_600.0
 """The pause between two runs."""
+_RESTARTS_MAX: Final = 10
+"""How often a run starts again because its memories have changed. The next run takes the rest."""
 
 _POLICY: Final = Policy("memory_retention", (5.0, 600.0), is_awaited=False)
 _OPTIONS: Final = Options(origin=Origin("retention", "memory.applyRetention"))
@@ -47,28 +53,41 @@ class Due(NamedTuple):
     nodes: IntArray
     """Their nodes' ids, oldest first."""
     with_changes: bool
+    doubts: Mapping[int, list[int]]
+    """``Choice.doubts``, by the ids of nodes."""
 
 
 def find_due(call: Call) -> Due:
     """Return the memories that are due. Corrections and removals come last, when all else has gone."""
     from .choosing import Spared, choose_all  # loads most of the layer
+    from .later_words import first_days
 
     rules, view = rules_in(call.written_notes), call.context.view
     choice = choose_all(call, rules, with_changes=False)
     with_changes = not choice.going and bool(choice.spared[Spared.CHANGE])
     if with_changes:
         choice = choose_all(call, rules, with_changes=True)
-    return Due(view.ids(Element.NODE, slots_of(choice.going)), with_changes)
+    slots, id_of = slots_of(choice.going), partial(view.id_of, Element.NODE)
+    doubts = {id_of(slot): list(map(id_of, claims)) for slot, claims in choice.doubts.items() if slot in choice.going}
+    slots = slots.take(first_days(view, slots).argsort(kind="stable"))
+    return Due(view.ids(Element.NODE, slots), with_changes, doubts)
 
 
-def delete_batch(call: Call, due: Due) -> int:
-    """Delete those of some memories that are still due, and return their number."""
+def delete_batch(call: Call, due: Due) -> int | None:
+    """Delete some memories, and return their number. If any is no longer due, delete none and return None."""
     from .choosing import Choice
     from .deleting import delete
 
-    slots = call.context.view.slots_of_ids(Element.NODE, due.nodes)
-    rules = rules_in(call.written_notes)
-    return delete(call, Choice(call, rules, slots.compress(slots >= 0), with_changes=due.with_changes))
+    view = call.context.view
+    slots = view.slots_of_ids(Element.NODE, due.nodes)
+    slots = slots.compress(slots >= 0)
+    choice = Choice(call, rules_in(call.written_notes), slots, with_changes=due.with_changes)
+    if not all(slot in choice.going for slot in slots.tolist()):
+        return None
+    for slot in choice.going if due.doubts else ():
+        claims = (view.slot_of_id(Element.NODE, node) for node in due.doubts.get(view.id_of(Element.NODE, slot), ()))
+        choice.doubts[slot] = [claim for claim in claims if claim >= 0]
+    return delete(call, choice)
 
 
 def is_ready(state: State) -> bool:
@@ -132,15 +151,19 @@ class Retainer:
         if not state.service(TrustedTime).is_stored():
             with self._writing() as call:
                 state.service(TrustedTime).store(call)
-        has_deleted = is_ready(state)
-        while has_deleted:
+        goes_on, restarts = is_ready(state), 0
+        while goes_on and restarts <= _RESTARTS_MAX:
             with state.engine.context_of(_PROCEDURE, _OPTIONS) as context:  # the slow part needs no writer lock
                 due = find_due(Call(context, state))
-            has_deleted = False
+            goes_on = False
             for start in range(0, len(due.nodes), BATCH):
                 with self._writing() as call:
-                    has_deleted |= delete_batch(call, due._replace(nodes=due.nodes[start : start + BATCH])) > 0
+                    count = delete_batch(call, due._replace(nodes=due.nodes[start : start + BATCH]))
+                goes_on |= count != 0
                 yield
+                if count is None:
+                    restarts += 1
+                    break
 
     @contextmanager
     def _writing(self) -> Generator[Call]:

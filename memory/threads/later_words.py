@@ -124,6 +124,12 @@ class LaterWords:
                     chosen.append(later)
         return [later._replace(words=around(later.words, WORDS_CHARACTERS, self._weight)) for later in chosen]
 
+    def nearest_to(self, slot: int) -> list[Later]:
+        """Return all candidates for one further memory, as if it were the best quoted one; the nearest first."""
+        rows = self._first_rows(prompts_of(self._corpus, np.array([slot])))
+        nearest = self._nearest_to(rows) if len(rows) else []
+        return nearest[0] if nearest else []
+
     def _nearest_to(self, rows: IntArray) -> list[list[Later]]:
         """Rank the later turns for the first of some prompts, and for the others. Matrices have a row per prompt."""
         corpus = self._corpus

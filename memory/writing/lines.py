@@ -205,7 +205,7 @@ class Excerpt(NamedTuple):
 
     def formatted(self, form: Form, is_first: bool = True) -> str:
         """Return its lines, with the path and the marks that the items share in the first."""
-        first = replace(self.memories[0], refers_to=[], outdated_by=None, valid_from=None)
+        first = replace(self.memories[0], refers_to=[], outdated_by=None, valid_from=None, later_deleted=None)
         shared = _marks(first, form)
         extent = f"all {self.total} items"
         if len(self.items) < self.total:
@@ -326,6 +326,8 @@ def _marks(memory: Found, form: Form, role: str | None = None) -> list[str]:
         marks.append("perhaps outdated")
     elif memory.status not in CURRENT:
         marks.append(memory.status)
+    if memory.later_deleted:
+        marks.append(f"perhaps updated by deleted words of {memory.later_deleted}")
     if memory.ended_on:
         marks.append(f"ended_on={memory.ended_on}")
     if memory.project and form.here is not None and memory.project not in form.here:

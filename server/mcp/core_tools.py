@@ -147,6 +147,7 @@ _SHOWN: Final = {
     *_QUOTES,
     *"id content text match at refers_to speaker trust status space project note masked ended restored".split(),
     "outdated_by",
+    "later_deleted",
     "corrected",
     "stale",
     "valid_from",

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import Any
 
 import click
@@ -17,19 +18,22 @@ from .target import opened
 
 def _run(data: str | None, url: str | None, token: str | None, form: str, yes: bool, **given: Any) -> None:
     given = {name: value for name, value in given.items() if value not in (None, ())}
-    must_ask = not (yes or given.get("dry_run") or given.get("remove"))
+    may_ask, removes = not (yes or given.get("dry_run")), given.get("remove")
     with opened(data, url, token) as database:
+        preview = partial(database.memory.run, set_retention, given | {"dry_run": True})
         if form != "table":
-            if must_ask:
+            if may_ask and (not removes or preview().newly_due):
                 raise click.UsageError("With --format, give --yes or --dry-run.")
             return show(database.execute(set_retention.statement, set_retention.statement_parameters(given)), form)
-        _show_preview(database.memory.run(set_retention, given | {"dry_run": True}))
+        _show_preview(shown := preview())
         if given.get("dry_run"):
             return None
-        if must_ask:
+        if may_ask and not removes:
             click.confirm("Set this rule? What it deletes cannot be brought back by undo.", abort=True)
+        elif may_ask and shown.newly_due:
+            click.confirm("Remove this rule? Another rule then deletes these memories, beyond undo.", abort=True)
         database.memory.run(set_retention, given)
-        if given.get("remove"):
+        if removes:
             return say("The rule is removed.")
         return say("The rule is set. It applies while the store is open, or with `memoradb memory apply-retention`.")
 
@@ -37,6 +41,8 @@ def _run(data: str | None, url: str | None, token: str | None, form: str, yes: b
 def _show_preview(preview: RetentionPreview) -> None:
     show_rules(preview.rules)
     say(f"Memories to delete now: {preview.due:,}", bold=True)
+    if 0 < preview.newly_due < preview.due:
+        say(f"Of these, due only after this change: {preview.newly_due:,}")
     for example in preview.examples:
         say_memory((example.id, str(example.at)[:10], example.space and f"in {example.space}"), example.content or "")
     if preview.spared:

@@ -50,9 +50,11 @@ class SkippingClock(SystemClock):
     """The system's clock, on which a test can let days pass."""
 
     skipped_ns = 0
+    error_ns = 0
+    """By how much it shows a wrong time."""
 
     def now_ns(self):
-        return super().now_ns() + self.skipped_ns
+        return super().now_ns() + self.skipped_ns + self.error_ns
 
     def monotonic_ns(self):
         return super().monotonic_ns() + self.skipped_ns

@@ -6,6 +6,8 @@ from memoradb.memory.writing.footnotes import STALE
 
 _IDS_AND_TIMES = re.compile(r"\b0[0-9a-z]{15}\b|\b[0-9a-f]{32,}|commit=\w+|\d{4}-\d\d-\d\dT[\d:.]+")
 _DENIAL = re.compile(r"(?:- )?(?:wrong in whole or in part|outdated): ", re.IGNORECASE)
+_QUOTATION = re.compile(r'".*?"')
+_DOUBT = re.compile("perhaps outdated|perhaps updated by deleted words")
 _NOT_CURRENT = ("ended", "expired", "archived", "retracted")
 
 
@@ -29,6 +31,21 @@ def unmarked(answer, decision):
         answer = list(answer.values())
     parts = answer if isinstance(answer, list) else []
     return next(filter(None, (unmarked(part, decision) for part in parts)), None)
+
+
+def doubts(context, fact):
+    """Map each line of a context that has a value of the fact to whether it is marked, or another value follows it.
+
+    The lines are in the order of their days, and are named by their quoted text.
+    """
+    lines, found = context.splitlines(), {}
+    for number, line in enumerate(lines):
+        own = {value for value in fact.values if fact.is_in(text_of(line), value)}
+        if own and (quotation := _QUOTATION.search(line)):
+            below = text_of(lines[number + 1 :])
+            is_followed = any(fact.is_in(below, value) for value in set(fact.values) - own)
+            found[quotation[0]] = found.get(quotation[0]) or is_followed or bool(_DOUBT.search(line))
+    return found
 
 
 class Judge:

@@ -39,7 +39,7 @@ from tests.memory.life.computer import (
     Computer,
 )
 from tests.memory.life.facts import FACTS, UNRELATED
-from tests.memory.life.judging import Judge, text_of, unmarked
+from tests.memory.life.judging import Judge, doubts, text_of, unmarked
 from tests.memory.life.private_words import ERASURES, PRIVATE_WAYS, write_earlier_store
 from tests.memory.sync.stores import settle
 from tests.released.running import LAST_RELEASE, RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6, RELEASE_0_7
@@ -408,6 +408,28 @@ class RetainedLife(Life):
         if messages := sorted(self.ids("m.content IN ['OK.', 'Understood.'] AND m.status = 'active'")):
             getattr(self.computer.memory, how)(messages[place % len(messages)])
 
+    def doubts(self):
+        return doubts(self.computer.model.context(self.fact.question, project=PROJECT).text, self.fact)
+
+    @rule(number=numbers, way=ways, later=numbers)
+    def pin_a_claim_and_say_more(self, number, way, later):
+        """Nothing records that the later words update the claim."""
+        computer = self.computer
+        computer.keep(self.fact.said.format(self.fact.spelled(self.fact.values[number])), pinned=True)
+        computer.clock.skipped_ns += DAY_NS
+        self.arrive("laptop", way, later)
+
+    @rule(days=st.sampled_from([-3_650, -40, 40]))
+    def write_by_a_wrong_clock(self, days):
+        computer, before = self.computer, self.ids()
+        computer.clock.error_ns = days * DAY_NS
+        computer.keep(f"Buy stamps for parcel {computer.new_name()}.")
+        computer.chat(f"The kettle {computer.new_name()} is descaled.")
+        new = self.ids() - before
+        computer.clock.error_ns = 0
+        self.let_time_pass(4)
+        assert new <= self.ids()
+
     @rule(days=st.sampled_from([20, 40]))
     def let_time_pass(self, days):
         computer = self.computer
@@ -415,7 +437,9 @@ class RetainedLife(Life):
         computer.keep(UNRELATED.text)  # said again, so it is young
         protected, readable = self.ids("m.pinned OR m.locked OR m.held"), self.ids(options=QUERY)
         held, stale = computer.held(), {decision.id for decision in computer.memory.stale()}
+        before = self.doubts()
         assert not computer.memory.apply_retention().remaining
+        assert not [claim for claim, has_doubt in self.doubts().items() if before.get(claim) and not has_doubt]
         assert protected <= self.ids() and self.ids(options=QUERY) <= readable
         assert computer.held() <= held
         assert {decision.id for decision in computer.memory.stale()} == stale & self.ids()
@@ -547,4 +571,17 @@ def test_one_life_that_outlasts_its_rule_of_retention(how, tmp_path):
     _keeps_its_secrets(life)
     life.a_withdrawn_value_is_absent_or_followed_by_its_correction()
     life.a_withheld_memory_is_never_quoted()
+    life.teardown()
+
+
+@pytest.mark.parametrize(("fact", "way"), [("number", "chat"), ("word", "prompt"), ("German", "other wording")])
+def test_one_life_in_which_a_claim_outlasts_its_later_words(fact, way, tmp_path):
+    life = RetainedLife(tmp_path)
+    life.begin(fact, "fact", ["chat"], None)
+    life.pin_a_claim_and_say_more(0, way, 1)
+    assert any(life.doubts().values())
+    life.write_by_a_wrong_clock(-3_650)
+    life.let_time_pass(40)
+    assert any(life.doubts().values())
+    life.write_by_a_wrong_clock(40)
     life.teardown()

@@ -43,9 +43,10 @@ def test_nothing_goes_that_no_rule_selects(seed, db, after):
     for number in range(40):
         profile = Profile(rng.choice(spaces), rng.choice(types), rng.randint(2, 4))
         given = {"session": f"s{number}", "speaker": "user"} if profile.type == "message" else {"type": profile.type}
-        db.memory.store(f"Text {number}", space=profile.space or None, importance=profile.importance, **given)
-        kept[f"Text {number}"] = days_for(rules, profile) or 999
-        assert kept[f"Text {number}"] in [999, *(rule.days for rule in rules if rule.selects(profile))]
+        text = f"word{number}x"  # a shared word would make one the later word on another
+        db.memory.store(text, space=profile.space or None, importance=profile.importance, **given)
+        kept[text] = days_for(rules, profile) or 999
+        assert kept[text] in [999, *(rule.days for rule in rules if rule.selects(profile))]
     after(5)
     for day in (15, 25, 35):
         after(10)

@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+import memoradb
 from memoradb.core.errors import ArgumentError
 from memoradb.exchange import json_lines
 from memoradb.exchange.importing import import_source
@@ -149,13 +150,30 @@ def test_old_messages_do_not_come_back_by_an_import_which_counts_them(write, db,
 
 def test_the_terminal_previews_a_rule_and_asks(tmp_path):
     data = ("--data", tmp_path / "db")
-    cli("memory", "store", "The office is in Rome", "--at", "2020-01-01", *data)
+    with opened(tmp_path / "db", Clock(-3_000)) as db:
+        db.memory.store("The office is in Rome")
     asked = cli("memory", "set-retention", "30", "--importance-below", "high", *data, stdin="y\n").output
     assert "Memories to delete now: 1" in asked and "Rome" in asked
     assert "30 days for all memories with an importance below 4" in cli("memory", "retention", *data).output
     assert "1" in cli("memory", "apply-retention", *data).output
     cli("memory", "set-retention", "--remove", "--importance-below", "high", *data)
     assert "no rules" in cli("memory", "retention", *data).output
+
+
+def test_the_terminal_asks_before_it_removes_a_rule_that_keeps_memories(tmp_path):
+    with opened(tmp_path / "db", Clock(-3_000)) as db:
+        db.memory.store("The office is in Rome", type="fact")
+    with memoradb.open(tmp_path / "db") as db:
+        db.memory.set_retention(36_500, types="fact")
+        db.memory.set_retention(30)
+    data = ("--data", tmp_path / "db")
+    remove = ("memory", "set-retention", "--remove", "--types", "fact", *data)
+    refused = cli(*remove, stdin="n\n").output
+    assert "Memories to delete now: 1" in refused and "Rome" in refused and "Remove this rule?" in refused
+    assert "give --yes" in cli(*remove, "--format", "json").output
+    assert "36,500" in cli("memory", "retention", *data).output
+    assert "The rule is removed" in cli(*remove, stdin="y\n").output
+    assert "?" not in cli("memory", "set-retention", "--remove", *data).output
 
 
 def test_the_caches_of_a_user_who_has_left_are_dropped(db, after):

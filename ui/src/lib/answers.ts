@@ -601,6 +601,7 @@ export interface Answers {
       times: number;
       days?: string[];
       ended_on?: string;
+      later_deleted?: string;
     }[];
   };
   recent: {
@@ -723,6 +724,7 @@ export interface Answers {
     }[];
     spared?: Record<string, any>;
     warnings?: string[];
+    newly_due: number;
   };
   share: {
     memories: {

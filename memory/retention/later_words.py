@@ -1,0 +1,80 @@
+"""Find the later words on a claim, so that retention does not delete an update and keep what it outdates.
+
+Readers find such pairs while they read, with the help of a question, and store nothing. There is no question here, so
+every candidate of theirs counts. Only a few stay for each claim, which bounds the store where all texts share a word.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from functools import partial
+from typing import NamedTuple
+
+import numpy as np
+from pyroaring import BitMap
+
+from memoradb.core.arrays import slots_of
+from memoradb.core.columns import FloatArray, IntArray
+from memoradb.core.pieces import checked
+from memoradb.storage.view import Element, GraphView
+
+from ..call import Call
+from ..model.access import Audience
+from ..ranking.fading import renewed_days
+from ..ranking.successors import Successors
+from ..reminding.actions import is_directive
+from ..schema import CURRENT
+from ..selecting.corpus import Corpus
+from ..selecting.turns import days_of
+from ..threads.later_words import LaterWords
+
+
+class Updates(NamedTuple):
+    """The slots of the later memories that may update a claim."""
+
+    claim: int
+    needed: set[int]
+    """The sure ones, the nearest guesses and the latest."""
+    found: set[int]
+    """All of them."""
+
+
+def said_before(view: GraphView, claims: BitMap, later: BitMap) -> IntArray:
+    """Return the claims that one of some memories may follow. Under a rule for all memories, there are few."""
+    slots, others = slots_of(claims), slots_of(later)
+    if not len(slots) or not len(others):
+        return slots[:0]
+    latest = np.fmax(renewed_days(view, others), days_of(view, others, "valid_from")).max()
+    return slots.compress(first_days(view, slots) <= latest)
+
+
+def first_days(view: GraphView, slots: IntArray) -> FloatArray:
+    """Return the earliest time at which a reader may place each memory, in days since 1970."""
+    return np.fmin(days_of(view, slots), days_of(view, slots, "valid_from"))
+
+
+class Search:
+    """Searches one space for later words. ``due`` has the memories in it that would go."""
+
+    def __init__(self, call: Call, space: str, due: BitMap) -> None:
+        self._corpus = corpus = Corpus(call, space, CURRENT, noted=False)
+        filters = [partial(corpus.admits, Audience.SEARCH)]  # a mark must not tell of what is withheld
+        projects = corpus.view.property(Element.NODE, slots_of(due), "project").values()
+        self._successors = Successors(call, corpus, filters=filters)
+        self._turns = LaterWords(call, corpus, (), {name for name in projects if isinstance(name, str)}, "", ())
+
+    def updates(self, claims: IntArray, rules: BitMap) -> Iterator[Updates]:
+        """Yield the updates of those claims that have any. Some claims may be ``rules`` for assistants."""
+        successors = self._successors
+        short = {said.slot: said for said in successors.read(claims.tolist())}
+        for claim in checked(claims.tolist()):
+            sure, guesses = successors.candidates(short[claim]) if claim in short else ([], [])
+            if claim in short and claim in rules:
+                sure += (said.slot for said in successors.overruling([short[claim]], is_directive)[claim])
+            turns = [later.hit.slot for later in self._turns.nearest_to(claim)]
+            if found := {*sure, *guesses, *turns}:
+                yield Updates(claim, {*sure, *guesses[:1], *turns[:1], self._latest(found)}, found)
+
+    def _latest(self, slots: set[int]) -> int:
+        days = renewed_days(self._corpus.view, np.array(list(slots)))
+        return max(zip(np.nan_to_num(days).tolist(), slots, strict=True))[1]
