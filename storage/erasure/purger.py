@@ -5,6 +5,9 @@
     redact    begin a log segment, and rewrite the earlier ones
     finish    blank the recorded questions, drop the caches, and write ``purged.json``
 
+Segments are removed whole, so the log may begin before the history does. Those records also lose the elements that
+were deleted by the history's beginning, since no erasure can find them.
+
 One purge serves all pending erasures. Every step may be repeated, so after a crash it simply begins again.
 """
 
@@ -33,6 +36,7 @@ if TYPE_CHECKING:
     from ..log.place import LogPlace
     from ..log.record import Record
     from ..log.rewrite import Change
+    from ..store.snapshot import Snapshot
 
 POLICY: Final = Policy("purge", retry_seconds=(0.5, 300.0))
 PATIENCE_SECONDS: Final = 3.0
@@ -208,7 +212,7 @@ class Purger:
             clean = {number for number in manifest_numbers(engine.vfs, path) if number >= done.checkpoint}
             remove_checkpoints(engine.vfs, path, clean if base is None else clean | {base})
         with self.borrow():
-            change, state = self._redacting(done.erased), done.place.group(0)
+            change, state = self._redacting(done.erased, self._beginning(path)), done.place.group(0)
             if state.term or state.hard_state:  # the log is a member's, or was restored from one
                 change = blanking_cut(engine.vfs, f"{path}/log", engine.uuid, engine.position, change)
             log.rewrite(done.place.segment, change)
@@ -216,11 +220,25 @@ class Purger:
                 self._purge_past(path, done.ever_erased)  # it may have grown since the last purge
         return done.number
 
-    def _redacting(self, gone: Erased) -> Change:
-        from .redaction import redacted
+    def _beginning(self, path: str) -> Snapshot | None:
+        """Return the state at which the history begins, if the log has records from before it."""
+        from ..log.place import place_before
+
+        history = self._engine.history.with_expired()
+        horizon = history.horizon
+        if horizon and place_before(self._engine.vfs, f"{path}/log", 0).group(0).index < horizon:
+            return history.at(horizon)
+        return None
+
+    def _redacting(self, gone: Erased, beginning: Snapshot | None = None) -> Change:
+        """Return the change that redacts a record. What was deleted by ``beginning`` goes too: no receipt names it."""
+        from .redaction import redacted, with_deleted
 
         def change(record: Record) -> bytes | None:
-            new, cipher = redacted(record.payload, gone), self._engine.cipher
+            going = gone
+            if beginning is not None and record.index <= beginning.position:
+                going = with_deleted(gone, record.payload, beginning)
+            new, cipher = redacted(record.payload, going), self._engine.cipher
             return new if new is None or cipher is None else cipher.seal(new)
 
         return change

@@ -19,7 +19,7 @@ from memoradb.core.payloads import contents
 
 from ..changeset import Changeset, NewNodes, NewRelationships, decode, encode
 from ..changeset.origin import decode_origin, encode_origin, join, split
-from ..view import ERASURES, Element
+from ..view import ERASURES, Element, GraphView
 from .receipts import Erased
 
 
@@ -46,13 +46,32 @@ def redacted(payload: bytes, erased: Erased) -> bytes | None:
     return None if new == contents(payload) else new
 
 
+def with_deleted(erased: Erased, payload: bytes, later: GraphView) -> Erased:
+    """Return those elements of a payload that are erased, or that a later state no longer has."""
+    changeset = decode(split(payload)[1], values=False)
+    gone: dict[Element, frozenset[int]] = {}
+    for element in Element:
+        ids = [id for some in _named(changeset, element) for id in some]
+        slots = later.slots_of_ids(element, np.array(ids, np.int64)).tolist()
+        known = _of(erased, element)
+        gone[element] = frozenset(id for id, slot in zip(ids, slots, strict=True) if slot < 0 or id in known)
+    return Erased(gone[Element.NODE], gone[Element.RELATIONSHIP])
+
+
+def _named(changeset: Changeset, element: Element) -> Iterator[Sequence[int]]:
+    """Yield the ids of the nodes, or of the relationships, that a changeset creates, changes or deletes."""
+    yield from (put.ids.tolist() for put in changeset.properties if put.element is element)
+    if element is Element.NODE:
+        yield from map(_range, changeset.new_nodes)
+        yield from (put.ids.tolist() for put in changeset.labels)
+        yield changeset.delete_nodes.tolist()
+    else:
+        yield from map(_range, changeset.new_relationships)
+        yield changeset.delete_relationships.tolist()
+
+
 def _touches(changeset: Changeset, erased: Erased) -> bool:
-    nodes, relationships = erased.nodes, erased.relationships
-    named = [(nodes, _range(new)) for new in changeset.new_nodes]
-    named += [(relationships, _range(new)) for new in changeset.new_relationships]
-    named += [(_of(erased, put.element), put.ids.tolist()) for put in changeset.properties]
-    named += [(nodes, ids.tolist()) for ids in (changeset.delete_nodes, *(put.ids for put in changeset.labels))]
-    named.append((relationships, changeset.delete_relationships.tolist()))
+    named = ((_of(erased, element), ids) for element in Element for ids in _named(changeset, element))
     return any(not gone.isdisjoint(ids) for gone, ids in named) or any(name == ERASURES for name, _ in changeset.notes)
 
 
