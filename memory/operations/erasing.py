@@ -9,7 +9,7 @@ import msgspec
 from msgspec import Struct
 
 from memoradb.core.caller import Action
-from memoradb.core.errors import ArgumentError
+from memoradb.core.errors import ArgumentError, EntityNotFound
 
 from ..activity.question_log import excerpt
 from ..activity.waiting_prompts import drop_prompts
@@ -31,6 +31,15 @@ UNREACHED: Final = (
     "Erasing cannot reach exports, backups until they next run, the files that were imported, the "
     "assistants' own transcripts, statement logs, or what was sent to a model."
 )
+LOSES_RESTORE_POINTS: Final = (
+    "Each backup loses its older restore points, for all spaces: its next run keeps only what the database still has."
+)
+HOW_TO_PURGE: Final = (
+    "To purge the files and backups of text that was deleted earlier, erase by `text` or `space` with `--purge` "
+    "(in Python, `purge=True`). Backups then lose their older restore points."
+)
+_BACKUP_IS_BEHIND: Final = "A backup has not run since the last erasure, and still has what that erased."
+_REMAINS: Final = "remains of memories that were deleted earlier"
 _LOSES_RECORD: Final = (
     "Activity loses the texts of all earlier prompts and questions in the same space, since any may quote this. "
     "Copies of that space's graph that were made for algorithms are dropped."
@@ -89,15 +98,18 @@ def erase(
     space: Annotated[str | None, "Only in this space. Alone, it selects the whole space."] = None,
     reason: Annotated[str | None, "The reason, which the receipt keeps."] = None,
     dry_run: Annotated[bool, "Only show what would go."] = False,
+    purge: Annotated[bool, "Purge the files and backups of deleted text, even if nothing matches."] = False,
 ) -> Erasure:
     """Erase memories for good, from the store and its history, with all that came of them. This cannot be undone.
 
     A memory must satisfy all given conditions. If no `space` is named, then `ids`, `text` and `source` search all
     spaces, and the other conditions the default one. The files are purged in the background; `db.awaitErasures` waits
-    for that.
+    for that. Backups lose their older restore points. Erasing a whole space also purges what was deleted from it
+    earlier.
     """
     from memoradb.storage.erasure.receipts import files_note
 
+    from ..erasing import remains
     from ..erasing.choosing import RESTS_ON_IT, SELECTED, Choice  # loads NumPy
     from ..erasing.leftovers import in_other_spaces, mentioning, of_other_programs, spaces_left_out
     from ..erasing.past import Past
@@ -121,7 +133,12 @@ def erase(
     if is_space_assumed:
         space = rights.home if (rights := call.context.caller.spaces) else ""  # another space may be another person's
     conditions = Conditions(list(ids) if ids else None, about, session, space, project, cast("Any", until))
-    nodes = selected(call, choice.past, conditions)
+    try:
+        nodes = selected(call, choice.past, conditions)
+    except EntityNotFound as error:
+        if remains.is_history_cut(call):
+            error.hint = f"{error.hint} {HOW_TO_PURGE}"
+        raise
     choice.select(_of_source(call, choice.past, nodes, source, space) if source else nodes)
     if ids and len(ids) <= _COMPARED_MAX:
         _take_repetitions(call, choice, nodes)
@@ -139,6 +156,13 @@ def erase(
     prompts = chosen_prompts(call, choice, conditions, source)
     choice.marks += marks_of_turns(call, choice, conditions, text, source)
     others["prompts that wait to be captured"] = len(prompts)
+    is_whole_space = not (ids or words or until)  # a user who said nothing yet can still close their account
+    has_remains = purge or (is_whole_space and remains.has_lost_memories(call, space or ""))
+    if has_remains and not (choice.going or others.total()):
+        others[_REMAINS] = 1
+    if has_remains and space is not None and choice.asked_in is not None:
+        choice.asked_in.add(space)
+    has_effect = bool(choice.going or others.total())
     notes, gone = [UNREACHED], {node.id for node in (*choice.going, *choice.stripped)}
     for number, why, written in choice.past.reasons if call.context.caller.spaces is None else ():
         if gone.isdisjoint(written) and choice.matches([why]):
@@ -158,15 +182,18 @@ def erase(
         notes.append(_LOSES_RECORD)
     if text or names:
         notes += of_other_programs(call, [text] if text else names, space)
-    notes += _of_other_machines(call, is_by_text=bool(text))
+    notes += _of_other_machines(call, is_by_text=bool(text), has_effect=has_effect, has_remains=has_remains)
     contents = [content for node in memories for content in node.texts("content")]
     files = Files(call).having([about, *contents] if about else contents, text)
     if not dry_run:  # the log keeps the answer
         files = without_words(files, filter(None, (text, about)))
     if note := still_in(files):
         notes.append(note)
-    is_whole_space = not (ids or words or until)  # a user who said nothing yet can still close their account
-    if not (dry_run or gone or others.total() or is_whole_space):
+    if not has_effect:
+        notes += _without_purge(call, space if is_whole_space else None)
+    elif others[_REMAINS] or remains.backups(call):
+        notes.append(LOSES_RESTORE_POINTS)
+    if not (dry_run or has_effect or is_whole_space):
         raise ArgumentError("Nothing matches the selection, so nothing was erased.", hint=" ".join(notes[1:]) or None)
 
     def listed(whys: dict[Node, str]) -> list[Affected]:
@@ -184,6 +211,8 @@ def erase(
     erasure = remove(call, choice, reason) if gone and not dry_run else None
     if others.total() and not (gone or dry_run):
         erasure = remove_questions(call, choice, reason)
+    if erasure and is_whole_space:
+        remains.forget_deletions(call, space or "")
     if erasure and files:
         call.context.writer.put_note(*files_note(erasure, files))
     if not dry_run:
@@ -218,12 +247,27 @@ def _alike(call: Call, choice: Choice) -> dict[Node, str]:
     return dict.fromkeys(choice.past.in_order(found), "may say the same")
 
 
-def _of_other_machines(call: Call, is_by_text: bool) -> list[str]:
+def _without_purge(call: Call, whole_space: str | None) -> list[str]:
+    """Say what may still be on disk although an erasure finds nothing."""
+    from ..erasing import remains
+
+    notes = [_BACKUP_IS_BEHIND] if remains.is_backup_behind(call) else []
+    if whole_space is None:
+        return notes if call.state.engine.storage.path is None else [*notes, HOW_TO_PURGE]
+    doubts = remains.doubts_about(call, whole_space)
+    return [*notes, *doubts, HOW_TO_PURGE] if doubts else notes
+
+
+def _of_other_machines(call: Call, *, is_by_text: bool, has_effect: bool, has_remains: bool) -> list[str]:
     """Say how far an erasure reaches in the store's sync groups."""
     from ..sync.state import groups
 
     sends = [not state.settings.get("receive_only") for state in groups(call.notes)]
+    if not has_effect:
+        return ["Other machines may have it in their own history or questions."] if sends and is_by_text else []
     notes: list[str] = []
+    if any(sends) and has_remains:
+        notes.append("Other machines may still have what was deleted earlier. Erase it there too.")
     if any(sends) and is_by_text:
         notes.append("Other machines follow, but may have it in their own history or questions. Erase it there too.")
     if any(sends):
@@ -235,6 +279,7 @@ def _of_other_machines(call: Call, is_by_text: bool) -> list[str]:
 
 def _of_source(call: Call, past: Past, nodes: set[int], name: str, space: str | None) -> set[int]:
     """Return the memories of the source with this id or name. Its node goes with the last of them."""
+    from ..erasing.remains import is_history_cut
     from ..transfer.sources import items_of, list_sources
 
     listed = {source.id: source.name for source in list_sources(call, space)}
@@ -244,7 +289,9 @@ def _of_source(call: Call, past: Past, nodes: set[int], name: str, space: str | 
     if len(meant) > 1:
         raise ArgumentError(f"Several sources are called `{name}`.", hint=f"Give one of the ids {', '.join(meant)}.")
     if not meant:
-        raise ArgumentError(f"There is no source `{name}`.", hint="`memoradb memory sources` lists them.")
+        hint = "`memoradb memory sources` lists them."
+        hint += f" {HOW_TO_PURGE}" if is_history_cut(call) else ""
+        raise ArgumentError(f"There is no source `{name}`.", hint=hint)
     (id,) = meant
     # Captured sessions and the imports of earlier releases have no entries in `sources`.
     items = {item.id for item in items_of(call, id, 0, 2**31)} if id in listed else set[str]()

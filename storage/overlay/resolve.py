@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import itertools
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -11,6 +11,7 @@ from pyroaring import BitMap
 
 from memoradb.core.arrays import slots_of
 from memoradb.core.columns import IntArray, lift, packed, with_packed
+from memoradb.core.values import Value
 
 from ..changeset import Changeset, NewNodes, NewRelationships, SetLabels, SetProperties
 from ..graph.bitmaps import below, bitmap_of
@@ -43,6 +44,8 @@ def changeset_of(overlay: OverlayView) -> Changeset:
             if len(slots):
                 labels.append(SetLabels(label, overlay.ids(Element.NODE, slots), remove))
     dead_nodes, dead_relationships = changes.dead[Element.NODE], changes.dead[Element.RELATIONSHIP]
+    deleted = _old_ids(overlay, Element.NODE, dead_nodes) if dead_nodes else _NONE
+    notes = _with_deletions(overlay, deleted) if len(deleted) else changes.notes
     return Changeset(
         tuple(sorted(changes.dropped_indexes)) if changes.dropped_indexes else (),
         tuple(_new_nodes(overlay)) if changes.nodes.items else (),
@@ -50,11 +53,22 @@ def changeset_of(overlay: OverlayView) -> Changeset:
         tuple(properties),
         tuple(labels),
         _old_ids(overlay, Element.RELATIONSHIP, dead_relationships) if dead_relationships else _NONE,
-        _old_ids(overlay, Element.NODE, dead_nodes) if dead_nodes else _NONE,
+        deleted,
         tuple(changes.created_indexes.values()) if changes.created_indexes else (),
-        tuple(sorted(changes.notes.items())) if changes.notes else (),
+        tuple(sorted(notes.items())) if notes else (),
         changes.origin,
     )
+
+
+def _with_deletions(overlay: OverlayView, deleted: IntArray) -> Mapping[str, Value]:
+    """Return the transaction's notes, and those that record from which further spaces it deletes memories."""
+    from ..erasure.deletions import LABEL, notes_for  # not needed to open a database
+
+    before, written = overlay.base.plain, overlay.changes.notes
+    if LABEL not in before.labels():
+        return written
+    new = [name for name in notes_for(before, deleted, written) if name not in before.notes]
+    return {**written, **dict.fromkeys(new, True)}
 
 
 def _old_ids(overlay: OverlayView, element: Element, slots: BitMap) -> IntArray:

@@ -9,7 +9,7 @@ import click
 
 from memoradb.core.errors import DeadlineExceeded
 from memoradb.memory.attribute import HasMemory
-from memoradb.memory.operations.erasing import Affected, Erasure, erase
+from memoradb.memory.operations.erasing import HOW_TO_PURGE, LOSES_RESTORE_POINTS, Affected, Erasure, erase
 from memoradb.storage.erasure.register import Kind
 
 from .memory import command_of
@@ -20,6 +20,8 @@ from .target import opened
 
 WAIT_SECONDS: Final = 20.0
 QUESTION: Final = "Erase this for good? It cannot be undone."
+_QUESTION_WITH_BACKUPS: Final = "Erase this for good? It cannot be undone, and backups lose their older restore points."
+_PURGE_QUESTION: Final = "Purge the files and backups anyway? Backups lose their older restore points."
 _AWAIT: Final = "CALL db.awaitErasures($seconds, 3)"
 _STATE: Final = "CALL db.erasures() YIELD erasure, {0} WHERE erasure = $number RETURN {0}"
 _RECEIPT: Final = "CALL db.erasures() YIELD erasure, time, reason, state, waiting_for"
@@ -39,6 +41,8 @@ _HOW_TO_FOLLOW: Final = {
 def _run(data: str | None, url: str | None, token: str | None, form: str, yes: bool, wait: float, **given: Any) -> None:
     given["ids"] = list(given["ids"]) or None
     given["project"] = project_named(given["project"])
+    if not given["purge"]:
+        del given["purge"]  # a server of 0.8.0 does not know it
     with opened(data, url, token, creates=False) as database:
         if form != "table":
             if not (yes or given["dry_run"]):
@@ -55,15 +59,35 @@ def confirm_and_erase(database: HasMemory, given: dict[str, Any], yes: bool, wai
     found = database.memory.run(erase, given | {"dry_run": True})
     if not (found.total or found.others):
         if not any(given.get(name) for name in ("ids", "text", "about", "session", "project", "until", "source")):
-            return click.echo("That space is empty, so there is nothing to erase.")
+            return _offer_purge(database, given, found, may_ask=not (yes or given.get("dry_run")), wait=wait)
         _show_all(found.related)
         raise click.ClickException(" ".join(("Nothing matches the selection.", *found.notes[1:])))
     show_plan(found)
     if given.get("dry_run"):
         return
     if not yes:
-        click.confirm(QUESTION, abort=True)
+        click.confirm(question_for(found), abort=True)
     if not erase_and_wait(database, given, wait):
+        sys.exit(3)
+
+
+def question_for(found: Erasure) -> str:
+    """Return the question that follows the result of a dry run."""
+    return _QUESTION_WITH_BACKUPS if LOSES_RESTORE_POINTS in found.notes else QUESTION
+
+
+def _offer_purge(database: HasMemory, given: dict[str, Any], found: Erasure, may_ask: bool, wait: float) -> None:
+    """Report an empty space. If its text may still be on disk, purge on request; ``--yes`` is no such request."""
+    if HOW_TO_PURGE not in found.notes:
+        return click.echo(" ".join(("That space is empty, so there is nothing to erase.", *found.notes[1:])))
+    click.echo("\n".join(("That space has no memories.", *found.notes[1:])))
+    try:
+        is_wanted = may_ask and click.confirm(_PURGE_QUESTION)
+    except click.Abort:  # a script without input must not fail for an empty space
+        is_wanted = False
+    if not is_wanted:
+        click.echo("Nothing was erased.")
+    elif not erase_and_wait(database, given | {"purge": True}, wait):
         sys.exit(3)
 
 

@@ -13,7 +13,7 @@ from memoradb.memory.memory import Memory
 from memoradb.memory.operations.review import Case, review
 
 from .memory import command_of
-from .memory_erase import QUESTION, erase_and_wait, show_plan
+from .memory_erase import erase_and_wait, question_for, show_plan
 from .memory_output import say, say_memory, say_undo
 from .output import show
 from .target import opened
@@ -75,8 +75,9 @@ def _ask(database: HasMemory, given: dict[str, Any]) -> None:
                 elif key == "r":
                     say_undo(memory.revive(ids, reason=_REASON).transaction or 0)
                 else:
-                    show_plan(memory.erase(ids, dry_run=True))
-                    if click.confirm(QUESTION):
+                    plan = memory.erase(ids, dry_run=True)
+                    show_plan(plan)
+                    if click.confirm(question_for(plan)):
                         erase_and_wait(database, {"ids": ids, "reason": _REASON})
             except (ArgumentError, EntityNotFound) as error:
                 say(f"Not decided: {error.message}")
