@@ -150,6 +150,7 @@ def _check_allowed(call: Call, rule: Rule, count: int) -> None:
 def _preview(call: Call, rules: list[Rule], before: list[Rule], with_texts: bool) -> RetentionPreview:
     """Count what some rules delete. The log keeps the answer to a request, so only a dry run may have texts."""
     import numpy as np
+    from pyroaring import BitMap
 
     from memoradb.core.arrays import slots_of
 
@@ -157,10 +158,10 @@ def _preview(call: Call, rules: list[Rule], before: list[Rule], with_texts: bool
     from ..retention.choosing import choose_all
     from ..selecting.turns import days_of
 
-    choice = choose_all(call, rules, with_changes=True)
-    newly_due = choice.going
+    choice = choose_all(call, rules, with_changes=True, is_preview=True)
+    newly_due = BitMap() if rules == before else choice.going
     if before and newly_due:
-        newly_due = newly_due - choose_all(call, before, with_changes=True).going
+        newly_due = newly_due - choose_all(call, before, with_changes=True, is_preview=True).going
     slots = slots_of(newly_due or choice.going)
     slots = slots.take(days_of(call.context.view, slots).argsort(kind="stable"))
     shown = slots.take(np.linspace(0, len(slots) - 1, min(EXAMPLES, len(slots))).round().astype(np.int64))

@@ -150,11 +150,11 @@ class Choice:
 
     # --- later words
 
-    def keep_later_words(self) -> None:
+    def keep_later_words(self, *, is_preview: bool) -> None:
         """Spare the later words that the memories which stay need, and record the others in ``doubts``.
 
         The choice must have judged all memories. What stays only as a later word keeps no further ones, or else a
-        chat on one topic would keep itself.
+        chat on one topic would keep itself. It still gets a mark, which a preview need not work out.
         """
         settled, view = self._call.state.cache(_SettledSpaces), self._view
         searches: dict[str, tuple[Search, BitMap, set[int]]] = {}
@@ -167,14 +167,15 @@ class Choice:
             elif len(claims):
                 search, keepers = Search(self._call, space, due), set[int]()
                 for claim, needed, found in search.updates(claims, bitmap_of(claims.compress(self._are_rules(claims)))):
-                    if kept := BitMap(needed) & due:
-                        self._spare(Spared.UPDATE, kept)
+                    if updates := BitMap(needed) & due:
+                        self._spare(Spared.UPDATE, updates)
                         keepers.add(view.id_of(_NODE, claim))
                     self._doubt(claim, found)
                 searches[space] = search, due, keepers
         self._spare_the_kept()
         for space, (search, due, keepers) in searches.items():
-            for claim, _, found in search.updates(self._claims(due - self.going, due & self.going), BitMap()):
+            kept = BitMap() if is_preview else due - self.going
+            for claim, _, found in search.updates(self._claims(kept, due & self.going), BitMap()):
                 self._doubt(claim, found)
             settled[space] = _Settled(frozenset(keepers), self._ids(due - self.going))
         for space, known in list(settled.items()):
@@ -307,8 +308,8 @@ class Choice:
         return by_space
 
 
-def choose_all(call: Call, rules: Sequence[Rule], *, with_changes: bool) -> Choice:
+def choose_all(call: Call, rules: Sequence[Rule], *, with_changes: bool, is_preview: bool = False) -> Choice:
     """Judge all memories."""
     choice = Choice(call, rules, slots_of(call.context.view.nodes_with_label("Memory")), with_changes=with_changes)
-    choice.keep_later_words()
+    choice.keep_later_words(is_preview=is_preview)
     return choice

@@ -24,9 +24,9 @@ from ..ranking.fading import renewed_days
 from ..ranking.successors import Successors
 from ..reminding.actions import is_directive
 from ..schema import CURRENT
-from ..selecting.corpus import Corpus
+from ..selecting.corpus import Corpus, among
 from ..selecting.turns import days_of
-from ..threads.later_words import LaterWords
+from ..threads.later_words import LaterWords, prompts_of
 
 
 class Updates(NamedTuple):
@@ -58,20 +58,27 @@ class Search:
 
     def __init__(self, call: Call, space: str, due: BitMap) -> None:
         self._corpus = corpus = Corpus(call, space, CURRENT, noted=False)
-        filters = [partial(corpus.admits, Audience.SEARCH)]  # a mark must not tell of what is withheld
+        rows = np.sort(corpus.rows_in(corpus.groups(lambda *_: True)))
+        admitted = rows.compress(corpus.admits(Audience.SEARCH, rows))  # a mark must not tell of what is withheld
         projects = corpus.view.property(Element.NODE, slots_of(due), "project").values()
-        self._successors = Successors(call, corpus, filters=filters)
+        self._successors = Successors(call, corpus, filters=[partial(among, ascending=admitted)])
         self._turns = LaterWords(call, corpus, (), {name for name in projects if isinstance(name, str)}, "", ())
 
     def updates(self, claims: IntArray, rules: BitMap) -> Iterator[Updates]:
         """Yield the updates of those claims that have any. Some claims may be ``rules`` for assistants."""
+        if not len(claims):
+            return
         successors = self._successors
         short = {said.slot: said for said in successors.read(claims.tolist())}
-        for claim in checked(claims.tolist()):
+        successors.search(short.values())  # many at once cost less
+        prompts, by_prompt = prompts_of(self._corpus, claims).tolist(), {-1: list[int]()}
+        for claim, prompt in zip(checked(claims.tolist()), prompts, strict=True):
             sure, guesses = successors.candidates(short[claim]) if claim in short else ([], [])
             if claim in short and claim in rules:
                 sure += (said.slot for said in successors.overruling([short[claim]], is_directive)[claim])
-            turns = [later.hit.slot for later in self._turns.nearest_to(claim)]
+            if prompt not in by_prompt:
+                by_prompt[prompt] = [later.hit.slot for later in self._turns.nearest_to(prompt)]
+            turns = by_prompt[prompt]
             if found := {*sure, *guesses, *turns}:
                 yield Updates(claim, {*sure, *guesses[:1], *turns[:1], self._latest(found)}, found)
 

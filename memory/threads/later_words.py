@@ -124,9 +124,9 @@ class LaterWords:
                     chosen.append(later)
         return [later._replace(words=around(later.words, WORDS_CHARACTERS, self._weight)) for later in chosen]
 
-    def nearest_to(self, slot: int) -> list[Later]:
-        """Return all candidates for one further memory, as if it were the best quoted one; the nearest first."""
-        rows = self._first_rows(prompts_of(self._corpus, np.array([slot])))
+    def nearest_to(self, prompt: int) -> list[Later]:
+        """Return all candidates for one of ``prompts_of``, as if it were the best quoted turn; the nearest first."""
+        rows = self._first_rows(np.array([prompt]))
         nearest = self._nearest_to(rows) if len(rows) else []
         return nearest[0] if nearest else []
 
