@@ -67,6 +67,7 @@ PRINTS_OTHERWISE = {
     ("145c3a2", "docs/memory/operations.md", 1963): "a memory has more properties",
     ("145c3a2", "docs/memory/operations.md", 2530): "a change sets more properties of a memory",
     ("145c3a2", "docs/memory/operations.md", 2595): "checking a memory records when it was confirmed",
+    ("145c3a2", "docs/memory/operations.md", 3008): "a move also sets where the memory applies",
     ("5c8d172", "docs/memql/explain-profile.md", 47): "the length of a list is estimated through WITH",
     ("59da1a4", "docs/memory/operations.md", 2651): "checking a memory records when it was confirmed",
 }

@@ -96,7 +96,8 @@ def test_a_private_turn_stays_withheld_before_during_and_after_the_upgrade(writt
         assert marks(db) == UPGRADED
         check_read_as_today(db)
         answers += [recalled_by_a_model(db), recalled_by_a_model(db, f"AS OF TRANSACTION {written[1]}")]
-        assert "quokka" in str(db.memory.recall("quokka"))  # a person still reads it
+        assert not db.memory.recall("quokka")
+        assert "quokka" in str(db.memory.browse(search="quokka"))  # a person still reads it
     for answer in answers:
         assert "5544" in answer and "quokka" not in answer
 
