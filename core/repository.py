@@ -9,6 +9,7 @@ from __future__ import annotations
 import os
 import re
 from contextlib import suppress
+from functools import lru_cache
 from typing import Final, NamedTuple
 
 from .errors import ArgumentError
@@ -172,7 +173,12 @@ def name_of_remote(address: str) -> str | None:
 
 def home_folder() -> str:
     """Return the real path of the user's home folder, as the names of projects have it."""
-    return os.path.realpath(os.path.expanduser("~"))
+    return _real_home(os.path.expanduser("~"))
+
+
+@lru_cache(maxsize=1)  # a reminder asks several times, and resolving takes a system call for each part
+def _real_home(home: str) -> str:
+    return os.path.realpath(home)
 
 
 def _pointed_to(folder: str) -> str:
