@@ -68,8 +68,12 @@ PRINTS_OTHERWISE = {
     ("145c3a2", "docs/memory/operations.md", 2530): "a change sets more properties of a memory",
     ("145c3a2", "docs/memory/operations.md", 2595): "checking a memory records when it was confirmed",
     ("145c3a2", "docs/memory/operations.md", 3008): "a move also sets where the memory applies",
+    ("5c8d172", "docs/memory/operations.md", 3079): "a move also sets where the memory applies",
     ("5c8d172", "docs/memql/explain-profile.md", 47): "the length of a list is estimated through WITH",
     ("59da1a4", "docs/memory/operations.md", 2651): "checking a memory records when it was confirmed",
+    ("59da1a4", "docs/memory/operations.md", 3091): "a move also sets where the memory applies",
+    ("b323eea", "docs/memory/operations.md", 1917): "a move also sets where the memory applies",
+    ("5621f8a", "docs/memory/operations.md", 1923): "a move also sets where the memory applies",
 }
 
 WRITES_INSIDE_A_BLOCK = {("4312983", "docs/memql/transactions.md", 155)}
