@@ -88,7 +88,7 @@ class Costs(Struct, frozen=True, kw_only=True):
     text_ns: float = 60.0
     """Expressions: searching within one string."""
     character_ns: float = 1.5
-    """Reading one character in a function of a string. ``toLower`` with CONTAINS takes 1.5 µs for 1 kB."""
+    """Expressions: reading one character. Lowering and searching 1 kB takes 1.5 µs."""
     regex_ns: float = 250.0
     """Expressions: matching one regular expression."""
     similarity_ns: float = 1_000.0
