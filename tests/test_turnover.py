@@ -256,7 +256,8 @@ def test_the_users_of_a_memory_come_and_go(has_files, tmp_path):
             user.memory.context("Which locker is mine?")
 
     with opened(tmp_path, has_files) as db:
-        assert_nothing_grows(db, turn_over, module_globals, live=3)
+        # A space from which memories were deleted has a note until it is erased, so that its erasure purges the files.
+        assert_nothing_grows(db, turn_over, module_globals, {"GraphStore.notes": NAME_BYTES}, live=3)
 
 
 def test_connections_and_tokens_come_and_go(tmp_path, monkeypatch):
