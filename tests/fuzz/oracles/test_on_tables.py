@@ -104,10 +104,10 @@ def test_without_the_extra_the_mode_is_skipped_and_the_campaign_refused(monkeypa
         tables(Settings())
 
 
-def test_a_subquery_that_fails_only_on_tables_is_undecided():
+def test_a_subquery_in_a_branch_that_no_row_takes_does_not_fail_on_tables():
     finding, tally = judged("MATCH (n) RETURN CASE WHEN n.x > 5 THEN COUNT { MATCH (m) WHERE 6 / m.x > 0 } END")
     assert finding is None
-    assert tally.of_those_run["undecided"] == 1
+    assert tally.of_those_run["agreed"] == 1
 
 
 def test_a_comparison_may_get_its_true_answer_where_a_sum_overflows():
