@@ -45,7 +45,7 @@ def changeset_of(overlay: OverlayView) -> Changeset:
                 labels.append(SetLabels(label, overlay.ids(Element.NODE, slots), remove))
     dead_nodes, dead_relationships = changes.dead[Element.NODE], changes.dead[Element.RELATIONSHIP]
     deleted = _old_ids(overlay, Element.NODE, dead_nodes) if dead_nodes else _NONE
-    notes = _with_deletions(overlay, deleted) if len(deleted) else changes.notes
+    notes = _with_deletions(overlay, deleted) if deleted.size else changes.notes
     return Changeset(
         tuple(sorted(changes.dropped_indexes)) if changes.dropped_indexes else (),
         tuple(_new_nodes(overlay)) if changes.nodes.items else (),
