@@ -106,16 +106,21 @@ def are_lifted(view: GraphView, slots: IntArray, access: Access) -> BoolArray:
     return pinned if access is Access.IF_PINNED else pinned & ~have(view, slots, MODEL_PIN)
 
 
+def have_former_texts(view: GraphView, slots: IntArray) -> BoolArray:
+    """Return a mask of the memories with a record of their changes, from this store or from one that exported them."""
+    found = have(view, slots, FORMER)
+    for place in (have(view, slots, ERRATA) & ~found).nonzero()[0].tolist():
+        found[place] = errata_at(view, slots.item(place)).is_corrected
+    return found
+
+
 def are_uncorrected(view: GraphView, slots: IntArray) -> BoolArray:
     """Return a mask of the messages with a stored mark whose memory is withheld, or whose correction is unknown."""
     marked = neighbours(view, slots, REPEATS, Direction.OUT)
     found = marked >= 0
     if len(places := found.nonzero()[0]):
         marked = marked.take(places)
-        without_former = np.where(have(view, marked, FORMER), -1, marked)
-        for place in have(view, without_former, ERRATA).nonzero()[0].tolist():
-            if errata_at(view, marked.item(place)).is_corrected:
-                without_former[place] = -1
+        without_former = np.where(have_former_texts(view, marked), -1, marked)
         found[places] = have(view, without_former, "revision") | are_withheld(view, marked)
     return found
 

@@ -24,10 +24,9 @@ from ..conflicts.outlines import glance_at
 from ..graph.projects import names_at
 from ..model.access import Audience
 from ..model.conversation import Author, Kind, Part
-from ..model.errata import ERRATA, errata_at, former_at
-from ..model.former import FORMER
+from ..model.errata import former_at
 from ..model.reach import Extent, Reach, names_of, reach_at
-from ..model.restrictions import have
+from ..model.restrictions import have_former_texts
 from ..model.typed import PASTED, typed, without_context
 from ..ranking.meaning import Meaning, meaning_of
 from ..ranking.top import Hit
@@ -171,10 +170,7 @@ class LaterWords:
             return is_stored
         texts = (self._text(slot, "content")[:WORDS_CHARACTERS] for slot in later.slots.tolist())
         is_news = [glance_at(text, "").is_news for text in texts]
-        view = self._corpus.view
-        is_corrected = have(view, later.slots, FORMER)
-        for place in have(view, later.slots, ERRATA).nonzero()[0].tolist():
-            is_corrected[place] |= errata_at(view, later.slots.item(place)).is_corrected
+        is_corrected = have_former_texts(self._corpus.view, later.slots)
         return is_stored & ~is_corrected & (~is_soon | is_news)
 
     def _ranked(self, prompts: Messages, likeness: FloatArray, said: set[str], is_event: bool) -> list[Later]:
