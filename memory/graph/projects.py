@@ -29,7 +29,8 @@ PRESENT_NAMES: Final = (
     f"[name IN $origins | coalesce(COLLECT {{ MATCH (p:{LABEL} {{origin: name}}) RETURN p.project }}[0], name)]"
 )
 """``present_names`` as an expression."""
-_PLACE: Final = f"MATCH (m:Memory {{id: $id}}) RETURN m.project, m.{REACH}"
+PLACE_BY_ID: Final = f"MATCH (m:Memory {{id: $id}}) RETURN m.project, m.{REACH}, m.space"
+"""Reads the arguments of ``reach_of`` for one memory."""
 _NAME: Final = f"""\
 MATCH (p:{LABEL} {{origin: $origin}})
 WHERE p.project IS NOT NULL AND ($spaces IS NULL OR coalesce(p.space, '') IN $spaces + '')
@@ -120,8 +121,8 @@ def placed(call: Call, item: Item) -> Item:
         item = cast("Item", item | {"space": space})
     is_left_to_us = item.get("everywhere") is None and call.is_by_model
     outdated = item.get("supersedes") if is_left_to_us else None
-    if outdated and (found := call.rows(_PLACE, id=outdated[0])):
-        project, reach = found[0]
+    if outdated and (found := call.rows(PLACE_BY_ID, id=outdated[0])):
+        project, reach, _ = found[0]
         return cast("Item", item | {"project": project, REACH: reach})
     if item.get("project") is None:
         return item

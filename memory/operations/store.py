@@ -2,24 +2,22 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any, Final, Unpack, cast
+from typing import Annotated, Any, Unpack, cast
 
 from memoradb.core.errors import ArgumentError
 
 from ..call import Call
 from ..editing.excerpts import check_superseding
 from ..editing.repeating import give_to_repeated
-from ..graph.projects import placed
+from ..graph.projects import PLACE_BY_ID, placed
 from ..graph.spaces import written
 from ..ids import time_of_id
 from ..inputs import Item, Options
-from ..model.reach import REACH, Extent, reach_of
+from ..model.reach import Extent, reach_of
 from ..operation import joined_notes, operation
 from ..storing.items import Stored, store_items
 from ..storing.withholding import WAITS_AS_FOREIGN, pins_foreign
 from ..text.secrets import Keep
-
-_PLACE: Final = f"MATCH (m:Memory {{id: $id}}) RETURN m.project, m.{REACH}, m.space"
 
 
 @operation(writes=True)
@@ -84,7 +82,7 @@ def _stored(call: Call, items: list[Item], *, with_similar: bool) -> list[Stored
 
 
 def _where_it_holds(call: Call, id: str) -> str:
-    reach = reach_of(*call.rows(_PLACE, id=id)[0])
+    reach = reach_of(*call.rows(PLACE_BY_ID, id=id)[0])
     if not reach.project:
         return "everywhere"
     return "in this project and outside repositories" if reach.extent is Extent.PERSONAL else "in this project"
