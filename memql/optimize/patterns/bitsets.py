@@ -9,7 +9,7 @@ from memoradb.storage.view import Follows
 
 from ...cost.evaluation import filter_ns
 from ...cost.predicate_order import predicate_order
-from ...plan.expr import Expr, Or, Subquery, children, free_variables
+from ...plan.expr import Expr, Or, free_variables, subqueries_in
 from ...plan.pattern import PatternGraph, PatternNode, PatternRelationship
 from ..catalog import PlanningCatalog
 from .access_path import AccessPath
@@ -81,7 +81,7 @@ class PatternIndex:
         """Maps a bitset of variables to the bitset of the predicates that read exactly those."""
         for number, mask in enumerate(self.reads):
             self.alike[mask] = self.alike.get(mask, 0) | 1 << number
-        self.has_subquery = [_has_subquery(p) for p in graph.predicates]
+        self.has_subquery = [bool(subqueries_in(p)) for p in graph.predicates]
         order = predicate_order(graph.predicates, self.selectivity, self.catalog.costs)
         ranks = {id(p): rank for rank, p in enumerate(order)}
         self.filter_ns = [filter_ns(p, self.catalog.costs) for p in graph.predicates]
@@ -197,7 +197,3 @@ def _met(relationship: PatternRelationship, node: str) -> tuple[Follows | None, 
         Follows(relationship.types, towards) if relationship.source != relationship.target else None,
         Follows(relationship.types, seen) if len(relationship.types) == 1 else None,
     )
-
-
-def _has_subquery(expr: Expr) -> bool:
-    return isinstance(expr, Subquery) or any(_has_subquery(c) for c in children(expr))
