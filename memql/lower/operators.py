@@ -63,6 +63,17 @@ def _same(outer: Iterable[Term], inner: Relation, operator: str = "same") -> lis
     return [s.op(a.sql, operator, b.sql) for a, b in zip(outer, inner.domain, strict=True)]
 
 
+def _join_keys(test: e.Expr) -> tuple[e.Expr, e.Expr] | None:
+    """Return the operands of an equality between different variables."""
+    match test:
+        case e.Call("=", (left, right)):
+            ours = e.free_variables(left)
+            theirs = e.free_variables(right)
+            if ours and theirs and ours.isdisjoint(theirs):
+                return left, right
+    return None
+
+
 class Operators:
     """Lowers the plan of one statement. ``sort_places`` tells where it sorts by a variable, which a plan does not."""
 
@@ -140,30 +151,39 @@ class Operators:
 
     def _selected(self, rows: Relation, tests: Iterable[e.Expr]) -> Relation:
         """Filter by conditions. One that may fail sees only whole matches that have passed all earlier ones."""
+        builder = self._builder
         waiting: list[e.Expr] = []
+        equalities: list[tuple[Term, Term]] = []
         for test in chain.from_iterable(map(e.conjuncts, tests)):
             if e.subqueries_in(test):
                 waiting.append(test)
                 continue
             sql = self._expressions.test(test, rows.columns)
             # The engine may test these anywhere, which also keeps the domains of the subqueries small.
-            if not self._builder.may_fail(sql) or self._stays_join_key(test, sql, bool(waiting or rows.conditions)):
+            if not builder.may_fail(sql) or self._stays_join_key(test, sql, bool(waiting) or rows.is_restricted):
                 rows = rows.filtered(sql)
+                continue
+            waiting.append(test)
+            keys = _join_keys(test)
+            if keys and rows.has_product and builder.dialect == "duckdb":
+                left, right = (self._expressions.term(key, rows.columns) for key in keys)
+                equalities.append((left, right))
             else:
-                rows = self._builder.prefiltered(rows, sql)
-                waiting.append(test)
+                rows = builder.prefiltered(rows, sql)
+        if equalities:
+            rows = builder.prejoined(rows, equalities)
         for test in waiting:
             rows = self._filtered(rows, test)
         return rows
 
     def _stays_join_key(self, test: e.Expr, sql: Sql, has_guard: bool) -> bool:
-        """Return whether the engine may join by a test that may fail. Otherwise it would list all pairs of rows."""
-        match test:
-            case e.Call("=", (left, right)) if self._builder.has_product:
-                ours, theirs = e.free_variables(left), e.free_variables(right)
-                return bool(ours and theirs) and ours.isdisjoint(theirs) and not (has_guard and s.can_fail(sql))
-            case _:
-                return False
+        """Return whether the engine may join by a test that may fail, as it is written."""
+        if not self._builder.has_product or _join_keys(test) is None:
+            return False
+        if not s.can_raise(sql):  # it compares columns that an earlier step has computed
+            return True
+        # Spark has no TRY, and lists all pairs of rows without a key. An overflow is too rare to be worth that.
+        return self._builder.dialect == "spark" and not (has_guard and s.can_fail(sql))
 
     def _filtered(self, rows: Relation, test: e.Expr) -> Relation:
         """Filter by one condition, after all that ``rows`` has."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial
-from itertools import islice
+from itertools import chain, islice
 from typing import Final, Self
 
 from msgspec import Struct, field
@@ -12,7 +12,7 @@ from msgspec.structs import replace
 from sqlglot import exp
 
 from . import sql as s
-from .comparison import sort_keys
+from .comparison import equal, sort_keys, truth
 from .expressions import Expressions
 from .schema import Schema
 from .sql import Dialect, Sql
@@ -58,6 +58,11 @@ class Relation(Struct, frozen=True):
         """Whether a join has no condition of its own, so that the engine must find one in WHERE."""
         return any(join.args["on"] == exp.true() for join in self.joins)
 
+    @property
+    def is_restricted(self) -> bool:
+        """Whether a condition, or that of a join, may exclude rows."""
+        return bool(self.conditions) or any(join.args["on"] != exp.true() for join in self.joins)
+
     def select(self, items: Iterable[Sql], **clauses: Sql) -> Sql:
         """Return the SELECT of ``items`` from these rows."""
         return exp.Select(
@@ -89,6 +94,10 @@ def keys_of(order: Order) -> list[tuple[Sql, bool]]:
     return [(key, down) for term, down in order for key in sort_keys(term)]
 
 
+def _tried(key: Term) -> Term:
+    return key.mapped(lambda leaf: s.tried(leaf.sql) if s.can_raise(leaf.sql) else leaf.sql)
+
+
 def _one_row() -> Sql:
     row = exp.Select(expressions=[exp.Alias(this=s.node(True), alias=s.fresh("c"))])
     return exp.Subquery(this=row, alias=exp.TableAlias(this=s.fresh("t")))
@@ -117,7 +126,7 @@ class Builder(Struct):
 
     def may_fail(self, value: Sql) -> bool:
         """Return whether an expression may raise an error, in itself or in a column that it reads."""
-        return s.can_fail(value) or s.can_overflow(value) or self._reads_failing_column(value)
+        return s.can_raise(value) or self._reads_failing_column(value)
 
     def _reads_failing_column(self, value: Sql) -> bool:
         if not self.failing_columns:
@@ -128,11 +137,31 @@ class Builder(Struct):
     def prefiltered(self, rows: Relation, test: Sql) -> Relation:
         """Drop the rows for which a test that may fail is false, where the engine can find them without an error.
 
-        The engine may push this filter below the joins. Only DuckDB has TRY, and it takes no call of ``error``.
+        The engine may push this filter below the joins.
         """
-        if self.dialect != "duckdb" or not rows.joins or s.can_fail(test) or self._reads_failing_column(test):
+        if self.dialect != "duckdb" or not rows.joins or self._reads_failing_column(test):
             return rows
-        return rows.filtered(s.coalesce(s.call("try", test), True))
+        return rows.filtered(s.coalesce(s.tried(test), True))
+
+    def prejoined(self, rows: Relation, equalities: Sequence[tuple[Term, Term]]) -> Relation:
+        """Keep the rows in which all pairs of keys are equal, and those in which a key fails, without an error.
+
+        With an OR of these cases DuckDB would list all pairs of rows, so each case is a part of a union.
+        """
+        self.require_repeatable()
+        for table in self.tables:
+            if not table.args["materialized"]:  # DuckDB would store a table that is read twice, and filter it later
+                table.set("materialized", False)
+        parts = []
+        for key in chain.from_iterable(equalities):
+            failing = [leaf.sql for leaf in key.leaves() if s.can_raise(leaf.sql)]
+            if failing:  # a list of one value is null only if that value fails
+                has_failed = s.any_of(s.is_null(s.tried(s.array([value]))) for value in failing)
+                parts.append(rows.filtered(has_failed))
+                rows = rows.filtered(s.negated(has_failed))
+        for left, right in equalities:
+            rows = rows.filtered(truth(equal(_tried(left), _tried(right))))
+        return self.united([*parts, rows])
 
     def filtered_last(self, rows: Relation, test: Sql) -> Relation:
         """Filter by a test that may fail, and evaluate it only on rows that have passed all joins and conditions.

@@ -206,6 +206,16 @@ def can_overflow(value: Sql) -> bool:
     return any(part.meta_get("can_overflow") for part in islice(value.walk(), NODES_MAX))
 
 
+def can_raise(value: Sql) -> bool:
+    """Return whether an expression can end the statement, by a ``failure`` or by an overflow."""
+    return can_fail(value) or can_overflow(value)
+
+
+def tried(value: Sql) -> Sql:
+    """Return an expression that is null where ``value`` raises an error. Only DuckDB can run it."""
+    return call("try", value)
+
+
 def is_long(value: Sql) -> bool:
     """Return whether an expression is too long to be repeated."""
     return any(True for _ in islice(value.walk(), REPEATED_NODES_MAX, None))
@@ -215,7 +225,7 @@ def in_turn(tests: Iterable[Sql], decisive: bool) -> Sql:
     """Return AND, or OR if ``decisive`` is true. A test that can fail runs only if no earlier one has decided."""
     connect, made = any_of if decisive else all_of, []
     for test in tests:
-        if made and (can_fail(test) or can_overflow(test)):
+        if made and can_raise(test):
             test = case((op(connect(made), "=", decisive), decisive), otherwise=test)
         made.append(test)
     return connect(made)
@@ -365,9 +375,9 @@ def written(tree: Sql, dialect: Dialect) -> tuple[str, list[MemoraDBError]]:
     used: Counter[str] = Counter()
     sizes = count()
 
-    def copied(part: Any) -> Any:
+    def copied(part: Any, is_tried: bool = False) -> Any:
         if type(part) is list:
-            return list(map(copied, part))
+            return [copied(item, is_tried) for item in part]
         if not isinstance(part, exp.Expr) or type(part) is exp.DataType:
             return part
         if next(sizes) > NODES_MAX:
@@ -378,8 +388,12 @@ def written(tree: Sql, dialect: Dialect) -> tuple[str, list[MemoraDBError]]:
                 names[part.this] = exp.Identifier(this=f"{prefix}{used[prefix]}", quoted=False)
             return names[part.this]
         if type(part) is not exp.Anonymous:
-            return type(part)(**{key: copied(value) for key, value in part.args.items()})
-        arguments, spelling = copied(part.expressions), spellings.get(part.name, part.name)
+            return type(part)(**{key: copied(value, is_tried) for key, value in part.args.items()})
+        if part.this == "error" and is_tried:
+            # TRY takes no call of ``error``. This cast fails instead, and the CASE likewise fits every type.
+            return copied(case((cast("failed", "BOOLEAN"), None)))
+        arguments = copied(part.expressions, is_tried or part.this == "try")
+        spelling = spellings.get(part.name, part.name)
         if part.this == "error":
             number = errors.setdefault(part.meta["error"], len(errors))
             arguments = [exp.Literal.string(f"MemoraDB error {number}.")]

@@ -111,9 +111,52 @@ def test_the_condition_of_a_hop_does_not_fail_on_a_relationship_outside_the_matc
     "text",
     [
         "MATCH (f:Film)<-[:RATED]-() WHERE f.stars / 2 > 3 AND toLower(f.title) = 'seen' RETURN f.title",
-        "MATCH (f:Film), (u:User) WHERE f.votes = u.n + 1 RETURN f.title",
         "MATCH (u:User) WITH u.n + 1 AS next MATCH (f:Film {votes: next}) RETURN f.title",
     ],
 )
-def test_the_engine_may_move_safe_conditions_and_the_keys_of_joins(schema, text):
+def test_the_engine_may_move_safe_conditions_and_computed_columns(schema, text):
     assert "UNNEST" not in lower(text, {}, schema, "duckdb").sql.upper()
+
+
+KEYS = {"u.n = 2 / f.votes": DivisionByZero, "f.big * f.big = u.n": ArithmeticOverflow}
+KEYS |= {"coalesce(2 / f.votes, 1) = 1 / (2 - u.n)": DivisionByZero}
+"""Equalities that join the film 'Seen' with one user, and fail on the film 'New'."""
+
+
+@pytest.mark.parametrize("key", KEYS)
+@pytest.mark.parametrize(
+    "text",
+    [
+        "MATCH (u:User), (f:Film)<-[:RATED]-() WHERE @",
+        "MATCH (u:User), (f:Film) WHERE f.title = 'Seen' AND @",
+        "MATCH (u:User), (f:Film) WHERE (f)<-[:RATED]-() AND @",
+        "MATCH (u:User), (f:Film) WHERE f.stars > u.n AND @",
+        "MATCH (u:User), (f:Film)<-[:RATED]-() WITH u, f, f.stars * 2.0 AS points WHERE points > 0 AND @",
+        "MATCH (u:User) WITH u ORDER BY u.n LIMIT 5 MATCH (f:Film)<-[:RATED]-() WHERE @",
+        "MATCH (u:User) CALL (u) { MATCH (f:Film)<-[:RATED]-() WHERE @ RETURN f }",
+    ],
+)
+def test_the_key_of_a_join_does_not_fail_on_a_row_that_its_guard_excludes(schema, text, key):
+    assert duck().execute(schema, f"{text.replace('@', key)} RETURN f.title, u.n").rows == [["Seen", 1]]
+
+
+@pytest.mark.parametrize("key", KEYS)
+def test_the_key_of_a_join_fails_only_if_its_row_has_a_partner(schema, key):
+    assert duck().execute(schema, f"MATCH (u:User {{n: 7}}), (f:Film) WHERE {key} RETURN f.title").rows == []
+    with pytest.raises(KEYS[key]):
+        duck().execute(schema, f"MATCH (u:User), (f:Film) WHERE {key} RETURN f.title")
+
+
+def test_keys_that_may_fail_join_without_listing_all_triples_of_rows(tmp_path):
+    """Those would exceed the time limit of a test."""
+    with memoradb.open() as database:
+        database.execute("UNWIND range(1, 20000) AS n CREATE (:Step {n: n})")
+        steps = exported(database, tmp_path)
+    text = "MATCH (a:Step), (b:Step), (c:Step) WHERE a.n = b.n + 1 AND b.n + 1 = c.n * c.n / c.n RETURN count(*)"
+    assert duck().execute(steps, text).rows == [[19999]]
+
+
+def test_spark_joins_by_arithmetic_but_guards_a_division(schema):
+    text = "MATCH (u:User), (f:Film)<-[:RATED]-() WHERE @ RETURN f.title"
+    assert "EXPLODE" not in lower(text.replace("@", "f.votes = u.n + 1"), {}, schema, "spark").sql.upper()
+    assert "EXPLODE" in lower(text.replace("@", "u.n = 2 / f.votes"), {}, schema, "spark").sql.upper()

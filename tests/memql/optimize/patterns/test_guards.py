@@ -1,9 +1,12 @@
 """An expression that may fail raises only after its pattern is whole and all earlier conditions have passed."""
 
 import pytest
+from msgspec.structs import replace
 
 import memoradb
+from memoradb.core.caller import Caller
 from memoradb.core.errors import DivisionByZero, TypeMismatch
+from memoradb.core.spaces import Spaces
 from memoradb.memql.optimize import physical_match
 from memoradb.memql.session import Options
 
@@ -68,9 +71,10 @@ def plans(request):
         yield db
 
 
-def in_all_ways(db, text, parameters=None):
+def in_all_ways(db, text, parameters=None, **settings):
     """Return the rows of a statement, which must be the same in every way of running it, and when it is hot."""
-    first, *others = (db.execute(text, parameters, options=options).rows for options in [*WAYS, *[Options()] * 30])
+    ways = [replace(options, **settings) for options in [*WAYS, *[Options()] * 30]]
+    first, *others = (db.execute(text, parameters, options=options).rows for options in ways)
     assert all(rows == first for rows in others)
     return first
 
@@ -172,3 +176,26 @@ def test_the_check_finds_a_plan_without_guards(films, plans, monkeypatch):
         films.execute(f"MATCH (f:Film) WHERE {RATED} AND {MEAN} > f.stars RETURN f.code AS unguarded")
     with pytest.raises(AssertionError, match="before its pattern is whole"):
         plans.execute("MATCH (p:Plan)-[:ON]->(d:Day) WHERE id(d) = 10 / p.size RETURN d.n AS unguarded")
+
+
+@pytest.mark.parametrize("is_indexed", [False, True])
+def test_a_bad_value_in_another_space_raises_no_error_also_in_a_cached_plan(is_indexed):
+    ends = ["RETURN f.title", "WITH f, count(*) AS n RETURN f.title"]
+    conditions = [f"{MEAN} > 3", "d.n = 8 / f.votes", "d.name = toLower(f.code)", "date(f.released).year = 1999"]
+    texts = [f"MATCH (f:Film), (d:Day) WHERE {condition} {end}" for condition in conditions for end in ends]
+    ours = Caller(spaces=Spaces.of(["ours"]))
+    with memoradb.open(None) as db:
+        db.execute(
+            """CREATE (:Film {space: 'ours', title: 'Seen', stars: 9, votes: 2, released: '1999-03-31', code: 'A'}),
+                      (:Day {space: 'ours', n: 4, name: 'a'})"""
+        )
+        if is_indexed:
+            db.execute("CREATE INDEX FOR (d:Day) ON (d.n)")
+            db.execute("CREATE INDEX FOR (d:Day) ON (d.name)")
+        for bad_films in (0, 1):
+            film = "(:Film {space: 'theirs', stars: 0, votes: 0, released: 'TBA', code: 7})"
+            db.execute(f"UNWIND range(1, $count) AS i CREATE {film}", {"count": bad_films})
+            for text in texts:
+                assert in_all_ways(db, text, caller=ours) == [("Seen",)]
+        with pytest.raises(DivisionByZero):
+            db.execute(texts[0])
