@@ -12,6 +12,7 @@ import msgspec
 from msgspec import Struct
 
 from memoradb.core.calendar import DAY_NS
+from memoradb.core.clock_jumps import Reading
 from memoradb.core.temporal import DateTime
 from memoradb.storage.history.setbacks import READING_US, recorded
 
@@ -31,9 +32,6 @@ LAGS: Final = "memory.retention.lags"
 """Name of the graph note with the time by which each setback of the clock had ended, in the order of the setbacks."""
 MESSAGE: Final = "message"
 """Stands among a rule's types for the observations that somebody said in a session."""
-JUMP_NS: Final = 3 * DAY_NS
-"""A longer step of the clock is a jump, unless a process has run through it. A jump counts once it has lasted this
-long. A computer that is off over a weekend makes none."""
 _STATEMENT_US: Final = 3_600 * 10**6
 """How long a statement may run. Its memories have the time of its start, and the log that of its commit."""
 
@@ -162,30 +160,6 @@ def _is_due(rules: list[Rule], message: Mapping[str, Any], now_ns: int) -> bool:
     importance = int(stored) if isinstance(stored := message.get("importance"), int) else int(MEDIUM)
     days = days_for(rules, Profile(message.get("space") or "", MESSAGE, importance))
     return days is not None and at.utc_ns() + days * DAY_NS < now_ns
-
-
-class Reading(NamedTuple):
-    """A reading of the clock, with the part of it that is in doubt."""
-
-    time_ns: int
-    jump_ns: int = 0
-    jumped_at_ns: int = 0
-
-    def followed_by(self, time_ns: int, passed_ns: int | None) -> Reading:
-        """Return the next reading. ``passed_ns`` is the monotonic time since this one, if it is known.
-
-        >>> jumped = Reading(0).followed_by(365 * DAY_NS, 0)
-        >>> [jumped.followed_by(days * DAY_NS, None).jump_ns // DAY_NS for days in (366, 368, 1)]
-        [365, 0, 1]
-        """
-        step_ns = time_ns - self.time_ns - (passed_ns or 0)
-        certain_ns = time_ns if passed_ns is None else self.time_ns + passed_ns
-        jump_ns = 0 if certain_ns - self.jumped_at_ns >= JUMP_NS else self.jump_ns
-        if step_ns > JUMP_NS:
-            return Reading(time_ns, jump_ns + step_ns, time_ns)
-        if step_ns < 0:  # the clock was put right
-            return Reading(time_ns, max(0, jump_ns + step_ns), self.jumped_at_ns + step_ns)
-        return Reading(time_ns, jump_ns, self.jumped_at_ns)
 
 
 class Lag(NamedTuple):
