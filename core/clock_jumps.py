@@ -18,6 +18,25 @@ class Reading(NamedTuple):
     jump_ns: int = 0
     jumped_at_ns: int = 0
 
+    @property
+    def trusted_ns(self) -> int:
+        """The time without the jump."""
+        return self.time_ns - self.jump_ns
+
+    @property
+    def doubt_ends_ns(self) -> int:
+        """What the clock will show when the jump has lasted long enough to count."""
+        return self.jumped_at_ns + JUMP_NS
+
+    def reaches(self, time_ns: int) -> int:
+        """Return what the clock will show when ``trusted_ns`` reaches a time.
+
+        >>> jumped = Reading(0).followed_by(100 * DAY_NS, None)
+        >>> [jumped.reaches(days * DAY_NS) // DAY_NS for days in (1, 30, 200)]
+        [101, 103, 200]
+        """
+        return min(time_ns + self.jump_ns, max(time_ns, self.doubt_ends_ns))
+
     def followed_by(self, time_ns: int, passed_ns: int | None) -> Reading:
         """Return the next reading. ``passed_ns`` is the monotonic time since this one, if it is known.
 

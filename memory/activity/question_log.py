@@ -353,6 +353,7 @@ class QuestionLog:
 
     def oldest(self) -> Asked | None:
         """Return the first question that is still recorded."""
+        self.flush()
         with self._lock:
             first = next(filter(None, self._files.values()), b"")
         return min(_newest({0: first}), key=lambda asked: asked.number, default=None)

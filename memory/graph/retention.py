@@ -192,8 +192,13 @@ class TrustedTime:
 
     def now_ns(self) -> int:
         """Return the time by which the rules apply."""
-        reading = self.read()
-        return reading.time_ns - reading.jump_ns
+        return self.read().trusted_ns
+
+    def accept(self, witness: Reading) -> None:
+        """Doubt no more of the time than a server does, which has watched the clock while the store was closed."""
+        own = self.read()
+        if witness.jump_ns < own.jump_ns:
+            self._last = witness, self._clock.monotonic_ns()
 
     def lags(self) -> list[Lag]:
         """Return the periods in which the clock was behind the log. Usually there are none."""

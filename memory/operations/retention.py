@@ -25,6 +25,9 @@ RULES_MAX: Final = 1_000
 """The most rules of a store. Each is compared with every other."""
 _IN_SPACE: Final = "MATCH (m:Memory {space: $space}) RETURN 1 LIMIT 1"
 
+PutOffCount = Annotated[int, "Number of further memories that are due by the clock, but wait because it has jumped."]
+PutOffUntil = Annotated[DateTime | None, "When the jump counts, and those memories are deleted."]
+
 
 class Retained(Choice):
     """A type of memory, or the messages among the observations."""
@@ -50,6 +53,8 @@ class RetentionPreview(OperationResult, Struct):
     spared: Annotated[dict[str, int], "Number of memories that are as old but stay, by reason."]
     warnings: Annotated[list[str], "What outlasts the rule, and the other rules that it overlaps."]
     newly_due: Annotated[int, "Number of the due memories that the rules before the change would keep."] = 0
+    put_off: PutOffCount = 0
+    put_off_until: PutOffUntil = None
 
 
 class RetentionRun(OperationResult, Struct):
@@ -57,6 +62,8 @@ class RetentionRun(OperationResult, Struct):
 
     deleted: Annotated[int, "Number of memories that were deleted."]
     remaining: Annotated[int, "Number of memories that are still due."]
+    put_off: PutOffCount = 0
+    put_off_until: PutOffUntil = None
 
 
 @operation(rows="rules")
@@ -76,7 +83,7 @@ def set_retention(
     importance_below: Annotated[Grade | int | str | None, "Only memories of less importance."] = None,
     space: Annotated[str | None, "Only in this space. Without it, the rule applies in all."] = None,
     remove: Annotated[bool, "Remove the rule with these limits instead."] = False,
-    dry_run: Annotated[bool, "Only show what would go."] = False,
+    dry_run: Annotated[bool, "Only show what would go. Alone, it previews the present rules."] = False,
 ) -> RetentionPreview:
     """Set a rule that deletes memories some days after they were stored or last stated.
 
@@ -84,6 +91,9 @@ def set_retention(
     """
     from ..retention.running import Retainer
 
+    if dry_run and not remove and (days, types, importance_below, space) == (None, None, None, None):
+        present = rules_in(call.written_notes)
+        return _preview(call, present, present, with_texts=True)
     if (days is None) != remove:
         raise ArgumentError("Give either `days` or `remove`.", hint="`retention` lists the rules.")
     if types is not None and not types:
@@ -114,9 +124,9 @@ def apply_retention(
     limit: Annotated[int, "Stop at about this many memories.", Range(1, 100_000)] = 10_000,
 ) -> RetentionRun:
     """Delete now what the rules of retention select, without waiting for the background job."""
-    from ..retention.running import Retainer, delete_batch, find_due, is_ready
+    from ..retention.running import Retainer, delete_batch, find_due, find_put_off, is_ready
 
-    if not rules_in(call.written_notes):
+    if not (rules := rules_in(call.written_notes)):
         return RetentionRun(0, 0)
     if not is_ready(call.state):
         raise ArgumentError("The memories of an earlier release are still being upgraded.", hint="Try again later.")
@@ -128,7 +138,7 @@ def apply_retention(
         if not (count := delete_batch(call, due._replace(nodes=due.nodes[: limit - deleted]))):
             break
         deleted += count
-    return RetentionRun(deleted, len(due.nodes))
+    return RetentionRun(deleted, len(due.nodes), *find_put_off(call, rules))
 
 
 def _check_allowed(call: Call, rule: Rule, count: int) -> None:
@@ -156,6 +166,7 @@ def _preview(call: Call, rules: list[Rule], before: list[Rule], with_texts: bool
 
     from ..provenance.derivation import read
     from ..retention.choosing import choose_all
+    from ..retention.running import find_put_off
     from ..selecting.turns import days_of
 
     choice = choose_all(call, rules, with_changes=True, is_preview=True)
@@ -169,7 +180,7 @@ def _preview(call: Call, rules: list[Rule], before: list[Rule], with_texts: bool
     for _, id, at, content, space in read(call, shown, "id", "at", "content", "space"):
         examples.append(Example(str(id), at, excerpt(str(content)), space) if with_texts else Example(str(id), at))
     spared = {why.value: len(memories) for why, memories in choice.spared.items() if memories}
-    return RetentionPreview(rules, len(choice.going), examples, spared, [], len(newly_due))
+    return RetentionPreview(rules, len(choice.going), examples, spared, [], len(newly_due), *find_put_off(call, rules))
 
 
 def _warnings(call: Call, rule: Rule, others: list[Rule]) -> Iterator[str]:
@@ -192,8 +203,9 @@ def _warnings(call: Call, rule: Rule, others: list[Rule]) -> Iterator[str]:
         if backups := storage.purger.register.copies([Kind.BACKUP]):
             names = ", ".join(backup.name for backup in backups)
             yield f"A backup keeps deleted memories for as long as it keeps their history: {names}."
-    if call.state.service(TrustedTime).read().jump_ns >= DAY_NS:
-        yield "The clock has jumped ahead. More memories become due once that has lasted for three days."
+    if (reading := call.state.service(TrustedTime).read()).jump_ns >= DAY_NS:
+        day = str(at_instant(reading.doubt_ends_ns, 0))[:10]
+        yield f"The clock has jumped ahead, or the store was closed for long. That time counts only from {day}."
     if (lags := call.state.service(TrustedTime).lags()) and lags[-1].ended_ns > call.context.now_ns + DAY_NS:
         day = str(at_instant(lags[-1].ended_ns, 0))[:10]
         yield f"The clock is behind a commit of {day}. What is stored meanwhile ages only from that day."

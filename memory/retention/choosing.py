@@ -13,7 +13,7 @@ from pyroaring import BitMap
 from memoradb.core.arrays import slots_of
 from memoradb.core.attributes import cached_property
 from memoradb.core.calendar import DAY_NS
-from memoradb.core.columns import BoolArray, IntArray
+from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.core.pieces import paced, slices
 from memoradb.core.spaces import Spaces
 from memoradb.storage.graph.bitmaps import bitmap_of, contained
@@ -75,9 +75,12 @@ class Choice:
     ``with_changes`` can it go, and the choice then has its whole space.
     """
 
-    def __init__(self, call: Call, rules: Sequence[Rule], slots: IntArray, *, with_changes: bool) -> None:
+    def __init__(
+        self, call: Call, rules: Sequence[Rule], slots: IntArray, *, with_changes: bool, now_ns: int | None = None
+    ) -> None:
+        """Judge at the time ``now_ns``, by default the trusted one."""
         self._call, self._view, self._rules = call, call.context.view, rules
-        self._today = call.state.service(TrustedTime).now_ns() / DAY_NS
+        self._today = (call.state.service(TrustedTime).now_ns() if now_ns is None else now_ns) / DAY_NS
         self._memories = self._view.nodes_with_label("Memory")
         self._with_changes = with_changes
         self.spared = {why: BitMap() for why in Spared}
@@ -199,19 +202,40 @@ class Choice:
         """Return the memories whose last statement is too old, and a mask of those that are new or still to come."""
         view, shortest = self._view, min((rule.days for rule in self._rules), default=np.inf)
         slots = slots.compress(days_of(view, slots) + shortest < self._today)  # also leaves out those without a time
-        slots = slots.compress(have(view, slots, "key") & have(view, slots, "id") & have(view, slots, "content"))
+        slots, kept_days = self._under_rules(slots)
         if not len(slots):
             return slots, np.zeros(0, np.bool_)
-        days = cache(lambda *profile: days_for(self._rules, Profile(*profile)) or np.inf)
-        importances = levels(view.property(_NODE, slots, "importance")).tolist()
-        kept_days = np.array(list(map(days, self._space_names(slots), self._types(slots), importances)))
         stated = stated_days(view, slots)
         is_old = stated + kept_days < self._today
         slots, stated, kept_days = slots.compress(is_old), stated.compress(is_old), kept_days.compress(is_old)
-        messages = Messages(self._call, view, slots)
-        is_message = messages.are() & have(view, slots, "source")  # what a speaker has stored on purpose has none
-        starts = starting_days(self._call, slots, stated, is_message)
-        return slots, starts + kept_days >= self._today
+        return slots, self._starts(slots, stated) + kept_days >= self._today
+
+    def next_day(self) -> float | None:
+        """Return when the next memory of the store reaches the age of its rule, or None if none will."""
+        slots = slots_of(self._memories)
+        slots, kept_days = self._under_rules(slots.compress(~self._are_protected(slots)))
+        if not len(slots):
+            return None
+        ends = self._starts(slots, stated_days(self._view, slots)) + kept_days
+        ends = ends.compress(ends >= self._today)
+        return float(ends.min()) if len(ends) else None
+
+    def _under_rules(self, slots: IntArray) -> tuple[IntArray, FloatArray]:
+        """Return the memories to which a rule applies, and the days for which each is kept."""
+        view = self._view
+        slots = slots.compress(have(view, slots, "key") & have(view, slots, "id") & have(view, slots, "content"))
+        if not len(slots):
+            return slots, np.zeros(0)
+        days = cache(lambda *profile: days_for(self._rules, Profile(*profile)) or np.inf)
+        importances = levels(view.property(_NODE, slots, "importance")).tolist()
+        kept_days = np.array(list(map(days, self._space_names(slots), self._types(slots), importances)), float)
+        has_rule = np.isfinite(kept_days)
+        return slots.compress(has_rule), kept_days.compress(has_rule)
+
+    def _starts(self, slots: IntArray, stated: FloatArray) -> FloatArray:
+        messages = Messages(self._call, self._view, slots)
+        is_message = messages.are() & have(self._view, slots, "source")  # what a speaker has stored on purpose has none
+        return starting_days(self._call, slots, stated, is_message)
 
     def _types(self, slots: IntArray) -> list[str]:
         types = np.full(len(slots), "observation", object)
@@ -308,8 +332,11 @@ class Choice:
         return by_space
 
 
-def choose_all(call: Call, rules: Sequence[Rule], *, with_changes: bool, is_preview: bool = False) -> Choice:
+def choose_all(
+    call: Call, rules: Sequence[Rule], *, with_changes: bool, is_preview: bool = False, now_ns: int | None = None
+) -> Choice:
     """Judge all memories."""
-    choice = Choice(call, rules, slots_of(call.context.view.nodes_with_label("Memory")), with_changes=with_changes)
+    slots = slots_of(call.context.view.nodes_with_label("Memory"))
+    choice = Choice(call, rules, slots, with_changes=with_changes, now_ns=now_ns)
     choice.keep_later_words(is_preview=is_preview)
     return choice

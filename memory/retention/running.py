@@ -9,8 +9,9 @@ that stays unexpectedly is noticed before its later words go, and the run then s
 
 from __future__ import annotations
 
+import math
 import time
-from collections.abc import Generator, Iterator, Mapping
+from collections.abc import Generator, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from functools import partial
 from typing import TYPE_CHECKING, Final, NamedTuple
@@ -19,13 +20,14 @@ from memoradb.core.arrays import slots_of
 from memoradb.core.calendar import DAY_NS
 from memoradb.core.errors import ConsensusError
 from memoradb.core.origin import Origin
+from memoradb.core.temporal import DateTime, at_instant
 from memoradb.memql.options import Options
 from memoradb.memql.procedures.registry import make_procedure
 from memoradb.storage.background.job import Policy
 from memoradb.storage.view import Element
 
 from ..call import Call
-from ..graph.retention import TrustedTime, rules_in
+from ..graph.retention import Rule, TrustedTime, rules_in
 from ..upgrading import missing
 
 if TYPE_CHECKING:
@@ -57,6 +59,20 @@ class Due(NamedTuple):
     """``Choice.doubts``, by the ids of nodes."""
 
 
+class PutOff(NamedTuple):
+    """The memories that stay only because a jump of the clock is in doubt."""
+
+    memories: int = 0
+    until: DateTime | None = None
+
+
+class _Finished(NamedTuple):
+    """The snapshot in which a run found nothing more to delete."""
+
+    position: int
+    trusted_ns: int
+
+
 def find_due(call: Call) -> Due:
     """Return the memories that are due. Corrections and removals come last, when all else has gone."""
     from .choosing import Spared, choose_all  # loads most of the layer
@@ -71,6 +87,18 @@ def find_due(call: Call) -> Due:
     doubts = {id_of(slot): list(map(id_of, claims)) for slot, claims in choice.doubts.items() if slot in choice.going}
     slots = slots.take(first_days(view, slots).argsort(kind="stable"))
     return Due(view.ids(Element.NODE, slots), with_changes, doubts)
+
+
+def find_put_off(call: Call, rules: Sequence[Rule]) -> PutOff:
+    """Count what some rules would also delete if the clock were trusted."""
+    from .choosing import choose_all
+
+    reading = call.state.service(TrustedTime).read()
+    if not reading.jump_ns:
+        return PutOff()
+    choose = partial(choose_all, call, rules, with_changes=True, is_preview=True)
+    waiting = choose(now_ns=reading.time_ns).going - choose(now_ns=reading.trusted_ns).going
+    return PutOff(len(waiting), at_instant(reading.doubt_ends_ns, 0)) if waiting else PutOff()
 
 
 def delete_batch(call: Call, due: Due) -> int | None:
@@ -103,6 +131,9 @@ class Retainer:
         self._state = state
         self._run: Iterator[None] | None = None
         self._swept_ns = state.engine.clock.monotonic_ns()
+        self._finished: _Finished | None = None
+        self._pause_ends_ns = 0
+        """The time of day before which the job would begin no run."""
         self.job = state.engine.storage.supervisor.add(_POLICY, self._step)
 
     def resume(self) -> None:
@@ -113,7 +144,59 @@ class Retainer:
 
     def restart(self) -> None:
         """Begin the next run soon, since the rules are changing."""
+        self._pause(FIRST_SECONDS)
         self.job.start(FIRST_SECONDS)
+
+    def run(self) -> None:
+        """Take a whole run in the calling thread, for a server that has opened the database only for that."""
+        if not is_ready(self._state):
+            from ..upgrades.running import Upgrader
+
+            self._state.service(Upgrader).finish()
+        for _ in self._batches():
+            pass
+
+    def next_due_ns(self) -> int | None:
+        """Return the time of day at which a run next has work, if nothing is written until then; None for never."""
+        state = self._state
+        if not rules_in(state.engine.storage.store.notes):
+            return None
+        # Each is a trusted time, or None. Whatever else a run must do by a deadline belongs in this list.
+        times = [self._memories_due_ns(), self._questions_due_ns()]
+        earliest_ns = min((time_ns for time_ns in times if time_ns is not None), default=None)
+        if earliest_ns is None:
+            return None
+        return max(state.service(TrustedTime).read().reaches(earliest_ns), self._pause_ends_ns)
+
+    def _memories_due_ns(self) -> int | None:
+        """Skip the slow search for later words. Those that stay therefore count as due until a run has seen them."""
+        from .choosing import Choice
+
+        state, finished = self._state, self._finished
+        now_ns = state.service(TrustedTime).now_ns()
+        if not is_ready(state):
+            return now_ns
+        with state.engine.context_of(_PROCEDURE, _OPTIONS) as context:
+            call = Call(context, state)
+            unjudged = slots_of(context.view.nodes_with_label("Memory"))
+            if finished is not None and finished.position == state.engine.storage.position:
+                unjudged = unjudged[:0]
+                now_ns = min(now_ns, finished.trusted_ns)
+            choice = Choice(call, rules_in(call.written_notes), unjudged, with_changes=True, now_ns=now_ns)
+            if choice.going:
+                return now_ns
+            day = choice.next_day()
+        return None if day is None else math.ceil(day * DAY_NS)
+
+    def _questions_due_ns(self) -> int | None:
+        checkpointer = self._state.engine.storage.checkpointer
+        oldest = self._state.question_log.oldest()
+        if checkpointer is None or checkpointer.retention.duration_us is None or oldest is None:
+            return None
+        return (oldest.time_us + checkpointer.retention.duration_us) * 1_000
+
+    def _pause(self, seconds: float) -> None:
+        self._pause_ends_ns = self._state.engine.clock.now_ns() + int(seconds * 1e9)
 
     def tidy(self) -> None:
         """Drop what this process keeps beside the graph: old questions, and the caches of callers who have left."""
@@ -153,8 +236,12 @@ class Retainer:
                 state.service(TrustedTime).store(call)
         goes_on, restarts = is_ready(state), 0
         while goes_on and restarts <= _RESTARTS_MAX:
+            snapshot = _Finished(storage.position, state.service(TrustedTime).now_ns())
             with state.engine.context_of(_PROCEDURE, _OPTIONS) as context:  # the slow part needs no writer lock
                 due = find_due(Call(context, state))
+            if not len(due.nodes):
+                self._finished = snapshot
+                self._pause(RUN_SECONDS)
             goes_on = False
             for start in range(0, len(due.nodes), BATCH):
                 with self._writing() as call:

@@ -74,6 +74,15 @@ class Upgrader:
         if self.job.due_ns is None and self._steps is None:
             self.job.start()
 
+    def finish(self) -> None:
+        """Commit the remaining batches in the calling thread. After an error, the job goes on."""
+        self.job.stop()
+        try:
+            while self._step() is not None:
+                pass
+        finally:
+            self.job.start()
+
     def _step(self) -> float | None:
         if self._steps is None:
             if not is_due(self._state.engine.storage):

@@ -135,9 +135,9 @@ def _show_answer(
     if operation.name == "add":
         return show_added(operation.answer(rows), inputs.get("project"))
     if operation.name == "retention":
-        from .memory_retention import show_rules  # it imports this module
+        from .memory_retention import show_status  # it imports this module
 
-        return show_rules(operation.answer(rows))
+        return show_status(operation.answer(rows), database)
     if operation.name in VIEWS:
         return VIEWS[operation.name](operation.answer(rows))
     from .memory_sources import SOURCE_VIEWS

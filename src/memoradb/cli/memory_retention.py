@@ -2,16 +2,20 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from functools import partial
 from typing import Any
 
 import click
 
+from memoradb.core.errors import MemoraDBError
+from memoradb.memory.attribute import HasMemory
 from memoradb.memory.graph.retention import Rule
 from memoradb.memory.operations.retention import RetentionPreview, set_retention
 
 from .memory import command_of
 from .memory_output import say, say_memory
+from .outline import minute
 from .output import show
 from .target import opened
 
@@ -47,8 +51,25 @@ def _show_preview(preview: RetentionPreview) -> None:
         say_memory((example.id, str(example.at)[:10], example.space and f"in {example.space}"), example.content or "")
     if preview.spared:
         say(f"As old, but spared: {'; '.join(f'{why} ({count:,})' for why, count in preview.spared.items())}.")
+    _show_put_off(preview)
     for warning in preview.warnings:
         say(warning, fg="yellow")
+
+
+def _show_put_off(preview: RetentionPreview) -> None:
+    if preview.put_off_until is not None:
+        until = minute(preview.put_off_until)
+        say(f"Put off until {until}, in case the clock is wrong: {preview.put_off:,}", fg="yellow")
+
+
+def show_status(rules: list[Rule], database: HasMemory) -> None:
+    """Print the rules and, for a caller who may apply them, what is due and what is put off."""
+    show_rules(rules)
+    if rules:
+        with suppress(MemoraDBError):  # it needs an administrator, and a server of 0.8.0 previews only a change
+            preview = database.memory.set_retention(dry_run=True)
+            say(f"Due now: {preview.due:,}")
+            _show_put_off(preview)
 
 
 def show_rules(rules: list[Rule]) -> None:

@@ -1,6 +1,7 @@
 """The background job, the clock, and the ways by which old messages could come back."""
 
 import json
+import re
 
 import pytest
 
@@ -185,3 +186,12 @@ def test_the_caches_of_a_user_who_has_left_are_dropped(db, after):
         after(1)
         entries.append(len(db.storage.spaces_cache().keys()))
     assert 0 < entries[4] == entries[2]
+
+
+def test_the_terminal_says_what_is_put_off(tmp_path):
+    with opened(tmp_path / "db", Clock(-3_000)) as db:
+        fill(db, 2)
+    data = ("--data", tmp_path / "db")
+    for command in (["retention"], ["set-retention", "--dry-run"], ["set-retention", "20", "--dry-run"]):
+        assert re.search(r"Put off until 2\d{3}-.*: 4\n", cli("memory", *command, *data).output)
+    assert re.search(r"put.off: 4\nput.off.until: 2\d{3}-", cli("memory", "apply-retention", *data).output)

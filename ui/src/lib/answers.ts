@@ -75,6 +75,8 @@ export interface Answers {
   applyRetention: {
     deleted: number;
     remaining: number;
+    put_off: number;
+    put_off_until?: string;
   };
   approve: {
     transaction?: number;
@@ -725,6 +727,8 @@ export interface Answers {
     spared?: Record<string, any>;
     warnings?: string[];
     newly_due: number;
+    put_off: number;
+    put_off_until?: string;
   };
   share: {
     memories: {
