@@ -10,6 +10,7 @@ with them.
 - ``databases`` opens and closes those of ``serve --databases``, and ``database_statements`` creates and drops them.
   ``recalling`` asks several of them at once, and ``stored`` takes them from an object store.
   ``sync_directory`` lets their sync files go with them, and ``grace`` keeps dropped ones for some days.
+  ``retaining`` applies the rules of retention of the closed ones, at their ``due_times``.
 - ``writes`` commits a request with an id only once, ``retried`` keeps its answer, and ``attempts`` sends it again.
 - ``on_loop`` runs the ``short_statements`` on the event loop, and hands the others to a worker.
   ``syncing`` waits for the disk on its behalf.

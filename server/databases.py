@@ -7,18 +7,21 @@ others. All of this runs on the server's loop. A name has at most one opening, c
 from __future__ import annotations
 
 import asyncio
+import hashlib
 import logging
 import os
 import re
 import secrets
 import shutil
-from collections.abc import Callable, Coroutine
-from contextlib import nullcontext
+from collections.abc import AsyncGenerator, Callable, Coroutine
+from contextlib import asynccontextmanager, nullcontext
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
 from typing import Any, Final, Protocol, TypeVar
 
+from memoradb.backup.folder import Folder
+from memoradb.backup.target import Target
 from memoradb.core.errors import ConfigurationError, DatabaseClosed, DatabaseNotFound, MemoraDBError, TargetUnavailable
 from memoradb.core.mappings import unmap_unused
 from memoradb.database import Database
@@ -28,10 +31,12 @@ from memoradb.storage.erasure.register import Kind, Register
 from memoradb.storage.memory_limit import MemoryTotal
 from memoradb.storage.opening.directory import read_identity
 
+from .due_times import DueStore, DueTimes
 from .endpoint import POLL_SECONDS, Endpoint
 from .grace import Grace, GraceStore
 from .metrics_help import Metrics
 from .models import waits_for_models
+from .retaining import Retaining
 from .sync_directory import SyncDirectory
 
 T = TypeVar("T")
@@ -42,7 +47,7 @@ IDLE_SECONDS: Final = 600.0
 """Time without a request after which a database closes."""
 
 REVIEW_SECONDS: Final = 60.0
-"""Interval at which idle databases, and dropped ones whose grace has ended, are looked for."""
+"""Interval at which idle databases, closed ones that are due, and dropped ones whose grace has ended are looked for."""
 
 ROOM_SECONDS: Final = 5.0
 """How long a request waits while all open databases are in use."""
@@ -54,6 +59,7 @@ _NAME: Final = re.compile(r"[a-z0-9](?:[a-z0-9_.-]{0,61}[a-z0-9])?")
 _DEVICE: Final = re.compile(r"(?:con|prn|aux|nul|com\d|lpt\d)(?:\..*)?")
 _DROPPED: Final = ".dropped-"
 _GRACE: Final = ".grace-"
+_RECORDS: Final = ".server"
 _log = logging.getLogger("memoradb.server")
 
 
@@ -71,7 +77,7 @@ def check_name(name: str) -> None:
     raise ConfigurationError(f"{name[:100]!r} is not a valid name for a database.", hint=hint)
 
 
-class DatabaseStore(GraceStore, Protocol):
+class DatabaseStore(GraceStore, DueStore, Protocol):
     """Where databases are kept. All methods but ``attach`` and ``metrics`` block, and get valid names."""
 
     def metrics(self) -> Metrics: ...
@@ -91,8 +97,6 @@ class DatabaseStore(GraceStore, Protocol):
     def attach(self, databases: Databases, endpoint: Endpoint) -> None:
         """Prepare the endpoint of the server or of an opened database, before its first request."""
         ...
-
-    def close(self, name: str, database: Database) -> None: ...
 
     def drop(self, name: str, keep_as: str | None = None) -> None:
         """Delete a database that is not open here, or keep it among the ``dropped`` under an id."""
@@ -125,8 +129,21 @@ class Subfolders:
     def attach(self, databases: Databases, endpoint: Endpoint) -> None:
         pass
 
-    def close(self, name: str, database: Database) -> None:
+    def close(self, name: str, database: Database) -> str | None:
         database.close()
+        return self.version(name)
+
+    def version(self, name: str) -> str:
+        log = self._folder / name / "log"
+        try:
+            stats = {path.name: path.stat() for path in log.iterdir()}
+        except OSError as error:
+            raise translate(error, str(log)) from error
+        files = sorted((file, stat.st_size, stat.st_mtime_ns) for file, stat in stats.items())
+        return hashlib.sha256(repr(files).encode()).hexdigest()
+
+    def records(self) -> Target:
+        return Folder(str(self._folder / _RECORDS))
 
     def dropped(self) -> list[str]:
         return [name.removeprefix(_GRACE) for name in RealVfs().list(str(self._folder)) if name.startswith(_GRACE)]
@@ -182,22 +199,31 @@ class Databases:
         self.sync_directory = None if root is None else SyncDirectory(root, store.uuid_of)
         self._places = 0
         """The databases that are opening, open or closing."""
+        self._visited: str | None = None
+        """The database that only ``visit`` wants open. It has a place of its own."""
         self._opened = self._dropped = self._open_failures = self._handed_over = 0
         self.grace = Grace(store, grace_days, system.core.database.query_engine.clock)
-        self._expiry: asyncio.Task[None] | None = None
+        self._due_times = DueTimes(store, system.core.database.query_engine.clock)
+        self.retaining = Retaining(self, self._due_times)
+        self._background: list[asyncio.Task[None]] = []
         self._review: asyncio.TimerHandle | None = None
         storage.memory.join(self.memory)
         system.name, system.databases = SYSTEM, self
         store.attach(self, system)
 
     def start(self) -> None:
-        """Begin to destroy the dropped databases whose grace ends."""
+        """Begin to destroy the dropped databases whose grace ends, and to apply the rules of the closed ones."""
 
         async def expire() -> None:
             while await asyncio.to_thread(self.grace.expire):
                 await asyncio.sleep(REVIEW_SECONDS)
 
-        self._expiry = asyncio.get_running_loop().create_task(expire())
+        async def retain() -> None:
+            while True:
+                await asyncio.sleep(REVIEW_SECONDS)
+                await self.retaining.review()
+
+        self._background = [asyncio.create_task(expire()), asyncio.create_task(retain())]
 
     def names(self, only: str | None = None) -> list[str]:
         """List the databases, or ``only`` that one if it exists. It reads the store, so call it in a worker."""
@@ -222,6 +248,7 @@ class Databases:
         """Return the metrics of the whole server."""
         return {
             **self.store.metrics(),
+            **self.retaining.metrics(),
             "database_open_failures": self._open_failures,
             "databases_handed_over": self._handed_over,
             "databases_open": len(self._open),
@@ -255,6 +282,8 @@ class Databases:
             return None
         self._open[name] = found = self._open.pop(name)
         found.users.add(user)
+        if name == self._visited:
+            self._visited = None
         self._limit_memory()
         return found.endpoint
 
@@ -263,6 +292,33 @@ class Databases:
         if (found := self._open.get(name)) and user in found.users:
             found.users.remove(user)
             found.used = asyncio.get_running_loop().time()
+
+    @asynccontextmanager
+    async def visit(self, name: str) -> AsyncGenerator[Database | None]:
+        """Open a closed database for the server's own work, and close it again unless a client has come meanwhile.
+
+        Yield None if it is missing, open or another server's. There is one visit at a time. Raises like ``acquire``.
+        """
+        while task := self._changing.get(name):
+            await asyncio.wait([task])
+        if name in self._open or not self.owns(name):
+            yield None
+            return
+        self._visited = name
+        try:
+            await asyncio.shield(self._change(name, self._opening(name, create=False)))
+            if (found := self._open.get(name)) is None:
+                yield None
+                return
+            found.users.add(self)
+            try:
+                yield found.endpoint.core.database
+            finally:
+                found.users.remove(self)
+                if self._visited == name and self._open.get(name) is found and self._may_close(name):
+                    await asyncio.wait([self._evict(name)])
+        finally:
+            self._visited = None
 
     async def create(self, name: str) -> bool:
         """Create a database. Return False if it exists."""
@@ -278,6 +334,7 @@ class Databases:
 
         check_name(name)
         await self._settled(name)
+        self.retaining.check_soon(name)
         return name not in self._open and await asyncio.shield(self._change(name, asyncio.to_thread(restore)))
 
     async def drop(self, name: str, destroys: bool = False) -> bool:
@@ -298,6 +355,7 @@ class Databases:
 
     def hand_over_disowned(self) -> None:
         """Begin to close the databases that this server no longer ``owns``."""
+        self.retaining.owners_changed()
         for name in list(self._open):
             self._check_owned(name)
 
@@ -308,6 +366,8 @@ class Databases:
 
     async def close(self, grace_seconds: float) -> None:
         """Close all databases like ``Endpoint.drain``. The system's endpoint must be draining."""
+        for task in self._background:
+            task.cancel()
         await asyncio.gather(*(found.endpoint.drain(grace_seconds) for found in list(self._open.values())))
         while self._open or self._changing:
             for name in [name for name in self._open if name not in self._changing]:
@@ -315,8 +375,6 @@ class Databases:
             await asyncio.wait(self._changing.values())
         if self._review is not None:
             self._review.cancel()
-        if self._expiry is not None:
-            self._expiry.cancel()
 
     # --- changes
 
@@ -352,7 +410,7 @@ class Databases:
         await self._make_room(self._open_max + (name == SYSTEM))  # an administrator may be using the last place
         self._places += 1
         try:
-            database = await asyncio.to_thread(self.store.open, name, create)
+            database = await asyncio.to_thread(self._open_stored, name, create)
         except MemoraDBError as error:
             if not isinstance(error, DatabaseClosed):  # a refusal, which is sent again
                 self._open_failures += 1
@@ -374,10 +432,15 @@ class Databases:
         self._review = self._review or loop.call_later(REVIEW_SECONDS, self._close_idle)
         return True
 
+    def _open_stored(self, name: str, create: bool) -> Database | None:
+        if (database := self.store.open(name, create)) is not None:
+            self._due_times.vouch_for_time(database)
+        return database
+
     async def _make_room(self, places: int) -> None:
         loop = asyncio.get_running_loop()
         end = loop.time() + ROOM_SECONDS
-        while self._places >= places and not self._system.is_draining:
+        while self._places >= places + (self._visited is not None) and not self._system.is_draining:
             if name := self._least_used():
                 await asyncio.wait([self._evict(name)])
             elif loop.time() < end:
@@ -389,7 +452,10 @@ class Databases:
             raise DatabaseClosed("The server is stopping.", hint="The request had no effect. Send it again later.")
 
     def _least_used(self) -> str | None:
-        return next((name for name, one in self._open.items() if one.is_unused and name not in self._changing), None)
+        return next(filter(self._may_close, self._open), None)
+
+    def _may_close(self, name: str) -> bool:
+        return self._open[name].is_unused and name not in self._changing
 
     def _limit_memory(self) -> None:
         if self._memory_limit is not None:
@@ -414,11 +480,13 @@ class Databases:
         try:
             await endpoint.drain(grace_seconds)
             await asyncio.to_thread(endpoint.close)
-            await asyncio.to_thread(self.store.close, endpoint.name, endpoint.core.database)
+            close = self.store.close if endpoint.is_dropped else self._due_times.close
+            await asyncio.to_thread(close, endpoint.name, endpoint.core.database)
         except MemoraDBError as error:  # its commits are in the log
             _log.error("The database %s did not close cleanly: %s", endpoint.name, error.message)
         finally:
             self._places -= 1
+            self.retaining.check_soon(endpoint.name)
 
     async def _dropping(self, name: str, found: _Open | None, keep_as: str | None) -> bool:
         exists = found is not None or await asyncio.to_thread(self.store.exists, name)
@@ -443,6 +511,7 @@ class Databases:
         with self.sync_directory.dropping(name) if self.sync_directory else nullcontext():
             if exists:
                 self.store.drop(name, keep_as)
+                self._due_times.forget(name)
 
 
 def _delete(path: Path) -> None:

@@ -39,6 +39,8 @@ HELP: Final = {
     "databases_in_grace": "Dropped databases that can still be brought back; in a fleet, all that it last listed",
     "databases_bytes": "Memory of the graphs and transactions of all open databases",
     "database_open_failures": "Openings that a disk, the store or damage made fail",
+    "databases_retention_due": "Closed databases that wait for the server to apply their rules of retention",
+    "databases_retention_failing": "Closed databases whose rules of retention could not be applied at the last attempt",
     "databases_handed_over": "Open databases that were closed because they had a new owner",
     "databases_fenced": "Databases that another server took over while they were open here",
     "store_takeovers": "Existing databases that this server has claimed and fetched",

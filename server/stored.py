@@ -210,11 +210,19 @@ class StoredDatabases:
         if owner.failure is not None:  # a background commit has failed already
             loop.call_soon(give_up)
 
-    def close(self, name: str, database: Database) -> None:
+    def close(self, name: str, database: Database) -> str | None:
+        owner = self._owners[name]
         try:
             database.close()
         finally:
             self.bucket.release(name, self._owners.pop(name))
+        return owner.version
+
+    def version(self, name: str) -> str:
+        return self.bucket.version(name)
+
+    def records(self) -> Target:
+        return self.bucket.root
 
     def drop(self, name: str, keep_as: str | None = None) -> None:
         self.bucket.drop(name, keep_as)

@@ -45,7 +45,7 @@ def test_databases_are_created_used_listed_and_dropped(tmp_path, url):
             with pytest.raises(errors.DatabaseNotFound):
                 ada.execute(statement)
         assert shown(ada) == {"bo-1.x": True, "system": True}
-    assert sorted(path.name for path in tmp_path.iterdir()) == ["bo-1.x", "system"]
+    assert sorted(path.name for path in tmp_path.iterdir()) == [".server", "bo-1.x", "system"]
     with memoradb.open(tmp_path / "bo-1.x") as plain:
         assert owner(plain) == "bo-1.x"
 

@@ -2,6 +2,7 @@
 
     databases/NAME/    an ordinary backup; after DROP, one manifest with an empty catalog (the *tombstone*)
     names/NAME         an empty object, so that listing and finding databases needs no manifest
+    due/NAME           when its rules of retention next have work (``server/due_times.py``)
 
 The manifests alone decide what exists. Creating, claiming and dropping each take the next number in one sequence.
 """
@@ -25,7 +26,7 @@ from memoradb.backup.repository import Damaged, Emptied, Overtaken, Repository
 from memoradb.backup.restore import copy_latest
 from memoradb.backup.scrub import Scrub
 from memoradb.backup.sender import Sender
-from memoradb.backup.target import Target
+from memoradb.backup.target import COPY, Target
 from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import ConfigurationError, DatabaseClosed, MemoraDBError, ProposalDropped
 from memoradb.core.mappings import unmap_unused
@@ -118,6 +119,10 @@ class Bucket:
             return False
         repository.refresh()
         return bool(repository.catalog.stretches)
+
+    def version(self, name: str) -> str:
+        """Return the name of a database's newest manifest, which each claim and commit changes. This is one request."""
+        return max(below(self.root, f"databases/{name}").list("manifests"), default="").removesuffix(COPY)
 
     def catalog(self, name: str) -> Catalog | None:
         """Return a database's catalog, which is empty after a drop, or None if there has never been one.

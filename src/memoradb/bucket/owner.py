@@ -12,7 +12,7 @@ from contextlib import contextmanager, suppress
 from itertools import count
 from typing import Final
 
-from memoradb.backup.repository import Overtaken
+from memoradb.backup.repository import Overtaken, manifest_names
 from memoradb.backup.sender import Sender
 from memoradb.core.cancellation import uninterrupted
 from memoradb.core.errors import BackupError, ConsensusError, MemoraDBError, ProposalDropped
@@ -85,6 +85,11 @@ class Owner:
         if isinstance(self.failure, Overtaken):
             return "Another server has taken the database over."
         return self.failure.message if isinstance(self.failure, MemoraDBError) else repr(self.failure)
+
+    @property
+    def version(self) -> str | None:
+        """``Bucket.version`` as this owner has left it, or None if the ownership has ended by a failure."""
+        return None if self.failure is not None else manifest_names(max(self._sender.repository.chain))[0]
 
     def send(self) -> int:
         """Send what the store lacks, and return the position that it has. Raises like ``check``."""

@@ -26,11 +26,11 @@ class Servers(ExitStack):
         self.served, self.members, self.stores, self._loops, self._running = {}, {}, {}, {}, {}
         self._numbers = count()
 
-    def start(self, *names, mcp=False, bolt=True, syncs=False):
+    def start(self, *names, mcp=False, bolt=True, syncs=False, **settings):
         for name in names:
             stack = self._running[name] = self.enter_context(ExitStack())
             store = self.stores[name] = Store(self._objects)
-            stored = stack.enter_context(StoredDatabases(store, str(self._folder / name)))
+            stored = stack.enter_context(StoredDatabases(store, str(self._folder / name), **settings))
             ports = {"http_port": free_port(), "wire_port": free_port(), "mcp_port": mcp and free_port()}
             ports["bolt_port"] = bolt and free_port()
 
