@@ -19,6 +19,11 @@
   let givenUp = $state('');
   let waiting: string[] = $state.raw([]);
   const others = $derived(Object.entries(plan?.others ?? {}).map(([kind, number]) => `${kind} (${figure(number)})`));
+  /** Whether a whole space is selected that has no memories, but whose text may still be on disk. */
+  const offersPurge = $derived.by(() => {
+    const { ids, text, about, session } = erasing.selected ?? {};
+    return !(ids || text || about || session) && plan?.notes?.some((note) => note.includes('--purge'));
+  });
   const fail = (error: Failure) => (problem = error.message);
 
   $effect(() => {
@@ -82,24 +87,26 @@
         {#if givenUp}Given up, and may still hold it: {givenUp.slice(2)}.{/if}
       </p>
     {:else if plan.total || plan.others}
-      <h2>Erase {count(plan.total, 'memory', 'memories')} for good?</h2>
+      <h2>Erase {plan.total ? count(plan.total, 'memory', 'memories') : 'what is left'} for good?</h2>
       {@render list(plan.memories)}
       {#if plan.total > (plan.memories?.length ?? 0)}<p>These are the first of {figure(plan.total)}.</p>{/if}
       {#if plan.others}
-        <p>With them go: {others.join(', ')}.</p>
+        <p>{plan.total ? 'With them go' : 'No memory matches. These go'}: {others.join(', ')}.</p>
       {/if}
       {#if plan.related}
         <h3>These stay, unless you erase them too</h3>
         {@render list(plan.related)}
         {#if erasing.selected?.ids}<button onclick={addRelated}>Erase these too</button>{/if}
       {/if}
-    {:else}<h2>Nothing matches</h2>{/if}
+    {:else}<h2>{offersPurge ? 'That space has no memories' : 'Nothing matches'}</h2>{/if}
     {#each plan.notes as note}<p class="lead">{note}</p>{/each}
   {:else if erasing.selected && !problem}<p role="status">Searching the history…</p>{/if}
   {#if problem}<p class="error" role="alert">{problem}</p>{/if}
   <footer>
     {#if step === 'asking' && (plan?.total || plan?.others)}
       <button class="final" onclick={() => erase().catch(fail)}>Erase, with no undo</button>
+    {:else if step === 'asking' && offersPurge}
+      <button onclick={() => (erasing.selected = { ...erasing.selected, purge: true })}>Purge anyway…</button>
     {/if}
     <!-- This one has the focus, so that a habit of pressing Enter erases nothing. -->
     <button bind:this={cancel} onclick={() => dialog.close()}>{step === 'asking' ? 'Cancel' : 'Close'}</button>

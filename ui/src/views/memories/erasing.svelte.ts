@@ -6,6 +6,8 @@ export interface Selected {
   about?: string;
   session?: string;
   space?: string;
+  /** Purge the files and backups of deleted text, even if nothing matches. */
+  purge?: boolean;
 }
 
 export const erasing = $state({ selected: undefined as Selected | undefined, done: () => {} });
