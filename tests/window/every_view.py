@@ -68,7 +68,8 @@ def stops(page: Page, db: memoradb.Database) -> Iterator[str]:
             yield tab
     newest = db.memory.browse(limit=1).memories[0]
     word = quote(max(newest.content.split(), key=len))
-    addresses = ["review?policy=1", f"memories?q={word}&as=assistant", f"memories?q={word}&as=words"]
+    addresses = ["review?policy=1", "review?retention=1"]
+    addresses += [f"memories?q={word}&as=assistant", f"memories?q={word}&as=words"]
     addresses += [f"concepts/{quote(topic.name, safe='')}" for topic in db.memory.topics(limit=1).topics]
     addresses += [f"activity/{session.number}" for session in db.memory.activity(by_session=True, limit=2).sessions]
     addresses += ["facts", "stale", "insight?by=session"]  # the first two have no tabs while they are empty

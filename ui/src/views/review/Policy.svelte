@@ -5,7 +5,6 @@
   import { load } from '../../lib/load.svelte';
   import { address } from '../../lib/route.svelte';
   import { sourceWords, TRUST } from '../memories/memory';
-  import Retention from './Retention.svelte';
 
   type Flag = 'models' | 'proposed' | 'allow_query';
   type List = 'sources' | 'types' | 'clients' | 'spaces';
@@ -83,7 +82,6 @@
     </label>
     <p class="none">An expired question approves nothing and removes nothing.</p>
   {/if}
-  <Retention />
 </div>
 
 <style>

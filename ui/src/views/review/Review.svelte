@@ -14,6 +14,7 @@
   import { ownText, type Listed } from '../memories/memory';
   import Policy from './Policy.svelte';
   import Question from './Question.svelte';
+  import Retention from './Retention.svelte';
   import { DONE, KINDS, newer, type Case, type Review } from './cases';
 
   const expired = $derived(!!route.params.expired);
@@ -52,7 +53,8 @@
 
   function keepAll() {
     const reason = 'Kept all new memories';
-    if (hasNew && !route.params.policy) change('keepAll', { newest: review.value?.newest, reason }, `${reason}.`);
+    if (hasNew && !route.params.policy && !route.params.retention)
+      change('keepAll', { newest: review.value?.newest, reason }, `${reason}.`);
   }
 
   keys('Review', () => ({
@@ -65,6 +67,7 @@
 {#snippet links()}
   <p class="links">
     <a href={address('review', '', { policy: 1 })}>What needs approval</a>
+    <a href={address('review', '', { retention: 1 })}>How long memories are kept</a>
     {#if expired}<a href={address('review')}>Current questions</a>
     {:else if review.value?.expired}<a href={address('review', '', { expired: 1 })}>
         {review.value.expired} expired
@@ -75,6 +78,8 @@
 {#if review.error?.status}<p class="error" role="alert">{review.error.message}</p>{/if}
 {#if route.params.policy}
   <Policy />
+{:else if route.params.retention}
+  <Retention />
 {:else if review.value && current}
   <div class="review">
     <header class="top">
