@@ -148,8 +148,9 @@ class RunningMember:
         return True
 
     def _open_engine(
-        self, path: str, *, clock: Clock, history: str, memory_limit: int | None, history_cache: int, **_: object
+        self, path: str, *, clock: Clock, history: str | None, memory_limit: int | None, history_cache: int, **_: object
     ) -> Engine:
+        history = history or "all"  # the voter is told the setting once, so a member does not follow the stored one
         limits: dict[str, Any] = {"history": history, "memory_limit": memory_limit, "history_cache": history_cache}
         self.replica = Replica(RealVfs(), path, self.number, self._uuid, clock, background=True, **limits)
         self.replica.engine.may_upgrade = self._may_upgrade

@@ -160,7 +160,7 @@ _DECLARED: Final = (
         "When a commit returns: once on disk (strict), after a shared sync (group), or at once (relaxed).",
         choices=("strict", "group", "relaxed"),
     ),
-    Setting("history", "all", "History to retain: all, a duration (36h, 7d) or a log size (10GB)."),
+    Setting("history", "all", "History to retain: all, a duration (7d) or a log size (10GB). Overrides a stored one."),
     Setting("memory_limit", "80%", "Memory for the graph and open transactions: 4GB, 512MiB or a percentage.", "SIZE"),
     Setting("embedding_model", None, "Recall by meaning in all databases; as for `memory reembed`.", "MODEL"),
     Setting("embedding_endpoint", None, "An OpenAI-compatible server that runs the embedding model.", "URL"),

@@ -141,7 +141,7 @@ class Engine:
             clock: the time source for commit timestamps, timeouts and idle detection.
             checkpointed: log position of the latest checkpoint, if any.
             memory_limit: see ``open``.
-            retention: how much history to keep; None keeps all of it.
+            retention: how much history to keep; None follows the store's own setting.
             history_cache: see ``open``.
             log: the log that the sequencer writes to, or None in memory.
             members: returns the cluster membership to record in checkpoints.
@@ -261,7 +261,7 @@ class Engine:
         vfs: Vfs | None = None,
         clock: Clock | None = None,
         durability: str = "strict",
-        history: str = "all",
+        history: str | None = None,
         create: bool = True,
         new_uuid: Callable[[], str] = lambda: str(uuids.uuid4()),
         background: bool = True,
@@ -280,7 +280,8 @@ class Engine:
             vfs: the file system; defaults to the operating system's.
             clock: the time source for commit timestamps, timeouts and idle detection.
             durability: ``strict``, ``group`` or ``relaxed``; see ``log.durability``.
-            history: how much history to keep: ``all``, a duration (``7d``) or a log size (``10GB``).
+            history: how much history to keep: ``all``, a duration (``7d``) or a log size (``10GB``). None
+                follows the store's own setting.
             create: whether to create the database if it does not exist.
             new_uuid: generates the UUID of a new database.
             background: whether to run maintenance threads. If not, call ``rest`` for idle maintenance.
@@ -298,7 +299,7 @@ class Engine:
             CorruptionError: a required file is missing or damaged.
         """
         check_durability(durability)
-        retention = Retention.parse(history)
+        retention = None if history is None else Retention.parse(history)
         vfs = vfs or RealVfs()
         if path is None:
             engine = Engine(
@@ -369,7 +370,7 @@ class Engine:
         *,
         clock: Clock,
         durability: str,
-        history: str,
+        history: str | None,
         memory_limit: int | None,
         history_cache: int,
         progress: Progress | None,
@@ -378,7 +379,8 @@ class Engine:
     ) -> Engine:
         """Open a directory that cannot be written, with the arguments of ``open``. The log is replayed in memory."""
         check_durability(durability)
-        vfs, retention = RealVfs(), Retention.parse(history)
+        vfs = RealVfs()
+        retention = None if history is None else Retention.parse(history)
         uuid, lock = share_directory(vfs, path)
         try:
             with signals.allowed():
@@ -964,14 +966,16 @@ class Engine:
         self._published()
 
     def finish_purge(self) -> None:
-        """Run a pending purge, and start no more."""
+        """Run a pending purge and a compaction that is due, and start no more."""
         if not self._closed and ERASURES in self.store.notes:
             self.purger.finish()
+        if not self._closed and self._purger is not None:
+            self._purger.compactor.finish()
 
-    def private_store(self) -> GraphStore:
-        """Rebuild the published state from the files."""
+    def private_store(self, position: int | None = None) -> GraphStore:
+        """Rebuild a state from the files, by default the published one."""
         assert self._log_records is not None
-        return self._log_records.state_at(self.position)
+        return self._log_records.state_at(self.position if position is None else position)
 
     def adopt(self, store: GraphStore) -> None:
         """Continue with the result of ``private_store``, after replaying what has been committed since."""

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Annotated, Final
+from typing import Annotated, Any, Final
 
 from msgspec import Struct
 
@@ -55,6 +55,8 @@ class RetentionPreview(OperationResult, Struct):
     newly_due: Annotated[int, "Number of the due memories that the rules before the change would keep."] = 0
     put_off: PutOffCount = 0
     put_off_until: PutOffUntil = None
+    history: Annotated[str, "The store's own setting of `history` after the change."] = "all"
+    history_loss: Annotated[str | None, "What the change takes from the history, if it shortens that."] = None
 
 
 class RetentionRun(OperationResult, Struct):
@@ -82,38 +84,46 @@ def set_retention(
     types: Annotated[list[Retained] | list[str] | str | None, "Only these types; `message` is one too."] = None,
     importance_below: Annotated[Grade | int | str | None, "Only memories of less importance."] = None,
     space: Annotated[str | None, "Only in this space. Without it, the rule applies in all."] = None,
+    history: Annotated[str | None, "Store how long the history is kept: a duration such as 7d, or `all`."] = None,
     remove: Annotated[bool, "Remove the rule with these limits instead."] = False,
     dry_run: Annotated[bool, "Only show what would go. Alone, it previews the present rules."] = False,
 ) -> RetentionPreview:
     """Set a rule that deletes memories some days after they were stored or last stated.
 
     It replaces the rule with the same limits. Deleting begins in the background within a minute, and cannot be undone.
+    `history` is for the whole store, and may be given without a rule.
     """
+    from ..retention import history_setting
     from ..retention.running import Retainer
 
-    if dry_run and not remove and (days, types, importance_below, space) == (None, None, None, None):
-        present = rules_in(call.written_notes)
-        return _preview(call, present, present, with_texts=True)
-    if (days is None) != remove:
-        raise ArgumentError("Give either `days` or `remove`.", hint="`retention` lists the rules.")
-    if types is not None and not types:
-        raise ArgumentError("`types` is empty, so the rule would apply to nothing.", hint="Leave it out for all types.")
-    if importance_below == 1:
-        raise ArgumentError("No memory has an importance below 1 (very_low), so the rule would apply to nothing.")
-    below = None if importance_below is None else int(importance_below)
-    rule = Rule(days or 0, below, sorted(set(map(str, types))) if types else None, space)
-    before = rules_in(call.written_notes)
-    others = [other for other in before if not other.has_limits_of(rule)]
-    if remove and others == before:
-        raise ArgumentError("There is no rule with these limits.", hint="`retention` lists the rules.")
-    rules = others if remove else [*others, rule]
-    if not remove:
-        _check_allowed(call, rule, len(rules))
+    before = rules = rules_in(call.written_notes)
+    warnings: list[str] = []
+    setting = history_setting.checked(call, history)
+    names_rule = remove or (days, types, importance_below, space) != (None, None, None, None)
+    if names_rule or (history is None and not dry_run):
+        if (days is None) != remove:
+            raise ArgumentError("Give either `days` or `remove`.", hint="`retention` lists the rules.")
+        rule = _checked_rule(days, types, importance_below, space)
+        rules = others = [other for other in before if not other.has_limits_of(rule)]
+        if remove and others == before:
+            raise ArgumentError("There is no rule with these limits.", hint="`retention` lists the rules.")
+        if not remove:
+            rules = [*others, rule]
+            _check_allowed(call, rule, len(rules))
+            warnings += _warnings(call, rule, others, setting)
     preview = _preview(call, rules, before, with_texts=dry_run)
-    preview.warnings = [] if remove else list(_warnings(call, rule, others))
+    preview.warnings = warnings
+    preview.history = setting
+    if history is not None:
+        preview.history_loss = history_setting.loss(call, setting)
+        preview.warnings += history_setting.overriding(call, setting)
     if not dry_run:
         store_rules(call, rules)
+        if history is not None:
+            history_setting.store(call, setting)
         call.state.service(Retainer).restart()
+        if rules:
+            call.state.engine.storage.purger.compactor.start()
     return preview
 
 
@@ -139,6 +149,15 @@ def apply_retention(
             break
         deleted += count
     return RetentionRun(deleted, len(due.nodes), *find_put_off(call, rules))
+
+
+def _checked_rule(days: int | None, types: Any, importance_below: Any, space: str | None) -> Rule:
+    if types is not None and not types:
+        raise ArgumentError("`types` is empty, so the rule would apply to nothing.", hint="Leave it out for all types.")
+    if importance_below == 1:
+        raise ArgumentError("No memory has an importance below 1 (very_low), so the rule would apply to nothing.")
+    below = None if importance_below is None else int(importance_below)
+    return Rule(days or 0, below, sorted(set(map(str, types))) if types else None, space)
 
 
 def _check_allowed(call: Call, rule: Rule, count: int) -> None:
@@ -183,8 +202,10 @@ def _preview(call: Call, rules: list[Rule], before: list[Rule], with_texts: bool
     return RetentionPreview(rules, len(choice.going), examples, spared, [], len(newly_due), *find_put_off(call, rules))
 
 
-def _warnings(call: Call, rule: Rule, others: list[Rule]) -> Iterator[str]:
+def _warnings(call: Call, rule: Rule, others: list[Rule], history: str) -> Iterator[str]:
     from memoradb.storage.erasure.register import Kind
+
+    from ..retention.history_setting import describe_deadline
 
     storage = call.state.engine.storage
     for other in filter(rule.overlaps, others):
@@ -194,12 +215,7 @@ def _warnings(call: Call, rule: Rule, others: list[Rule]) -> Iterator[str]:
     if rule.space and not call.rows(_IN_SPACE, space=rule.space):
         yield f"The space `{rule.space}` has no memory. Check its spelling."
     if storage.checkpointer is not None:
-        history = storage.checkpointer.retention
-        if history.duration_us is None:
-            until = "for good" if history.is_all else "until it outgrows its size"
-            yield f"As the store is open now, its history keeps deleted memories {until}. Set `history`, such as to 7d."
-        elif history.duration_us * 1_000 > rule.days * DAY_NS:
-            yield f"The history keeps deleted memories for another {history.duration_us * 1_000 / DAY_NS:.0f} days."
+        yield describe_deadline(call, history)
         if backups := storage.purger.register.copies([Kind.BACKUP]):
             names = ", ".join(backup.name for backup in backups)
             yield f"A backup keeps deleted memories for as long as it keeps their history: {names}."

@@ -28,8 +28,9 @@ def _settings(context: Context, search: Value = "") -> Rows:
     names = (
         [name for item in search for name in (item if type(item) is list else [item])] if type(search) is list else None
     )
-    for name, (value, description) in sorted(context.engine.settings.items()):
+    for name, (setting, description) in sorted(context.engine.settings.items()):
         if name in names if names is not None else str(search or "").lower() in name:
+            value = setting() if callable(setting) else setting  # a stored setting can change
             text = None if value is None else str(value).lower() if type(value) is bool else str(value)
             yield {"name": name, "value": text, "isDynamic": False, "description": description}
 

@@ -473,7 +473,7 @@ def open_here(
     path: str | None,
     *,
     durability: str = "strict",
-    history: str = "all",
+    history: str | None = None,
     create: bool = True,
     memory_limit: int | str | None = DEFAULT_LIMIT,
     history_cache: int = HISTORY_VIEW_BYTES,
@@ -500,6 +500,7 @@ def open_here(
         DatabaseLocked: another process has the database open.
         MemoraDBError: see ``memoradb.open``.
     """
+    from memoradb.storage.checkpoint.retention import stored_setting
     from memoradb.storage.engine import Engine
     from memoradb.storage.memory_limit import parse_limit
 
@@ -534,7 +535,7 @@ def open_here(
     database.query_engine.import_directory, database.query_engine.import_hosts = imports, import_hosts
     database.query_engine.settings = {
         "durability": (durability, "When a commit returns."),
-        "history": (history, "How much history is kept."),
+        "history": (history or (lambda: stored_setting(engine.store.notes)), "How much history is kept."),
         "memory_limit": (limit, "The most bytes for the graph and its transactions."),
     }
     if given is not None:

@@ -110,6 +110,8 @@ class LocalBackend:
             from memoradb.memory.retention.running import Retainer
 
             self.memory_layer().service(Retainer).resume()
+        if "memory.retention" in self.storage.store.notes or "memory.retention.deleted" in self.storage.store.notes:
+            self.storage.purger.compactor.start()
 
     def _begin_upgrades(self) -> None:
         """Upgrade the newest memories, which in a small store are all, and leave the others to a background job."""
@@ -253,6 +255,7 @@ def _memory_layer(
 
 def _set_up_purger(engine: Engine, log: QuestionLog, purger: Purger) -> None:
     purger.blank_questions = log.blank
+    purger.compactor.expire_questions = log.expire
     if engine.store.builder is not None:  # otherwise the engine runs no threads
         purger.start()
 

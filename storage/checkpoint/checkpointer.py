@@ -61,7 +61,7 @@ from .manifest import (
     verify_checkpoint,
 )
 from .outgrown import drop_outgrown_indexes, outgrown_indexes
-from .retention import HistoryPoint, Retention, SteadyTime
+from .retention import HistoryPoint, Retention, SteadyTime, stored_setting
 from .thinning import OLD_MAX, Summary, thinned
 
 if TYPE_CHECKING:
@@ -170,7 +170,7 @@ class Checkpointer:
             publish: waits until a store's position is committed and makes it visible to readers.
             clock: used to determine the age of checkpoints.
             supervisor: runs the background jobs.
-            retention: how much history to keep; None keeps all of it.
+            retention: how much history to keep; None follows the store's own setting.
             checkpointed: position of the latest checkpoint, or None if there is none.
             pause: sleeps for a number of seconds.
             members: returns the replication group's membership, to store in the manifest.
@@ -192,7 +192,7 @@ class Checkpointer:
         self._lock = lock
         self._publish = publish
         self._clock = clock
-        self.retention = retention or Retention()
+        self.given_retention = retention
         self._working = threading.Lock()
         self._rested = clock.monotonic_ns()
         self._checkpointed = checkpointed
@@ -225,6 +225,11 @@ class Checkpointer:
         """Position of the latest checkpoint that this process has opened or written."""
         self._verified = 0
         """Number of the latest checkpoint that this process has written or verified."""
+
+    @property
+    def retention(self) -> Retention:
+        """How much history is kept."""
+        return self.given_retention or Retention.parse(stored_setting(self._store.snapshot().notes))
 
     @property
     def _log_bytes(self) -> int:
@@ -375,10 +380,24 @@ class Checkpointer:
         return max(0, self._sweep_at_ns - self._clock.monotonic_ns()) / 1e9
 
     def _expiry(self) -> Expiry | None:
-        duration_us = self.retention.duration_us
-        if duration_us is None or self._shipping is not None:  # an object store applies the duration itself
+        if (duration_us := self.expires_after_us) is None:
             return None
         return Expiry(self._vfs, self._path, duration_us, self._time.now_us(duration_us))
+
+    @property
+    def expires_after_us(self) -> int | None:
+        """The duration after which history leaves this directory, if any. An object store applies it itself."""
+        return self.retention.duration_us if self._shipping is None else None
+
+    def times_us(self, duration_us: int, seen_us: int) -> tuple[int, int]:
+        """Return the time by which history is hidden, and that by which its files may go; see ``OpeningJump``."""
+        now_us = self._time.now_us(duration_us)
+        return now_us, self._jump.trusted_us(self._inventory.read(), duration_us, now_us, seen_us)
+
+    def end_old_segment(self) -> None:
+        """End the log's segment if later commits would keep its earlier ones from expiring on time."""
+        if (expiry := self._expiry()) and expiry.needs_segment(self._store.position):
+            self._writer.end_segment()
 
     def _delays_expiry(self) -> bool:
         """Return whether history would expire late without a checkpoint now."""

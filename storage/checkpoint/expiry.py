@@ -62,12 +62,14 @@ class OpeningJump:
         self._path, self._opened_us = path, opened_us
         self._has_warned = False
 
-    def trusted_us(self, checkpoints: Sequence[Summary], duration_us: int, now_us: int) -> int:
+    def trusted_us(self, checkpoints: Sequence[Summary], duration_us: int, now_us: int, seen_us: int = 0) -> int:
         """Return the time before a recent jump, or else ``now_us``.
 
         A gap between checkpoints counts too, so that a commit and a restart under the wrong clock do not end the wait.
+        ``seen_us`` is a time at which an earlier process had the database open, perhaps without a commit.
         """
-        times = [c.time_us for c in checkpoints if c.position and c.time_us < self._opened_us]
+        known = [seen_us, *(c.time_us for c in checkpoints if c.position)]
+        times = sorted(time_us for time_us in known if 0 < time_us < self._opened_us)
         return before_jump([*times, self._opened_us], duration_us, now_us)
 
     def warn(self, duration_us: int) -> None:

@@ -7,7 +7,7 @@ A past state is rebuilt from a checkpoint and the log after it, so retained hist
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Final
 
 from msgspec import Struct
@@ -16,6 +16,8 @@ from memoradb.core.byte_sizes import parse_byte_size
 from memoradb.core.clock import Clock
 from memoradb.core.errors import ConfigurationError
 
+STORED: Final = "history"
+"""Name of the graph note with the store's own setting. Releases up to 0.8.0 ignore it, and by default keep all."""
 _SECONDS: Final = {"s": 1, "m": 60, "min": 60, "h": 3_600, "d": 86_400, "w": 604_800}
 _DURATION: Final = re.compile(r"\s*(\d+(?:\.\d+)?)\s*(min|[smhdwSHDW])\s*", re.ASCII)
 """Matches a duration. Upper-case ``M`` is excluded because it means megabytes, as in ``memory_limit``."""
@@ -88,6 +90,11 @@ class Retention(Struct, frozen=True):
             fitting = [point.position for point in points if point.log_bytes <= self.bytes]
             return min(fitting, default=max((point.position for point in points), default=0))
         return 0
+
+
+def stored_setting(notes: Mapping[str, object]) -> str:
+    """Return the ``history`` that applies if the process that has the store open was given none."""
+    return str(notes.get(STORED, "all"))
 
 
 class SteadyTime:

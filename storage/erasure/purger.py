@@ -28,6 +28,7 @@ from ..background.job import Policy
 from ..checkpoint.beginning import PAST, UNPURGED
 from ..checkpoint.manifest import manifest_numbers
 from ..disk.purged import forget_purged, read_purged, write_purged
+from .compactor import Compactor
 from .receipts import Erased, latest
 from .register import AWAITED, Copy, Register, pending
 
@@ -54,7 +55,7 @@ class PurgedLog(Protocol):
     def rewrite(self, before_segment: int, change: Change) -> None: ...
 
 
-class _Scrubbed(msgspec.Struct, frozen=True):
+class Scrubbed(msgspec.Struct, frozen=True):
     """The outcome of a purge's first and longest step, which a retry in the same process need not repeat."""
 
     number: int
@@ -73,17 +74,19 @@ class Purger:
         """Keeps a member's voter away from the full segments and ``past/``."""
         self._is_outdated = False
         """Whether ``again`` was called since the latest purge began."""
-        self._working = threading.Lock()
+        self.working = threading.Lock()
+        """Held during a purge or a compaction."""
         self._stopping = threading.Event()
         self.job = engine.supervisor.add(POLICY, self._step, waiting=self._count_pending)
         self._purged: int | None = None
-        self._scrubbed: _Scrubbed | None = None
+        self._scrubbed: Scrubbed | None = None
         self.blank_questions: Callable[[], None] = self._remove_questions
         self.listeners: list[Callable[[], None]] = []
         """Called to drop what was cached from the files: when they are clean, and on Windows to unmap them."""
         self.afterwards: Callable[[], None] = lambda: None
         """Called when a purge is recorded, to send the clean files to another copy."""
         self.register = Register(engine.vfs, engine.path, engine.supervisor.writing)
+        self.compactor = Compactor(engine, self)
 
     @property
     def failure(self) -> str | None:
@@ -162,7 +165,7 @@ class Purger:
         Raises:
             MemoraDBError: the disk is full or failed, or a file is damaged or in use. Nothing else is lost.
         """
-        with uninterrupted(), self._working:
+        with uninterrupted(), self.working:
             while self.is_due:
                 engine = self._engine
                 if self._is_outdated and engine.path is not None:
@@ -201,7 +204,7 @@ class Purger:
         engine, log, checkpointer = self._engine, self.log, self._engine.checkpointer
         if log is None or checkpointer is None or engine.failure is not None:
             raise ReadOnlyDatabase(engine.failure or "The database is open for reading only.")
-        done = self._scrubbed = self._scrubbed or self._scrub(log)
+        done = self._scrubbed = self._scrubbed or self.scrub(log)
         if is_blocked(path):
             self._drop_caches()
         with checkpointer.paused():
@@ -256,7 +259,8 @@ class Purger:
         vfs.remove(f"{folder}/{UNPURGED}")
         vfs.sync_directory(folder)
 
-    def _scrub(self, log: PurgedLog) -> _Scrubbed:
+    def scrub(self, log: PurgedLog) -> Scrubbed:
+        """Continue with a store of only live values, and write its checkpoint. Requires ``working``."""
         from .scrub import erased, scrub
 
         engine = self._engine
@@ -272,7 +276,7 @@ class Purger:
         manifest = engine.checkpointer.checkpoint(is_forced=True)
         if manifest is None:
             raise StorageError("No checkpoint can be written at the moment.")
-        return _Scrubbed(number, gone, ever_gone, manifest.number, place)
+        return Scrubbed(number, gone, ever_gone, manifest.number, place)
 
     def _remove_questions(self) -> None:
         """Without the memory layer, which can blank only their texts, remove the recorded questions."""

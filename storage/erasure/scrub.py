@@ -13,6 +13,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 import numpy as np
+from msgspec.structs import replace
 
 from memoradb.core.array_sets import union_of
 from memoradb.core.errors import StorageError
@@ -21,12 +22,22 @@ from memoradb.core.mappings import is_blocked, unmap_unused
 from ..checkpoint.beginning import beginning
 from ..checkpoint.contents import Pin, dump
 from ..checkpoint.files import write_checkpoint
-from ..checkpoint.manifest import DENSE_FORMAT, FOLDERS, collect, manifest_numbers, orphans, readable_manifests
+from ..checkpoint.manifest import (
+    DENSE_FORMAT,
+    FOLDERS,
+    FORMAT,
+    Manifest,
+    collect,
+    manifest_numbers,
+    orphans,
+    readable_manifests,
+)
 from ..checkpoint.opener import open_store
 from ..disk.vfs import Vfs
 from ..index.index import Index
 from ..index.rebuilt import RebuiltIndex
 from ..index.segments import Segments
+from ..log.place import LogPlace
 from ..log.segment import segment_numbers
 from ..properties.reclaim import purge
 from ..store.apply import bury_nodes, bury_relationships
@@ -90,6 +101,22 @@ def scrub_beginning(
     pin = Pin(scrub(store), max(base.format, DENSE_FORMAT))  # a member of an earlier release may still fetch it
     write_checkpoint(vfs, path, dump(pin), store.uuid, base.place, cipher=cipher, replaces=base, format=pin.format)
     return base.number
+
+
+def move_checkpoint(
+    vfs: Vfs, path: str, old: Manifest, store: GraphStore, place: LogPlace, cipher: Cipher | None
+) -> None:
+    """Replace an old checkpoint by a scrubbed one of a private store, which has the state at ``place``."""
+    moved = replace(
+        old,
+        place=place,
+        at=None,
+        time_us=place.time_us,
+        transaction=place.transaction,
+        audit=place.audit.hex(),
+        is_foreign=False,
+    )
+    write_checkpoint(vfs, path, dump(Pin(scrub(store), FORMAT)), store.uuid, place, cipher=cipher, replaces=moved)
 
 
 def remove_checkpoints(vfs: Vfs, path: str, keep: set[int]) -> None:

@@ -99,6 +99,7 @@ class History:
 
         The log may stay, as for a backup, for another member, or because the next checkpoint is much later.
         """
+        self._forgets = True  # the store's own setting may have changed since opening
         mark = self._records.mark_at(checkpointed)
         was_clock_ahead = is_far_behind(overdue_us, self._overdue_us)
         if mark.position > self._expired.position or was_clock_ahead:

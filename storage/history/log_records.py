@@ -192,9 +192,14 @@ class LogRecords:
         return tuple(m for m in reversed(self._kept().manifests) if m.position <= position)
 
     def base(self, position: int, postpones: bool = False) -> GraphStore:
-        for manifest in self._nearest(position):
+        nearest = self._nearest(position)
+        for manifest in nearest:
             if (store := self._opened(manifest, postpones)) is not None:
                 return store  # otherwise an older checkpoint plus more replay gives the same state
+        if nearest:
+            self._manifests = {}  # a compaction may have moved one to a later position
+            if self._nearest(position) != nearest:
+                return self.base(position, postpones)
         horizon = self.horizon
         if horizon:
             raise HistoryUnavailable(

@@ -54,8 +54,8 @@ def erase(group: Replicas, id: int) -> None:
     group.settle()
 
 
-def purge(pair: Pair) -> None:
-    """Run the purge, and the voter whenever the engine waits for it."""
+def purge(pair: Pair, work=None) -> None:
+    """Run the purge or other work, and the voter whenever the engine waits for it."""
     mail = []
 
     def turn() -> None:
@@ -65,7 +65,7 @@ def purge(pair: Pair) -> None:
 
     pair.replica.on_words = turn
     try:
-        pair.engine.purger.run()
+        (work or pair.engine.purger.run)()
     finally:
         pair.replica.on_words = lambda: None
         pair.voter.outbox += mail
@@ -91,6 +91,31 @@ def check_clean(group: Replicas) -> None:
         group.stop(id)
         write_identity(group.disks[id], PATH, GRAPH)
         assert not check(PATH, vfs=group.disks[id]).problems
+
+
+def test_each_member_compacts_what_was_deleted_by_the_deadline(manual_jobs) -> None:
+    group = Replicas()
+    group.clock.advance(10**18)
+    for pair in group.up.values():
+        pair.start_engine(history="8d")
+        pair.engine.purger.compactor.start()
+    leader = group.elect(1)
+    texts = [MARKER, *(f"Plain text {number}" for number in range(100))]
+    leader.write(lambda view: view.create_nodes(len(texts), ["Text"], {"text": lift(texts)}))
+    group.settle()
+    for day in range(18):
+        if day == 1:  # after a checkpoint, and too little for the column to be rebuilt
+            leader.write(lambda view: view.delete_nodes(slots_of(view.nodes_with_label("Text"))[:1], detach=True))
+        group.write(1, day)  # under a rule, the leader stores the time once a day
+        group.wait(5)
+        assert all(traces(disk, [MARKER]) for disk in group.disks.values()) or day > 8
+        for _ in range(2):
+            group.clock.advance(43_200 * 10**9)
+            for pair in group.up.values():
+                purge(pair, pair.engine.rest)
+                purge(pair, pair.engine.supervisor.run_due)
+            group.wait(5)
+    assert len(group.states()) == 1 and not any(traces(disk, [MARKER]) for disk in group.disks.values())
 
 
 def test_a_member_that_was_down_takes_redacted_entries() -> None:

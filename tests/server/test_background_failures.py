@@ -16,7 +16,7 @@ TASKS = {
     "log": ("log.writer.LogWriter.tend", lambda db: db.execute("CREATE ()")),
     "index": ("store.index_builder.IndexBuilder._build", lambda db: db.execute("CREATE INDEX i FOR (a:A) ON (a.x)")),
     "purge": (
-        "erasure.purger.Purger._scrub",
+        "erasure.purger.Purger.scrub",
         lambda db: db.execute("MATCH (a:A) CALL db.erase(a, 'asked') YIELD erasure RETURN erasure"),
     ),
 }

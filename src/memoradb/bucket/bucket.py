@@ -216,7 +216,9 @@ class Bucket:
 
     def _opened(self, name: str, repository: Repository, options: dict[str, Any]) -> Claimed:
         path, clock, owners = self.directory(name), self._clock, list[Owner]()
-        keep = keep_for(options.get("history", "all"), clock)
+        # The setting applies before the graph is read, so the one that is stored in it cannot.
+        options = options | {"history": options.get("history") or "all"}
+        keep = keep_for(options["history"], clock)
         vfs = FetchingVfs(repository, path)
         sender = Sender(vfs, path, repository.target, keep, int, Scrub(clock, lambda: None, self._threads), None)
         sender.repository, sender.may_forget = repository, vfs.is_complete

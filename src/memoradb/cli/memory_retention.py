@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from contextlib import suppress
 from functools import partial
 from typing import Any
@@ -22,24 +23,41 @@ from .target import opened
 
 def _run(data: str | None, url: str | None, token: str | None, form: str, yes: bool, **given: Any) -> None:
     given = {name: value for name, value in given.items() if value not in (None, ())}
-    may_ask, removes = not (yes or given.get("dry_run")), given.get("remove")
+    may_ask = not (yes or given.get("dry_run"))
+    if "history" not in given and (unused := os.environ.get("MEMORADB_HISTORY")):
+        # Obeying it would let a variable that is meant for a server cut another store's history.
+        click.echo(f"MEMORADB_HISTORY applies only to `serve`. To store it, add --history {unused}", err=True)
     with opened(data, url, token) as database:
         preview = partial(database.memory.run, set_retention, given | {"dry_run": True})
         if form != "table":
-            if may_ask and (not removes or preview().newly_due):
+            if may_ask and _question(given, preview()):
                 raise click.UsageError("With --format, give --yes or --dry-run.")
-            return show(database.execute(set_retention.statement, set_retention.statement_parameters(given)), form)
+            show(database.execute(set_retention.statement, set_retention.statement_parameters(given)), form)
+            return
         _show_preview(shown := preview())
         if given.get("dry_run"):
-            return None
-        if may_ask and not removes:
-            click.confirm("Set this rule? What it deletes cannot be brought back by undo.", abort=True)
-        elif may_ask and shown.newly_due:
-            click.confirm("Remove this rule? Another rule then deletes these memories, beyond undo.", abort=True)
+            return
+        if may_ask and (question := _question(given, shown)):
+            click.confirm(question, abort=True)
         database.memory.run(set_retention, given)
-        if removes:
-            return say("The rule is removed.")
-        return say("The rule is set. It applies while the store is open, or with `memoradb memory apply-retention`.")
+        if given.get("remove"):
+            say("The rule is removed.")
+        elif "days" in given:
+            say("The rule is set. It applies while the store is open, or with `memoradb memory apply-retention`.")
+        if "history" in given:
+            say(f"The history is set to {shown.history}.")
+
+
+def _question(given: dict[str, Any], preview: RetentionPreview) -> str | None:
+    """Return what to ask before a change, or None if nothing is lost by it."""
+    shortening = " and shorten the history" if preview.history_loss else ""
+    if "days" in given:
+        return f"Set this rule{shortening}? What it deletes cannot be brought back by undo."
+    if preview.newly_due:
+        return f"Remove this rule{shortening}? Another rule then deletes these memories, beyond undo."
+    if shortening:
+        return "Shorten the history? What expires cannot be brought back."
+    return None
 
 
 def _show_preview(preview: RetentionPreview) -> None:
@@ -52,6 +70,8 @@ def _show_preview(preview: RetentionPreview) -> None:
     if preview.spared:
         say(f"As old, but spared: {'; '.join(f'{why} ({count:,})' for why, count in preview.spared.items())}.")
     _show_put_off(preview)
+    if preview.history_loss:
+        say(preview.history_loss, bold=True)
     for warning in preview.warnings:
         say(warning, fg="yellow")
 

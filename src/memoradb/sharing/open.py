@@ -42,7 +42,7 @@ def open(
     path: str | os.PathLike[str] | None = None,
     *,
     durability: str = "strict",
-    history: str = "all",
+    history: str | None = None,
     create: bool = True,
     memory_limit: int | str | None = DEFAULT_LIMIT,
     history_cache: int = HISTORY_VIEW_BYTES,
@@ -72,6 +72,7 @@ def open(
         durability: ``strict`` (a commit returns once it is on disk), ``group`` (the same, but waits briefly to share
             the sync with other commits) or ``relaxed`` (returns at once; a crash may lose the latest commits).
         history: how much history to retain: ``all``, a duration (``"36h"``, ``"7d"``) or a log size (``"10GB"``).
+            The default is what ``set_retention`` has stored, or else ``all``.
         create: whether to create a missing directory.
         memory_limit: limit for the graph and open transactions together: bytes, ``"4GB"``, ``"80%"`` of physical
             memory, or None for no limit. A write that would exceed it fails.
@@ -182,7 +183,8 @@ def _check(directory: str, settings: Mapping[str, Any]) -> None:
     from memoradb.storage.memory_limit import parse_limit
 
     check_durability(settings["durability"])
-    Retention.parse(settings["history"])
+    if settings["history"] is not None:
+        Retention.parse(settings["history"])
     if settings["memory_limit"] != DEFAULT_LIMIT:  # measuring the machine reads files
         parse_limit(settings["memory_limit"], machine_memory())
     if settings["embedder"] is not None:

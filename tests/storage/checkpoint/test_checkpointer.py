@@ -274,7 +274,7 @@ def test_what_is_older_than_the_history_setting_goes(monkeypatch: pytest.MonkeyP
     clock.advance(10**18)
     engine = Engine.open(PATH, vfs=vfs, clock=clock, background=False)
     assert engine.checkpointer is not None
-    engine.checkpointer.retention = Retention.parse("1h")
+    engine.checkpointer.given_retention = Retention.parse("1h")
     monkeypatch.setattr("memoradb.storage.checkpoint.checkpointer.SPACING_TRANSACTIONS", 1)
     for _ in range(6):
         commit(engine, lambda v: v.create_nodes(1, ["A"], {}))

@@ -129,7 +129,7 @@ def test_the_history_of_quiet_members_expires():
     group = Replicas()
     group.elect(1)
     for member in group.up.values():
-        member.engine.checkpointer.retention = Retention.parse("2s")
+        member.engine.checkpointer.given_retention = Retention.parse("2s")
     for value in range(3):
         group.write(1, value)
         for _ in range(5):

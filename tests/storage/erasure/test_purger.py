@@ -258,7 +258,7 @@ def test_a_purge_leaves_no_trace_and_all_other_history(history, seeds):
             erase(graph, secret)
             before, audit = graph.past(first := graph.engine.history.horizon), graph.engine._log.place.audit
             assert traces(graph.vfs, MARKERS) and (first > 0) == (history != "all")
-            graph.engine.checkpointer.retention = type(
+            graph.engine.checkpointer.given_retention = type(
                 graph.engine.checkpointer.retention
             )()  # so that the horizon stays
             graph("CALL db.awaitErasures(5)")

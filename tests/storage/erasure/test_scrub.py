@@ -29,7 +29,7 @@ def test_any_one_element_goes_and_the_others_keep_their_values(monkeypatch, hist
     engine.checkpoint()
     rows(f"MATCH (n {{i: {erased}}})-[r]->() CALL db.erase({element}) YIELD erasure RETURN erasure")
     expected, horizon = rows(STATE), engine.history.horizon
-    engine.checkpointer.retention = type(engine.checkpointer.retention)()  # so that the horizon stays
+    engine.checkpointer.given_retention = type(engine.checkpointer.retention)()  # so that the horizon stays
     engine.purger.run()
     assert not traces(engine.vfs, ["zanzibar"])
     assert rows(STATE) == rows(f"AS OF TRANSACTION {max(horizon, 1)} {STATE}") == expected

@@ -729,6 +729,8 @@ export interface Answers {
     newly_due: number;
     put_off: number;
     put_off_until?: string;
+    history: string;
+    history_loss?: string;
   };
   share: {
     memories: {
