@@ -154,8 +154,14 @@ class DueTimes:
 
 
 def _next_due_ns(database: Database) -> int | None:
-    if (state := state_with_rules(database)) is None:
-        return None
-    from memoradb.memory.retention.running import Retainer
+    """Return when a database that is about to close next has memories to delete, or deleted ones to compact."""
+    times: list[int | None] = []
+    if (state := state_with_rules(database)) is not None:
+        from memoradb.memory.retention.running import Retainer
 
-    return state.service(Retainer).next_due_ns()
+        times.append(state.service(Retainer).next_due_ns())
+    compactor = database.storage.purger.compactor
+    compactor.finish()  # as closing would, so that the answer is about the next compaction
+    if (due_us := compactor.due_us()) is not None:
+        times.append(due_us * 1_000)
+    return min((time_ns for time_ns in times if time_ns is not None), default=None)

@@ -96,6 +96,19 @@ def start(request, in_folder, tmp_path, clock):
     return in_folder if request.param == "folder" else in_store
 
 
+def test_deleted_text_leaves_the_files_of_a_closed_database_by_the_deadline(in_folder, tmp_path):
+    with in_folder() as server:
+        server.create("ada", 30)
+        with server.connect("ada") as db:
+            db.memory.store_all([{"content": f"Fact {number}", "pinned": True} for number in range(60)])
+            db.memory.set_retention(history="8d")
+        server.close("ada")
+        assert server.after(30.5) == 1 and traces(tmp_path, ["Miso"])
+        assert sum(server.after(0.5) for _ in range(32)) <= 4
+        assert not traces(tmp_path, ["Miso"]) and server.after(300) == 0
+        assert len(server.texts("ada")) == 60
+
+
 def test_a_database_is_opened_only_when_something_is_due_also_after_a_restart(start):
     with start() as server:
         for name, days in (("month", 30), ("year", 365), ("plain", None)):
