@@ -45,7 +45,7 @@ FIRST_SECONDS: Final = 60.0
 """The pause after opening, so that a compaction does not slow the first statements. Closing does not wait for it."""
 LOOK_SECONDS: Final = 3_600.0
 """The longest pause between two looks, which notice new deletions and a new setting."""
-_POLICY: Final = Policy("compaction", retry_seconds=(60.0, 3_600.0))
+_POLICY: Final = Policy("compaction", retry_seconds=(60.0, 1_800.0))
 
 
 class Compactor:
@@ -229,7 +229,7 @@ class Compactor:
         # It takes the number of its neighbour, so that the numbers follow the positions even after a crash.
         replaced = next((manifest for manifest in reversed(old) if manifest.position <= place.index), old[0])
         store = engine.private_store(place.index)
-        move_checkpoint(engine.vfs, self._path, replaced, store, place, engine.cipher)
+        move_checkpoint(engine.vfs, self._path, replaced, store, place, engine.cipher, self._checkpointer.format())
         return replaced.number, _count_deleted(store)
 
 

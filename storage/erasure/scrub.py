@@ -25,7 +25,6 @@ from ..checkpoint.files import write_checkpoint
 from ..checkpoint.manifest import (
     DENSE_FORMAT,
     FOLDERS,
-    FORMAT,
     Manifest,
     collect,
     manifest_numbers,
@@ -104,7 +103,7 @@ def scrub_beginning(
 
 
 def move_checkpoint(
-    vfs: Vfs, path: str, old: Manifest, store: GraphStore, place: LogPlace, cipher: Cipher | None
+    vfs: Vfs, path: str, old: Manifest, store: GraphStore, place: LogPlace, cipher: Cipher | None, format: int
 ) -> None:
     """Replace an old checkpoint by a scrubbed one of a private store, which has the state at ``place``."""
     moved = replace(
@@ -116,7 +115,8 @@ def move_checkpoint(
         audit=place.audit.hex(),
         is_foreign=False,
     )
-    write_checkpoint(vfs, path, dump(Pin(scrub(store), FORMAT)), store.uuid, place, cipher=cipher, replaces=moved)
+    pin = Pin(scrub(store), format)
+    write_checkpoint(vfs, path, dump(pin), store.uuid, place, cipher=cipher, replaces=moved, format=pin.format)
 
 
 def remove_checkpoints(vfs: Vfs, path: str, keep: set[int]) -> None:

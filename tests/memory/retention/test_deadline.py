@@ -181,6 +181,16 @@ def test_frequent_erasures_and_the_removal_of_the_rule_do_not_put_it_off(tmp_pat
         assert not traces(tmp_path, MARKERS)
 
 
+def test_the_deadline_of_earlier_deletions_counts_from_when_the_history_is_shortened(tmp_path):
+    with opened(tmp_path, clock := Clock()) as db:
+        fill(db, 60)
+        delete_by_rule(db, clock)
+        live(db, clock, 100, 50, partial(tick, db))
+        db.memory.set_retention(history="4d")
+        live(db, clock, 8, 1, partial(tick, db))
+        assert not traces(tmp_path, MARKERS) and len(texts(db)) == 60
+
+
 def test_a_backup_keeps_its_restore_points_and_goes_on(tmp_path):
     backup = memoradb.Backup(tmp_path / "backup")
     with opened(tmp_path / "db", clock := Clock(), history="4d") as db:
