@@ -61,11 +61,11 @@ class SkippingClock(SystemClock):
 
 
 class Computer:
-    def __init__(self, folder, fact, shared_files):
+    def __init__(self, folder, fact, shared_files, **settings):
         """Without ``shared_files``, it does not sync."""
         folder.mkdir(exist_ok=True)
         self.folder, self.fact, self.clock = folder, fact, SkippingClock()
-        self.db = memoradb.open(folder / "store", durability="relaxed", clock=self.clock)
+        self.db = memoradb.open(folder / "store", durability="relaxed", clock=self.clock, **settings)
         self.memory = self.db.memory
         self.store = None if shared_files is None else Store(self.db, folder.name, shared_files)
         self.place = Place((PROJECT, str(folder / "shop")), "main")
@@ -199,7 +199,7 @@ class Computer:
         return answers
 
     def _latest_ids(self):
-        statement = "MATCH (m:Memory) RETURN m.id AS id ORDER BY id DESC LIMIT 2"
+        statement = "MATCH (m:Memory) WHERE m.space IS NULL RETURN m.id AS id ORDER BY id DESC LIMIT 2"
         return self.db.execute(statement, options=QUERY).column("id")
 
 

@@ -22,8 +22,9 @@ from hypothesis.stateful import (
     run_state_machine_as_test,
 )
 
+import memoradb
 from memoradb.core.calendar import DAY_NS
-from memoradb.core.errors import ArgumentError
+from memoradb.core.errors import ArgumentError, HistoryUnavailable
 from tests import campaigns
 from tests.memory.life.computer import (
     CHANGES,
@@ -43,6 +44,10 @@ from tests.memory.life.judging import Judge, doubts, text_of, unmarked
 from tests.memory.life.private_words import ERASURES, PRIVATE_WAYS, write_earlier_store
 from tests.memory.sync.stores import settle
 from tests.released.running import LAST_RELEASE, RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6, RELEASE_0_7
+from tests.sync.folders import manual
+from tests.traces import traces
+
+__all__ = ["manual"]  # a fixture
 
 pytestmark = [pytest.mark.gate, pytest.mark.skipif(not shutil.which("git"), reason="needs git")]
 
@@ -52,6 +57,7 @@ ways, changes = st.sampled_from(list(WAYS_IN)), st.sampled_from(list(CHANGES))
 TWO_CLAIMS = "Feature toggles live in LaunchDarkly, and certificates come from Vault."
 MODELS_WORD = "Unleash"
 """No person says it."""
+USERS = ("bo", "cy")
 TARGETS = (PROJECT, OTHER_PROJECT, FOLDER, "everywhere")
 REPEATING = {
     "prompt": lambda computer, text: computer.turn(text, "I see."),
@@ -96,6 +102,9 @@ class Life(RuleBasedStateMachine):
         if key not in self._answers:
             self._answers[key] = computer.answers()
         return self._answers[key]
+
+    def erase(self, computer, **selection):
+        computer.memory.erase(**selection)
 
     def known_on(self, computer):
         """Return the events that a computer has heard of, without those that were undone."""
@@ -192,7 +201,7 @@ class Life(RuleBasedStateMachine):
         transaction, undone = self.undoable[name].pop() if self.undoable[name] else (None, None)
         if transaction is None:
             return
-        with suppress(ArgumentError):  # a later change depends on it
+        with suppress(ArgumentError, HistoryUnavailable):  # a later change depends on it, or it is too old
             with self.changing(name) as (computer, event):
                 computer.memory.undo(transaction)
             if undone:  # it is as if that change had never been made; only an undone storing withdraws a value
@@ -211,7 +220,7 @@ class Life(RuleBasedStateMachine):
         if is_synced:
             self.sync()
             (name,) = set(NAMES) - {name}
-        self.computers[name].memory.erase(**selection)
+        self.erase(self.computers[name], **selection)
         self.events.append(Event({self.computers[name]}, erased=word))
 
     @rule(name=computers, other=computers, way=st.sampled_from(list(REPEATING)))
@@ -388,16 +397,90 @@ class Life(RuleBasedStateMachine):
 
 
 class RetainedLife(Life):
-    """The life on one computer with a rule of retention, which rules out sync. Both names stand for that computer."""
+    """The life on one computer with rules of retention, a short history and a backup. Both names stand for it.
+
+    Its ``USERS`` have spaces of their own. It syncs the space ``team`` with a colleague, who never has a rule.
+    """
 
     def set_up_computers(self):
-        self.computer = Computer(self.folder / "laptop", self.fact, None)
-        self.computer.memory.set_retention(30)
+        self.computer = Computer(self.folder / "laptop", self.fact, None, history="7d")
+        for space in ("", *USERS):
+            self.computer.memory.set_retention(30, space=space)
         self.undoable = dict.fromkeys(NAMES, self.undoable["laptop"])
+        self.backup = memoradb.Backup(self.folder / "backup")
+        self.said = {user: [] for user in USERS}
+        self.team_texts = set()
+        self.colleague = memoradb.open(clock=self.computer.clock)
+        self.colleague.sync.init(self.folder / "shared", name="colleague", spaces=["team"])
+        self.computer.db.sync.join(self.folder / "shared", name="laptop")
         return dict.fromkeys(NAMES, self.computer)
 
+    def teardown(self):
+        if self.computers:
+            self.colleague.close()
+        super().teardown()
+
     def sync(self):
-        pass
+        for db in (self.computer.db, self.colleague) * 2:
+            db.sync.run()
+
+    @rule(is_colleague=st.booleans())
+    def tell_the_team(self, is_colleague):
+        db = self.colleague if is_colleague else self.computer.db
+        text = f"The team has booked room {self.computer.new_name()}."
+        db.memory.store(text, space="team")
+        self.team_texts.add(text)
+        self.sync()
+
+    @rule(days=st.sampled_from([0, 40]))
+    def apply_a_rule_while_away_from_the_team(self, days):
+        db = self.computer.db
+        db.sync.leave(self.folder / "shared")
+        db.memory.set_retention(30, space="team")
+        self.let_time_pass(40)
+        assert not self.ids("m.space = 'team'")
+        db.memory.set_retention(remove=True, space="team")
+        self.let_time_pass(days)
+        db.sync.join(self.folder / "shared", name="laptop")
+        self.sync()
+
+    @invariant()
+    def no_machine_without_a_rule_loses_a_memory(self):
+        assert self.team_texts == set(self.colleague.execute("MATCH (m:Memory) RETURN m.content AS t").column("t"))
+
+    @rule(user=st.sampled_from(USERS), is_message=st.booleans())
+    def let_a_user_talk(self, user, is_message):
+        word = f"ailment{len(self.said[user])}of{user}x"
+        self.said[user].append(word)
+        memory = self.computer.db.restricted(user).memory
+        if is_message:
+            memory.add([{"role": "user", "content": f"I suffer from {word}"}], session=self.computer.new_name())
+        else:
+            memory.store(f"The user suffers from {word}", about=word)
+        self.back_up()
+
+    @rule()
+    def back_up(self):
+        self.computer.db.execute("CALL db.checkpoint()")
+        self.computer.db.backup(self.backup)
+
+    @rule(user=st.sampled_from(USERS))
+    def erase_a_user(self, user):
+        """Their texts may be current, in the history, or only left over in files."""
+        self.erase(self.computer, space=user)
+        assert not self.computer.files_with(self.said[user])
+        restored = self.folder / f"restored-{self.computer.new_name()}"
+        self.backup.restore(restored)
+        for place in (self.folder / "backup", self.folder / "shared", restored):
+            assert not traces(place, self.said[user])
+
+    def erase(self, computer, **selection):
+        """An erasure is complete only when it has reached the copies."""
+        super().erase(computer, **selection)
+        self.sync()
+        computer.db.query_engine.storage.purger.run()
+        self.back_up()
+        self.sync()
 
     def ids(self, condition="true", options=None):
         statement = f"MATCH (m:Memory) WHERE {condition} RETURN m.id AS id"
@@ -439,6 +522,7 @@ class RetainedLife(Life):
         held, stale = computer.held(), {decision.id for decision in computer.memory.stale()}
         before = self.doubts()
         assert not computer.memory.apply_retention().remaining
+        self.back_up()  # its checkpoint lets the history expire
         assert not [claim for claim, has_doubt in self.doubts().items() if before.get(claim) and not has_doubt]
         assert protected <= self.ids() and self.ids(options=QUERY) <= readable
         assert computer.held() <= held
@@ -584,4 +668,21 @@ def test_one_life_in_which_a_claim_outlasts_its_later_words(fact, way, tmp_path)
     life.let_time_pass(40)
     assert any(life.doubts().values())
     life.write_by_a_wrong_clock(40)
+    life.teardown()
+
+
+def test_one_life_with_a_team_and_with_users_who_have_left(tmp_path):
+    life = RetainedLife(tmp_path)
+    life.begin("word", "fact", ["chat"], None)
+    for user, is_odd in zip(USERS, (False, True), strict=True):
+        life.let_a_user_talk(user, is_message=is_odd)
+        life.tell_the_team(is_colleague=is_odd)
+    life.write_by_a_wrong_clock(-40)
+    life.apply_a_rule_while_away_from_the_team(40)
+    life.no_machine_without_a_rule_loses_a_memory()
+    life.let_time_pass(20)
+    assert not life.ids("m.space IN ['bo', 'cy']") and traces(tmp_path / "backup", life.said["cy"])
+    life.let_a_user_talk("bo", is_message=True)
+    for user in USERS:
+        life.erase_a_user(user)
     life.teardown()
