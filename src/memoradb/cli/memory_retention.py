@@ -53,7 +53,8 @@ def _question(given: dict[str, Any], preview: RetentionPreview) -> str | None:
     shortening = " and shorten the history" if preview.history_loss else ""
     if "days" in given:
         return f"Set this rule{shortening}? What it deletes cannot be brought back by undo."
-    if preview.newly_due:
+    # What is put off may be due because of this change, too.
+    if preview.newly_due or (given.get("remove") and preview.put_off):
         return f"Remove this rule{shortening}? Another rule then deletes these memories, beyond undo."
     if shortening:
         return "Shorten the history? What expires cannot be brought back."

@@ -195,3 +195,12 @@ def test_the_terminal_says_what_is_put_off(tmp_path):
     for command in (["retention"], ["set-retention", "--dry-run"], ["set-retention", "20", "--dry-run"]):
         assert re.search(r"Put off until 2\d{3}-.*: 4\n", cli("memory", *command, *data).output)
     assert re.search(r"put.off: 4\nput.off.until: 2\d{3}-", cli("memory", "apply-retention", *data).output)
+
+
+def test_the_terminal_asks_before_it_removes_an_exception_while_deletions_are_put_off(tmp_path):
+    with opened(tmp_path / "db", Clock(-3_000)) as db:
+        db.memory.store("The office is in Rome", type="fact")
+        db.memory.set_retention(36_500, types="fact")
+        db.memory.set_retention(30)
+    asked = cli("memory", "set-retention", "--remove", "--types", "fact", "--data", tmp_path / "db", stdin="n\n").output
+    assert "Put off until" in asked and "Remove this rule?" in asked
