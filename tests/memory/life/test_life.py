@@ -226,7 +226,7 @@ class Life(RuleBasedStateMachine):
     @rule(name=computers, other=computers, way=st.sampled_from(list(REPEATING)))
     def hide_and_capture_in_both_orders(self, name, other, way):
         """Two facts differ in one word. One is hidden before a message repeats it, and the other after."""
-        computer, words = self.computers[name], [f"{stem}{len(self.twins)}x" for stem in ("early", "late")]
+        computer, words = self.computers[name], [f"{stem}{len(self.private)}x" for stem in ("early", "late")]
         early, late = (f"The patient is treated with {word}." for word in words)
         computer.memory.forget(computer.keep(early).id, "hide")
         id = computer.keep(late).id
