@@ -17,7 +17,7 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
-from memoradb.consensus.raft.messages import MIGRATION_FORMAT, UPGRADES_FORMAT
+from memoradb.consensus.raft.messages import FORMAT, MIGRATION_FORMAT, UPGRADES_FORMAT
 from memoradb.core.clock import Clock
 from memoradb.core.errors import (
     AuthenticationError,
@@ -154,6 +154,7 @@ class RunningMember:
         limits: dict[str, Any] = {"history": history, "memory_limit": memory_limit, "history_cache": history_cache}
         self.replica = Replica(RealVfs(), path, self.number, self._uuid, clock, background=True, **limits)
         self.replica.engine.may_upgrade = self._may_upgrade
+        self.replica.engine.has_latest_format = self._has_latest_format
         return self.replica.engine
 
     def close(self) -> None:
@@ -205,6 +206,9 @@ class RunningMember:
 
     def _may_upgrade(self) -> bool:
         return self.replica.status.membership.roster.format >= UPGRADES_FORMAT
+
+    def _has_latest_format(self) -> bool:
+        return self.replica.status.membership.roster.format >= FORMAT
 
     def delay_handover(self, is_busy: Callable[[], object]) -> None:
         self.replica.busy_checks.append(is_busy)

@@ -11,6 +11,7 @@ members use defaults when they are absent. This allows rolling upgrades.
     format 6   no new messages; checkpoints of format 5
     format 7   no new messages; checkpoints of format 6
     format 8   no new messages; the marks of erasures in pieces, and rules of retention
+    format 9   no new messages; what directory format 7 allows
 
 A feature that all members must understand stays off until they do: a leader quiesces only if all report format 2.
 """

@@ -8,6 +8,9 @@ __version__ = "0.9.0"
 OLDEST_PEER = (0, 8, 0)
 """The oldest release that this one uses as a holder or server. Older clients and stored data have no such limit."""
 
+FORMAT_RELEASE = (0, 9, 0)
+"""The first release that reads the latest format of a directory."""
+
 NEO4J_VERSION = "5.26.0"
 """The version that the server claims over Bolt. Libraries choose their syntax by it."""
 
@@ -25,6 +28,11 @@ def is_older(version: str, release: tuple[int, int, int]) -> bool:
             return False
         numbers.append(int(part.removesuffix(suffix)))
     return tuple(numbers) < release[: len(numbers)]
+
+
+def reads_latest_format(version: str) -> bool:
+    """Return whether a process of some version can open a directory of the latest format."""
+    return not is_older(version, FORMAT_RELEASE)
 
 
 def peer_problem(version: str) -> str | None:

@@ -30,6 +30,7 @@ from memoradb.core import signals
 from memoradb.core.cancellation import CURRENT, Cancellation, before_wait, check_cancelled, uninterrupted
 from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import (
+    ConfigurationError,
     ConsensusError,
     DatabaseClosed,
     DeadlineExceeded,
@@ -67,8 +68,9 @@ from .log.maintenance import IdleWatch
 from .log.sync_watch import SyncWatch
 from .log.writer import LogWriter
 from .memory_limit import MemoryPool
-from .opening.directory import find_cipher, open_directory, share_directory, unlock, upgrade_directory
+from .opening.directory import find_cipher, open_directory, share_directory, unlock
 from .opening.recovery import Progress, recover
+from .opening.rising import RisingFormat
 from .opening.sole_writer import fence, guard
 from .store.apply import apply, settle_indexes
 from .store.graph_store import GraphStore
@@ -168,7 +170,13 @@ class Engine:
         self.is_finalized: Callable[[], bool] = lambda: True
         """Whether migrations may begin. A cluster waits until no member can go back to an earlier release."""
         self.may_upgrade: Callable[[], bool] = lambda: True
-        """The same for upgrades of stored memories, which wait for a later format of the cluster."""
+        """The same for the forms of stored memories up to 0.8.0, which wait for a later format of the cluster."""
+        self.has_latest_format: Callable[[], bool] = lambda: True
+        """Whether the store may get what the last release would misread. Ask this before writing any such thing.
+
+        It may not while a process of that release can still take over: a joined program, a server of the fleet, or a
+        member of a cluster that is not finalized. Once it is true, it stays so, and that release refuses the store.
+        """
         self.random: Random = SystemRandom()
         """The source of the salt in log payloads."""
         self.vfs = vfs
@@ -272,6 +280,7 @@ class Engine:
         progress: Progress | None = None,
         key: str | bytes | None = None,
         sequencer: Callable[[LogWriter], Sequencer] = LocalSequencer,
+        may_rise: Callable[[], bool] = lambda: True,
     ) -> Engine:
         """Open the database at ``path``, or an in-memory database if ``path`` is None.
 
@@ -292,6 +301,7 @@ class Engine:
             progress: called during recovery; see ``Progress``.
             key: the key of an encrypted store; see ``opening.directory.unlock``.
             sequencer: makes what decides when the entries of the log are committed.
+            may_rise: whether the directory may get the latest format now; see ``has_latest_format``.
 
         Raises:
             DatabaseLocked: another process has the database open.
@@ -317,7 +327,7 @@ class Engine:
                 engine._gil_handoff = GilHandoff(engine._clock)
             return engine
         path = path.rstrip("/") or "/"
-        uuid, lock = open_directory(vfs, path, create, new_uuid, note=note, lock=lock)
+        uuid, lock = open_directory(vfs, path, create, new_uuid, note=note, lock=lock, may_rise=may_rise)
         try:
             with signals.allowed():  # a key's command can take long
                 _cipher = unlock(vfs, path, key, creates=True)
@@ -328,7 +338,7 @@ class Engine:
             with fence(vfs, path, lock), signals.allowed():  # it can take long, and only reads
                 store, reader, checkpoint = recover(vfs, path, uuid, progress, postpones=background)
             recovery_ns = clock.monotonic_ns() - began
-            upgrade_directory(vfs, path)
+            format = RisingFormat(vfs, path, may_rise)
             writer = LogWriter(vfs, f"{path}/log", uuid, reader, durability, path)
             if isinstance(lock, DirectoryLock):
                 writer.guard = partial(guard, vfs, path, lock, writer)
@@ -345,6 +355,7 @@ class Engine:
                 history_cache,
                 writer,
             )
+            engine.has_latest_format = format.is_latest
             if store.requests is None:  # the checkpoint is of a release without one, whose clients may still retry
                 store.requests = engine.history.requests_since(clock.now_ns() // 1_000 - RETRIES_US)
             if engine.checkpointer is not None and spare_bytes(vfs, path) < SEGMENT_BYTES:
@@ -459,6 +470,15 @@ class Engine:
             return None
         error = self._log.failure if self._closed else self._log.probe()
         return None if error is None else error.message
+
+    def require_latest_format(self, what: str) -> None:
+        """Raise ``ConfigurationError`` unless ``has_latest_format``. ``what`` is the subject of its message."""
+        if not self.has_latest_format():
+            raise ConfigurationError(
+                f"{what} needs the latest format, but the store keeps the one that the last release can read.",
+                hint="Upgrade or end the older programs that use the store, and open it again. In a fleet, upgrade all "
+                "servers. In a cluster, upgrade all members, and run `memoradb cluster finalize`.",
+            )
 
     def keep_lock(self) -> bool:
         """Restore the lock file if another program has disturbed it. Return False if the directory is lost."""

@@ -16,7 +16,7 @@ from .membership import Configuration
 NOBODY: Final = 0
 """The id that stands for "no member"."""
 
-FORMAT: Final = 8
+FORMAT: Final = 9
 """The latest format that this version supports; see ``consensus.codec``."""
 DOCUMENTS_FORMAT: Final = 7
 """The first format in which all members can read checkpoints with the written words of full-text indexes."""
@@ -25,7 +25,7 @@ SPLIT_IDS_FORMAT: Final = 6
 SPARSE_CHECKPOINT_FORMAT: Final = 5
 """The first format in which all members can read checkpoints with sparse adjacency and columns."""
 UPGRADES_FORMAT: Final = 8
-"""The format that new forms of stored memories wait for: that of the release which added the latest one."""
+"""The format that the upgrades of stored memories, rules of retention and marks in pieces wait for."""
 MIGRATION_FORMAT: Final = 3
 """The first format with users, erasure, encryption and separate spaces."""
 

@@ -5,7 +5,7 @@ exporting store matches them instead, and writes down the result: ids, times and
 Readers treat such a match like one of their own, so the line that follows a text has its memory's present state.
 
 The property is synced, undone and erased with its node, and each export computes it again. Release 0.8.0 keeps it
-without reading it. Unlike ``REPEATS``, it therefore hides nothing there that should be quoted with a correction.
+without reading it. So errata that restrict a text wait for the store's latest format, and sync in a later one.
 """
 
 from __future__ import annotations
@@ -62,6 +62,11 @@ class Errata(msgspec.Struct, frozen=True, omit_defaults=True):
     def stored(self) -> str:
         """Return the value of the property."""
         return msgspec.json.encode(self).decode()
+
+    @property
+    def restricts(self) -> bool:
+        """Whether a reader that ignores them would give the text without a correction, or despite a secret."""
+        return bool(self.repeats or self.denied_by)
 
     def is_edited(self, former: Former) -> bool:
         """Return whether the text was corrected after the import, so that the offsets are those of another."""

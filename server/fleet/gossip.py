@@ -201,6 +201,7 @@ class _Gossip:
 
     async def _list(self) -> None:
         self._known = await asyncio.to_thread(self._records.refresh, self._running())
+        self.members.recorded = frozenset(self._known)
 
     def _running(self) -> set[str]:
         return {member.name for member in self.members.all()}.union(self._incompatible)

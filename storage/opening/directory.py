@@ -10,6 +10,7 @@
     costs.json                              operator costs, if calibrated
     .model-command                          which command the memory layer may run as its language model
     questions/                              what clients asked the memory layer
+    .older-programs                         the joined programs that keep the format from rising
     .window-key                             the secret in the link to the window
     tokens.json                             hashes of the named tokens
     keys/                                   the wrapped data key of an encrypted store
@@ -45,10 +46,13 @@ from ..log.superblock import NAMES as SUPERBLOCKS
 if TYPE_CHECKING:
     from ..disk.cipher import Cipher
 
-FORMAT: Final = 6
-FORMATS_READ: Final = (1, 2, 3, 4, 5, FORMAT)
+FORMAT: Final = 7
+HELD_BACK_FORMAT: Final = 6
+"""The format of the last release, which a store keeps for as long as a process of that release may take it over."""
+FORMATS_READ: Final = (1, 2, 3, 4, 5, 6, FORMAT)
 """Format 2 adds origins and packed lists to the log, and manifests of format 3. Format 3 adds salted, replaced and
-encrypted payloads. Formats 4 to 6 add manifests of the same number."""
+encrypted payloads. Formats 4 to 6 add manifests of the same number. Format 7 changes no file, but allows the
+properties and notes that wait for ``Engine.has_latest_format``."""
 MEMBER_FORMAT: Final = 102
 """The format of a cluster member's directory. Releases without clusters refuse it, so they cannot fork the log. What a
 member may write depends on the format that its cluster has finalized."""
@@ -131,6 +135,7 @@ def open_directory(
     lock: Lock | None = None,
     as_member: bool = False,
     seat: Seat | None = None,
+    may_rise: Callable[[], bool] = lambda: True,
 ) -> tuple[str, Lock]:
     """Lock a data directory, initialising it if needed, and return the database's UUID and the lock.
 
@@ -143,6 +148,7 @@ def open_directory(
         lock: the lock, if the caller already holds it.
         as_member: accept the directory of a cluster member.
         seat: the seat of a new directory.
+        may_rise: whether a new directory may have the latest format.
 
     Raises:
         DatabaseLocked: another process has the database open.
@@ -161,7 +167,7 @@ def open_directory(
     try:
         # Check again under the lock: two processes may both have found the directory empty.
         if not vfs.exists(f"{path}/{IDENTITY}"):
-            write_identity(vfs, path, new_uuid(), seat)
+            write_identity(vfs, path, new_uuid(), seat, FORMAT if may_rise() else HELD_BACK_FORMAT)
         if not any(vfs.exists(f"{path}/{name}") for name in SUPERBLOCKS):
             # The creating process may have died of a failed sync, leaving files visible but not durable.
             vfs.sync_directory(path)
@@ -268,9 +274,9 @@ def _no_database(path: str) -> ForeignDirectory:
     return ForeignDirectory(f"There is no database at {path}.", hint="It can be made by opening it with create=True.")
 
 
-def write_identity(vfs: Vfs, path: str, uuid: str, seat: Seat | None = None) -> None:
-    """Atomically replace the identity file of a locked directory."""
-    identity = _Identity(FORMAT if seat is None else MEMBER_FORMAT, uuid, seat=seat)
+def write_identity(vfs: Vfs, path: str, uuid: str, seat: Seat | None = None, format: int | None = None) -> None:
+    """Atomically replace the identity file of a locked directory. ``format`` is by default the latest."""
+    identity = _Identity((format or FORMAT) if seat is None else MEMBER_FORMAT, uuid, seat=seat)
     identity = msgspec.structs.replace(identity, crc32c=identity.checksum, seat_crc32c=identity.seat_checksum)
     if seat is not None and seat.number:
         vfs.write_atomically(f"{path}/{SPARE}", msgspec.json.encode(identity))
@@ -280,11 +286,17 @@ def write_identity(vfs: Vfs, path: str, uuid: str, seat: Seat | None = None) -> 
 
 
 @_denials_told()
-def upgrade_directory(vfs: Vfs, path: str) -> None:
-    """Raise the format of a locked directory, so that older versions refuse it. Call this before the first write."""
+def upgrade_directory(vfs: Vfs, path: str, wanted: int) -> int:
+    """Raise the format of a locked directory, so that older versions refuse it, and return it. It never falls."""
     found = msgspec.json.decode(vfs.read(f"{path}/{IDENTITY}"), type=_Identity)
-    if found.format < FORMAT:
-        write_identity(vfs, path, found.uuid)
+    if found.format < wanted:
+        write_identity(vfs, path, found.uuid, format=wanted)
+    return max(found.format, wanted)
+
+
+def read_format(vfs: Vfs, path: str) -> int:
+    """Return the format that a copy of a directory needs. A member's files do not tell, so it has the latest."""
+    return min(_read_either(vfs, path).format, FORMAT)
 
 
 def _has_equal_copies(vfs: Vfs, path: str) -> bool:

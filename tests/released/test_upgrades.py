@@ -242,6 +242,8 @@ def test_a_cluster_upgrades_only_after_finalize(store, ids, tmp_path):
             cluster.settle()
         with memoradb.connect(cluster[2].wire, read="linearizable", retry_seconds=60) as db:
             assert db.memory.get(ids["dentist"]).refers_to == ["2023-03-20"]
+            assert "once the store is upgraded" in db.memory.move([ids["dentist"]], everywhere=True).note
             assert command("cluster", "finalize", "--data", str(cluster[1].data)).exit_code == 0
             eventually(lambda: db.memory.get(ids["dentist"]).refers_to == ["2024-03-20"])
             check_upgraded(db, ids)
+            assert db.memory.move([ids["dentist"]], everywhere=True).note is None

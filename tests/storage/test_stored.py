@@ -9,6 +9,7 @@ import memoradb
 from memoradb.bucket.places import store_at
 from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
+from memoradb.storage.erasure.deletions import note_of
 from memoradb.storage.opening.check import check
 from memoradb.storage.opening.directory import FORMAT
 from tests.bucket.served import serving
@@ -21,6 +22,7 @@ from tests.storage.stored import (
     sample_aged,
     sample_bounded,
     sample_documents,
+    sample_features,
     sample_thinned,
     sample_types,
     sample_users,
@@ -63,6 +65,19 @@ def test_a_graph_with_a_long_history_has_every_state_that_it_had(name, sample, t
         with memoradb.open(tmp_path / "db", create=False) as db:
             assert list(sample.answers(db)) == expected
     assert check(str(tmp_path / "db")).ok
+
+
+@pytest.mark.parametrize("source", ["db", "backup", "target"])
+def test_the_features_of_format_7_work_from_a_store_its_backup_and_its_sync_files(source, tmp_path, monkeypatch):
+    monkeypatch.setenv("MEMORADB_SYNC", "manual")
+    expected = unpack(sample_features.NAME, tmp_path)
+    if source == "backup":
+        memoradb.Backup(tmp_path / "backup").restore(tmp_path / "copy")
+    with memoradb.open(tmp_path / ("db" if source == "db" else "copy")) as db:
+        if source == "target":
+            db.sync.join(str(tmp_path / "target"))
+        assert list(sample_features.answers(db)) == expected
+        assert (note_of("bo") in db.storage.snapshot().notes) == (source != "target")
 
 
 def test_an_encrypted_database_opens_with_its_key(tmp_path, monkeypatch):
@@ -165,7 +180,7 @@ def test_a_member_with_users_keeps_their_passwords_tokens_and_spaces(tmp_path):
     check_member_with_users("bb0beb5-member", tmp_path)
 
 
-@pytest.mark.parametrize(("cluster_format", "checkpoint_format"), [(4, 3), (5, 4), (6, 5), (7, 6), (8, 6)])
+@pytest.mark.parametrize(("cluster_format", "checkpoint_format"), [(4, 3), (5, 4), (6, 5), (7, 6), (8, 6), (9, 6)])
 def test_a_member_of_a_later_format_keeps_them_and_its_kind_of_checkpoint(cluster_format, checkpoint_format, tmp_path):
     check_member_with_users(f"format{cluster_format}-member", tmp_path)
     newest = max((tmp_path / "db/metadata").glob("snapshot-*.json"))

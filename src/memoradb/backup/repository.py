@@ -96,6 +96,8 @@ class Repository:
         self._paths: dict[tuple[str | Piece, ...], list[str]] = {}
         """The parts of checkpoints, by the name and pieces of their manifest. An owner needs them at each epoch."""
         self.catalog = Catalog()
+        self.storage_format = directory.HELD_BACK_FORMAT
+        """The format that a directory with this data needs. It never falls, and older releases refuse a later one."""
         self.sent_bytes = self.sent_objects = self.removed_objects = 0
         self._number = self._epoch = 0
         self.chain: dict[int, int] = {}
@@ -161,10 +163,11 @@ class Repository:
         read = cache(self._manifest)
         try:
             last = read(seen)[0]  # refuses a newer format
+            self.require(last.storage)
             for _ in range(CLAIMS):
                 claims = last.claims + 1 if number == seen and not last.epoch else 0
                 raw = _encoded(
-                    _Manifest(FORMAT, directory.FORMAT, epoch=0, previous=0, catalog=Catalog(), claims=claims)
+                    _Manifest(FORMAT, self.storage_format, epoch=0, previous=0, catalog=Catalog(), claims=claims)
                 )
                 if self.target.create(manifest_names(number + 1)[0], raw):
                     if self._newest() == (number := number + 1):  # see ``_create``
@@ -214,6 +217,7 @@ class Repository:
         catalog = Catalog()
         for manifest, _ in found.values():
             catalog.apply(manifest.catalog)
+        self.require(max(manifest.storage for manifest, _ in found.values()))
         self.catalog, self._number, self._epoch = catalog, newest, epoch
         self.chain, self.is_replaced = {number: crc for number, (_, crc) in found.items()}, False
 
@@ -261,6 +265,12 @@ class Repository:
                     self._store(name, raw, durable=True)
         return True
 
+    def require(self, storage_format: int) -> bool:
+        """Have the next manifests ask for at least this format of a directory. Return whether that is a rise."""
+        rises = storage_format > self.storage_format
+        self.storage_format = max(storage_format, self.storage_format)
+        return rises
+
     def replace(self, catalog: Catalog) -> None:
         """Continue from another catalog, which the next commit publishes."""
         self.catalog, self.is_replaced = catalog, True
@@ -279,7 +289,7 @@ class Repository:
     def _create(self, catalog: Catalog, epoch: int) -> None:
         previous = self.chain.get(self._number, 0)
         inline, form = self._inlined(catalog), FORMAT if self._is_owner else 1
-        manifest = _Manifest(form, directory.FORMAT, epoch=epoch, previous=previous, catalog=catalog, inline=inline)
+        manifest = _Manifest(form, self.storage_format, epoch=epoch, previous=previous, catalog=catalog, inline=inline)
         raw, number = _encoded(manifest), self._number + 1
         original, copy = manifest_names(number)
         if not self.target.create(original, raw):

@@ -92,7 +92,7 @@ def restore(
         end, size = fetched or _piece_together(repository, moment, stage, progress)
         if moment is not None:
             _drop_questions_after(stage, moment.value if moment.is_time else end.time_us)
-        _complete(_vfs, stage, catalog.database, end, f"{timeline_prefix(end)}{uuid.uuid4().hex}")
+        _complete(_vfs, stage, repository, end, f"{timeline_prefix(end)}{uuid.uuid4().hex}")
         _await_backup(stage, target, catalog, 0)  # in case this process ends before it knows better
     is_latest = end == catalog.newest.end
     lost = max(0, repository.furthest.position - end.position) if repository.furthest and moment is None else 0
@@ -124,18 +124,18 @@ def copy_latest(repository: Repository, directory: str, vfs: Vfs) -> dict[str, F
     files |= {name: history[name] for name in catalog.names(stretch.number, "metadata") if name in history}
     files |= {name: catalog.files[name] for kind in ("questions", PAST) for name in catalog.names(stretch.number, kind)}
     _download(repository, files, directory, None, vfs=vfs)
-    _complete(vfs, directory, catalog.database, stretch.end, catalog.timeline)
+    _complete(vfs, directory, repository, stretch.end, catalog.timeline)
     if catalog.purged:
         write_purged(vfs, directory, catalog.purged)
     return {name: file for name, file in history.items() if name not in files}
 
 
-def _complete(vfs: Vfs, directory: str, database: str, end: Boundary, timeline: str) -> None:
+def _complete(vfs: Vfs, directory: str, repository: Repository, end: Boundary, timeline: str) -> None:
     for generation in (1, 2):
         write_superblock(vfs, directory, Superblock(generation, end.sequence))
     vfs.make_directory(f"{directory}/metadata")
     vfs.write_atomically(f"{directory}/{TIMELINE}", timeline.encode())
-    write_identity(vfs, directory, database)
+    write_identity(vfs, directory, repository.catalog.database, format=repository.storage_format)
 
 
 def _fetch(

@@ -21,6 +21,7 @@ from memoradb.storage.disk.cipher import FILE_MAGIC, check_sealed
 from memoradb.storage.disk.vfs import RealVfs, Vfs
 from memoradb.storage.erasure.register import PRECISION_US
 from memoradb.storage.log.boundaries import Boundary, uncompressed
+from memoradb.storage.opening.directory import read_format
 
 from .catalog import Catalog, File, Piece, path_of
 from .keep import Keep, thinned
@@ -264,7 +265,9 @@ class Sender:
             change.begun_ns = catalog.begun_ns or self._scrub.clock.now_ns()
         if catalog is not self.repository.catalog:
             self.repository.replace(catalog)
-        if change != Catalog() or self.repository.is_replaced:
+        # Read the format after the log, since it rises before anything that needs it is written.
+        has_risen = self.repository.require(read_format(self._vfs, self._path))
+        if change != Catalog() or self.repository.is_replaced or has_risen:
             self.repository.commit(change)
 
     def _tidy(self, collects: bool, ends_epoch: bool = False) -> bool:

@@ -69,5 +69,6 @@ def _copy(source: Repository, destination: Repository) -> None:
     with closing(in_threads(send, jobs, source.threads)) as sent:
         for name, piece in sent:
             files[name].pieces.append(piece)
+    destination.require(source.storage_format)
     destination.replace(replace(catalog, files=files))
     destination.commit(Catalog())

@@ -11,10 +11,10 @@ def calibrated(data: str | None, out: str | None) -> None:
     """Measure and print the costs, and write them to the database directory ``data`` or the file ``out``."""
     import memoradb
     from memoradb.core.errors import ForeignDirectory
-    from memoradb.database import open_here
     from memoradb.memql.cost.table import FILE, to_json
     from memoradb.memql.optimize.calibration import changed, measure, steps
     from memoradb.sharing.leaving import dismiss
+    from memoradb.sharing.open import hold
 
     if data is not None and not (Path(data) / "memoradb.json").exists():
         raise ForeignDirectory(f"There is no database at {data}.", hint="Open it once, or write the table with --out.")
@@ -29,7 +29,7 @@ def calibrated(data: str | None, out: str | None) -> None:
     else:
         place.unlink(missing_ok=True)  # a malformed table would prevent opening the database
         dismiss(data)
-        with open_here(data, create=False):  # hold the directory lock while writing
+        with hold(data, create=False):  # hold the directory lock while writing
             place.write_bytes(to_json(costs))
     click.echo(f"{'nanoseconds':24} {'default':>10} {'measured':>10}")
     for name, default, found in changed(costs):

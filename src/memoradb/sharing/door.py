@@ -27,6 +27,7 @@ if TYPE_CHECKING:
     from memoradb.database import Database
 
     from .host import Host
+    from .older_programs import OlderPrograms
 
 LOOPBACK: Final = "127.0.0.1"
 BACKLOG: Final = 128
@@ -62,6 +63,8 @@ class Door:
         self._strangers = threading.BoundedSemaphore(STRANGERS_MAX)
         self._pid = os.getpid()
         self._port = 0
+        self.older: OlderPrograms | None = None
+        """Set before the directory is opened, unless it is a member's."""
         # If a sandbox forbids listening, the database still opens but cannot be joined.
         with suppress(OSError):
             self._listener = _socket.socket(_socket.AF_INET, _socket.SOCK_STREAM)
@@ -181,9 +184,15 @@ class Door:
         if wanted.get("protocol") == "hook" and self._database is None:
             self._first_hooks.append(connection)
         try:
-            if (host := self._open_host()) is not None:
-                host.greet(connection, wanted, tell)
-            return host is not None
+            if self.older is not None and self._database is None:
+                self.older.admit(wanted)  # it has come in time to keep the format from rising
+            if (host := self._open_host()) is None:
+                return False
+            if refused := self._admit_older(wanted):
+                tell(refused)
+                return False
+            host.greet(connection, wanted, tell)
+            return True
         except (ConnectionError, TimeoutError):  # the joiner is gone
             return False
         except Exception as error:
@@ -193,6 +202,14 @@ class Door:
             if self._database is not None:
                 tell(refusal(f"It cannot answer ({type(error).__name__}: {error})"))
             return False
+
+    def _admit_older(self, wanted: Mapping[str, str]) -> Mapping[str, str] | None:
+        """Like ``OlderPrograms.admit``. After the format has risen, any release may join, as none can misread it."""
+        database = self._database
+        if self.older is None or database is None:
+            return None
+        refused = self.older.admit(wanted)
+        return refused if refused and not database.storage.has_latest_format() else None
 
     def _is_outdated(self) -> bool:
         # The commands that restart a cluster's members one by one come through this door after the upgrade.

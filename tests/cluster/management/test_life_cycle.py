@@ -59,7 +59,7 @@ def upgrade(cluster: LocalCluster) -> None:
     for member in cluster.members:
         member.options.remove("--cluster-format=1")
     assert demonstrate(cluster, seconds=2)  # restarts the leader in the new format
-    assert "to format 8 first" in run(cluster[1], "finalize", status=1)
+    assert "to format 9 first" in run(cluster[1], "finalize", status=1)
     for member in [cluster[row["member"]] for row in cluster[1].status()["members"] if row["format"] == 1]:
         run(member, "drain", member.number)
         member.stop()
@@ -68,13 +68,13 @@ def upgrade(cluster: LocalCluster) -> None:
         assert status == 503 and health["cluster"]["state"] in ("drained", "leaderless")
         run(member, "resume", member.number)
     assert cluster[1].status()["format"] == 1
-    assert "uses format 8" in run(cluster[2], "finalize")
+    assert "uses format 9" in run(cluster[2], "finalize")
     cluster.settle()
     assert "All members agree" in run(cluster[3], "verify")
 
 
 def join_badly(cluster: LocalCluster, monkeypatch: pytest.MonkeyPatch) -> None:
-    def join(name: str, token: str = cluster.token_file.read_text(), format: int = 8) -> int:
+    def join(name: str, token: str = cluster.token_file.read_text(), format: int = 9) -> int:
         application = Application(Contact(format=format), (cluster[2].peer,), token, f"127.0.0.1:{free_port()}")
         return take_seat(str(cluster.root / name), application, print).number
 
@@ -132,6 +132,6 @@ def recover(cluster: LocalCluster) -> None:
     cluster[2].options.append("--cluster-format=1")
     cluster[2].start(wait=False)
     survivor.start()  # with its old --join and token
-    assert "uses format 8, but this member understands only 1" in last_words(cluster[2])
+    assert "uses format 9, but this member understands only 1" in last_words(cluster[2])
     assert nodes(survivor) == count
     assert json.loads(run(survivor, "status", "--json"))["cluster"] != old

@@ -265,8 +265,8 @@ def test_a_segment_waits_for_all_that_its_author_had_seen(pair):
 
 
 def test_a_newer_format_is_refused():
-    with pytest.raises(ConfigurationError, match="format 2"):
-        segments.decode(b"\2")
+    with pytest.raises(ConfigurationError, match="format 3"):
+        segments.decode(b"\3")
 
 
 def test_an_erasure_does_not_take_a_predecessor_that_was_archived_elsewhere(pair):
