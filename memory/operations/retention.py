@@ -99,6 +99,8 @@ def set_retention(
     before = rules = rules_in(call.written_notes)
     warnings: list[str] = []
     setting = history_setting.checked(call, history)
+    if history not in (None, "all"):  # 0.8.0 would ignore it, and keep all
+        call.state.engine.storage.require_latest_format("A stored setting of `history`")
     names_rule = remove or (days, types, importance_below, space) != (None, None, None, None)
     if names_rule or (history is None and not dry_run):
         if (days is None) != remove:

@@ -1,7 +1,8 @@
 """A sample of each stored feature, for ``test_formats.py``. To add one, declare a function with ``@feature``.
 
-The function writes the sample into a new store, with today's code. Its ``questions`` are expressions that both releases
-evaluate, with the store as ``db``, the sample's own folder as ``folder``, and the functions in ``HELPERS``.
+The function writes the sample into a new store, with today's code and manual jobs.
+Its ``questions`` are expressions that both releases evaluate, with the store as ``db``,
+the sample's own folder as ``folder``, and the functions in ``HELPERS``.
 """
 
 import json
@@ -15,6 +16,7 @@ from memoradb.exchange import json_lines
 from memoradb.exchange.report import Remarks
 from memoradb.memory.memory import Memory
 from memoradb.memql.options import Options
+from memoradb.storage.disk.purged import COMPACTED
 from tests.exchange.exports import chat
 from tests.memory.retention.stores import turn
 
@@ -30,14 +32,16 @@ class Feature(NamedTuple):
     """Whether writing it fails while the format is held back."""
     unread: tuple[str, ...]
     """Questions about what the last release ignores. Today's answers must be the same after it had the store."""
+    history: str
+    """The setting with which the sample is written."""
 
 
 FEATURES: dict[str, Feature] = {}
 
 
-def feature(*questions, stores=(), is_refused=False, unread=()):
+def feature(*questions, stores=(), is_refused=False, unread=(), history="all"):
     def declare(write):
-        FEATURES[write.__name__] = Feature(write, questions, stores, is_refused, unread)
+        FEATURES[write.__name__] = Feature(write, questions, stores, is_refused, unread, history)
         return write
 
     return declare
@@ -145,3 +149,22 @@ def personal_detail(db, clock, folder):
 )
 def imported_corrections(db, clock, folder):
     import_file(db, export_with_password(folder))
+
+
+@feature("texts(db)", stores=("history",), is_refused=True)
+def stored_history_setting(db, clock, folder):
+    db.memory.store("Ada likes tea")
+    db.memory.set_retention(history="7d")
+
+
+@feature("texts(db)", history="7d")
+def compacted_files(db, clock, folder):
+    db.memory.set_retention(1, types=["message"])
+    db.memory.store("Ada likes tea")
+    db.memory.add(turn("Which train goes north?", "The red one."))
+    for _ in range(20):
+        clock.pass_days(1)
+        db.execute("CREATE (:Tick)")
+        db.storage.supervisor.run_due()
+    assert (folder / "db" / COMPACTED).exists()
+    db.memory.set_retention(remove=True, types=["message"])

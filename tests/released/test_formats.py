@@ -22,7 +22,7 @@ from tests.released import features
 from tests.released.features import FEATURES, HELPERS, PASSWORD, export_with_password, import_file, texts, write_chat
 from tests.released.running import LAST_RELEASE, release_process
 
-pytestmark = pytest.mark.gate
+pytestmark = [pytest.mark.gate, pytest.mark.usefixtures("manual_jobs")]
 
 NEWER_DIRECTORY = f"has format {FORMAT}; this version of MemoraDB reads {HELD_BACK_FORMAT}"
 NEWER_BACKUP = "was written by a newer version of MemoraDB"
@@ -56,15 +56,15 @@ def old(tmp_path_factory):
         yield evaluate
 
 
-def opened(path, is_held_back, clock=None):
+def opened(path, is_held_back, clock=None, history="all"):
     opener = partial(Engine.open, may_rise=lambda: not is_held_back)
-    return open_here(str(path), opener=opener, clock=clock, durability="relaxed")
+    return open_here(str(path), opener=opener, clock=clock, durability="relaxed", history=history)
 
 
 def write_sample(name, folder, is_held_back):
     """Write a store and its backup. Return the names of its properties and notes."""
     clock = Clock(day=-400)
-    with opened(folder / "db", is_held_back, clock) as db:
+    with opened(folder / "db", is_held_back, clock, FEATURES[name].history) as db:
         if is_held_back and FEATURES[name].is_refused:
             with pytest.raises(ConfigurationError, match="needs the latest format"):
                 FEATURES[name].write(db, clock, folder)
