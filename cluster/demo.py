@@ -5,9 +5,9 @@ from __future__ import annotations
 import subprocess
 import sys
 import tempfile
-import time
 from itertools import count
 
+from memoradb.core.clock import monotonic
 from memoradb.server.client import connect
 
 from .local import LocalCluster, LocalMember
@@ -24,11 +24,11 @@ def demonstrate(cluster: LocalCluster, seconds: int = 6) -> bool:
                 leader = cluster.leader()
                 leader.kill()
                 print(f"  kill -9 of the leader, member {leader.number}")
-            before, slowest, end = len(written), 0.0, time.monotonic() + 1
-            while (began := time.monotonic()) < end:
+            before, slowest, end = len(written), 0.0, monotonic() + 1
+            while (began := monotonic()) < end:
                 client.execute("CREATE (:Demo {number: $number})", {"number": (number := next(numbers))})
                 written.append(number)
-                slowest = max(slowest, time.monotonic() - began)
+                slowest = max(slowest, monotonic() - began)
             print(f"  second {second + 1}: {len(written) - before:>4} acknowledged, slowest {slowest * 1e3:>4.0f} ms")
     _show("status", cluster.leader())
     print("\nThe killed member restarts and catches up.")

@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import Any, Final, TypeVar
 
 from memoradb.consensus.raft.messages import FORMAT
+from memoradb.core.clock import monotonic
 from memoradb.server.client import connect
 from memoradb.server.peers.authority import Authority
 
@@ -32,8 +33,8 @@ _ports = count(20_000 + os.getpid() % 100 * 100)  # below the range of outgoing 
 
 def wait_for(condition: Callable[[], T | None], what: str = "a condition", seconds: float = PATIENCE_SECONDS) -> T:
     """Return the first true result of ``condition``, ignoring failed connections, or raise ``TimeoutError``."""
-    deadline = time.monotonic() + seconds
-    while time.monotonic() < deadline:
+    deadline = monotonic() + seconds
+    while monotonic() < deadline:
         with suppress(OSError, HTTPException):
             if found := condition():
                 return found

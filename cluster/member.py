@@ -8,7 +8,6 @@ import secrets
 import socket
 import ssl
 import threading
-import time
 from collections.abc import Callable, Generator
 from concurrent.futures import wait
 from contextlib import ExitStack, closing, contextmanager, suppress
@@ -18,7 +17,7 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from memoradb.consensus.raft.messages import FORMAT, MIGRATION_FORMAT, UPGRADES_FORMAT
-from memoradb.core.clock import Clock
+from memoradb.core.clock import Clock, monotonic
 from memoradb.core.errors import (
     AuthenticationError,
     ConfigurationError,
@@ -239,11 +238,11 @@ class RunningMember:
             watcher()
         if not self._resigned.is_set() and self.leader not in (0, self.number):
             self._resigned.set()
-        if time.monotonic() >= self._renew_at:
+        if monotonic() >= self._renew_at:
             self._renew()
 
     def _renew(self) -> None:
-        self._renew_at = time.monotonic() + RENEW_SECONDS
+        self._renew_at = monotonic() + RENEW_SECONDS
         try:
             renew(self.path, self.number)
         except MemoraDBError as error:

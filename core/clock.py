@@ -3,10 +3,22 @@
 from __future__ import annotations
 
 import time
-from typing import Final, Protocol
+from collections.abc import Callable
+from importlib.machinery import BuiltinImporter, ModuleSpec
+from typing import Any, Final, Protocol
 
 SKEW_US_MAX: Final = 5_000_000
 """Microseconds by which working clocks may differ or step back. It allows for a leap second and for slow messages."""
+
+# freezegun replaces the functions of ``time`` wherever a module refers to them, and its own answer differently from
+# thread to thread. It does not know those of a second instance of the module, even one that is made while it is active.
+_private_time: Final[Any] = BuiltinImporter.create_module(ModuleSpec("time", None))
+
+monotonic: Final[Callable[[], float]] = _private_time.monotonic
+"""The clock of all deadlines, in seconds. Use it instead of ``time.monotonic``, which a program's tests may freeze."""
+
+monotonic_ns: Final[Callable[[], int]] = _private_time.monotonic_ns
+"""The same clock in nanoseconds."""
 
 
 class Clock(Protocol):
@@ -28,7 +40,7 @@ class Clock(Protocol):
 class SystemClock:
     """A clock backed by the operating system."""
 
-    monotonic_ns = staticmethod(time.monotonic_ns)
+    monotonic_ns = staticmethod(monotonic_ns)
 
     def now_ns(self) -> int:
         return time.time_ns()  # looked up each time, since a program's tests may replace it, as freezegun does

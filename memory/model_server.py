@@ -6,13 +6,14 @@ import os
 import re
 from email.message import Message
 from email.utils import mktime_tz, parsedate_tz
-from time import monotonic, time
+from time import time
 from typing import Any, Final, NamedTuple
 from urllib.parse import urlsplit
 from urllib.request import HTTPErrorProcessor, ProxyHandler, Request, build_opener
 
 import msgspec
 
+from memoradb.core.clock import monotonic
 from memoradb.core.errors import ConfigurationError
 
 OPENAI: Final = "https://api.openai.com/v1"

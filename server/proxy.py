@@ -12,7 +12,6 @@ The proxy makes the continuous backup, since it has the store's credentials, and
 from __future__ import annotations
 
 import asyncio
-import time
 from collections.abc import Callable, Sequence
 from contextlib import closing, suppress
 from socket import socket
@@ -21,6 +20,7 @@ from typing import Any, Final, TypeAlias
 import msgspec
 
 from memoradb.backup.follower import Status
+from memoradb.core.clock import monotonic
 from memoradb.core.errors import MemoraDBError
 from memoradb.database import Database
 from memoradb.memql.administration.catalogue import Catalogue
@@ -167,7 +167,7 @@ async def forward(
             server.close()
         if not ended.done():
             writer.write(encoded(Cancel(1)))
-        since = time.monotonic()
+        since = monotonic()
         while not (await asyncio.wait((ended,), timeout=STATUS_SECONDS))[0]:
             if await asyncio.to_thread(silence, since):
                 return None
@@ -191,7 +191,7 @@ def _to(port: int, encode: Callable[[MemoraDBError], bytes], waiting: _Waiting) 
                 to_server.transport.abort()
 
             with closing(to_server):
-                asks = _pump(from_client, to_server, lambda: waiting.setdefault(refuse, time.monotonic()))
+                asks = _pump(from_client, to_server, lambda: waiting.setdefault(refuse, monotonic()))
                 upward = asyncio.ensure_future(asks)
                 try:
                     await _pump(from_server, to_client, lambda: waiting.pop(refuse, None))

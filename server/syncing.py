@@ -14,11 +14,11 @@ from collections.abc import Callable, Generator
 from concurrent.futures import Executor
 from contextlib import suppress
 from queue import Empty, SimpleQueue
-from time import monotonic
 from typing import Any, Final, Generic, TypeVar
 
 from memoradb.core import outcomes
 from memoradb.core.cancellation import Cancellation
+from memoradb.core.clock import monotonic
 from memoradb.storage.log.group_commit import COMPANY_SECONDS
 
 T = TypeVar("T")

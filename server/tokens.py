@@ -17,6 +17,7 @@ from typing import Any, Final
 
 import msgspec
 
+from memoradb.core.clock import monotonic
 from memoradb.core.errors import ConfigurationError, DatabaseLocked
 from memoradb.memql.administration.catalogue import Token
 from memoradb.memql.administration.secrets import check_name, new_token, token_hash
@@ -153,11 +154,11 @@ def _changing(directory: str) -> Iterator[dict[str, Token]]:
 
 
 def _lock(directory: str) -> Lock:
-    deadline = time.monotonic() + LOCK_SECONDS
+    deadline = monotonic() + LOCK_SECONDS
     while True:
         try:
             return RealVfs().lock(os.path.join(directory, ".tokens.lock"))
         except DatabaseLocked:
-            if time.monotonic() > deadline:
+            if monotonic() > deadline:
                 raise
             time.sleep(0.01)

@@ -5,7 +5,6 @@ from __future__ import annotations
 import logging
 import secrets
 import threading
-import time
 from collections.abc import Callable
 from concurrent.futures import Future, wait
 from contextlib import suppress
@@ -15,6 +14,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 import msgspec
 from msgspec.structs import replace
 
+from memoradb.core.clock import monotonic
 from memoradb.core.errors import AuthenticationError, ConsensusError, MemoraDBError
 from memoradb.core.version import __version__
 from memoradb.server.peers.authority import keep_salt
@@ -67,7 +67,7 @@ class Operator:
         member.database.query_engine.procedures.further["cluster"] = partial(procedures, self)
 
     def _hear(self, word: words.Managed) -> None:
-        self._status, self._status_at = word.status, time.monotonic()
+        self._status, self._status_at = word.status, monotonic()
         self._member.replica.engine.sync_watch.review()
         self._log_problems(word.status)
         self._bolts = self._bolts | {number: report.condition.bolt for number, report in word.status.reports.items()}
@@ -102,7 +102,7 @@ class Operator:
                 _log.info("Member %d has recovered.", number)
 
     def _latest(self) -> Status:
-        is_fresh = time.monotonic() - self._status_at < STALE_SECONDS
+        is_fresh = monotonic() - self._status_at < STALE_SECONDS
         return (
             self._status
             if is_fresh and not self._member.vitals.failure
@@ -234,8 +234,8 @@ class Operator:
 
 
 def _result(future: Future[T], check: Check, seconds: float) -> T | None:
-    deadline = time.monotonic() + seconds
-    while time.monotonic() < deadline:
+    deadline = monotonic() + seconds
+    while monotonic() < deadline:
         if wait([future], 0.05).done:
             return future.result()
         check()

@@ -7,13 +7,13 @@ from __future__ import annotations
 
 import socket
 import ssl
-import time
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 import msgspec
 from msgspec import Struct
 
 from memoradb.consensus import codec
+from memoradb.core.clock import monotonic
 from memoradb.core.errors import AuthenticationError, RemoteProtocolError
 from memoradb.server.peers.addresses import CONNECT_SECONDS, HANDSHAKE_SECONDS
 
@@ -85,7 +85,7 @@ class Connection(Stream):
 
     def ping(self) -> None:
         """Send this member's timing, and measure the round trip."""
-        self.tell(Ping(time.monotonic(), self._network.timing))
+        self.tell(Ping(monotonic(), self._network.timing))
 
     def check_time(self) -> None:
         """Close the connection if the other end has taken too long."""
@@ -115,7 +115,7 @@ class Connection(Stream):
             network.owner.receive(message)
         elif isinstance(message, Ping) and self.hello is not None:
             if self.is_dialled:
-                self.round_trip = time.monotonic() - message.sent_at
+                self.round_trip = monotonic() - message.sent_at
             elif self.outbox.size < FRAME_BYTES:
                 self.timing = message.timing
                 self.tell(message)

@@ -18,10 +18,10 @@ import re
 import secrets
 import socket
 import ssl
-import time
 from collections.abc import Callable
 from typing import Final
 
+from memoradb.core.clock import monotonic
 from memoradb.core.errors import AuthenticationError, ConnectionLost
 from memoradb.core.keys import seal, unseal
 from memoradb.server.peers.addresses import HANDSHAKE_SECONDS, PREAMBLE_BYTES, Purpose, dial
@@ -141,12 +141,12 @@ def _send(connection: socket.socket, *fields: bytes) -> None:
 
 
 def _receive(connection: socket.socket, seconds: float = HANDSHAKE_SECONDS) -> bytes:
-    deadline = time.monotonic() + seconds
+    deadline = monotonic() + seconds
 
     def read(size: int) -> bytes:
         data = b""
         while len(data) < size:
-            connection.settimeout(max(0.001, deadline - time.monotonic()))
+            connection.settimeout(max(0.001, deadline - monotonic()))
             if not (piece := connection.recv(size - len(data))):
                 raise ConnectionError("the connection was closed")
             data += piece

@@ -5,13 +5,14 @@ from __future__ import annotations
 import select
 import socket
 import threading
-import time
 from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
 from queue import SimpleQueue
 from typing import Any, Final
+
+from memoradb.core.clock import monotonic
 
 SLACK_SECONDS: Final = 0.02
 """Lateness of a turn that still counts as time; see ``Loop.now``."""
@@ -61,10 +62,10 @@ class Loop:
 
     def wait(self, until: float) -> list[tuple[int, int]]:
         """Wait until sockets are ready or ``now`` reaches ``until``. Return the events for ``dispatch``."""
-        self._woke = self._woke or time.monotonic()
+        self._woke = self._woke or monotonic()
         allowed = max(0.0, until - self.now)
-        events = self._poll.poll(max(0.0, self._woke + allowed - time.monotonic()) * 1000)
-        before, self._woke = self._woke, time.monotonic()
+        events = self._poll.poll(max(0.0, self._woke + allowed - monotonic()) * 1000)
+        before, self._woke = self._woke, monotonic()
         self.late = max(0.0, self._woke - before - allowed)
         self.now += min(self._woke - before, allowed + SLACK_SECONDS)
         return events

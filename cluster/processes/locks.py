@@ -8,6 +8,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Final, TypeVar
 
+from memoradb.core.clock import monotonic
 from memoradb.core.errors import ConfigurationError, DatabaseLocked
 from memoradb.storage.disk.vfs import Lock, RealVfs
 from memoradb.storage.opening.directory import Seat, open_directory
@@ -38,8 +39,8 @@ def lock_directory(path: str, uuid: str = "", seat: Seat | None = None, note: st
 
 
 def _patiently(lock: Callable[[], T], seconds: float) -> T:
-    deadline = time.monotonic() + seconds
-    while time.monotonic() < deadline:
+    deadline = monotonic() + seconds
+    while monotonic() < deadline:
         with suppress(DatabaseLocked):
             return lock()
         time.sleep(0.02)

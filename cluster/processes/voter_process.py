@@ -9,7 +9,6 @@ import random
 import signal
 import socket
 import sys
-import time
 from contextlib import ExitStack, closing, suppress
 from functools import partial
 from typing import Any, Final
@@ -19,7 +18,7 @@ from msgspec.structs import replace
 
 from memoradb.consensus.codec import PeerMessage
 from memoradb.consensus.raft.config import Config
-from memoradb.core.clock import SystemClock
+from memoradb.core.clock import SystemClock, monotonic
 from memoradb.core.errors import MemoraDBError
 from memoradb.server.peers.addresses import Purpose
 from memoradb.server.peers.tls import Credentials
@@ -186,9 +185,9 @@ class VoterProcess:
 
 
 def _timed(job: Job) -> float:
-    started = time.monotonic()
+    started = monotonic()
     job.run()
-    return time.monotonic() - started
+    return monotonic() - started
 
 
 def main(launch: str, link_descriptor: str, handoff_descriptor: str) -> None:

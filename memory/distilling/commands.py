@@ -11,10 +11,10 @@ import tempfile
 import threading
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from time import monotonic
 from typing import IO, Final, NamedTuple
 
 from memoradb.core import model_marks
+from memoradb.core.clock import monotonic
 
 from ..text.secrets import without_secrets
 from .failures import NoAnswer, Unavailable

@@ -8,6 +8,8 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
+from memoradb.core.clock import monotonic
+
 if TYPE_CHECKING:
     from memoradb.storage.engine import Engine
 
@@ -103,8 +105,8 @@ class Chosen:
 
     def catch_up(self, seconds: float) -> None:
         """Wait until the active model is loaded and has embedded all memories, or fails, or the time is up."""
-        deadline = time.monotonic() + seconds
-        while (it := self.upkeep(ACTIVE)) and not (it.is_ready or it.error) and time.monotonic() < deadline:
+        deadline = monotonic() + seconds
+        while (it := self.upkeep(ACTIVE)) and not (it.is_ready or it.error) and monotonic() < deadline:
             time.sleep(0.01)
 
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import math
 import threading
-import time
 from contextlib import suppress
 from queue import Empty, SimpleQueue
 from typing import Final, TypeAlias
@@ -13,6 +12,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from memoradb.core.cancellation import check_cancelled
+from memoradb.core.clock import monotonic
 
 from .embedder import TEXT_MAX, Embedder, EmbeddingFunction, checked_vectors
 from .scale import Scale, scale_of
@@ -77,9 +77,9 @@ class Questions:
             return None
         answer: _Answer = SimpleQueue()
         is_slow = self._is_slow or (seconds is not None and self._took_seconds > seconds)
-        deadline = time.monotonic() + (GLANCE_SECONDS if is_slow else seconds or WAIT_SECONDS)
+        deadline = monotonic() + (GLANCE_SECONDS if is_slow else seconds or WAIT_SECONDS)
         self._inbox().put((question, answer))
-        while time.monotonic() < deadline:
+        while monotonic() < deadline:
             with suppress(Empty):
                 return answer.get(timeout=0.01)
             check_cancelled()
@@ -116,7 +116,7 @@ class Questions:
         with suppress(Exception):
             if not self.reads(question):
                 return None
-        started = time.monotonic()
+        started = monotonic()
         with suppress(Exception):
             vector = checked_vectors(self._embed, [question[:TEXT_MAX]], self.name)[0]
             measured = self.scale.probes.shape[1] if self.scale else self._dimensions
@@ -124,6 +124,6 @@ class Questions:
                 self._dimensions = 0
                 self.calibrate()
             self._dimensions = len(vector)
-        self._took_seconds = time.monotonic() - started
+        self._took_seconds = monotonic() - started
         self._is_slow = self._took_seconds > WAIT_SECONDS
         return vector if vector is not None and vector.any() else None

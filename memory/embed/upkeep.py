@@ -9,7 +9,6 @@ works for others is skipped until it changes or the store is opened again.
 from __future__ import annotations
 
 import logging
-import time
 from collections.abc import Iterable, Iterator
 from itertools import islice
 from typing import TYPE_CHECKING, Final, Protocol
@@ -17,6 +16,7 @@ from typing import TYPE_CHECKING, Final, Protocol
 import numpy as np
 from pyroaring import BitMap64
 
+from memoradb.core.clock import monotonic
 from memoradb.core.columns import BoolArray, ConstantColumn, IntArray
 from memoradb.core.errors import ConsensusError, HistoryUnavailable, WriteConflict
 from memoradb.core.packed_vectors import VECTOR, Layout, Packed
@@ -119,7 +119,7 @@ class VectorUpkeep:
                 self._failed.pop(id, None)
         texts = _texts(self._database.storage.snapshot(), ids)
         vectors: dict[int, Packed] = {}
-        done, pause, works, deadline = 0, 0.0, True, time.monotonic() + GATHER_SECONDS
+        done, pause, works, deadline = 0, 0.0, True, monotonic() + GATHER_SECONDS
         while batch := ids[done : done + BATCH]:
             try:
                 if some := {id: texts[id] for id in batch if id in texts}:
@@ -129,7 +129,7 @@ class VectorUpkeep:
                 pause = self._refuse(batch, error) if works else self._fail(batch, error)
                 break
             done += BATCH
-            if time.monotonic() > deadline:
+            if monotonic() > deadline:
                 break
         if vectors:
             self._write(texts, vectors)

@@ -10,7 +10,6 @@ that stays unexpectedly is noticed before its later words go, and the run then s
 from __future__ import annotations
 
 import math
-import time
 from collections.abc import Generator, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from functools import partial
@@ -18,6 +17,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from memoradb.core.arrays import slots_of
 from memoradb.core.calendar import DAY_NS
+from memoradb.core.clock import monotonic
 from memoradb.core.errors import ConsensusError
 from memoradb.core.origin import Origin
 from memoradb.core.temporal import DateTime, at_instant
@@ -214,7 +214,7 @@ class Retainer:
 
     def _step(self) -> float | None:
         run, self._run = self._run or self._batches(), None
-        started = time.monotonic()
+        started = monotonic()
         try:
             next(run)
         except StopIteration:
@@ -222,7 +222,7 @@ class Retainer:
         except ConsensusError:  # another member leads now
             return RUN_SECONDS
         self._run = run
-        return time.monotonic() - started  # leaves half of the time to other writers
+        return monotonic() - started  # leaves half of the time to other writers
 
     def _batches(self) -> Iterator[None]:
         state, storage = self._state, self._state.engine.storage

@@ -6,13 +6,13 @@ holds the store goes on from there.
 
 from __future__ import annotations
 
-import time
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
 from memoradb.core.arrays import slots_of
+from memoradb.core.clock import monotonic
 from memoradb.core.errors import ConsensusError
 from memoradb.core.origin import Origin
 from memoradb.memql.options import Options
@@ -88,7 +88,7 @@ class Upgrader:
             if not is_due(self._state.engine.storage):
                 return None
             self._steps = steps(self._state)
-        started = time.monotonic()
+        started = monotonic()
         try:
             next(self._steps)
         except StopIteration:
@@ -98,4 +98,4 @@ class Upgrader:
             if isinstance(error, ConsensusError):
                 return RETRY_SECONDS
             raise
-        return time.monotonic() - started  # leaves half of the time to hooks and other requests
+        return monotonic() - started  # leaves half of the time to hooks and other requests

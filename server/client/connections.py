@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import socket
-import time
 from collections.abc import Callable
 from typing import Any
 
+from memoradb.core.clock import monotonic
 from memoradb.core.errors import MemoraDBError, ProtocolError
 from memoradb.core.forks import keep_from_children
 
@@ -44,12 +44,12 @@ class Patient:
         self._seconds_max, self._probe = seconds_max, probe
 
     def _patiently(self, call: Callable[..., Any], *arguments: Any) -> Any:
-        end = time.monotonic() + self._seconds_max
+        end = monotonic() + self._seconds_max
         while True:
             try:
                 return call(*arguments)
             except TimeoutError:
-                if self._probe is None or time.monotonic() > end:
+                if self._probe is None or monotonic() > end:
                     raise
             try:
                 self._probe()

@@ -16,6 +16,7 @@ from urllib.parse import quote
 import msgspec
 
 from memoradb.backend import Settings
+from memoradb.core.clock import monotonic
 from memoradb.core.errors import ConfigurationError, ConnectionLost, MemoraDBError, ProtocolError
 from memoradb.core.origin import PROGRAM, Origin
 from memoradb.database import Database
@@ -171,13 +172,13 @@ class HttpConnection(RoutedConnection):
 
     def _routed(self, send: Callable[[RequestOptions | None], T], read: str | None = None, writes: bool = False) -> T:
         # A lone address may be a cluster's load balancer. Find out first, or the first request could not be repeated.
-        end = time.monotonic() + self._retry_seconds
+        end = monotonic() + self._retry_seconds
         while self._must_greet and self._standing is None:
             try:
                 super()._routed(self._ask_standing)
                 self._must_greet = False
             except ConnectionLost as error:
-                if error.detail != BAD_GATEWAY or time.monotonic() >= end:
+                if error.detail != BAD_GATEWAY or monotonic() >= end:
                     raise
                 time.sleep(PAUSE_SECONDS)
         return super()._routed(send, read, writes)

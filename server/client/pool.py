@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import math
 import threading
-import time
 from collections.abc import Callable
 from contextlib import suppress
 from typing import Final, Generic, Protocol, TypeVar
 from weakref import WeakSet
 
+from memoradb.core.clock import monotonic
 from memoradb.core.errors import LimitError
 
 from .remote import client_closed
@@ -70,8 +70,8 @@ class Pool(Generic[C]):
                 if len(self._all) < self.size:
                     self._all.add(connection := make())
                     return connection
-                end = end or time.monotonic() + self._wait_seconds
-                if time.monotonic() >= end:
+                end = end or monotonic() + self._wait_seconds
+                if monotonic() >= end:
                     raise self._exhausted()
                 self._waiters += 1
                 try:

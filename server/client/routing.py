@@ -13,6 +13,7 @@ from copy import copy
 from functools import partial
 from typing import Any, Final, Self, TypeVar
 
+from memoradb.core.clock import monotonic
 from memoradb.core.errors import (
     ConnectionLost,
     DatabaseClosed,
@@ -217,8 +218,8 @@ class RoutedConnection:
                 nonlocal end
                 self._surveyed = -math.inf, 0
                 time.sleep(end and PAUSE_SECONDS)
-                end = end or time.monotonic() + self._retry_seconds
-                return error if time.monotonic() >= end or self.is_closed or not self._is_clustered else None
+                end = end or monotonic() + self._retry_seconds
+                return error if monotonic() >= end or self.is_closed or not self._is_clustered else None
 
             key = os.urandom(12).hex() if writes else ""
             attempts = Attempts(RequestOptions(read, self.bookmark, key, hold_ms=hold_ms), give_up, writes)
@@ -230,14 +231,14 @@ class RoutedConnection:
 
     def _reach_first(self) -> None:
         """Connect, trying for ``retry_seconds`` while no server answers. Nothing has been sent, so this is safe."""
-        end = time.monotonic() + self._retry_seconds
+        end = monotonic() + self._retry_seconds
         while True:
             try:
                 self._choose()
                 return self._connect()
             except (ProtocolError, DatabaseClosed) as error:
                 is_passing = error.retryable or isinstance(error, (ConnectionLost, DatabaseClosed))
-                if not is_passing or time.monotonic() >= end or self.is_closed:
+                if not is_passing or monotonic() >= end or self.is_closed:
                     raise
             time.sleep(PAUSE_SECONDS)
 
@@ -288,12 +289,12 @@ class RoutedConnection:
         return connection
 
     def _probe(self, dial: Dial) -> ServerStatus:
-        began = time.monotonic()
+        began = monotonic()
         try:
             return self._greet(dial, self._patience) or ServerStatus(0)
         except ProtocolError:
-            if time.monotonic() - began >= self._patience:
-                self._shunned[dial] = time.monotonic() + SHUN_SECONDS
+            if monotonic() - began >= self._patience:
+                self._shunned[dial] = monotonic() + SHUN_SECONDS
                 self._patience = min(2 * self._patience, self.timeout)
             raise
 
@@ -303,11 +304,11 @@ class RoutedConnection:
             return
         (surveyed, leader), standing = self._surveyed, self._standing
         if standing is not None and surveyed > -math.inf:
-            is_recent = time.monotonic() < surveyed + (SURVEY_SECONDS if leader else PATIENCE_SECONDS)
+            is_recent = monotonic() < surveyed + (SURVEY_SECONDS if leader else PATIENCE_SECONDS)
             if self._open or standing.member == standing.leader or (is_recent and standing.leader == leader):
                 return
         dial, standing = self._survey()
-        self._standing, self._surveyed = standing, (time.monotonic(), standing.leader)
+        self._standing, self._surveyed = standing, (monotonic(), standing.leader)
         if at := self._dials.index(dial):
             self._dials = self._dials[at:] + self._dials[:at]
             self._open.clear()
@@ -316,7 +317,7 @@ class RoutedConnection:
     def _survey(self) -> tuple[Dial, ServerStatus]:
         """Return the leader, or else a member that knows one, or else any that answers."""
         found: list[tuple[Dial, ServerStatus]] = []
-        problems, now = list[ProtocolError](), time.monotonic()
+        problems, now = list[ProtocolError](), monotonic()
         others_first = self._dials[1:] + self._dials[:1] if self._standing else self._dials
         for dial in sorted(others_first, key=lambda dial: max(now, self._shunned.get(dial, now))):
             if found and self._shunned.get(dial, now) > now:

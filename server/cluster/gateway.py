@@ -7,9 +7,9 @@ import math
 from collections.abc import Generator
 from contextlib import contextmanager
 from functools import partial
-from time import monotonic
 from typing import Final
 
+from memoradb.core.clock import monotonic
 from memoradb.core.errors import ConnectionLost, NotLeader
 
 from ..core import SessionCore

@@ -10,7 +10,6 @@ import asyncio
 import ipaddress
 import logging
 import random
-import time
 from collections.abc import AsyncGenerator, Coroutine, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager, suppress
 from socket import socket
@@ -19,6 +18,7 @@ from typing import Any, Final
 import msgspec
 
 from memoradb.backup.target import Target
+from memoradb.core.clock import monotonic
 from memoradb.core.errors import ConfigurationError, MemoraDBError
 from memoradb.core.extras import extra_hint
 
@@ -94,7 +94,7 @@ async def gossiping(
         stack.push_async_callback(node.close)
         listener = stack.enter_context(listen_at(f"{host}:{port}", forward_port))
         me = Member(name, f"{public_host}:{listener.getsockname()[1]}", weight)
-        gossip = _Gossip(node, Records(store, name, time.monotonic), seeds, me, keys, listener)
+        gossip = _Gossip(node, Records(store, name, monotonic), seeds, me, keys, listener)
         stack.push_async_callback(gossip.stop)
         await gossip.start()
         yield gossip.members
@@ -129,8 +129,8 @@ class _Gossip:
         self._spawn(self._watch(self._node.events()))
         await self._list()
         self._call_absent()
-        deadline = time.monotonic() + CALLING_SECONDS
-        while self._calls and len(self._node.members()) == 1 and (left := deadline - time.monotonic()) > 0:
+        deadline = monotonic() + CALLING_SECONDS
+        while self._calls and len(self._node.members()) == 1 and (left := deadline - monotonic()) > 0:
             await asyncio.wait(self._calls.values(), timeout=left, return_when=asyncio.FIRST_COMPLETED)
         self._update()
         for other in self._incompatible.values():

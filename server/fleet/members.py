@@ -6,7 +6,6 @@ Two servers may disagree for a while. That costs time and never data, since the 
 from __future__ import annotations
 
 import asyncio
-import time
 from collections.abc import Callable, Iterable, Mapping
 from socket import socket
 from typing import Final, Protocol
@@ -14,6 +13,7 @@ from typing import Final, Protocol
 from msgspec import Struct
 from msgspec.structs import replace
 
+from memoradb.core.clock import monotonic
 from memoradb.core.errors import ConfigurationError, ConnectionLost
 from memoradb.core.version import __version__, reads_latest_format
 
@@ -75,7 +75,7 @@ class Members:
     """One server's view of the fleet."""
 
     def __init__(
-        self, me: Member, gossip: Gossip, keys: Keys, listener: socket, seconds: Callable[[], float] = time.monotonic
+        self, me: Member, gossip: Gossip, keys: Keys, listener: socket, seconds: Callable[[], float] = monotonic
     ) -> None:
         self.me, self.keys = me, keys
         self.listener = listener

@@ -6,8 +6,9 @@ import asyncio
 import math
 from collections.abc import Callable
 from contextlib import suppress
-from time import monotonic
 from typing import Final
+
+from memoradb.core.clock import monotonic
 
 from ..scheduler import Task
 from .link import Link

@@ -10,10 +10,10 @@ import os
 from collections.abc import Callable, Hashable
 from concurrent.futures import Future
 from contextlib import suppress
-from time import monotonic
 from typing import TYPE_CHECKING, Any, Final, Self
 from weakref import WeakKeyDictionary
 
+from memoradb.core.clock import monotonic
 from memoradb.core.errors import DeadlineExceeded, MemoraDBError
 from memoradb.core.hook_folder import HookFolder
 from memoradb.core.repository import Place

@@ -109,7 +109,7 @@ class Event(NamedTuple):
     folder: str
     scope: Scope
     deadline: float
-    """The ``time.monotonic`` after which the hook no longer waits; 0 if unknown."""
+    """The ``clock.monotonic`` after which the hook no longer waits; 0 if unknown."""
     remote: tuple[str, ...] = ()
     """The hook's ``--url``, ``--token-file`` and ``--ca-file``, if it uses a server."""
     token: str = ""

@@ -7,13 +7,13 @@ from collections.abc import Callable
 from functools import partial
 from socket import socket
 from ssl import SSLContext
-from time import monotonic
 from typing import Any, Final
 
 from tornado.httpserver import HTTPServer
 from tornado.httputil import HTTPConnection, HTTPHeaders, HTTPInputError, HTTPMessageDelegate
 from tornado.iostream import IOStream
 
+from memoradb.core.clock import monotonic
 from memoradb.core.errors import LimitError
 
 from ..transport.traffic import Watchdog, admit, connections

@@ -9,10 +9,10 @@ import threading
 from collections.abc import Callable
 from contextlib import suppress
 from queue import Empty, SimpleQueue
-from time import monotonic
 from typing import IO, Final
 
 from memoradb.core.cancellation import before_wait
+from memoradb.core.clock import monotonic
 from memoradb.core.garbage import GradualList
 from memoradb.memql.result import Shown, StatementResult
 

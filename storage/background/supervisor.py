@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 import threading
-import time
 from collections.abc import Callable, Generator
 from contextlib import contextmanager
 from typing import Final
 
-from memoradb.core.clock import Clock, SystemClock
+from memoradb.core.clock import Clock, SystemClock, monotonic_ns
 from memoradb.core.errors import DatabaseClosed
 from memoradb.core.forks import reset_in_children
 
@@ -41,7 +40,7 @@ class Supervisor:
 
     def monotonic_ns(self) -> int:
         """Return the time by which jobs are due. Threads wait in real time, whatever the database's clock."""
-        return time.monotonic_ns() if self.uses_threads else self.clock.monotonic_ns()
+        return monotonic_ns() if self.uses_threads else self.clock.monotonic_ns()
 
     @property
     def jobs(self) -> list[Job]:

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import threading
-import time
 from collections.abc import Callable
 from contextlib import suppress
 from typing import Final
 
+from memoradb.core.clock import monotonic_ns
 from memoradb.core.forks import reset_in_children
 
 
@@ -50,7 +50,7 @@ class Timer:
     def _await_due(self) -> list[Callable[[], None]]:
         with self._changed:
             while self._due_ns:
-                now_ns, self._next_ns = time.monotonic_ns(), min(self._due_ns.values())
+                now_ns, self._next_ns = monotonic_ns(), min(self._due_ns.values())
                 if self._next_ns <= now_ns:
                     calls = [call for call, due_ns in self._due_ns.items() if due_ns <= now_ns]
                     for call in calls:

@@ -16,9 +16,9 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable
-from time import monotonic
 from typing import Final
 
+from memoradb.core.clock import monotonic
 from memoradb.core.outcomes import overdue
 
 from .io_thread import IoThread, as_timeout

@@ -13,6 +13,7 @@ from collections.abc import Callable, Generator
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, Final
 
+from memoradb.core.clock import monotonic
 from memoradb.core.errors import ConfigurationError, DiskFull, ReadOnlyDatabase, StorageError
 from memoradb.core.limits import RECORD_BYTES_MAX, SEGMENT_BYTES_FIRST
 from memoradb.core.outcomes import overdue
@@ -151,7 +152,7 @@ class LogWriter:
         """Hold the lock for a block that syncs."""
         with self._lock:
             outer = self._rolling_since
-            self._rolling_since = outer or time.monotonic()
+            self._rolling_since = outer or monotonic()
             try:
                 yield
             finally:
@@ -173,11 +174,11 @@ class LogWriter:
                 if self.would_sync(payload_bytes):
                     self._roll(padded(HEADER_BYTES + payload_bytes))
 
-        end = time.monotonic() + seconds
+        end = monotonic() + seconds
         if not self._lock.acquire(timeout=as_timeout(seconds)):  # here, so that no threads pile up behind a hung one
             raise overdue()
         self._lock.release()
-        IoThread().call(roll, end - time.monotonic())
+        IoThread().call(roll, end - monotonic())
 
     def tend(self, waiting_max: int = 0) -> None:
         """Do background work: preallocate the next segment and compress full ones.
@@ -325,7 +326,7 @@ class LogWriter:
             self._take_back(offset, size)
             raise
         if self._unsynced_since is None:
-            self._unsynced_since = time.monotonic()
+            self._unsynced_since = monotonic()
         self._sequence += 1
         log.lead = self._sequence - index
         self._crc = crc
@@ -401,7 +402,7 @@ class LogWriter:
         """Return the age of the oldest record or new segment that waits for the disk, or 0. It takes no lock."""
         times = (self._unsynced_since, self._syncing_since, self._rolling_since)
         oldest = min(filter(None, times), default=None)
-        return 0.0 if oldest is None or self._failed is not None else time.monotonic() - oldest
+        return 0.0 if oldest is None or self._failed is not None else monotonic() - oldest
 
     def wait(self, index: int, group: int = 0, seconds: float | None = None) -> None:
         """Block until the group's entry ``index`` is durable. With relaxed durability, return immediately.

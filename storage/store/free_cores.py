@@ -9,6 +9,7 @@ from collections.abc import Callable, Generator
 from contextlib import contextmanager
 from typing import Final
 
+from memoradb.core.clock import monotonic_ns
 from memoradb.core.forks import reset_in_children
 from memoradb.core.machine import usable_cores
 
@@ -25,7 +26,7 @@ class FreeCores:
     def __init__(
         self,
         cores: int,
-        monotonic_ns: Callable[[], int] = time.monotonic_ns,
+        monotonic_ns: Callable[[], int] = monotonic_ns,
         process_ns: Callable[[], int] = time.process_time_ns,
     ) -> None:
         self._cores, self._monotonic_ns, self._process_ns = cores, monotonic_ns, process_ns

@@ -10,11 +10,11 @@ from __future__ import annotations
 
 import threading
 from collections import deque
-from time import monotonic
 from typing import Final
 
 from memoradb.core import signals
 from memoradb.core.cancellation import CURRENT, before_wait
+from memoradb.core.clock import monotonic
 
 LEASE_SECONDS: Final = 0.2
 """How long an idle holder can keep the next writer waiting."""

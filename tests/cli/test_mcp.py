@@ -173,14 +173,14 @@ def test_after_the_end_of_input_each_server_has_its_own_time_to_answer(tmp_path:
     monkeypatch.setattr(mcp, "_protocol_input", Mock())
     monkeypatch.setattr(mcp, "_protocol_output", Mock())
     monkeypatch.setattr(mcp, "_is_abandoned", lambda _: False)
-    monkeypatch.setattr(mcp, "time", clock := Mock(**{"monotonic.return_value": 0}))
+    monkeypatch.setattr(mcp, "monotonic", clock := Mock(return_value=0))
     conversation = mcp.Conversation(str(tmp_path), Client())
     conversation._relay.from_client(b'{"id": 1, "method": "tools/call"}', 0)
     servers = ["first", None, None, None, "second", "second", "second", "too late"]
 
     def pass_time(seconds: float) -> None:
         conversation._server = servers.pop(0)
-        clock.monotonic.return_value += 0.6 * mcp.ANSWERING_SECONDS
+        clock.return_value += 0.6 * mcp.ANSWERING_SECONDS
 
     conversation._heard = Mock(wait=pass_time)
     conversation._await_responses()

@@ -25,6 +25,7 @@ from memoradb.clients.setup import NAME
 from memoradb.clients.setup.entries import Hook, SlotTaken
 from memoradb.clients.setup.files import File, OwnFile, SharedFile, shown
 from memoradb.clients.setup.launch import access_warning, shell_line
+from memoradb.core.clock import monotonic
 from memoradb.core.errors import MemoraDBError
 from memoradb.core.hook_folder import CLOSED, HookFolder
 from memoradb.core.local_paths import is_same
@@ -320,9 +321,9 @@ def _model_advice(opener: Callable[[], memoradb.Database], store: str | None) ->
 
     try:
         with opener() as database:
-            deadline = time.monotonic() + MODEL_SECONDS
+            deadline = monotonic() + MODEL_SECONDS
             progress = database.memory.run(embedder, {})
-            while not (progress.ready or progress.error) and time.monotonic() < deadline:
+            while not (progress.ready or progress.error) and monotonic() < deadline:
                 time.sleep(0.1)
                 progress = database.memory.run(embedder, {})
     except MemoraDBError:  # a server may refuse this token

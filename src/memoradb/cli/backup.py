@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import sys
-import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from functools import wraps
@@ -13,6 +12,7 @@ from typing import TYPE_CHECKING, Any, Final
 import click
 
 import memoradb
+from memoradb.core.clock import monotonic
 from memoradb.core.printable import printable
 
 from .options import data_option, json_option, store_option
@@ -194,11 +194,11 @@ def _show(result: Any, as_json: bool, template: str, **more: object) -> None:
 
 @contextmanager
 def _progress(title: str) -> Iterator[Callable[[int, int], None]]:
-    started, show = time.monotonic(), None
+    started, show = monotonic(), None
 
     def report(done_bytes: int, total_bytes: int) -> None:
         nonlocal show
-        if total_bytes and time.monotonic() - started >= QUIET_SECONDS:
+        if total_bytes and monotonic() - started >= QUIET_SECONDS:
             from .progress import progress
 
             show = show or stack.enter_context(progress(title))

@@ -7,13 +7,13 @@ from __future__ import annotations
 
 import re
 import sys
-import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from contextvars import copy_context
 from threading import Event, Thread
 from typing import TYPE_CHECKING, Final
 
+from memoradb.core.clock import monotonic
 from memoradb.core.errors import MemoraDBError
 
 from .target import concurrent_reader
@@ -39,7 +39,7 @@ def batch_progress(target: Target, text: str) -> Iterator[None]:
         yield
         return
     ended = Event()
-    reports = _reports(target, text, time.monotonic(), ended)
+    reports = _reports(target, text, monotonic(), ended)
     # The context has the client's name, and a read sees only the transactions with that name.
     reporter = Thread(target=copy_context().run, args=(_print, reports), daemon=True)
     reporter.start()
@@ -61,7 +61,7 @@ def _reports(target: Target, text: str, started: float, ended: Event) -> Iterato
     with suppress(MemoraDBError), concurrent_reader(target) as read:
         while not ended.is_set():
             running = read(_RUNNING, {"text": text}).rows
-            seconds = time.monotonic() - started
+            seconds = monotonic() - started
             # Another client may run the same text. Ours is the first that began after ``started``.
             ours = max((tuple(row) for row in running if row[0] <= seconds), default=None)
             if ours and not ended.is_set():

@@ -10,6 +10,8 @@ from typing import TYPE_CHECKING, Any, Final
 import click
 from click.core import ParameterSource
 
+from memoradb.core.clock import monotonic
+
 from .fuzz_watch import Status, Watch
 
 if TYPE_CHECKING:
@@ -241,7 +243,6 @@ def cluster(
     the command that reproduces it is printed.
     """
     import itertools
-    import time
 
     from memoradb.fuzz.simulator.campaign import Tally, campaign, tell
     from memoradb.fuzz.simulator.scenario import scenario
@@ -253,13 +254,13 @@ def cluster(
     if keep is not None:
         kept = () if keep == "none" else tuple(map(int, keep.split(",")))
         cases = (case.keeping(kept) for case in cases)
-    until = None if hours is None else time.monotonic() + hours * 3600
+    until = None if hours is None else monotonic() + hours * 3600
     total = "" if seeds is None else f" of {seeds}"
     tally = Tally()
     printed = 0
 
     def must_stop() -> bool:
-        return watch.is_interrupted or (until is not None and time.monotonic() >= until)
+        return watch.is_interrupted or (until is not None and monotonic() >= until)
 
     def simulate() -> None:
         nonlocal printed

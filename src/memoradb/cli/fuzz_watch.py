@@ -10,12 +10,13 @@ import os
 import signal
 import sys
 import threading
-import time
 from collections.abc import Callable
 from types import FrameType
 from typing import Final, NamedTuple, NoReturn
 
 import click
+
+from memoradb.core.clock import monotonic
 
 from .ending import signals
 
@@ -71,10 +72,10 @@ class Watch:
         self._signal = number
 
     def _report(self) -> None:
-        started, due = time.monotonic(), PROGRESS_SECONDS_MIN
+        started, due = monotonic(), PROGRESS_SECONDS_MIN
         try:
             while not self.is_interrupted and not self._ended.wait(POLL_SECONDS):
-                seconds = time.monotonic() - started
+                seconds = monotonic() - started
                 if seconds >= due:
                     status = self._status()
                     click.echo(f"{seconds:.0f} s: {status.progress}, {status.findings} findings", err=True)

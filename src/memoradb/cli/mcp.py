@@ -20,6 +20,7 @@ from socket import SHUT_RDWR, socket
 from typing import TYPE_CHECKING, BinaryIO, Final
 
 from memoradb.core import model_marks
+from memoradb.core.clock import monotonic
 from memoradb.core.errors import ConfigurationError, DatabaseLocked, MemoraDBError
 from memoradb.core.local_paths import is_same, path_of
 from memoradb.server.mcp.relay import Client, Relay
@@ -132,8 +133,8 @@ class Conversation:
         server, end = None, 0.0
         while (self._relay.waits or self._is_answering) and not _is_abandoned(self._output):
             if server is None or server is not self._server:
-                server, end = self._server, time.monotonic() + ANSWERING_SECONDS
-            elif time.monotonic() >= end:
+                server, end = self._server, monotonic() + ANSWERING_SECONDS
+            elif monotonic() >= end:
                 return
             self._heard.clear()
             self._heard.wait(0.1)
@@ -200,11 +201,11 @@ class Conversation:
         """End the connection to a holder that was suspended while requests are pending."""
         while self._asked.wait():
             self._asked.clear()
-            since = time.monotonic()
+            since = monotonic()
             while self._relay.waits:
                 self._heard.clear()
                 if self._heard.wait(TICK_SECONDS):
-                    since = time.monotonic()
+                    since = monotonic()
                 elif isinstance(server := self._server, Connection):
                     if (error := server.silence(since, self._relay.limit_ms)) and server is self._server:
                         self._silence = error

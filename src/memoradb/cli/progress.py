@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import sys
-import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
 import click
 
+from memoradb.core.clock import monotonic
 from memoradb.core.printable import printable
 
 
@@ -30,12 +30,12 @@ def progress(title: str, quiet_seconds: float = 0) -> Iterator[Callable[[str, fl
             )
         return
     shown = -1
-    started = time.monotonic()
+    started = monotonic()
 
     def line(what: str, share: float) -> None:
         nonlocal shown
         tenth = int(share * 10)
-        if shown < tenth and time.monotonic() - started >= quiet_seconds:
+        if shown < tenth and monotonic() - started >= quiet_seconds:
             shown = tenth
             click.echo(printable(f"{title}: {shown * 10} % ({what})", keep=""), err=True)
 
@@ -59,5 +59,5 @@ def recovery_progress() -> Callable[[int, int], None]:
 @contextmanager
 def finished() -> Iterator[Callable[[str], None]]:
     """Yield a function that prints a message with the elapsed time."""
-    started = time.monotonic()
-    yield lambda what: click.echo(f"{what} in {time.monotonic() - started:.1f} s.", err=True)
+    started = monotonic()
+    yield lambda what: click.echo(f"{what} in {monotonic() - started:.1f} s.", err=True)

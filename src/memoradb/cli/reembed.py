@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 import click
 import msgspec
 
+from memoradb.core.clock import monotonic
 from memoradb.memory.embed.choice import SHORT_NAMES, Choice
 from memoradb.sharing.store import directory
 
@@ -97,10 +98,10 @@ def _awaited(database: Database, until_ready: bool) -> Progress:
 
     from memoradb.memory.operations.embedding import embedder
 
-    deadline = time.monotonic() + LOADING_SECONDS
+    deadline = monotonic() + LOADING_SECONDS
     with Console(stderr=True).status("Loading the model") as status:
         while not (progress := database.memory.run(embedder, {})).ready and not progress.error:
-            if not until_ready and (progress.waiting or time.monotonic() > deadline):
+            if not until_ready and (progress.waiting or monotonic() > deadline):
                 break
             if progress.waiting:
                 status.update(f"Memories to embed: {progress.waiting:,}")

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import json
 import os
-import time
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import asdict
@@ -18,6 +17,7 @@ from tempfile import TemporaryDirectory, mkdtemp
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from memoradb.core.cancellation import check_cancelled
+from memoradb.core.clock import monotonic
 from memoradb.core.errors import ArgumentError, OutcomeUnknown
 from memoradb.database import Database
 
@@ -125,7 +125,7 @@ def _forward(holder: Connection, operation: str, arguments: Mapping[str, Any], r
     }
     call, since = (
         Calling("bulk", plain | {"operation": operation}, lambda phase, share: report(phase, share)),
-        time.monotonic(),
+        monotonic(),
     )
     holder.settimeout(TICK_SECONDS)
     with suppress(ConnectionError):

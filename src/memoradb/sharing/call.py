@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import os
 import socket
-import time
 from contextlib import ExitStack
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
+from memoradb.core.clock import monotonic
 from memoradb.core.forks import keep_from_children
 from memoradb.core.version import __version__, peer_problem
 
@@ -58,11 +58,11 @@ class Connection(socket.socket):
         Call this every ``TICK_SECONDS`` while waiting. A holder that has exited needs no error: the socket closes.
 
         Args:
-            since: when the request was sent, by ``time.monotonic``.
+            since: when the request was sent, by ``clock.monotonic``.
             limit_ms: the request's time limit.
             patience: seconds after which a holder that is known to be stopped counts, if the limit is unknown.
         """
-        now = time.monotonic()
+        now = monotonic()
         due = since + (SILENCE_SECONDS if limit_ms is None else min(limit_ms / 1000, SILENCE_SECONDS))
         try:
             if now >= (due if patience is None else since + patience):

@@ -15,9 +15,10 @@ over a socket.
 
 from __future__ import annotations
 
-import time
 from collections.abc import Callable, Generator, Mapping
 from typing import TYPE_CHECKING, Final, TypeAlias, TypeVar
+
+from memoradb.core.clock import monotonic
 
 from .holder import from_text, to_text
 from .upgrade import is_upgraded, refusal
@@ -120,7 +121,7 @@ def converse(
         TimeoutError: the timeout expired.
         ConnectionError: the peer disconnected.
     """
-    end = time.monotonic() + seconds
+    end = monotonic() + seconds
     given = b""
     try:
         while True:
@@ -134,7 +135,7 @@ def converse(
                 try:
                     piece = connection.recv(step - len(given))
                 except TimeoutError:
-                    if time.monotonic() > end:
+                    if monotonic() > end:
                         raise
                     while_waiting()
                     continue

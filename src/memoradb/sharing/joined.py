@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import threading
-import time
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from functools import partial
@@ -15,7 +14,7 @@ from weakref import WeakSet
 from msgspec import structs
 
 from memoradb.backend import Backend
-from memoradb.core.clock import Clock
+from memoradb.core.clock import Clock, monotonic
 from memoradb.core.errors import (
     ConnectionLost,
     DatabaseClosed,
@@ -69,7 +68,7 @@ class HolderClient(WireConnection):
 
     def expect(self, limit_ms: int | None) -> None:
         """Start the time limit of the next request."""
-        self._since, self._limit_ms = time.monotonic(), limit_ms
+        self._since, self._limit_ms = monotonic(), limit_ms
 
     def _collect(self, number: int, query: str) -> Answer:
         try:

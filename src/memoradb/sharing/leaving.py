@@ -7,6 +7,8 @@ import time
 from contextlib import suppress
 from typing import Final
 
+from memoradb.core.clock import monotonic
+
 from .attach import PAUSE_SECONDS
 from .holder import holder_of
 
@@ -30,6 +32,6 @@ def dismiss(directory: str) -> None:
             with connection:
                 connection.settimeout(LEAVING_SECONDS)
                 is_leaving = "leaving" in reply or connection.recv(1)  # version 0.1.0 agrees with a byte
-            end = time.monotonic() + LEAVING_SECONDS * bool(is_leaving)
-            while (now := holder_of(directory)) and now.pid in (0, holder.pid) and time.monotonic() < end:
+            end = monotonic() + LEAVING_SECONDS * bool(is_leaving)
+            while (now := holder_of(directory)) and now.pid in (0, holder.pid) and monotonic() < end:
                 time.sleep(PAUSE_SECONDS)

@@ -6,6 +6,8 @@ import time
 from contextlib import suppress
 from typing import Final
 
+from memoradb.core.clock import monotonic
+
 from .holder import holder_of, is_member
 
 RESTART_SECONDS: Final = 30.0
@@ -14,7 +16,7 @@ RESTART_SECONDS: Final = 30.0
 
 def await_member(directory: str) -> None:
     """If a directory belongs to a member that is not running, give it time to restart."""
-    end = time.monotonic() + RESTART_SECONDS
+    end = monotonic() + RESTART_SECONDS
     with suppress(OSError):  # opening the directory reports what is wrong
-        while is_member(directory) and holder_of(directory) is None and time.monotonic() < end:
+        while is_member(directory) and holder_of(directory) is None and monotonic() < end:
             time.sleep(0.1)

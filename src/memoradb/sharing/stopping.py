@@ -16,6 +16,7 @@ from typing import Final, NamedTuple
 
 import psutil
 
+from memoradb.core.clock import monotonic
 from memoradb.core.local_paths import is_same
 
 from .leaving import dismiss
@@ -51,8 +52,8 @@ def stop(store: str | None) -> tuple[list[Running], list[Running]]:
     found = _running(store)
     _terminate([entry for entry in found if entry.command in _ENDED])
     # Hooks come last, since one that is capturing takes over the store that the others have left.
-    deadline = time.monotonic() + HOOK_SECONDS
-    while (hooks := [entry for entry in _running(store) if entry.command == _HOOK]) and time.monotonic() < deadline:
+    deadline = monotonic() + HOOK_SECONDS
+    while (hooks := [entry for entry in _running(store) if entry.command == _HOOK]) and monotonic() < deadline:
         for held in {entry.store for entry in hooks if entry.store}:
             dismiss(held)
         time.sleep(PAUSE_SECONDS)
@@ -120,8 +121,8 @@ def _terminate(entries: list[Running]) -> None:
             entry.process.terminate()
             if sys.platform != "win32":
                 entry.process.resume()  # after Ctrl-Z, it would not see the signal
-    deadline = time.monotonic() + ENDING_SECONDS
-    while any(_is_alive(entry.process) for entry in entries) and time.monotonic() < deadline:
+    deadline = monotonic() + ENDING_SECONDS
+    while any(_is_alive(entry.process) for entry in entries) and monotonic() < deadline:
         time.sleep(PAUSE_SECONDS)
 
 

@@ -11,10 +11,10 @@ import logging
 import os
 import re
 import threading
-import time
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Final
 
+from memoradb.core.clock import monotonic
 from memoradb.core.errors import DatabaseClosed
 from memoradb.memql.past import CatchUp
 from memoradb.storage.erasure.register import Copy, Kind
@@ -39,19 +39,19 @@ class _Look:
     """One listing of the folders, and the round that it may lead to."""
 
     def __init__(self) -> None:
-        self.started = time.monotonic()
+        self.started = monotonic()
         self.listed = threading.Event()
         self.done = threading.Event()
 
     def wait(self, seconds: float) -> None:
-        end = time.monotonic() + seconds
-        if self.listed.wait(min(end, self.started + LISTING_SECONDS) - time.monotonic()):
-            self.done.wait(min(end, self.started + APPLYING_SECONDS) - time.monotonic())
+        end = monotonic() + seconds
+        if self.listed.wait(min(end, self.started + LISTING_SECONDS) - monotonic()):
+            self.done.wait(min(end, self.started + APPLYING_SECONDS) - monotonic())
 
     @property
     def is_busy(self) -> bool:
         """Whether changes are being applied, or the listing is still worth waiting for."""
-        return not self.done.is_set() and (self.listed.is_set() or time.monotonic() < self.started + LISTING_SECONDS)
+        return not self.done.is_set() and (self.listed.is_set() or monotonic() < self.started + LISTING_SECONDS)
 
 
 class Arrivals:

@@ -15,6 +15,7 @@ from collections.abc import Generator
 from contextlib import ExitStack, contextmanager, suppress
 from typing import Final
 
+from memoradb.core.clock import monotonic
 from memoradb.core.errors import DatabaseLocked
 from memoradb.core.garbage import tenured
 from memoradb.core.hook_folder import CLOSED, UNSTARTED, HookFolder
@@ -109,8 +110,8 @@ def hold_until_idle(store: str, url: str = "", token: str = "") -> None:
             if HookFolder(store).ended():  # the hook waits for this before it asks
                 may_load_models.set()
                 _catch_up(store, url, token)
-            end = time.monotonic() + FIRST_HOOK_SECONDS
-            while claim.door.has_first_hook and time.monotonic() < end:
+            end = monotonic() + FIRST_HOOK_SECONDS
+            while claim.door.has_first_hook and monotonic() < end:
                 time.sleep(0.02)
         may_load_models.set()
         get_ready()
