@@ -200,6 +200,7 @@ class LocalBackend:
 
     def prepare_backup(self) -> str | None:
         self.check_open()
+        self.storage.purger.catch_up()
         self.question_log.flush()
         return self.storage.path
 

@@ -42,6 +42,8 @@ if TYPE_CHECKING:
 POLICY: Final = Policy("purge", retry_seconds=(0.5, 300.0))
 PATIENCE_SECONDS: Final = 3.0
 """How long a purge waits for open transactions, which end with WriteConflict when the store is replaced."""
+HERE: Final = "this store"
+"""How a receipt names the local files while their purge is under way."""
 _SLICE_SECONDS: Final = 0.01
 
 
@@ -113,7 +115,7 @@ class Purger:
 
     def waiting_for(self, number: int, copies: list[Copy] | None = None) -> list[str]:
         """Name what still holds the elements of an erasure: this store, and ``copies`` or else the awaited ones."""
-        here = [f"this store: {self.failure}" if self.failure else "this store"] if number > self.purged else []
+        here = [f"{HERE}: {self.failure}" if self.failure else HERE] if number > self.purged else []
         return here + pending(self.register.copies(AWAITED) if copies is None else copies, number)
 
     def start(self) -> None:
@@ -140,6 +142,15 @@ class Purger:
         if not self.job.is_started and not self._stopping.is_set():
             self.attempt()
         self._stopping.wait(seconds)
+
+    def catch_up(self) -> None:
+        """Finish a pending purge before a backup, which would otherwise copy what was erased once more.
+
+        If it fails, the receipt says so, and the backup goes on.
+        """
+        # The job may wait for the writer lock while it has ``working``.
+        if self.is_due and not self._engine.writer_lock.is_mine():
+            self.attempt()
 
     def finish(self) -> None:
         """Stop the job and run a pending purge. One that fails is left to the next opening."""

@@ -29,6 +29,7 @@ from memoradb.server.client import remote
 from memoradb.server.client.wire_client import WireConnection
 from memoradb.server.retried import KEPT_ROWS_MAX
 from tests.sharing.elsewhere import open_elsewhere
+from tests.traces import traces
 
 
 @pytest.fixture
@@ -315,3 +316,11 @@ def test_after_its_own_takeover_a_write_in_doubt_happens_once(
     monkeypatch.setattr(WireConnection, method, lost)
     assert (joined.transaction(write) if explicit else write(joined)) == "once"
     assert notes(joined) == ["first", "once"] and joined.snapshot().position == 2
+
+
+def test_a_backup_right_after_an_erasure_waits_for_the_holders_purge(joined: memoradb.Database, tmp_path: Path) -> None:
+    joined.memory.store("My ferret is Zorblax", space="bo")
+    joined.backup(tmp_path / "backup")
+    joined.memory.erase(space="bo")
+    joined.backup(tmp_path / "backup")
+    assert not traces(tmp_path / "backup", ["zorblax"])

@@ -79,6 +79,7 @@ def procedures(engine: Engine, questions: QuestionLog, offers: Sequence[Offer]) 
         if options.keep is not None:
             _check_chooses(context, "not drop old backups")
         backup = choose(context, target, options).backup
+        engine.purger.catch_up()
         questions.flush()
         done = backup.update(
             engine.path, keep=options.keep, committed=lambda: engine.position, gentle=True, repair=options.repair

@@ -80,7 +80,11 @@ def _offer_purge(database: HasMemory, given: dict[str, Any], found: Erasure, may
     """Report an empty space. If its text may still be on disk, purge on request; ``--yes`` is no such request."""
     if HOW_TO_PURGE not in found.notes:
         return click.echo(" ".join(("That space is empty, so there is nothing to erase.", *found.notes[1:])))
-    click.echo("\n".join(("That space has no memories.", *found.notes[1:])))
+    click.echo(
+        "\n".join(
+            ("That space has no memories. Check its spelling, unless you have erased it already.", *found.notes[1:])
+        )
+    )
     try:
         is_wanted = may_ask and click.confirm(_PURGE_QUESTION)
     except click.Abort:  # a script without input must not fail for an empty space

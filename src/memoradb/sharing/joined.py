@@ -19,6 +19,7 @@ from memoradb.core.errors import (
     ConnectionLost,
     DatabaseClosed,
     DatabaseLocked,
+    DeadlineExceeded,
     MemoraDBError,
     OutcomeUnknown,
     TransactionLost,
@@ -53,6 +54,8 @@ T = TypeVar("T")
 
 HOLDERS_MAX: Final = 5
 """Maximum holders tried per request. The request itself may be crashing them."""
+
+_PURGING: Final = "CALL db.erasures() YIELD waiting_for WHERE $here IN waiting_for RETURN waiting_for LIMIT 1"
 
 
 class HolderClient(WireConnection):
@@ -314,7 +317,12 @@ class JoinedBackend(RemoteBackend):
     # --- state
 
     def prepare_backup(self) -> str:
+        from memoradb.storage.erasure.purger import HERE
+
         self.check_open()
+        while self._run(_PURGING, {"here": HERE}, PLAIN_OPTIONS, None).rows:  # as ``Purger.catch_up``, in the holder
+            with suppress(DeadlineExceeded):  # it also waits for the backup that is about to run
+                self._run("CALL db.awaitErasures(0.05)", None, PLAIN_OPTIONS, None)
         return self._directory
 
     def forward(self, operation: str, arguments: Mapping[str, Any]) -> Any:

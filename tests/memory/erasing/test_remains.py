@@ -219,3 +219,13 @@ def test_a_user_learns_nothing_of_another_spaces_deletions(left):
     found = left.db.restricted("ada").memory.erase(space="bo")
     assert (found.erasure, found.others, found.notes[1:]) == (None, {}, [])
     assert left.db.restricted("bo").memory.erase(space="bo").erasure == 1
+
+
+@pytest.mark.parametrize("way", ["method", "procedure"])
+def test_a_backup_right_after_an_erasure_waits_for_the_purge(left, way):
+    left.db.memory.erase(space="bo")
+    if way == "method":
+        left.db.backup(left.backup)
+    else:
+        left.db.execute("CALL backup.create($target)", {"target": left.backup.location})
+    assert not left.has_word("backup") and left.states() == ["purged"]
