@@ -20,7 +20,6 @@ from functools import partial
 from pathlib import Path
 from typing import Any, Final, Protocol, TypeVar
 
-from memoradb.backup.folder import Folder
 from memoradb.backup.target import Target
 from memoradb.core.errors import ConfigurationError, DatabaseClosed, DatabaseNotFound, MemoraDBError, TargetUnavailable
 from memoradb.core.mappings import unmap_unused
@@ -143,6 +142,9 @@ class Subfolders:
         return hashlib.sha256(repr(files).encode()).hexdigest()
 
     def records(self) -> Target:
+        # A holder loads this module too, perhaps after its main thread has ended, when the backup's pool cannot load.
+        from memoradb.backup.folder import Folder
+
         return Folder(str(self._folder / _RECORDS))
 
     def dropped(self) -> list[str]:
