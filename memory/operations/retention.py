@@ -143,6 +143,7 @@ def apply_retention(
     if not is_ready(call.state):
         raise ArgumentError("The memories of an earlier release are still being upgraded.", hint="Try again later.")
     call.state.service(Retainer).tidy()
+    call.state.engine.storage.purger.compactor.catch_up()
     if not call.state.service(TrustedTime).is_stored():
         call.state.service(TrustedTime).store(call)
     deleted = 0

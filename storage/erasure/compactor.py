@@ -67,6 +67,16 @@ class Compactor:
             return
         self._is_on = True
         self.job.start(FIRST_SECONDS)
+        self._end_old_segment()
+
+    def catch_up(self) -> None:
+        """Look at the clock now. The job waits in real time, so it misses a clock that a program moves by hand."""
+        self._end_old_segment()
+        due_us = self.due_us()
+        if due_us is not None and due_us <= self._engine.supervisor.clock.now_ns() // 1_000:
+            self.job.wake()
+
+    def _end_old_segment(self) -> None:
         if self._duration_us() is not None and not self._is_member:
             with suppress(StorageError):  # the job tries again, and reports it
                 self._checkpointer.end_old_segment()  # or a new commit would keep the old ones for a whole duration

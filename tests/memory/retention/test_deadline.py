@@ -104,6 +104,17 @@ def test_an_open_store_meets_the_deadline_and_keeps_its_history(tmp_path, days, 
     assert not check(str(tmp_path / "db")).problems
 
 
+def test_a_program_that_moves_the_clock_and_applies_the_rules_meets_the_deadline(tmp_path):
+    with opened(tmp_path / "db", clock := Clock(), history="7d") as db:
+        fill(db, 0)
+        delete_by_rule(db, clock)
+        for _ in range(14):
+            clock.pass_days(1)
+            db.memory.apply_retention()
+            tick(db)
+    assert not traces(tmp_path / "db", MARKERS)
+
+
 @pytest.mark.parametrize("is_killed", [False, True])
 @pytest.mark.parametrize(("pauses", "writes"), [([3] * 6, True), ([3] * 6, False), ([15, 1], True), ([90, 1], False)])
 def test_a_store_that_is_open_only_for_moments_meets_the_deadline(tmp_path, pauses, writes, is_killed):
