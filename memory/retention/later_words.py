@@ -74,6 +74,7 @@ class Search:
         prompts, by_prompt = prompts_of(self._corpus, claims).tolist(), {-1: list[int]()}
         for claim, prompt in zip(checked(claims.tolist()), prompts, strict=True):
             sure, guesses = successors.candidates(short[claim]) if claim in short else ([], [])
+            guesses = self._without_repetitions(guesses, claim)
             if claim in short and claim in rules:
                 sure += (said.slot for said in successors.overruling([short[claim]], is_directive)[claim])
             if prompt not in by_prompt:
@@ -81,6 +82,11 @@ class Search:
             turns = by_prompt[prompt]
             if found := {*sure, *guesses, *turns}:
                 yield Updates(claim, {*sure, *guesses[:1], *turns[:1], self._latest(found)}, found)
+
+    def _without_repetitions(self, slots: list[int], claim: int) -> list[int]:
+        """Drop the texts that equal the claim, such as a stock reply. They update nothing."""
+        text = self._corpus.text(claim, "content")
+        return [slot for slot in slots if self._corpus.text(slot, "content") != text]
 
     def _latest(self, slots: set[int]) -> int:
         days = renewed_days(self._corpus.view, np.array(list(slots)))

@@ -18,6 +18,7 @@ from memoradb.core.arrays import distinct
 from memoradb.core.attributes import cached_property
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.core.temporal import DAY_NS
+from memoradb.storage.view import Element
 
 from ..call import Call
 from ..conflicts.outlines import glance_at
@@ -143,7 +144,10 @@ class LaterWords:
         heads = self._first_rows(prompts_of(corpus, corpus.version.slots.take(found)))
         later = corpus.messages(heads)
         replies = later.replies()
-        likeness = self._of_messages(scores, later.slots) + REPLY_WEIGHT * self._of_messages(scores, replies)
+        of_replies = self._of_messages(scores, replies)
+        # The same reply to another prompt, such as "Noted.", says nothing about the topic.
+        of_replies[np.equal.outer(self._contents(quoted.replies()), self._contents(replies))] = 0.0
+        likeness = self._of_messages(scores, later.slots) + REPLY_WEIGHT * of_replies
         is_soon = self._days.take(heads) < self._days.take(rows)[:, None] + PAUSE_NS / DAY_NS
         in_sitting = is_soon & (later.sessions == quoted.sessions[:, None]) & (later.sessions >= 0)
         # Between two stored memories, ``successors`` decides.
@@ -309,6 +313,13 @@ class LaterWords:
 
     def _text(self, slot: int, key: str) -> str:
         return self._corpus.text(slot, key) or ""
+
+    def _contents(self, slots: IntArray) -> np.ndarray:
+        """Return the texts of some messages; None for the slot -1."""
+        contents = np.full(len(slots), None, object)
+        is_present = slots >= 0
+        contents[is_present] = self._corpus.view.property(Element.NODE, slots.compress(is_present), "content").values()
+        return contents
 
     def _typed(self, slot: int) -> str:
         return typed(without_context(self._text(slot, "content")))

@@ -96,3 +96,16 @@ def test_a_run_does_not_search_again_while_only_kept_words_are_due(db, clock, af
     after(31)
     monkeypatch.delattr(later_words.Search, "updates")
     assert after(1) == 0
+
+
+def test_the_same_reply_on_another_topic_casts_no_doubt(db, after):
+    db.memory.set_retention(30, types=["message"])
+    db.memory.store(OLD, pinned=True)
+    for session, prompt in enumerate(
+        ["My doctor lowered my warfarin to 5 mg", *(f"I cooked soup {n}" for n in range(4))]
+    ):
+        after(1)
+        db.memory.add(turn(prompt, "Noted."), session=str(session))
+    assert after(40) == 8
+    text = db.memory.context("warfarin dose?").text
+    assert "to 5 mg" in text and MARK not in text
