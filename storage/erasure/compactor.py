@@ -72,8 +72,7 @@ class Compactor:
     def catch_up(self) -> None:
         """Look at the clock now. The job waits in real time, so it misses a clock that a program moves by hand."""
         self._end_old_segment()
-        due_us = self.due_us()
-        if due_us is not None and due_us <= self._engine.supervisor.clock.now_ns() // 1_000:
+        if self.job.is_started and self.job.failure is None:
             self.job.wake()
 
     def _end_old_segment(self) -> None:

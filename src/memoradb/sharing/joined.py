@@ -320,7 +320,7 @@ class JoinedBackend(RemoteBackend):
         from memoradb.storage.erasure.purger import HERE
 
         self.check_open()
-        while self._run(_PURGING, {"here": HERE}, PLAIN_OPTIONS, None).rows:  # as ``Purger.catch_up``, in the holder
+        while self._run(_PURGING, {"here": HERE}, PLAIN_OPTIONS, None).row_count:  # like ``Purger.catch_up``
             with suppress(DeadlineExceeded):  # it also waits for the backup that is about to run
                 self._run("CALL db.awaitErasures(0.05)", None, PLAIN_OPTIONS, None)
         return self._directory
