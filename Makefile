@@ -39,7 +39,7 @@ PYTEST = $(TEST_PYTHON) -m pytest $(PARALLEL)
 BENCHMARKS := $(patsubst bench/%/run.py,bench-%,$(wildcard bench/*/run.py))
 .PHONY: $(BENCHMARKS) run demo-cluster demo-gossip demo-memory docs test test-all test-changed lint types unit soak \
 	check-release mutants test-graphiti test-clients test-langgraph test-conformance test-assistants test-objects \
-	test-spark test-windows bundle check-wheels test-cognee test-memory-kit test-embed test-model pictures sweep \
+	test-spark test-windows bundle check-wheels test-python test-cognee test-memory-kit test-embed test-model pictures sweep \
 	sweep-storage sweep-sharing costs generate data test-tck bench-servers figures clean help
 
 # These tests get an environment of their own, with the packages listed here. RUN is its Python.
@@ -212,6 +212,12 @@ test-spark: $(VENV)/.made ## Run statements on real Spark; needs Java 17 and 4 G
 	MEMORADB_CAMPAIGN_SCALE=$(SCALE) TEST_SPARK_HOME='$(abspath $(VENV))/spark/server/pyspark' \
 		$(RUN) -m pytest -q tests/remote/test_spark.py
 
+test-python: OTHER := python3.15
+test-python: $(VENV)/.all ## Move a store to the Python OTHER, which gets no usearch, and back
+	$(OTHER) -m venv $(VENV)/python
+	BUILD_WITHOUT_WINDOW=1 $(RUN) -m pip install -q --no-compile --only-binary :all: -e .
+	MEMORADB_TEST_PYTHON='$(abspath $(RUN))' $(BIN)/python -m pytest -q tests/storage/vector/test_kernels.py
+
 check-wheels: $(VENV)/.all ## Check that each supported system and Python installs without a compiler
 	$(BIN)/python -m tests.end_to_end.wheels
 
@@ -320,8 +326,8 @@ pictures: $(VENV)/.all ## Redraw the window's views in docs/images; needs Chromi
 	$(BIN)/python -m tests.window.pictures
 
 $(VENV)/.made:
-	@$(PYTHON) -c 'import sys; sys.exit(0 if (3, 11) <= sys.version_info < (3, 15) else \
-		"MemoraDB needs Python 3.11 to 3.14; this is Python %d.%d. Try: make PYTHON=python3.11 $(MAKECMDGOALS)" % sys.version_info[:2])'
+	@$(PYTHON) -c 'import sys; sys.exit(0 if sys.version_info >= (3, 11) else \
+		"MemoraDB needs Python 3.11 or later; this is Python %d.%d. Try: make PYTHON=python3.11 $(MAKECMDGOALS)" % sys.version_info[:2])'
 	@$(PYTHON) -c 'import venv, ensurepip' || { echo "This Python has no venv module; on Debian: apt install python3-venv"; exit 1; }
 	@echo "Creating a Python environment in $(VENV)"
 	@$(PYTHON) -m venv $(VENV)

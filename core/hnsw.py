@@ -161,7 +161,18 @@ LIBRARIES: Final[dict[str, type[Graph]]] = {"usearch": Usearch, "hnswlib": Hnswl
 def chosen() -> type[Graph]:
     """Return the library for new graphs: the one in ``MEMORADB_VECTOR_LIBRARY`` if it is installed, else usearch."""
     name = os.environ.get("MEMORADB_VECTOR_LIBRARY", "")
-    return LIBRARIES[name] if name in LIBRARIES and find_spec(name) else Usearch
+    return LIBRARIES[name] if name in LIBRARIES and is_installed(name) else Usearch
+
+
+@cache
+def is_installed(library: str) -> bool:
+    """Return whether one of the ``LIBRARIES`` is there, without the time that importing it takes."""
+    return find_spec(library) is not None
+
+
+def can_build_graphs() -> bool:
+    """Return whether the ``chosen`` library is installed. usearch is left out where it would need a compiler."""
+    return is_installed(chosen().name)
 
 
 @cache

@@ -43,7 +43,7 @@ jobs:
       fail-fast: false
       matrix:
         system: [ubuntu-24.04, macos-15, windows-2025]
-        python: ["3.11", "3.14"]
+        python: ["3.11", "3.14", "3.15"]
     runs-on: ${{ matrix.system }}
     timeout-minutes: 60
     steps:

@@ -3,6 +3,7 @@
 1. ``re``, if even its worst case takes only milliseconds. Its calls cost a tenth of RE2's.
 2. RE2, in linear time and without the interpreter lock.
 3. ``regex``, for what RE2 lacks (look-around, backreferences), without the lock and with a short timeout.
+   It also stands in for RE2 where that is not installed.
 
 A match that is too long for 2 or 3 moves to a child process.
 """
@@ -15,6 +16,7 @@ from collections.abc import Callable, Generator, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from functools import lru_cache
 from importlib import import_module
+from importlib.util import find_spec
 from typing import Any, Final
 
 from ..attributes import cached_property
@@ -142,6 +144,8 @@ class Pattern:
         return self._programs[target]
 
     def _compiled(self, target: Target) -> Any:
+        if target.engine == "re2" and find_spec("re2") is None:  # it is left out where it would need a compiler
+            return None
         engine = import_module(target.engine)
         with suppress(Untranslatable, RecursionError, ValueError, engine.error):
             text = Translation(self._text, target).text

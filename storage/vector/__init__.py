@@ -11,6 +11,7 @@ probe           a query's distances from codes
 shortlist       the rows that may be nearest, given the errors of their codes
 scoring         the best of those rows by their exact scores
 quantiser       one byte per dimension, with known errors
+kernels         products of codes, by NumKong or NumPy
 similarity      which values are indexed, and their exact scores
 
 ``core.hnsw`` builds the graphs.

@@ -7,8 +7,6 @@ distances, so a scan of codes loses no neighbour: data that quantises badly only
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from functools import cache
-from importlib import import_module
 from typing import Any, Final
 
 import numpy as np
@@ -18,6 +16,7 @@ from numpy.typing import NDArray
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import IntArray
 
+from .kernels import kernels
 from .similarity import Points
 
 CODE_MAX: Final = 127
@@ -52,14 +51,9 @@ def signs(matrix: NDArray[Any]) -> NDArray[np.uint64]:
     return np.ascontiguousarray(padded.view(np.uint64).T)
 
 
-@cache
-def _kernel(name: str) -> Any:
-    return getattr(import_module("numkong"), name)
-
-
 def compared(kernel: str, codes: NDArray[Any], numbers: IntArray | None, code: NDArray[Any]) -> NDArray[np.float32]:
-    """Apply a NumKong kernel to ``code`` and the codes ``numbers``, or all. NumPy has no fast product of bytes."""
-    function = _kernel(kernel)
+    """Apply one of the ``kernels`` to ``code`` and the codes ``numbers``, or all."""
+    function = getattr(kernels(), kernel)
     if numbers is not None and 0 < len(numbers) * code.nbytes <= STEP_BYTES:
         return np.asarray(function(codes.take(numbers, axis=0), code), np.float32)
     return _in_steps(lambda some: np.asarray(function(some, code)), (), codes, numbers)
@@ -67,7 +61,8 @@ def compared(kernel: str, codes: NDArray[Any], numbers: IntArray | None, code: N
 
 def products(codes: NDArray[np.int8], numbers: IntArray | None, factors: NDArray[Any]) -> NDArray[np.float32]:
     """Return a row for each row of ``factors``, with its dot products with the codes ``numbers``, or with all."""
-    function, packed = _kernel("dots_packed"), _kernel("dots_pack")(factors)
+    function = kernels().dots_packed
+    packed = kernels().dots_pack(factors)
     return _in_steps(lambda some: np.asarray(function(some, packed)).T, (len(factors),), codes, numbers)
 
 

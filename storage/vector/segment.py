@@ -6,6 +6,7 @@ import threading
 from collections.abc import Iterable, Iterator, Mapping
 from copy import copy
 from dataclasses import dataclass, field, replace
+from functools import cache
 from math import inf
 from typing import Any, Final
 
@@ -17,7 +18,17 @@ from memoradb.core.attributes import cached_property
 from memoradb.core.cancellation import before_wait, check_cancelled
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.core.footprint import array_bytes
-from memoradb.core.hnsw import HEADER_BYTES, LIBRARIES, Graph, Image, Neighbours, Settings, image_of
+from memoradb.core.hnsw import (
+    HEADER_BYTES,
+    LIBRARIES,
+    Graph,
+    Image,
+    Neighbours,
+    Settings,
+    Usearch,
+    image_of,
+    is_installed,
+)
 from memoradb.core.regions import allocate
 
 from ..disk.section import Section, place
@@ -312,6 +323,8 @@ class Segment:
         if not about["library"] or not about["ef"]:
             segment.ef = about["ef"]
             return segment
+        if about["library"] == Usearch.name and not is_installed(Usearch.name):
+            return segment  # its files keep the graph for another installation, and the first search gives a notice
         try:
             segment.graph, segment.ef = LIBRARIES[about["library"]](settings, image), about["ef"]
         except (LookupError, ImportError, RuntimeError, ValueError) as error:
@@ -324,6 +337,17 @@ def warn_of_scans(problem: str, error: Exception) -> None:
     import logging  # imported lazily: it is slow to load
 
     logging.getLogger(__name__).warning("%s, so searches scan until it is built again: %r", problem, error)
+
+
+@cache
+def warn_of_missing_usearch() -> None:
+    """Log once in a process that this installation has no graphs."""
+    import logging
+
+    logging.getLogger(__name__).warning(
+        "Vector searches scan all vectors, because usearch is not installed. For large indexes, install it with "
+        "`pip install usearch`, which may need a C compiler."
+    )
 
 
 def kth(numbers: NDArray[Any], k: int) -> float:

@@ -7,6 +7,8 @@ records only that. Other threads then move rows through three stages, without th
     encoded    in a short segment; done by the builder, or by a search that meets many fresh rows
     sealed     in a long segment, which has a graph if searches would use one; done by the builder
 
+Without a library for graphs, nothing is sealed and every search is exact.
+
 A search scores the fresh rows and the segments' shortlists from the column, so scores are always exact.
 
 The builder leaves dead rows out of segments. Once many rows are in none, and no snapshot sees them, the index continues
@@ -31,7 +33,7 @@ from memoradb.core.cancellation import before_wait
 from memoradb.core.columns import BoolArray, Column, IntArray
 from memoradb.core.footprint import array_bytes
 from memoradb.core.growth import grown
-from memoradb.core.hnsw import Settings, chosen
+from memoradb.core.hnsw import Settings, can_build_graphs, chosen
 from memoradb.core.limits import HNSW_ROWS_MIN
 
 from ..disk.section import Section
@@ -43,7 +45,7 @@ from ..view import Element, IndexDefinition, VectorHits
 from .quantiser import Quantiser, squares
 from .scoring import Scorer
 from .sealing import sealed
-from .segment import Allowed, Segment
+from .segment import Allowed, Segment, warn_of_missing_usearch
 from .shortlist import Goal, Shortlist
 from .similarity import Points, Similarity
 from .ways import search
@@ -210,6 +212,9 @@ class VectorTable:
         count, unencoded, members = self._scope(k, source, candidates) if k > 0 else (0, [], [])
         slots = self._slots  # read after the scope, so that it has all of its rows
         scorer = Scorer(k, self._similarity, partial(self._points, source=source), slots)
+        if members and not can_build_graphs():
+            warn_of_missing_usearch()
+            effort = inf
         rounding = 2e-6 if self._similarity.is_cosine else 1e-15
         goal = Goal(k, inf if effort >= count or is_exact(self._living, count) else effort, rounding, scorer.best)
         shortlists = [Shortlist(point, goal) for point in points]
@@ -350,13 +355,15 @@ class VectorTable:
 
     def _base_for(self, before: Segment, rows: int) -> Segment | None:
         """Return the segment ``before`` if its graph can take so many further rows."""
+        if not can_build_graphs():
+            return None
         if not before.is_sealed or before in self._sealing or len(before.rows) + rows > self._capacity():
             return None
         return None if before.graph and type(before.graph) is not chosen() else before
 
     def _seal(self, old: tuple[Segment, ...], base: Segment | None, rows: IntArray, source: Source) -> bool:
         new, base = self._extended(base, rows, source)
-        is_sealed = bool(new and (base or self._living >= HNSW_ROWS_MIN))
+        is_sealed = bool(new and (base or self._seals_segments()))
         if new and is_sealed:
             later = max(0, min(self.count - 1 - new.rows.item(-1), self._capacity() - len(new.rows)))
             kept = base if base and base.quantiser is new.quantiser else None
@@ -366,6 +373,9 @@ class VectorTable:
             if is_sealed:
                 self.unsaved_rows += len(rows)
         return is_sealed
+
+    def _seals_segments(self) -> bool:
+        return self._living >= HNSW_ROWS_MIN and can_build_graphs()
 
     def _with_remainder(self, first: Segment, position: int) -> tuple[Segment, ...]:
         """Add the last segment to one that is due, if it follows it. Alone it may be too short ever to be sealed."""
@@ -388,7 +398,7 @@ class VectorTable:
             if segment.rows[-1] >= top:
                 break
             is_ready = segment is not segments[-1] or 4 * len(segment.rows) >= HNSW_ROWS_MIN
-            if not segment.is_sealed and is_ready and self._living >= HNSW_ROWS_MIN:
+            if not segment.is_sealed and is_ready and self._seals_segments():
                 return segment
             if self._is_wasteful(segment, position):
                 return segment
@@ -524,7 +534,8 @@ class VectorTable:
         rows = np.concatenate([*(segment.rows for segment in numbered.values()), fresh.nonzero()[0]])
         slots = np.where(visible.take(rows), self._slots.take(rows), -1)
         files = {segment: segment.dump(f"{prefix}-{number}") for number, segment in numbered.items()}
-        about = _described(numbered) | {"due": is_due or len(stored) < len(all_segments)}
+        lacks_graphs = self._living >= HNSW_ROWS_MIN and not can_build_graphs()  # another installation may build them
+        about = _described(numbered) | {"due": is_due or lacks_graphs or len(stored) < len(all_segments)}
         return Dump([Section(prefix, {"slots": slots}, about), *chain(*files.values())], files)
 
     def load(self, sections: dict[str, Section], prefix: str) -> bool:

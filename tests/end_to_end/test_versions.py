@@ -74,9 +74,9 @@ def test_other_versions_pass(version, resolution, tests, tmp_path):
 
 
 @pytest.mark.parametrize("platform", ["x86_64-manylinux_2_28", "aarch64-apple-darwin", "x86_64-pc-windows-msvc"])
-@pytest.mark.parametrize("version", ["3.11", "3.14"])
+@pytest.mark.parametrize("version", ["3.11", "3.14", "3.15"])
 def test_every_dependency_has_a_wheel(version, platform):
     target = ("--python", sys.executable, "--python-version", version, "--python-platform", platform)
     extras = ("--extra", "arrow", "--extra", "embed")
     found = run(*UV, "pip", "compile", "pyproject.toml", "--only-binary", ":all:", *target, *extras, cwd=ROOT)
-    assert "usearch==" in found.stdout
+    assert ("snowballstemmer==" if version == "3.15" else "usearch==") in found.stdout

@@ -36,6 +36,7 @@ SUITES: Final = (
     Suite("test-all", programs=("chromium", "wine", "micromamba"), arguments=("MAP=", "SLICE=all")),
     Suite("docs"),
     Suite("check-wheels"),
+    Suite("test-python", programs=("python3.15",)),
     Suite("test-assistants", programs=("npm", "unshare", "ip")),
     Suite("test-conformance", programs=("npm",)),
     Suite("test-clients", programs=("npm",), data=(NEO4J_GRAPHQL,)),

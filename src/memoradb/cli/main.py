@@ -472,8 +472,11 @@ def version(as_json: bool) -> None:
     from importlib.util import find_spec
 
     python = sys.version.split()[0]
+    without_hnswlib = (
+        "usearch builds the vector graphs" if find_spec("usearch") else "nor is usearch, so vectors are scanned"
+    )
     libraries = (
-        ("hnswlib", "used if MEMORADB_VECTOR_LIBRARY=hnswlib", "usearch builds the vector graphs"),
+        ("hnswlib", "used if MEMORADB_VECTOR_LIBRARY=hnswlib", without_hnswlib),
         ("pyarrow", "Arrow and Parquet", "no Arrow and Parquet"),
         ("hypothesis", "memoradb fuzz", "no memoradb fuzz"),
     )
