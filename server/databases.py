@@ -200,6 +200,8 @@ class Databases:
         root = system.config.sync_directory
         self.sync_directory = None if root is None else SyncDirectory(root, store.uuid_of)
         self._places = 0
+        self._room = asyncio.Lock()
+        """Held by the first of the databases that wait for a place. Unlike a thread's lock, it serves in order."""
         """The databases that are opening, open or closing."""
         self._visited: str | None = None
         """The database that only ``visit`` wants open. It has a place of its own."""
@@ -442,14 +444,16 @@ class Databases:
     async def _make_room(self, places: int) -> None:
         loop = asyncio.get_running_loop()
         end = loop.time() + ROOM_SECONDS
-        while self._places >= places + (self._visited is not None) and not self._system.is_draining:
-            if name := self._least_used():
-                await asyncio.wait([self._evict(name)])
-            elif loop.time() < end:
-                await asyncio.sleep(POLL_SECONDS)
-            else:
-                hint = "The request had no effect. Send it again later, or raise --open-databases."
-                raise DatabaseClosed(f"All {self._open_max} open databases are in use.", hint=hint)
+        # The catalogue has a further place, for which it must not wait behind the others.
+        async with nullcontext() if places > self._open_max else self._room:
+            while self._places >= places + (self._visited is not None) and not self._system.is_draining:
+                if name := self._least_used():
+                    await asyncio.wait([self._evict(name)])
+                elif loop.time() < end:
+                    await asyncio.sleep(POLL_SECONDS)
+                else:
+                    hint = "The request had no effect. Send it again later, or raise --open-databases."
+                    raise DatabaseClosed(f"All {self._open_max} open databases are in use.", hint=hint)
         if self._system.is_draining:
             raise DatabaseClosed("The server is stopping.", hint="The request had no effect. Send it again later.")
 

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import asyncio
 import logging
-import threading
 from typing import TYPE_CHECKING, Final
 
 from msgspec import structs
 
 from memoradb.core.errors import ConfigurationError
+from memoradb.core.queueing import FairSemaphore
 from memoradb.database import Database
 
 from .config import ServerConfig
@@ -122,4 +122,4 @@ def _language_model_of(config: ServerConfig) -> ImposedModel | None:
         raise ConfigurationError(f"distilling_context must be at least 1000, not {config.distilling_context}.")
     settings = new_settings(config.distilling_model, config.distilling_endpoint, None, config.distilling_context)
     settings = structs.replace(settings, requests=config.distilling_requests, tasks=tasks)
-    return ImposedModel(settings, threading.Semaphore(config.distilling_concurrency))
+    return ImposedModel(settings, FairSemaphore(config.distilling_concurrency))

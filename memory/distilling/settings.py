@@ -11,14 +11,13 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import msgspec
 
 from memoradb.core.calendar import DAY_NS
+from memoradb.core.queueing import FairSemaphore
 from memoradb.core.temporal import Date
 
 from ..fields import Choice
 from ..local_time import local
 
 if TYPE_CHECKING:
-    import threading
-
     from ..call import Call
     from ..state import State
 
@@ -105,7 +104,7 @@ class ImposedModel(NamedTuple):
     """A server's language model. It is not stored, so a copy of a database sends nothing anywhere."""
 
     settings: Settings
-    turns: threading.Semaphore
+    turns: FairSemaphore
     """Bounds the requests of all its databases at once."""
 
 

@@ -9,9 +9,9 @@ from __future__ import annotations
 import atexit
 import json
 import math
-import threading
 from bisect import bisect_left
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from itertools import accumulate, pairwise
 from pathlib import Path
 from typing import Any, Final, TypeAlias
@@ -19,6 +19,9 @@ from typing import Any, Final, TypeAlias
 import numpy as np
 from numpy.typing import NDArray
 from tokenizers import Tokenizer, Truncation
+
+from memoradb.core.clock import monotonic
+from memoradb.core.queueing import FairSemaphore
 
 from .embedder import Embedded
 from .patience import Patience
@@ -38,15 +41,24 @@ FILES: Final = (
 _TEXTS: Final = 8
 """Texts per forward pass."""
 _WORDS: Final = "embeddings.word_embeddings.weight"
+_EXIT_SECONDS: Final = 8.0
+"""The longest that the exit of the process waits for the running passes."""
 _PASSES_MAX: Final = 4
-_passes: Final = threading.Semaphore(_PASSES_MAX)
+_passes: Final = FairSemaphore(_PASSES_MAX)
 
 
 @atexit.register
 def _finish_passes() -> None:
     """Keep daemon threads out of the BLAS library while the process unloads it."""
-    for _ in range(_PASSES_MAX):
-        _passes.acquire(timeout=2)
+    end = monotonic() + _EXIT_SECONDS
+
+    def check_patience() -> None:
+        if monotonic() >= end:
+            raise TimeoutError
+
+    with suppress(TimeoutError):
+        for _ in range(_PASSES_MAX):
+            _passes.acquire(check_patience)
 
 
 class Bert:

@@ -21,6 +21,7 @@ from numpy.typing import NDArray
 
 from memoradb.core.errors import ConfigurationError
 from memoradb.core.extras import extra_hint
+from memoradb.core.queueing import FairSemaphore
 
 from .choice import SHORT_NAMES, Choice
 from .embedder import Embedded, EmbeddingFunction, FunctionEmbedder, checked, checked_vectors, normalised
@@ -46,7 +47,7 @@ class _Runner:
 
     def __init__(self, choice: Choice) -> None:
         self.loaded: EmbeddingFunction | None = None
-        self.turns = nullcontext() if choice.endpoint else threading.Semaphore(BACKGROUND_MAX)
+        self.turns = nullcontext() if choice.endpoint else FairSemaphore(BACKGROUND_MAX)
         self._choice, self._loading = choice, threading.Lock()
         self._samples: dict[str, NDArray[np.float32] | None] = {}
         """The vectors with which every opened database measures the model. Those of an endpoint may change."""

@@ -9,9 +9,10 @@ from __future__ import annotations
 
 import hashlib
 import threading
-from collections.abc import Callable, Hashable, Iterator, Sequence
+from collections.abc import Hashable, Iterator, Sequence
 from concurrent.futures import Future, wait
 from dataclasses import dataclass, field
+from functools import partial
 from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
 
 import numpy as np
@@ -22,6 +23,7 @@ from memoradb.core.allocation import counted, require
 from memoradb.core.cache import Cache, LruPolicy
 from memoradb.core.columns import Column, ConstantColumn, ListColumn, take_or_null
 from memoradb.core.errors import ArgumentError, ConfigurationError, LimitError, MemoraDBError, TypeMismatch
+from memoradb.core.queueing import FairSemaphore
 from memoradb.core.semantics import type_name
 from memoradb.core.values import Value
 from memoradb.core.vector_columns import float_lists
@@ -82,7 +84,7 @@ class StatementEmbedder:
         self._source = source
         self._dimensions: dict[str, int] = {}
         """The length of each model's first vectors, by its name."""
-        self._running = threading.Semaphore(RUNNING_MAX)
+        self._running = FairSemaphore(RUNNING_MAX)
         """Bounds the threads that stopped statements leave behind with a hanging model."""
         self._kept: Cache[Hashable, _Vector] = Cache(LruPolicy(limits.EMBEDDED_KEPT_BYTES))
 
@@ -169,10 +171,12 @@ class StatementEmbedder:
             finally:
                 self._running.release()
 
-        _wait_until(context, lambda: self._running.acquire(timeout=CHECK_SECONDS))
+        _check_asleep(context)
+        self._running.acquire(partial(_check_asleep, context))
         threading.Thread(target=call, name="memoradb-embedding", daemon=True).start()
         try:
-            _wait_until(context, lambda: bool(wait([answer], CHECK_SECONDS).done))
+            while not wait([answer], CHECK_SECONDS).done:
+                _check_asleep(context)
         finally:
             patience.is_abandoned = True
         if (error := answer.exception()) is not None:
@@ -233,12 +237,9 @@ def _request(text: Value, purpose: Value) -> _Request | None:
     return (text[:TEXT_MAX], purpose) if text else None  # services refuse an empty text
 
 
-def _wait_until(context: Context, poll: Callable[[], bool]) -> None:
-    while True:
-        if context.cancellation is not None:
-            context.cancellation.check_asleep()
-        if poll():
-            return
+def _check_asleep(context: Context) -> None:
+    if context.cancellation is not None:
+        context.cancellation.check_asleep()
 
 
 def _check_count(texts: int) -> None:

@@ -6,11 +6,13 @@ import math
 import threading
 from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
 from typing import Final, Generic, Protocol, TypeVar
 from weakref import WeakSet
 
 from memoradb.core.clock import monotonic
 from memoradb.core.errors import LimitError
+from memoradb.core.queueing import WaitQueue
 
 from .remote import client_closed
 
@@ -43,8 +45,7 @@ class Pool(Generic[C]):
     def reset(self) -> None:
         """Start without connections, as a forked child must."""
         self._lock = threading.Lock()
-        self._returned = threading.Condition(self._lock)
-        self._waiters = 0
+        self.queue = WaitQueue()
         self._all = WeakSet[C]()
         self.idle: list[C] = []
         """The connection that was used last is at the end, and is used next."""
@@ -52,33 +53,35 @@ class Pool(Generic[C]):
     def take(self, make: Callable[[], C]) -> C:
         """Return an idle connection, or else a new one from ``make``, which must not wait for the network.
 
+        Threads that have to wait are served in order.
+
         Raises:
             LimitError: all connections stayed in use for too long.
             ClientClosed: the pool is closed.
         """
-        try:
-            return self.idle.pop()  # atomic, so the usual case needs no lock
-        except IndexError:
-            return self._make_or_wait(make)
+        if not self.queue.waiters:
+            try:
+                return self.idle.pop()  # atomic, so the usual case needs no lock
+            except IndexError:
+                pass
+        end = monotonic() + self._wait_seconds
 
-    def _make_or_wait(self, make: Callable[[], C]) -> C:
-        end = 0.0
+        def check_patience() -> None:
+            if monotonic() >= end:
+                raise self._exhausted()
+
+        return self.queue.wait(partial(self._try_take, make), check_patience, RECOUNT_SECONDS)
+
+    def _try_take(self, make: Callable[[], C]) -> C | None:
         with self._lock:
-            while not self._is_closed:
-                with suppress(IndexError):
-                    return self.idle.pop()
-                if len(self._all) < self.size:
-                    self._all.add(connection := make())
-                    return connection
-                end = end or monotonic() + self._wait_seconds
-                if monotonic() >= end:
-                    raise self._exhausted()
-                self._waiters += 1
-                try:
-                    self._returned.wait(RECOUNT_SECONDS)
-                finally:
-                    self._waiters -= 1
-        raise client_closed()
+            if self._is_closed:
+                raise client_closed()
+            with suppress(IndexError):
+                return self.idle.pop()
+            if len(self._all) >= self.size:
+                return None
+            self._all.add(connection := make())
+            return connection
 
     def take_idle(self, fits: Callable[[C], bool]) -> C | None:
         """Return an idle connection that fits, if there is one."""
@@ -100,9 +103,8 @@ class Pool(Generic[C]):
             connection.close()
             return
         self.idle.append(connection)
-        if self._waiters:
-            with self._lock:
-                self._returned.notify()
+        if self.queue.waiters:
+            self.queue.wake()
 
     def close(self) -> None:
         """Close all connections, also those in use."""
@@ -110,7 +112,7 @@ class Pool(Generic[C]):
             self._is_closed = True
             connections = list(self._all)
             self.idle.clear()
-            self._returned.notify_all()
+        self.queue.wake()
         for connection in connections:
             connection.close()
 

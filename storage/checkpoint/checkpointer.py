@@ -35,6 +35,7 @@ from memoradb.core.clock import Clock
 from memoradb.core.errors import ConsensusError, CorruptionError, DiskFull, SnapshotTooOld, StorageError
 from memoradb.core.garbage import collect_all
 from memoradb.core.heap import give_back_freed_memory
+from memoradb.core.queueing import WaitQueue
 
 from ..background.job import Job, Policy
 from ..background.supervisor import Supervisor
@@ -194,6 +195,8 @@ class Checkpointer:
         self._clock = clock
         self.given_retention = retention
         self._working = threading.Lock()
+        self.queue = WaitQueue(is_exclusive=True)
+        """The callers that wait to write a checkpoint."""
         self._rested = clock.monotonic_ns()
         self._checkpointed = checkpointed
         self._bytes_at_last = self._bytes_counted = 0
@@ -457,13 +460,13 @@ class Checkpointer:
 
     @contextmanager
     def _turn(self, check: Callable[[], None]) -> Generator[None]:
-        while not self._working.acquire(timeout=PAUSE_MAX_NS / 1e9):
-            check()
+        self.queue.wait(partial(self._working.acquire, False), check, PAUSE_MAX_NS / 1e9)
         try:
             yield
         finally:
             self._has_room.set()
             self._working.release()
+            self.queue.wake()
 
     def checkpoint(
         self, check: Callable[[], None] = lambda: None, is_forced: bool = False, borrows: bool = True

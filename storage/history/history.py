@@ -6,6 +6,7 @@ import sys
 import threading
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
+from functools import partial
 from itertools import count, takewhile
 from typing import Final
 
@@ -14,6 +15,8 @@ from memoradb.core.cancellation import check_cancelled, uninterrupted
 from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import ArgumentError, CorruptionError, HistoryUnavailable
 from memoradb.core.limits import HISTORY_VIEW_BYTES
+from memoradb.core.queueing import FairSemaphore
+from memoradb.core.single_flight import SingleFlight
 from memoradb.core.spaces import Spaces
 
 from ..changeset import Changeset
@@ -30,9 +33,6 @@ from .records import Answered, Commit, Entry, Mark, Records
 from .replay_cursor import ReplayCursor
 from .setbacks import Setback, is_far_behind, last_by_readings, obscuring, recorded, recorded_by
 from .versions import Version, version_at, versions
-
-WAIT_SECONDS: Final = 0.02
-"""Interval between cancellation checks while another thread rebuilds the wanted state."""
 
 REPLAYS_MAX: Final = 4
 """Maximum number of states rebuilt at once. Each may be as large as the graph."""
@@ -76,9 +76,10 @@ class History:
         self._numbers = count(1)
         self._outdated = 0
         """Cursors up to this number may have read what was erased since."""
-        self._making = threading.Condition()
-        self._advancing: dict[int, ReplayCursor] = {}
-        """The cursors that are replaying, by the position that each is to reach."""
+        self._making = threading.RLock()
+        self._replays = SingleFlight()
+        """The replays that are under way, by the position that each is to reach."""
+        self.replay_permits = FairSemaphore(REPLAYS_MAX)
         self._cursors: dict[int, int] = {}
         """Maps a log position to the number of the cursor that holds its snapshot. Copy-on-write."""
         self._change_index = ChangeIndex(records, vfs, directory)
@@ -155,23 +156,21 @@ class History:
         if found is not None and not self._forgets:
             return found
         self._check(position, present.position)
-        while True:
-            with uninterrupted(), self._making:
-                found = self._held(position)
-                if found is not None:
-                    return found
-                if position not in self._advancing and len(self._advancing) < REPLAYS_MAX:
-                    cursor = self._advancing[position] = self._cursor_near(position) or self._new_cursor(position)
-                    cursor.is_at_rest = False
-                    break
-                self._making.wait(WAIT_SECONDS)
-            check_cancelled()
+        return self._replays.run(position, partial(self._replay, position, present), check_cancelled)
+
+    def _replay(self, position: int, present: Snapshot) -> Snapshot:
+        """Return the state at ``position``, which a thread that this one has waited for may have cached."""
+        with uninterrupted(), self._making:
+            if (found := self._held(position)) is not None:
+                return found
+        self.replay_permits.acquire(check_cancelled)
         try:
+            with uninterrupted(), self._making:
+                cursor = self._cursor_near(position) or self._new_cursor(position)
+                cursor.is_at_rest = False
             return self._reach(cursor, position, present)
         finally:
-            with self._making:
-                del self._advancing[position]
-                self._making.notify_all()
+            self.replay_permits.release()
 
     def _reach(self, cursor: ReplayCursor, position: int, present: Snapshot) -> Snapshot:
         """Replay without holding a lock, since the statement may be paused or cancelled, and cache the state."""

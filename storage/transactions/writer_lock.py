@@ -10,11 +10,13 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable
+from functools import partial
 from threading import get_ident
 from typing import Final
 
 from memoradb.core import signals
 from memoradb.core.cancellation import before_wait
+from memoradb.core.queueing import WaitQueue
 
 SLICE_SECONDS: Final = 0.02
 """Interval between a waiter's cancellation checks, and the minimum age of an offer that it takes."""
@@ -27,12 +29,13 @@ FAVOURED_SLICES: Final = 250
 
 
 class WriterLock:
-    """A reentrant lock that knows its waiters."""
+    """A reentrant lock that knows its waiters, and serves them in order."""
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
         self.waiting: set[int] = set()
         """The ids of the waiting threads."""
+        self.queue = WaitQueue(is_exclusive=True)
         self._owner: int | None = None
         """The holder's thread id; None while the lock is free or offered."""
         self._depth = 0
@@ -54,7 +57,7 @@ class WriterLock:
 
         ``check`` may raise to end the wait. Maintenance passes none: it waits indefinitely and takes no offer.
         """
-        if not self._lock.acquire(False):
+        if self.waiting or not self._lock.acquire(False):
             if self.keep():
                 self._depth += 1
                 return
@@ -69,21 +72,26 @@ class WriterLock:
         return True
 
     def _wait(self, check: Callable[[], None] | None) -> None:
+        slices = 0
+        seen = None
+
+        def on_slice() -> None:
+            nonlocal slices, seen
+            if check is None:
+                return
+            signals.deliver()
+            check()
+            slices += 1
+            offer = self._offer.copy()
+            if offer == seen and any(slices >= due and self._offer.pop(t, None) for t, (due, _) in offer.items()):
+                self.release()  # to the first waiter, which may be another
+            seen = offer
+
         self.waiting.add(get_ident())
         try:
-            if check is None:
-                self._lock.acquire()
-                return
-            before_wait()
-            slices, seen = 0, None
-            while not self._lock.acquire(timeout=SLICE_SECONDS):
-                signals.deliver()
-                check()
-                slices += 1
-                offer = self._offer.copy()
-                if offer == seen and any(slices >= due and self._offer.pop(t, None) for t, (due, _) in offer.items()):
-                    return
-                seen = offer
+            if check is not None:
+                before_wait()
+            self.queue.wait(partial(self._lock.acquire, False), on_slice, SLICE_SECONDS)
         finally:
             self.waiting.discard(get_ident())
 
@@ -111,6 +119,8 @@ class WriterLock:
         if not self._depth:
             self._owner = None
             self._lock.release()
+            if self.waiting:
+                self.queue.wake()
 
     def __enter__(self) -> None:
         self.acquire()

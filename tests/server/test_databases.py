@@ -151,6 +151,26 @@ def test_only_unused_databases_close_and_then_leave_memory(tmp_path, monkeypatch
         assert served.request("GET", "/metrics").json()["databases_open"] == 1
 
 
+def test_databases_that_wait_for_a_place_open_in_order(tmp_path, monkeypatch):
+    def open_stored(name, create):
+        opened.append(name)
+        return open_really(name, create)
+
+    monkeypatch.setattr(databases, "ROOM_SECONDS", 100)
+    names, opened = ["di", "bo", "ed", "cy"], []
+    with several(tmp_path, *names, "ada", open_max=1) as served, ThreadPoolExecutor(len(names)) as pool:
+        registry = served.server.endpoint.databases
+        with memoradb.connect(served.wire_url, database="ada") as ada, ada.transaction():
+            open_really = registry._open_stored
+            monkeypatch.setattr(registry, "_open_stored", open_stored)
+            answers = []
+            for name in names:
+                answers.append(pool.submit(served.query, f"USE {name} RETURN 1"))
+                eventually(lambda: registry._room.locked() + len(registry._room._waiters or ()) == len(answers))
+        assert [answer.result().status for answer in answers] == [200] * len(names)
+    assert list(dict.fromkeys(opened)) == names
+
+
 def test_an_idle_database_closes(tmp_path, monkeypatch):
     monkeypatch.setattr(databases, "IDLE_SECONDS", 0)
     monkeypatch.setattr(databases, "REVIEW_SECONDS", 0.01)

@@ -63,12 +63,12 @@ def test_a_thread_waits_for_a_connection_and_then_gets_a_clear_error(url, monkey
     with memoradb.connect(url, connections_max=2) as client, ThreadPoolExecutor(1) as threads:
         held = [client.begin(), client.begin()]
         waiting = threads.submit(client.execute, "RETURN 1")
-        eventually(lambda: client.backend.pool._waiters)
+        eventually(lambda: client.backend.pool.queue.waiters)
         held.pop().commit()
         assert waiting.result().value() == 1
         held.append(client.begin())
         waiting = threads.submit(client.execute, "RETURN 1")
-        eventually(lambda: client.backend.pool._waiters)
+        eventually(lambda: client.backend.pool.queue.waiters)
         client.close()
         assert isinstance(waiting.exception(), DatabaseClosed)
     monkeypatch.setattr(pool, "WAIT_SECONDS_MAX", 0)
