@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import TYPE_CHECKING, Any, ClassVar, Protocol
 
 from msgspec import Struct, field
 
 from memoradb.core.clock import Clock
-from memoradb.core.errors import ConfigurationError, TypeMismatch
+from memoradb.core.errors import ConfigurationError, DatabaseClosed, TypeMismatch
 from memoradb.core.origin import Origin
 from memoradb.core.rng import Random
 from memoradb.core.spaces import Spaces
@@ -88,6 +88,50 @@ class Backend(Protocol):
     def check_open(self) -> None: ...
 
     def close(self) -> None: ...
+
+
+class HasBackend(Protocol):
+    """A ``Database``, as far as a back end in front of it is concerned."""
+
+    backend: Backend
+
+
+class ForwardingBackend:
+    """The common part of the back ends that stand in front of a database, and can be closed without it."""
+
+    reopening_hint: ClassVar[str]
+    """Tells the user what to do after closing."""
+
+    def __init__(self, database: HasBackend) -> None:
+        self._database = database
+        """Its back end is looked up for each call, because a takeover or a fork replaces it."""
+        self._is_closed = False
+        self.clock = database.backend.clock
+        self.random = database.backend.random
+
+    @property
+    def is_inherited(self) -> bool:
+        return self._database.backend.is_inherited
+
+    @property
+    def bookmark(self) -> int:
+        return self._database.backend.bookmark
+
+    @bookmark.setter
+    def bookmark(self, position: int) -> None:
+        self._database.backend.bookmark = position
+
+    def checkpoint(self) -> None:
+        self.check_open()
+        self._database.backend.checkpoint()
+
+    def check_open(self) -> None:
+        if self._is_closed:
+            raise self._closed()
+        self._database.backend.check_open()
+
+    def _closed(self) -> DatabaseClosed:
+        return DatabaseClosed("The database is closed.", hint=self.reopening_hint)
 
 
 class Settings(Struct, frozen=True):

@@ -8,37 +8,27 @@ from typing import TYPE_CHECKING, Any, NoReturn
 from msgspec import structs
 
 from memoradb.core.caller import Action, Caller, authorize
-from memoradb.core.errors import DatabaseClosed, DatabaseLocked
+from memoradb.core.errors import DatabaseLocked
 from memoradb.core.origin import Origin
 from memoradb.core.spaces import Spaces, narrowed
 from memoradb.memql.options import Options
+
+from .backend import Backend, ForwardingBackend, HasBackend
 
 if TYPE_CHECKING:
     from memoradb.memql.changes import CommittedChanges
     from memoradb.memql.result import StatementResult
 
 
-class RestrictedBackend:
+class RestrictedBackend(ForwardingBackend):
     """It implements ``backend.Backend``. Closing it leaves the whole database open."""
 
     role = "restricted"
+    reopening_hint = "Call `restricted` again."
 
-    def __init__(self, whole: Any, spaces: Spaces) -> None:
-        """``whole`` has the attribute ``backend``, which a takeover replaces."""
-        self._whole, self.spaces, self._is_closed = whole, spaces, False
-        self.clock, self.random = whole.backend.clock, whole.backend.random
-
-    @property
-    def is_inherited(self) -> bool:
-        return self._whole.backend.is_inherited
-
-    @property
-    def bookmark(self) -> int:
-        return self._whole.backend.bookmark
-
-    @bookmark.setter
-    def bookmark(self, position: int) -> None:
-        self._whole.backend.bookmark = position
+    def __init__(self, whole: HasBackend, spaces: Spaces) -> None:
+        super().__init__(whole)
+        self.spaces = spaces
 
     def execute(
         self,
@@ -51,13 +41,13 @@ class RestrictedBackend:
         self.check_open()
         caller = structs.replace(options.caller, spaces=narrowed(self.spaces, options.caller.spaces))
         options = structs.replace(options, caller=caller)
-        return self._whole.backend.execute(query, parameters, options, read, transaction)
+        return self._database.backend.execute(query, parameters, options, read, transaction)
 
     def begin(
         self, isolation: str, timeout_ms: int | None, origin: Origin | None, spaces: Spaces | None = None
     ) -> tuple[Any, Any]:
         self.check_open()
-        backend, begun = self._whole.backend.begin(isolation, timeout_ms, origin, narrowed(self.spaces, spaces))
+        backend, begun = self._database.backend.begin(isolation, timeout_ms, origin, narrowed(self.spaces, spaces))
         return RestrictedBackend(_Fixed(backend), self.spaces), begun
 
     def changes(
@@ -69,11 +59,11 @@ class RestrictedBackend:
         is_closed: Callable[[], bool] = lambda: False,
     ) -> Iterator[CommittedChanges]:
         self.check_open()
-        return self._whole.backend.changes(after, follow, wait_ms, narrowed(self.spaces, spaces), is_closed)
+        return self._database.backend.changes(after, follow, wait_ms, narrowed(self.spaces, spaces), is_closed)
 
     def checkpoint(self) -> None:
         authorize(Caller(spaces=self.spaces), Action.CHECKPOINT)
-        self._whole.backend.checkpoint()
+        super().checkpoint()
 
     def local(self) -> NoReturn:
         raise DatabaseLocked(
@@ -90,11 +80,6 @@ class RestrictedBackend:
     def after_fork(self, database: object) -> None:
         pass  # the whole database does it
 
-    def check_open(self) -> None:
-        if self._is_closed:
-            raise DatabaseClosed("The database is closed.", hint="Call `restricted` again.")
-        self._whole.backend.check_open()
-
     def close(self) -> None:
         self._is_closed = True
 
@@ -102,5 +87,5 @@ class RestrictedBackend:
 class _Fixed:
     """Holds the back end of a transaction, which no takeover replaces."""
 
-    def __init__(self, backend: Any) -> None:
+    def __init__(self, backend: Backend) -> None:
         self.backend = backend

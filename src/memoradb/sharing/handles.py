@@ -17,8 +17,7 @@ from weakref import WeakValueDictionary, ref
 
 from msgspec import structs
 
-from memoradb.backend import Backend, Settings
-from memoradb.core.errors import DatabaseClosed
+from memoradb.backend import Backend, ForwardingBackend, Settings
 from memoradb.core.finalizers import when_dropped
 from memoradb.core.forks import reset_in_children
 from memoradb.core.origin import Origin
@@ -153,16 +152,17 @@ class Handle(Database):
         return local
 
 
-class HandleBackend:
+class HandleBackend(ForwardingBackend):
     """One handle's use of a shared database. It implements ``backend.Backend``."""
 
+    reopening_hint = "Open it again with memoradb.open()."
+
     def __init__(self, shared: SharedDatabase, imports: Imports) -> None:
-        self._shared, self._database = shared, shared.database
+        super().__init__(shared.database)
+        self._shared = shared
         self._imports = None if imports == shared.imports else imports
         """None if they are those that the shared back end applies by itself."""
-        self._is_closed = False
         self._transactions: set[ref[Any]] = set()
-        self.clock, self.random = self._database.backend.clock, self._database.backend.random
         self._token = token = object()
         # The handle stops counting at once, so that the next ``open`` does not inherit its settings.
         is_last = partial(_forget, shared.handles, token)
@@ -174,21 +174,9 @@ class HandleBackend:
         return self._database.backend.role
 
     @property
-    def is_inherited(self) -> bool:
-        return self._database.backend.is_inherited
-
-    @property
     def chosen_models(self) -> Chosen | None:
         """The store's embedding models, if this process runs them."""
         return getattr(self._database.backend, "chosen_models", None)
-
-    @property
-    def bookmark(self) -> int:
-        return self._database.backend.bookmark
-
-    @bookmark.setter
-    def bookmark(self, position: int) -> None:
-        self._database.backend.bookmark = position
 
     def execute(
         self,
@@ -199,7 +187,7 @@ class HandleBackend:
         transaction: Any = None,
     ) -> StatementResult:
         if self._is_closed:
-            raise _closed()
+            raise self._closed()
         if self._imports is not None:
             options = self.with_imports(options)
         return self._database.backend.execute(query, parameters, options, read, transaction)
@@ -223,7 +211,7 @@ class HandleBackend:
         self._transactions.add(ref(begun, self._transactions.discard))
         if self._is_closed:  # by another thread, which may have missed this transaction
             begun.rollback()
-            raise _closed()
+            raise self._closed()
         return _TransactionBackend(self, backend), begun
 
     def changes(
@@ -236,10 +224,6 @@ class HandleBackend:
     ) -> Iterator[CommittedChanges]:
         self.check_open()
         return self._database.backend.changes(after, follow, wait_ms, spaces, lambda: self._is_closed or is_closed())
-
-    def checkpoint(self) -> None:
-        self.check_open()
-        self._database.backend.checkpoint()
 
     def prepare_backup(self) -> str | None:
         self.check_open()
@@ -256,11 +240,6 @@ class HandleBackend:
 
     def after_fork(self, database: object) -> None:
         self._transactions.clear()  # they stay with the parent; the shared database does the rest
-
-    def check_open(self) -> None:
-        if self._is_closed:
-            raise _closed()
-        self._database.backend.check_open()
 
     def close(self) -> None:
         self._is_closed = True
@@ -303,7 +282,3 @@ def _forget(handles: set[object], token: object) -> bool:
     """Stop counting a handle, and return whether it was the last. This takes no lock, so a finalizer may call it."""
     handles.discard(token)
     return not handles
-
-
-def _closed() -> DatabaseClosed:
-    return DatabaseClosed("The database is closed.", hint="Open it again with memoradb.open().")
