@@ -104,6 +104,11 @@ CURRENT: Final[ContextVar[Cancellation | None]] = ContextVar("cancellation", def
 """The token of the statement that this thread is compiling or running."""
 
 
+def interrupted() -> Cancelled:
+    """Build the error of a statement that ``Database.interrupt`` has stopped."""
+    return Cancelled("The statement was interrupted.")
+
+
 def check_cancelled() -> None:
     """Check the current statement's token. For code without a context, such as the parser and scalar functions."""
     if (cancellation := CURRENT.get()) is not None:

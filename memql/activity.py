@@ -10,7 +10,7 @@ from threading import get_ident
 from typing import TYPE_CHECKING, Any
 
 from memoradb.core.caller import Action, refusal
-from memoradb.core.cancellation import CURRENT, Cancellation
+from memoradb.core.cancellation import CURRENT, Cancellation, interrupted
 from memoradb.core.clock import Clock
 from memoradb.core.errors import Cancelled
 
@@ -38,6 +38,8 @@ class Statement(Cancellation):
     """What its external functions keep for its next attempt; see ``QueryEngine.kept_for_restart``."""
     progress: Progress | None = None
     """Set if it commits in batches."""
+    transaction: Transaction | None = None
+    """Its explicit transaction, whose rollback stops it."""
 
     def __init__(
         self,
@@ -76,6 +78,10 @@ class Statement(Cancellation):
     def check(self) -> None:
         if self._cancelled:
             raise Cancelled("The transaction was terminated.")
+        if self.options.is_interrupted():
+            raise interrupted()
+        if (transaction := self.transaction) is not None and not transaction.is_open:
+            raise Cancelled("The transaction was rolled back.")
         if self._deadline_ns is not None:
             Cancellation.check(self)
         else:
@@ -111,6 +117,8 @@ class Activity:
         if options.timeout_ms is not None:
             statement.end_by(started_ns + options.timeout_ms * 1_000_000)
         if transaction is not None:
+            if transaction.is_open:  # otherwise beginning the statement tells why it has ended
+                statement.transaction = transaction
             transaction.principal = transaction.principal or statement.principal
             if transaction.deadline_ns is not None:
                 statement.end_by(transaction.deadline_ns)
@@ -123,7 +131,7 @@ class Activity:
             statement.undo()
         if statement.sources is not None:
             statement.sources.close()
-        statement.own = statement.kept = None
+        statement.own = statement.kept = statement.transaction = None
         del self.statements[statement]
 
     def current(self) -> Statement | None:

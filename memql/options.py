@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Mapping
 from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 
-from msgspec import Struct
+from msgspec import Struct, structs
 
 from memoradb.core.caller import OWNER, Caller
 from memoradb.core.cancellation import Cancellation
@@ -46,6 +46,8 @@ class Options(Struct):
         check_write: gets the result of a write before that takes effect, and its changes if they are about to be
             committed. If it raises, the write is taken back.
         keeps_view: the result keeps the view that the statement has read, so that the caller can read more of it.
+        is_interrupted: returns whether the statement should stop. Unlike ``cancellation``, it costs nothing if the
+            statement is too brief to be stopped, and a client passes it on to its server.
     """
 
     timeout_ms: int | None = None
@@ -67,6 +69,12 @@ class Options(Struct):
     metadata: Mapping[str, Value] | None = None
     check_write: Callable[[StatementResult, GraphWriter | None], None] | None = None
     keeps_view: bool = False
+    is_interrupted: Callable[[], bool] = bool
+
+    def also_interrupted_if(self, condition: Callable[[], bool]) -> Options:
+        """Return these options with a further reason to stop."""
+        earlier = self.is_interrupted
+        return structs.replace(self, is_interrupted=condition if earlier is bool else lambda: earlier() or condition())
 
 
 PLAIN_OPTIONS: Final = Options()

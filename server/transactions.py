@@ -123,6 +123,13 @@ class OpenTransactions:
             del self._open[owner]
         return found.storage
 
+    def roll_back_one(self, owner: Owner, name: Hashable) -> None:
+        """Roll back a transaction, which stops its statement. Raise ``TransactionClosed`` if there is none."""
+        if (found := self._open.get(owner, {}).get(name)) is not None:
+            found.is_busy = False
+            found.start_timer = None  # the end of its statement would start it
+        self.end(owner, name).rollback()
+
     def roll_back(self, owner: Owner) -> None:
         """Roll back all transactions of an owner."""
         for found in self._open.pop(owner, {}).values():

@@ -61,7 +61,19 @@ STATEMENTS = [
 ]
 
 WITHOUT_VALUES = {
-    *("begin", "transaction", "commit", "rollback", "is_open", "origin", "bookmark", "path", "checkpoint", "close"),
+    *(
+        "begin",
+        "transaction",
+        "commit",
+        "rollback",
+        "is_open",
+        "origin",
+        "bookmark",
+        "path",
+        "checkpoint",
+        "close",
+        "interrupt",
+    ),
     "outside_transaction",
     # These exchange values with files.
     *("backup", "sync", "import_csv", "import_jsonl", "import_graphml", "import_plan"),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import socket
 from collections.abc import Callable
 from typing import Any
@@ -78,6 +79,21 @@ class WatchedSocket(Patient, socket.socket):
         rest = memoryview(data)
         while rest:
             rest = rest[self._patiently(self.send, rest, flags) :]
+
+
+def watched(connection: socket.socket, seconds_max: float, probe: Callable[[], object]) -> socket.socket:
+    """Return the connection as a ``Patient`` one."""
+    if not isinstance(connection, Patient):
+        return WatchedSocket(connection, seconds_max, probe)
+    connection.watch(seconds_max, probe)
+    return connection
+
+
+def shorten_timeout(connection: socket.socket, seconds: float) -> float:
+    """Make a socket time out after at most ``seconds``, and return the timeout that it had."""
+    before = connection.gettimeout() or math.inf
+    connection.settimeout(min(seconds, before))
+    return before
 
 
 def send_patiently(connection: socket.socket, data: bytes, watch: Callable[[], None]) -> None:

@@ -12,13 +12,16 @@ from datetime import datetime
 from functools import partial
 from typing import Any, Final, TypeVar, cast
 from urllib.parse import quote
+from weakref import proxy
 
 import msgspec
 
 from memoradb.backend import Settings
+from memoradb.core.cancellation import interrupted
 from memoradb.core.clock import monotonic
 from memoradb.core.errors import ConfigurationError, ConnectionLost, MemoraDBError, ProtocolError
 from memoradb.core.origin import PROGRAM, Origin
+from memoradb.core.outcomes import in_doubt
 from memoradb.database import Database
 from memoradb.memql.options import Options
 from memoradb.memql.parameters import normalise
@@ -28,11 +31,11 @@ from ..formats.answers import check_text, decode_result, sendable
 from ..formats.http_values import MSGPACK
 from ..formats.messages import encode_value, to_wire
 from ..options import RequestOptions, ServerStatus, from_headers, to_headers
-from .connections import is_dropped
+from .connections import is_dropped, shorten_timeout, watched
 from .http_errors import BAD_GATEWAY, answer_error
 from .pooled import CONNECTIONS_MAX, PooledBackend
 from .remote import FeedPage, RemoteCommit
-from .routing import PAUSE_SECONDS, Credential, Dial, RoutedConnection
+from .routing import PAUSE_SECONDS, TICK_SECONDS, Credential, Dial, RoutedConnection
 
 T = TypeVar("T")
 
@@ -103,13 +106,27 @@ class HttpConnection(RoutedConnection):
         body |= {name: value for name, value in more.items() if value is not None}
         if transaction is not None:
             self._connect()
-        status, media_type, answer = self._request("POST", "/query", encode_value(body), self._headers, terms)
+        if options.is_interrupted():
+            raise interrupted()
+        self._is_interrupted = options.is_interrupted
+        try:
+            status, media_type, answer = self._request("POST", "/query", encode_value(body), self._headers, terms)
+        except ConnectionLost:
+            if not options.is_interrupted():
+                raise
+            raise (interrupted() if body["read_only"] else in_doubt("It was interrupted.")) from None
+        finally:
+            self._is_interrupted = bool
         if status >= 400 or media_type != MSGPACK:
             raise answer_error(status, answer, query)
         result = decode_result(answer, query)
         if as_of is not None and result.summary.as_of is None and result.summary.plan is None:
             raise ConfigurationError("This server ignores `as_of`.", hint="Write AS OF in the text, or upgrade it.")
         return result
+
+    def _pass_on_interrupt(self) -> None:
+        if self._is_interrupted():
+            raise ConnectionAbortedError("interrupted")  # HTTP has no other way: the server stops when we hang up
 
     def send_begin(self, isolation: str, timeout_ms: int | None, terms: RequestOptions | None) -> str:
         body = {"isolation": isolation} | ({} if timeout_ms is None else {"timeout_ms": timeout_ms})
@@ -193,6 +210,13 @@ class HttpConnection(RoutedConnection):
                 if error.hint:  # TLS has failed, and says why
                     raise
                 raise self._unreachable(error.__cause__) from error
+
+    def _dial(self) -> socket.socket:
+        connection = super()._dial()
+        if len(self._dials) > 1:
+            return connection
+        client = proxy(self)  # the pool counts on a dropped connection being freed at once
+        return watched(connection, shorten_timeout(connection, TICK_SECONDS), lambda: client._pass_on_interrupt())
 
     def _start_disconnected(self) -> None:
         self._connection = http.client.HTTPConnection("")

@@ -10,6 +10,7 @@ from functools import partial
 from typing import Final, Generic, Protocol, TypeVar
 from weakref import WeakSet
 
+from memoradb.core.cancellation import interrupted
 from memoradb.core.clock import monotonic
 from memoradb.core.errors import LimitError
 from memoradb.core.queueing import WaitQueue
@@ -50,13 +51,14 @@ class Pool(Generic[C]):
         self.idle: list[C] = []
         """The connection that was used last is at the end, and is used next."""
 
-    def take(self, make: Callable[[], C]) -> C:
+    def take(self, make: Callable[[], C], is_interrupted: Callable[[], bool] = bool) -> C:
         """Return an idle connection, or else a new one from ``make``, which must not wait for the network.
 
         Threads that have to wait are served in order.
 
         Raises:
             LimitError: all connections stayed in use for too long.
+            Cancelled: ``is_interrupted`` became true during the wait.
             ClientClosed: the pool is closed.
         """
         if not self.queue.waiters:
@@ -67,6 +69,8 @@ class Pool(Generic[C]):
         end = monotonic() + self._wait_seconds
 
         def check_patience() -> None:
+            if is_interrupted():
+                raise interrupted()
             if monotonic() >= end:
                 raise self._exhausted()
 

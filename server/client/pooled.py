@@ -47,8 +47,8 @@ class PooledBackend(RemoteBackend, Generic[C]):
     def _new_connection(self) -> C:
         return self._latest.duplicate()
 
-    def _take(self) -> C:
-        connection = self.pool.take(self._new_connection)
+    def _take(self, is_interrupted: Callable[[], bool] = bool) -> C:
+        connection = self.pool.take(self._new_connection, is_interrupted)
         connection.bookmark = self.bookmark
         return connection
 
@@ -70,7 +70,7 @@ class PooledBackend(RemoteBackend, Generic[C]):
     def _run(
         self, query: str, parameters: Mapping[str, Any] | None, options: Options, read: str | None
     ) -> StatementResult:
-        connection = self._take()
+        connection = self._take(options.is_interrupted)
         try:
             return connection.run(query, parameters, options, read)
         finally:

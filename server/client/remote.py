@@ -11,7 +11,14 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from memoradb.core.clock import Clock, SystemClock
-from memoradb.core.errors import DatabaseClosed, MemoraDBError, ProtocolError, TransactionClosed
+from memoradb.core.errors import (
+    Cancelled,
+    DatabaseClosed,
+    MemoraDBError,
+    OutcomeUnknown,
+    ProtocolError,
+    TransactionClosed,
+)
 from memoradb.core.finalizers import when_dropped
 from memoradb.core.origin import Origin
 from memoradb.core.rng import Random, SystemRandom
@@ -87,13 +94,19 @@ class RemoteTransaction:
             raise TransactionClosed.by_fork()
 
     def run(self, query: str, parameters: Mapping[str, Any] | None, options: Options) -> StatementResult:
-        """Send a statement. If another thread rolls back meanwhile, this one tells the server afterwards."""
+        """Send a statement. If another thread rolls back meanwhile, this one stops it and then tells the server."""
         self.check_open()  # first, since a forked child may have inherited the guard in its locked state
         with self._guard:
             self.check_open()
             self._is_running = True
         try:
-            result = self._run(query, parameters, options)
+            result = self._run(query, parameters, options.also_interrupted_if(lambda: self.is_ended))
+        except (Cancelled, OutcomeUnknown) as error:
+            self.check_open()
+            if isinstance(error, Cancelled) or not options.is_interrupted():
+                raise
+            self.rollback()  # the client has hung up, so only this makes sure that the statement has no effect
+            raise Cancelled("The statement was interrupted, and its transaction was rolled back.") from None
         finally:
             with self._guard:
                 self._is_running, was_rolled_back = False, self.is_ended

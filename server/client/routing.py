@@ -29,7 +29,7 @@ from memoradb.memql.result import StatementResult
 
 from ..attempts import Attempts, lost_transaction
 from ..options import DEFAULT_OPTIONS, RequestOptions, ServerStatus, max_age_ms, restricted
-from .connections import Patient, WatchedSocket, no_answer
+from .connections import no_answer, watched
 from .remote import FeedPage, RemoteCommit, client_closed
 
 T = TypeVar("T")
@@ -52,6 +52,9 @@ SURVEY_SECONDS: Final = 30.0
 HOLD_MS: Final = 2_000
 """How long a member without a leader may hold the request of a client that has other addresses."""
 
+TICK_SECONDS: Final = 0.1
+"""Interval at which a client that waits for its only server looks whether its statement was interrupted."""
+
 RETRY_SECONDS: Final = 10.0
 """The default of ``retry_seconds``."""
 
@@ -63,6 +66,8 @@ class RoutedConnection:
     """One connection of a client, to the best member. With one server outside a cluster, it sends each request once."""
 
     is_closed = False
+    _is_interrupted: Callable[[], bool] = bool
+    """That of the statement whose answer is being awaited."""
 
     def __init__(
         self,
@@ -115,6 +120,10 @@ class RoutedConnection:
         raise NotImplementedError
 
     def _disconnect(self) -> None:
+        raise NotImplementedError
+
+    def _pass_on_interrupt(self) -> None:
+        """Stop the awaited statement if it was interrupted. The waiting thread does this, as it owns the socket."""
         raise NotImplementedError
 
     def send_statement(
@@ -282,11 +291,11 @@ class RoutedConnection:
         dial = self._dials[0]
         if len(self._dials) == 1:
             return dial()
-        connection, probe = dial(timeout=self._patience), partial(self._probe, dial)
-        if not isinstance(connection, Patient):
-            return WatchedSocket(connection, self.timeout, probe)
-        connection.watch(self.timeout, probe)
-        return connection
+        return watched(dial(timeout=self._patience), self.timeout, partial(self._on_silence, dial))
+
+    def _on_silence(self, dial: Dial) -> None:
+        self._pass_on_interrupt()
+        self._probe(dial)
 
     def _probe(self, dial: Dial) -> ServerStatus:
         began = monotonic()

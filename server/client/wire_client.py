@@ -12,6 +12,7 @@ from typing import Any, Final
 from msgspec import UNSET
 
 from memoradb.backend import Settings
+from memoradb.core.cancellation import interrupted
 from memoradb.core.errors import (
     ConnectionLost,
     MemoraDBError,
@@ -46,11 +47,11 @@ from ..formats.messages import (
     to_wire,
 )
 from ..options import RequestOptions, ServerStatus
-from .connections import is_dropped, send_patiently
+from .connections import is_dropped, send_patiently, shorten_timeout
 from .pooled import CONNECTIONS_MAX, PooledBackend
 from .releases import check_version
 from .remote import FeedPage, RemoteCommit
-from .routing import Credential, Dial, RoutedConnection
+from .routing import TICK_SECONDS, Credential, Dial, RoutedConnection
 
 _DROPPED: Final = socket.socket()
 """Stands for a connection that has not been made yet."""
@@ -81,6 +82,10 @@ class WireConnection(RoutedConnection):
     """Runs statements over one wire connection, reconnecting if the server closed it between calls."""
 
     _socket = _DROPPED
+    _ticks = 0
+    """How often the socket has timed out since the server last took or gave anything."""
+    _silence_seconds_max = 0.0
+    """The time after which those timeouts end the connection. A socket to one of several members keeps its own."""
 
     def __init__(
         self,
@@ -97,7 +102,7 @@ class WireConnection(RoutedConnection):
     ) -> None:
         """Connect using one of the ``dials``. See ``connect`` for the next arguments.
 
-        ``watch`` is called each time the socket times out. Without it, a timeout closes the connection.
+        ``watch`` is called each time the socket times out. Without it, the dial's timeout closes the connection.
         """
         super().__init__(dials, token, timeout, read, retry_seconds, database)
         self._watch = watch
@@ -126,6 +131,8 @@ class WireConnection(RoutedConnection):
         self._socket.close()
         self._open.clear()
         self._socket = self._dial()
+        if self._watch is None and len(self._dials) == 1:
+            self._silence_seconds_max = shorten_timeout(self._socket, TICK_SECONDS)
         try:
             self._decoder = FrameDecoder()
             self._waiting: list[Message] = []
@@ -162,7 +169,14 @@ class WireConnection(RoutedConnection):
         check_text(query)
         given, as_of = for_peer(self._packed_lists, sendable, parameters), to_wire(normalise(options.as_of, "as_of"))
         fields = query, given, options.timeout_ms, options.read_only, transaction, options.origin, as_of, terms
-        return self._ask(lambda number: Run(number, *fields), query, transaction).result(query)
+        if options.is_interrupted():
+            raise interrupted()
+        return self._ask(lambda number: Run(number, *fields), query, transaction, options.is_interrupted).result(query)
+
+    def _pass_on_interrupt(self) -> None:
+        if self._is_interrupted():
+            self._is_interrupted = bool
+            self._send(Cancel(self._number))  # the answer then tells whether it came in time
 
     def send_begin(self, isolation: str, timeout_ms: int | None, terms: RequestOptions | None) -> int:
         self._open.add(number := self._ask(lambda number: Begin(number, isolation, timeout_ms, terms)).number)
@@ -188,7 +202,13 @@ class WireConnection(RoutedConnection):
             commits.append(CommittedChanges(**fields))
         return FeedPage(commits, answer.summary["position"], self._standing.bookmark if self._standing else math.inf)
 
-    def _ask(self, request: Callable[[int], RequestMessage], query: str = "", transaction: int | None = None) -> Answer:
+    def _ask(
+        self,
+        request: Callable[[int], RequestMessage],
+        query: str = "",
+        transaction: int | None = None,
+        is_interrupted: Callable[[], bool] = bool,
+    ) -> Answer:
         """Build a request with the next request number, send it and collect the response.
 
         Raises:
@@ -203,6 +223,7 @@ class WireConnection(RoutedConnection):
             number = self._number
             self._send(sent := request(number))
             try:
+                self._is_interrupted = is_interrupted
                 return self._collect(number, query)
             except MemoraDBError:
                 raise
@@ -212,6 +233,8 @@ class WireConnection(RoutedConnection):
                 with suppress(OSError):  # closing the connection has the same effect
                     self._socket.sendall(encode_frame(to_frame(undo)))
                 raise
+            finally:
+                self._is_interrupted = bool
 
     def _collect(self, number: int, query: str) -> Answer:
         return collect(self._receive, number, query)
@@ -223,13 +246,19 @@ class WireConnection(RoutedConnection):
         """Whether the server has closed the connection. Valid only while no request is in flight."""
         return is_dropped(self._socket)
 
+    def _on_timeout(self) -> None:
+        """Raise unless the wait for the server should go on."""
+        if self._watch is not None:
+            return self._watch()
+        self._ticks += 1
+        if self._ticks * TICK_SECONDS >= self._silence_seconds_max:
+            raise TimeoutError("timed out")
+
     def _send(self, message: Message) -> None:
         frame = encode_frame(to_frame(message))
+        self._ticks = 0
         try:
-            if self._watch is None:
-                self._socket.sendall(frame)
-            else:
-                send_patiently(self._socket, frame, self._watch)
+            send_patiently(self._socket, frame, self._on_timeout)
         except OSError as error:
             # If the server rejected us, it sent the reason before closing the connection.
             try:
@@ -248,14 +277,14 @@ class WireConnection(RoutedConnection):
         taken: list[bytes] = []
         try:
             while not self._waiting:
+                self._pass_on_interrupt()
                 try:
                     # Unlike an assignment, this lets no signal handler run between receiving the bytes and noting them.
                     taken.extend(map(self._socket.recv, (1 << 16,)))
                 except TimeoutError:
-                    if self._watch is None:
-                        raise
-                    self._watch()
+                    self._on_timeout()
                     continue
+                self._ticks = 0
                 if not taken[0]:
                     self._decoder.end()
                     raise ConnectionLost("The server closed the connection.")

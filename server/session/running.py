@@ -229,4 +229,4 @@ class SessionRunner(SessionAdmission):
 
     def rollback(self, name: Hashable) -> None:
         """Roll back a transaction."""
-        self._core.transactions.end(self._owner, name).rollback()
+        self._core.transactions.roll_back_one(self._owner, name)

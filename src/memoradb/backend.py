@@ -134,6 +134,31 @@ class ForwardingBackend:
         return DatabaseClosed("The database is closed.", hint=self.reopening_hint)
 
 
+class Interrupts:
+    """Lets ``Database.interrupt`` stop the statements that have begun, without a list of them and without a lock.
+
+    Each statement takes the condition of ``plain`` when it begins. That becomes true once ``plain`` is replaced.
+    """
+
+    plain: Options
+    """The default options of a statement that begins now."""
+
+    def __init__(self) -> None:
+        self.interrupt()
+
+    def interrupt(self) -> None:
+        """Stop the statements that have begun."""
+
+        def is_interrupted() -> bool:
+            return self.plain.is_interrupted is not is_interrupted
+
+        self.plain = Options(is_interrupted=is_interrupted)
+
+    def applied_to(self, options: Options) -> Options:
+        """Return the options for a statement that begins now."""
+        return self.plain if options is PLAIN_OPTIONS else options.also_interrupted_if(self.plain.is_interrupted)
+
+
 class Settings(Struct, frozen=True):
     """What one ``open`` or ``connect`` has chosen, whichever back end does the work."""
 

@@ -26,9 +26,9 @@ from memoradb.core.rng import Random, SystemRandom
 from memoradb.core.spaces import Spaces
 from memoradb.core.tuning import is_tuning_allowed
 from memoradb.memory.attribute import HasMemory
-from memoradb.memql.options import PLAIN_OPTIONS, Options
+from memoradb.memql.options import Options
 
-from .backend import Backend, Settings, options_of
+from .backend import Backend, Interrupts, Settings, options_of
 from .blocks import OPEN_BLOCKS, deliberately, note_commit, own_blocks
 from .bulk.exports import Exports
 from .bulk.imports import Imports
@@ -74,6 +74,7 @@ class Database(Imports, Exports, HasMemory):
         self.backend = backend
         """What does the work. A takeover or a fork replaces it."""
         self._path, self._settings = path, settings or Settings()
+        self._interrupts = Interrupts()
         reset_in_children(self)
 
     def _after_fork(self) -> None:
@@ -116,9 +117,11 @@ class Database(Imports, Exports, HasMemory):
         ...     print(error.detail, error.position.line, error.position.column)
         UndefinedVariable 1 23
         """
-        if options is None:
-            is_usual = type(query) is str and type(parameters) is dict and timeout_ms is None and not read_only
-            options = PLAIN_OPTIONS if is_usual else options_of(query, parameters, timeout_ms, read_only)
+        is_usual = type(query) is str and type(parameters) is dict and timeout_ms is None and not read_only
+        if options is None and is_usual:
+            options = self._interrupts.plain
+        else:
+            options = self._interrupts.applied_to(options or options_of(query, parameters, timeout_ms, read_only))
         settings = self._settings
         if settings.log_duration is None:
             statement = self.backend.execute(query, parameters, options, read)
@@ -127,6 +130,17 @@ class Database(Imports, Exports, HasMemory):
         if statement.summary.transaction is not None and OPEN_BLOCKS.get():  # a procedure's statement has no number
             note_commit(settings.identity, statement.summary.position or 0)
         return Result(statement, settings.values)
+
+    def interrupt(self) -> None:
+        """Stop the statements that are running through this object, its transactions and its restricted views.
+
+        Each raises ``Cancelled`` in its own thread and has no effect, unless it finishes first. Later statements run
+        as usual. This call never waits or raises, so any thread or signal handler may make it, also during ``close``.
+
+        A statement's transaction stays open. Over HTTP, the client can only hang up: the transaction is then rolled
+        back, and a statement outside one raises ``OutcomeUnknown`` unless it has ``read_only``.
+        """
+        self._interrupts.interrupt()
 
     def begin(
         self,
@@ -149,7 +163,8 @@ class Database(Imports, Exports, HasMemory):
         Raises:
             ConfigurationError: the isolation level, timeout or check is invalid.
         """
-        return Transaction(*self.backend.begin(mode_of(isolation, check), timeout_ms, origin), self._settings)
+        backend, begun = self.backend.begin(mode_of(isolation, check), timeout_ms, origin)
+        return Transaction(backend, begun, self._settings, self._interrupts)
 
     @overload
     def transaction(
@@ -247,7 +262,8 @@ class Database(Imports, Exports, HasMemory):
         """
         from .restricted import RestrictedBackend
 
-        return Database(RestrictedBackend(self, Spaces.of(spaces, read_spaces)), self._path, self._settings)
+        backend = RestrictedBackend(self, Spaces.of(spaces, read_spaces), self._interrupts)
+        return Database(backend, self._path, self._settings)
 
     # --- change feed
 
@@ -440,7 +456,8 @@ class Database(Imports, Exports, HasMemory):
         return BulkLoader(self._storage, self._run)
 
     def _begin_loading(self) -> Transaction:
-        return Transaction(*self.backend.begin("snapshot", None, None), Settings(identity=self._settings.identity))
+        backend, begun = self.backend.begin("snapshot", None, None)
+        return Transaction(backend, begun, Settings(identity=self._settings.identity), Interrupts())
 
     def _check_open(self) -> None:
         self.backend.check_open()

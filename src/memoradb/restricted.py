@@ -13,7 +13,7 @@ from memoradb.core.origin import Origin
 from memoradb.core.spaces import Spaces, narrowed
 from memoradb.memql.options import Options
 
-from .backend import Backend, ForwardingBackend, HasBackend
+from .backend import Backend, ForwardingBackend, HasBackend, Interrupts
 
 if TYPE_CHECKING:
     from memoradb.memql.changes import CommittedChanges
@@ -26,8 +26,10 @@ class RestrictedBackend(ForwardingBackend):
     role = "restricted"
     reopening_hint = "Call `restricted` again."
 
-    def __init__(self, whole: HasBackend, spaces: Spaces) -> None:
+    def __init__(self, whole: HasBackend, spaces: Spaces, interrupts: Interrupts) -> None:
         super().__init__(whole)
+        self._interrupts = interrupts
+        """Those of the whole database."""
         self.spaces = spaces
 
     def execute(
@@ -40,7 +42,7 @@ class RestrictedBackend(ForwardingBackend):
     ) -> StatementResult:
         self.check_open()
         caller = structs.replace(options.caller, spaces=narrowed(self.spaces, options.caller.spaces))
-        options = structs.replace(options, caller=caller)
+        options = self._interrupts.applied_to(structs.replace(options, caller=caller))
         return self._database.backend.execute(query, parameters, options, read, transaction)
 
     def begin(
@@ -48,7 +50,7 @@ class RestrictedBackend(ForwardingBackend):
     ) -> tuple[Any, Any]:
         self.check_open()
         backend, begun = self._database.backend.begin(isolation, timeout_ms, origin, narrowed(self.spaces, spaces))
-        return RestrictedBackend(_Fixed(backend), self.spaces), begun
+        return RestrictedBackend(_Fixed(backend), self.spaces, self._interrupts), begun
 
     def changes(
         self,

@@ -13,7 +13,7 @@ from memoradb.core.origin import Origin
 from memoradb.core.retry import run_retried
 from memoradb.memory.attribute import HasMemory
 
-from .backend import Backend, Settings, options_of
+from .backend import Backend, Interrupts, Settings, options_of
 from .blocks import OPEN_BLOCKS, Block, note_commit
 from .result import Result, reported
 
@@ -40,8 +40,9 @@ class Transaction(HasMemory):
     _block: Block | None = None
     _has_run = _was_ended = _is_torn = False
 
-    def __init__(self, backend: Backend, begun: Any, settings: Settings) -> None:
+    def __init__(self, backend: Backend, begun: Any, settings: Settings, interrupts: Interrupts) -> None:
         self._backend, self._begun, self._settings = backend, begun, settings
+        self._interrupts = interrupts
         self._lock = threading.RLock()
         """Held for each statement and the commit. A procedure of a statement may use the transaction again."""
         reset_in_children(self)
@@ -69,10 +70,11 @@ class Transaction(HasMemory):
             WriteConflict: with ``check="statement"``, the transaction can no longer commit, and was rolled back.
             MemoraDBError: see ``Database.execute``.
         """
+        options = self._interrupts.applied_to(options_of(query, parameters, timeout_ms))
         with self._lock:
             self._check_usable()
             self._has_run = True
-            settings, request = self._settings, (query, parameters, options_of(query, parameters, timeout_ms))
+            settings, request = self._settings, (query, parameters, options)
             if settings.log_duration is None:
                 statement = self._backend.execute(*request, None, self._begun)
             else:
@@ -112,7 +114,7 @@ class Transaction(HasMemory):
     def rollback(self) -> None:
         """Discard the changes. Does nothing if the transaction has already ended.
 
-        It does not wait for a statement of another thread, which then fails with ``TransactionClosed``.
+        It stops a statement of another thread without waiting for it. That one fails with ``TransactionClosed``.
         """
         self._note_end()
         if not (self._backend.is_inherited or self._is_torn):
