@@ -200,6 +200,21 @@ def test_a_portable_table_suits_polars_and_parquet(db, tmp_path):
     assert polars.DataFrame(db.execute(EVERY_KIND, {"rows": 2}).to_arrow(portable=True)).height == 2
 
 
+@pytest.mark.parametrize("shape", ["x", "[x, null]", "{inner: x}", "[[], [{inner: [x], other: 'a'}, null]]"])
+def test_a_portable_table_keeps_each_kind_of_value_at_any_depth(db, shape, tmp_path):
+    def written(expression):
+        text = f"MATCH p = (t:Task)-[r]->(bare) WITH {expression} AS x UNWIND [null, {shape}] AS value RETURN value"
+        pyarrow.parquet.write_table(db.execute(text).to_arrow(portable=True), tmp_path / "table.parquet")
+        assert polars.read_parquet(tmp_path / "table.parquet").height == 2
+        return pyarrow.parquet.read_table(tmp_path / "table.parquet").column("value").to_pylist()
+
+    for expression in (*EXPRESSIONS, "{}", "bare", "[]"):
+        written(expression)
+    for text in ("date('2025-03-01')", "localdatetime('2025-03-01T09:30')", "duration('-PT1H')"):
+        expected = db.execute(f"WITH {text} AS x RETURN {shape} AS value").to_dicts(values="python")[0]["value"]
+        assert written(text) == [None, expected]
+
+
 def error_classes():
     """Return every error class of the package, from all modules that define one."""
     for module in pkgutil.walk_packages(memoradb.__path__, "memoradb."):

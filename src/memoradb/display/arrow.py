@@ -15,17 +15,19 @@ from memoradb.core.detached_strings import DetachedStrings
 from memoradb.core.packed_vectors import pack
 from memoradb.core.temporal import Duration, Zone, format_offset
 from memoradb.core.temporal_columns import TemporalColumn, TemporalKind, filled
-from memoradb.core.values import INTEGER_MIN, Value
+from memoradb.core.temporal_python import PythonLike
+from memoradb.core.values import INTEGER_MIN
 from memoradb.core.vectors import Vector
 from memoradb.memql.result import Shown, values_of
 
 from .columns import ResultColumn, shared_zone, ticks
 
 
-def arrow_array(column: ResultColumn, plain: Callable[[Value], Any], portable: bool = False) -> Any:
+def arrow_array(column: ResultColumn, plain: Callable[..., Any], portable: bool = False) -> Any:
     """Return a column in the Arrow type of its values. ``plain`` converts those that have none.
 
-    With ``portable``, it has no interval type and no offset as its time zone, which Polars and Parquet refuse.
+    With ``portable``, it has no interval type, no offset as its time zone and no struct without fields, which Polars
+    or Parquet refuse.
     """
     typed = column.typed()
     if isinstance(typed, TypedColumn):
@@ -46,9 +48,38 @@ def arrow_array(column: ResultColumn, plain: Callable[[Value], Any], portable: b
     if column.kind in (int, float, str, bool, bytes):
         return pyarrow.array(values)
     try:
-        return pyarrow.array([list(v) if type(v) is Vector or pack(v) else plain(v) for v in values])
+        array = pyarrow.array([list(v) if type(v) is Vector or pack(v) else plain(v) for v in values])
     except (pyarrow.ArrowInvalid, pyarrow.ArrowTypeError, OverflowError):
         return pyarrow.array([None if v is None else json.dumps(plain(v)) for v in values])
+    if portable and pyarrow.types.is_nested(array.type) and _may_change(array.type):
+        return _portable(array, [plain(value, lambda scalar: scalar) for value in values], plain)
+    return array
+
+
+def _may_change(kind: Any) -> bool:
+    """Return whether ``_portable`` has to look at the values of a type. Lists of numbers are long, and never change."""
+    if pyarrow.types.is_list(kind):
+        return _may_change(kind.value_type)
+    return pyarrow.types.is_struct(kind) or pyarrow.types.is_string(kind)
+
+
+def _portable(array: Any, values: list[Any], plain: Callable[..., Any]) -> Any:
+    """Give the empty maps in a nested array a map type, and its dates and times the types that columns of them get."""
+    if not _may_change(array.type):
+        return array
+    if pyarrow.types.is_list(array.type):
+        items = _portable(array.values, [item for value in values for item in value or ()], plain)
+        return pyarrow.ListArray.from_arrays(array.offsets, items, mask=array.is_null())
+    if pyarrow.types.is_string(array.type):
+        column = ResultColumn([values])
+        return arrow_array(column, plain, portable=True) if issubclass(column.kind, PythonLike) else array
+    names = [field.name for field in array.type]
+    if not names:
+        return pyarrow.array(values, pyarrow.map_(pyarrow.string(), pyarrow.string()))
+    fields = []
+    for name in names:
+        fields.append(_portable(array.field(name), [None if v is None else v.get(name) for v in values], plain))
+    return pyarrow.StructArray.from_arrays(fields, names, mask=array.is_null())
 
 
 def strings(column: ResultColumn, type: Any) -> Any:
