@@ -160,6 +160,20 @@ def test_a_prefix_changes_nothing_and_a_saved_plan_gives_the_graph_of_its_option
             assert graph_of("import_plan", plan, bad_tolerance=100) == expected, seed
 
 
+@pytest.mark.parametrize("data", ["data", "link/../data", "link/data", "deep/data"])
+@pytest.mark.parametrize("saved_in", ["link", "deep/plans"])
+def test_a_plan_finds_its_files_by_whichever_link_it_is_saved_and_run(data, saved_in, tmp_path, monkeypatch):
+    Path("deep/plans").mkdir(parents=True)
+    Path("link").symlink_to("deep/plans")
+    Path(data).mkdir()
+    with memoradb.open() as db:
+        db.import_csv(saved(f"{data}/films.csv", FILMS), save_plan=f"{saved_in}/plan.toml")
+    for folder, plan in ((".", "link/plan.toml"), (".", "deep/plans/plan.toml"), ("link", "plan.toml")):
+        monkeypatch.chdir(tmp_path / folder)
+        with memoradb.open() as db:
+            assert db.import_plan(plan).nodes == 3
+
+
 def test_two_columns_that_count_their_rows_are_no_link(db, load):
     players, squads = "key_id,player_id\n1,P7\n2,P3\n3,P5\n", "key_id,player_id,year\n1,P5,2018\n2,P5,2022\n3,P7,2018\n"
     done = load({"players": players, "squads": squads}, guess_links=True)

@@ -93,10 +93,26 @@ def _relative(files: list[Any], folder: str) -> list[str]:
     paths: list[str] = []
     for file in files:
         try:
-            paths.append(PurePath(os.path.relpath(file, folder)).as_posix())
+            path = os.path.relpath(file, folder)
+            if not _is_same(os.path.join(folder, path), file):  # ``..`` does not lead back through a symbolic link
+                parent, name = os.path.split(file)
+                path = os.path.relpath(os.path.join(os.path.realpath(parent), name), os.path.realpath(folder))
+            paths.append(PurePath(path).as_posix())
         except ValueError:  # it is on another drive
             paths.append(os.path.abspath(file))
     return paths
+
+
+def _is_same(path: str, other: str) -> bool:
+    return os.path.realpath(path) == os.path.realpath(other)
+
+
+def _located(name: str, folder: str) -> str:
+    """Return the path of a file that a plan in ``folder`` names, by whichever symbolic links the plan was reached."""
+    spelled = os.path.normpath(os.path.join(folder, name))
+    resolved = os.path.normpath(os.path.join(os.path.realpath(folder), name))
+    is_of_earlier_release = os.path.lexists(spelled) and not os.path.lexists(resolved)  # those ignored links
+    return spelled if is_of_earlier_release or _is_same(spelled, resolved) else resolved
 
 
 def _value(value: object) -> str:
@@ -227,7 +243,7 @@ def _converted(kind: type[T], values: dict[str, Any], at: str, also_known: Itera
 def _files_of(name: object, folder: str, at: str) -> list[str]:
     if not isinstance(name, str):
         raise ArgumentError(f"{at}: `files` is a path in quotes, or a list of them.")
-    path = os.path.normpath(os.path.join(folder, name))
+    path = _located(name, folder)
     try:
         files = files_at(path)
         for file in files:
