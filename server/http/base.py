@@ -84,6 +84,7 @@ class Handler(BodyHandler):
     """Whether long statements go on while this connection is read and written."""
 
     # What ``openapi`` says of the route, beside the docstring. None stands for any object.
+    has_optional_body = False
     takes: Any = None
     gives: Any = None
     success = 200

@@ -49,7 +49,10 @@ def describe(application: Application) -> Schema:
         content = {kind.media_type: {"schema": gives if kind.media_type == JSON else {"type": "string"}}}
         answers = {str(kind.success): {"description": "Success.", "content": content}, "default": failed}
         found: Schema = {"summary": text.partition("\n")[0], "description": text, "responses": answers}
-        return found | ({"requestBody": {"content": {JSON: {"schema": takes}}}} if takes else {})
+        if takes:
+            is_required = kind is MemoryHandler or (kind.takes is not None and not kind.has_optional_body)
+            found["requestBody"] = {"required": is_required, "content": {JSON: {"schema": takes}}}
+        return found
 
     paths: dict[str, Schema] = {}
     for pattern, kind in _routes(application):
@@ -66,10 +69,25 @@ def describe(application: Application) -> Schema:
     return {
         "openapi": "3.1.0",
         "info": {"title": "MemoraDB", "version": __version__},
-        "paths": paths,
-        "components": {"schemas": shapes, "securitySchemes": {"token": {"type": "http", "scheme": "bearer"}}},
+        "paths": _with_items(paths),
+        "components": {
+            "schemas": _with_items(shapes),
+            "securitySchemes": {"token": {"type": "http", "scheme": "bearer"}},
+        },
         "security": [{"token": []}, {}],
     }
+
+
+def _with_items(part: Any) -> Any:
+    """Return a copy in which each array names its items. JSON Schema does not need that, but generators do."""
+    if isinstance(part, list):
+        return list(map(_with_items, part))
+    if not isinstance(part, dict):
+        return part
+    copy = {key: _with_items(value) for key, value in part.items()}
+    if copy.get("type") == "array":
+        copy.setdefault("items", {})
+    return copy
 
 
 def _routes(application: Application) -> Iterator[tuple[str, type[Handler]]]:

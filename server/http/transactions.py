@@ -17,6 +17,7 @@ class BeginHandler(Handler):
     """POST /api/v1/transactions."""
 
     takes, gives, success = shapes.Begin, shapes.Begun, 201
+    has_optional_body = True
 
     async def post(self) -> None:
         body = await self.body() if self.received_bytes else {}
@@ -33,6 +34,7 @@ class CommitHandler(Handler):
     """POST /api/v1/transactions/:name/commit."""
 
     takes = shapes.Commit
+    has_optional_body = True
 
     async def post(self, name: str) -> None:
         body = await self.body() if self.received_bytes else {}

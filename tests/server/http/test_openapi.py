@@ -1,5 +1,6 @@
 """The OpenAPI description, what tools make of it, CORS and the latency histogram."""
 
+import json
 import re
 import shutil
 import subprocess
@@ -26,6 +27,26 @@ def test_every_memory_operation_is_described_without_a_token():
         paths = served.request("GET", PATH).json()["paths"]
     assert {f"/api/v1/memory/{one.command}" for one in OPERATIONS.values()} <= paths.keys()
     assert not any(re.search(r"[()\\]|^/window", path) for path in paths)
+
+
+def test_every_array_names_its_items_and_a_body_is_required_if_the_server_needs_one():
+    arrays = []
+
+    def note_array(part):
+        if part.get("type") == "array":
+            arrays.append(part)
+        return part
+
+    with serve() as served:
+        paths = json.loads(served.request("GET", PATH).body, object_hook=note_array)["paths"]
+        assert len(arrays) > 50 and all("items" in array for array in arrays)
+        for path, methods in paths.items():
+            if "post" in methods:
+                given = {
+                    one["name"]: one["schema"].get("enum", "1")[0] for one in methods["post"].get("parameters", ())
+                }
+                problem = served.request("POST", path.format(**given)).body
+                assert methods["post"]["requestBody"]["required"] == (b"The body " in problem), path
 
 
 def test_a_new_route_is_described_by_itself():
