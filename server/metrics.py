@@ -137,8 +137,10 @@ def _from_memory(endpoint: Endpoint) -> Metrics:
     }
 
 
-def prometheus_text(metrics: Metrics) -> bytes:
+def prometheus_text(metrics: Metrics, standard_names: bool = False) -> bytes:
     r"""Format metrics in the Prometheus exposition format, version 0.0.4.
+
+    With ``standard_names``, the counters follow its conventions: they end in ``_total``, and count times in seconds.
 
     >>> print(prometheus_text({"nodes": 3, "statements_by_principal": {'a"\n': 2}}).decode(), end="")
     # HELP memoradb_nodes Nodes in the graph.
@@ -150,16 +152,24 @@ def prometheus_text(metrics: Metrics) -> bytes:
     """
     lines: list[str] = []
     for name, value in metrics.items():
-        lines.append(f"# HELP memoradb_{name} {HELP.get(name) or name.replace('_', ' ').capitalize()}.")
-        lines.append(f"# TYPE memoradb_{name} {kind_of(name)}")
+        series = f"memoradb_{name}"
+        description = HELP.get(name) or name.replace("_", " ").capitalize()
+        if standard_names and name.endswith("_ms") and not isinstance(value, dict):
+            series = series.removesuffix("_ms") + "_seconds"
+            description = description.replace("milliseconds", "seconds")
+            value /= 1e3
+        if standard_names and kind_of(name) == "counter":
+            series += "_total"
+        lines.append(f"# HELP {series} {description}.")
+        lines.append(f"# TYPE {series} {kind_of(name)}")
         if isinstance(value, dict):
             counts: Counter[str] = Counter()  # two names may look alike once escaped, and a series must be unique
             for key, count in value.items():
                 counts[printable(key, keep="").replace("\\", "\\\\").replace('"', '\\"')] += count
             label = name.rpartition("_by_")[2]
-            lines += [f'memoradb_{name}{{{label}="{key}"}} {count}' for key, count in sorted(counts.items())]
+            lines += [f'{series}{{{label}="{key}"}} {count}' for key, count in sorted(counts.items())]
         else:
-            lines.append(f"memoradb_{name} {value}")
+            lines.append(f"{series} {value}")
     return "".join(f"{line}\n" for line in lines).encode()
 
 

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import Final
+from collections.abc import Mapping
+from typing import ClassVar, Final
 
 from ..metrics import health, latency_text, prometheus_text
 from .base import Handler
@@ -45,11 +46,13 @@ class MetricsHandler(Handler):
     needs_access = False  # a token may be limited to the metrics
     accepts_stale = True  # or the metrics would end just when they tell of the store's absence
     needs_engine = True
+    counts: ClassVar[Mapping[str, int]] = {"standard_names": 0}
 
     async def get(self) -> None:
         metrics = await self.session.metrics()
         if self.accepts("text/plain") or self.accepts("openmetrics"):
-            self.send_bytes(prometheus_text(metrics) + latency_text(self.session.latencies()), PROMETHEUS)
+            text = prometheus_text(metrics, standard_names=bool(self.count("standard_names")))
+            self.send_bytes(text + latency_text(self.session.latencies()), PROMETHEUS)
         else:
             self.answer(metrics)
 

@@ -13,10 +13,10 @@ RULES = ROOT / "examples/deploy/alerts.yml"
 MANUAL = ROOT / "docs/operations/monitoring.md"
 
 
-def promtool(*arguments):
+def promtool(*arguments, text=None):
     if not (shutil.which("promtool") or os.environ.get("CI")):
         pytest.skip("promtool is not on PATH; it comes with Prometheus")
-    done = subprocess.run(["promtool", *arguments], capture_output=True, text=True, check=False)
+    done = subprocess.run(["promtool", *arguments], input=text, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
 
 

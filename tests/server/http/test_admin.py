@@ -4,7 +4,9 @@ import re
 from pathlib import Path
 
 import memoradb
+from memoradb.server.metrics import prometheus_text
 from memoradb.server.metrics_help import HELP
+from tests.server.alerts import promtool
 from tests.server.served import Served, serve
 
 
@@ -31,6 +33,21 @@ def test_metrics_count_statements_errors_and_protocols(served: Served) -> None:
     assert after["statement_time_ms"] > before["statement_time_ms"]
     assert after["statements_running"] == 0
     assert {"nodes", "relationships", "commits", "log_position"} <= after.keys()
+
+
+def test_promtool_accepts_the_standard_names_and_the_default_ones_stay(served: Served) -> None:
+    def scrape(query: str) -> str:
+        return served.request("GET", f"/metrics{query}", headers={"Accept": "text/plain"}).body.decode()
+
+    served.query("RETURN 1")
+    default, standard = (dict(re.findall(r"^(\w+) (.+)$", scrape(q), re.M)) for q in ("", "?standard_names=1"))
+    assert standard["memoradb_statements_total"] == default["memoradb_statements"] and len(standard) == len(default)
+    assert (
+        float(standard["memoradb_statement_time_seconds_total"]) == float(default["memoradb_statement_time_ms"]) / 1e3
+    )
+    promtool("check", "metrics", text=scrape("?standard_names=1"))
+    every = {name: {"a": 1} if "_by_" in name else 1 for name in HELP}
+    promtool("check", "metrics", text=prometheus_text(every, standard_names=True).decode())
 
 
 def test_metrics_come_as_prometheus_text_where_that_is_asked_for(served: Served) -> None:
