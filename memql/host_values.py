@@ -7,7 +7,9 @@ its classes, since most programs have not loaded it.
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Collection, Iterable, Iterator, Sized
+from collections import deque
+from collections.abc import Callable, Collection, Iterable, Iterator, Sized
+from contextlib import suppress
 from enum import Enum
 from typing import Any, Final, cast
 
@@ -19,11 +21,74 @@ from memoradb.core.extras import import_extra
 from memoradb.core.pieces import paced
 from memoradb.core.warning import warn_caller
 
+_CONTAINERS: Final = (dict, list, tuple, deque, set, frozenset)
 _CONVERSIONS: Final = {
     "Fraction": "float(value)",
     "complex": "[value.real, value.imag]",
     "LazyFrame": "value.collect()",
 }
+
+
+def is_model(value: Any) -> bool:
+    """Return whether a value is a Pydantic model."""
+    return hasattr(value, "model_dump") and "pydantic.main.BaseModel" in _bases(value)
+
+
+def model_value(model: Any, where: str, convert: Callable[[Any], Any]) -> Any:
+    """``convert`` a Pydantic model. A value that MemQL has no type for, such as a URL, is taken in its JSON form."""
+    fields = model.model_dump()
+    with suppress(TypeMismatch):
+        return convert(fields)
+    if _needs_json(fields, convert):
+        others = None
+        if isinstance(fields, dict):  # the other fields may have no JSON form, such as bytes that are no text
+            others = {name for name, value in fields.items() if not _needs_json(value, convert)}
+        try:
+            as_json = model.model_dump(mode="json", exclude=others)
+        except ValueError as error:
+            problem = f"has a value that neither MemQL nor JSON has a type for ({error})"
+            raise _refusal(where, problem, "str(value)") from error
+        fields = _merged(fields, as_json, convert)
+    return convert(fields)
+
+
+def _needs_json(value: Any, convert: Callable[[Any], Any]) -> bool:
+    """Return whether a part of a model is or holds a value that should be taken in its JSON form."""
+    if isinstance(value, _CONTAINERS):
+        return any(_needs_json(part, convert) for part in (value.values() if isinstance(value, dict) else value))
+    # These stay refused: JSON would make asterisks of a secret and strings of some decimals, and use up an iterator.
+    if _is_secret(value) or "decimal.Decimal" in _bases(value) or isinstance(value, Iterator):
+        return False
+    try:
+        convert(value)
+    except TypeMismatch:
+        return True
+    return False
+
+
+def _merged(value: Any, as_json: Any, convert: Callable[[Any], Any]) -> Any:
+    """Replace the values that need it by their counterparts in ``as_json``, where it is certain which those are."""
+    if not _needs_json(value, convert):
+        return value
+    if not isinstance(value, _CONTAINERS):
+        return as_json
+    if isinstance(value, dict):
+        known = as_json if isinstance(as_json, dict) else {}
+        return {key: _merged(item, known.get(key, item), convert) for key, item in value.items()}
+    if not isinstance(as_json, list) or len(as_json) != len(value):
+        return value
+    if isinstance(value, (set, frozenset)):  # its two forms may differ in order
+        is_replaced_whole = all(not isinstance(item, _CONTAINERS) and _needs_json(item, convert) for item in value)
+        return sorted(as_json, key=str) if is_replaced_whole else value
+    return [_merged(item, other, convert) for item, other in zip(value, as_json, strict=True)]
+
+
+def _bases(value: Any) -> set[str]:
+    return {f"{base.__module__}.{base.__name__}" for base in type(value).__mro__}
+
+
+def _is_secret(value: Any) -> bool:
+    return hasattr(value, "get_secret_value")
 
 
 def simplified(value: Any, where: str) -> Any:
@@ -34,7 +99,7 @@ def simplified(value: Any, where: str) -> Any:
         LimitError: a collection is too large.
     """
     kind = type(value)
-    bases = {f"{base.__module__}.{base.__name__}" for base in kind.__mro__}
+    bases = _bases(value)
     if isinstance(value, Enum):
         return value.value
     if "uuid.UUID" in bases:
@@ -44,8 +109,8 @@ def simplified(value: Any, where: str) -> Any:
             problem = f"is the Decimal {value!s:.80}, which a float would round"
             raise _refusal(where, problem, "str(value) to keep its digits, or float(value)")
         return float(value)
-    if "pydantic.main.BaseModel" in bases and hasattr(value, "model_dump"):
-        return value.model_dump()
+    if _is_secret(value):
+        raise _refusal(where, f"is a {kind.__name__}, which would be stored as plain data", "value.get_secret_value()")
     if dataclasses.is_dataclass(kind):
         return {field.name: getattr(value, field.name) for field in dataclasses.fields(kind)}
     if isinstance(value, Struct):

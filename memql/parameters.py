@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import datetime
 from collections.abc import Collection, Mapping, Sequence, Set
+from functools import partial
 from itertools import chain, filterfalse, islice, repeat
 from operator import itemgetter
 from typing import Any, Final
@@ -19,7 +20,7 @@ from memoradb.core.spatial import Point
 from memoradb.core.temporal import Date, DateTime, LocalDateTime, from_python
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Node, NodeRef, Path, PathRef, Relationship, Value
 
-from .host_values import cell_value, frame_rows, simplified
+from .host_values import cell_value, frame_rows, is_model, model_value, simplified
 
 
 def normalise_parameters(parameters: Mapping[str, Any]) -> dict[str, Value]:
@@ -319,6 +320,8 @@ def _value(value: Any, where: str, depth: int) -> Value:
         return _value(cell_value(as_py()), where, depth)
     if (rows := frame_rows(value, where)) is not None:
         return _value(rows, where, depth)
+    if is_model(value):
+        return model_value(value, where, partial(_value, where=where, depth=depth))
     return _value(simplified(value, where), where, depth)
 
 
